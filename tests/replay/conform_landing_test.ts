@@ -6,11 +6,11 @@ import { fileURLToPath } from "node:url";
 import { shippedRecordings } from "../../effects/cli/replay/recordings.ts";
 import { conformCommand, replayCommand } from "../../effects/cli/replay/replay_commands.ts";
 import { main } from "../../effects/cli.ts";
-import { decodeConfChange } from "../../core/mod.ts";
+import { decodeConfChange, type Message, type Node, type Step, step } from "../../core/mod.ts";
 import { parseLine } from "../../effects/replay/etcd/parse_line.ts";
 import { RunCache, toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
 import { MAX_EXCLUDED_SHARE } from "../../effects/replay/etcd/exclusions.ts";
-import { Judge } from "../../effects/replay/etcd/judge_file.ts";
+import { Judge, judgeFile } from "../../effects/replay/etcd/judge_file.ts";
 import { readLines } from "../../effects/base/input/reader.ts";
 import type { Line } from "../../effects/replay/etcd/recorded.ts";
 import { RecordedEntry } from "../../effects/replay/etcd/recorded_message.ts";
@@ -32,6 +32,7 @@ const test = testsThatNeed("read", "write", "run");
 
 const RECORDINGS = fileURLToPath(new URL("../recordings/", import.meta.url));
 const EXAMPLES = `${RECORDINGS}examples.jsonl.gz`;
+const FLOW = `${RECORDINGS}suite/raft_flow_control_test.jsonl.gz`;
 const RANDOM = `${RECORDINGS}random/random-03.jsonl.gz`;
 const FUZZ = `${RECORDINGS}fuzz/fuzz-02.jsonl.gz`;
 
@@ -44,14 +45,24 @@ landingTest("the reducer agrees with the shipped recordings, and the totals are 
   assertMatch(init, /^INIT: \d+, \d+ agree, 0 excluded, 0 disagree$/);
 });
 
-test("replay detects an etcd recording and prints a summary", async () => {
+test("a reducer that throws counts as a disagreement in those steps", async () => {
+  const throwing = (node: Node, message: Message): Step => {
+    if (message.type === "Propose") throw new Error("no idea");
+    return step(node, message);
+  };
+  const { samples, transitions } = await judgeFile(FLOW, { step: throwing });
+  const sound = await judgeFile(FLOW);
+  assertEquals([sound.transitions.disagree, sound.transitions.total], [0, transitions.total]);
+  assertGreater(transitions.disagree, 0);
+  assertGreater(transitions.agree, 0);
+  assertStringIncludes(JSON.stringify(samples[0].input), "MsgProp");
+  assertStringIncludes(String(samples[0].differences[0].got), "no idea");
+});
+
+test("replay refuses these recordings, and does not take them for a message log", async () => {
   const output = new CapturedOutput();
-  assertEquals(await replayCommand.run({ files: [EXAMPLES] }, output), 0);
-  const text = output.lines.join("\n");
-  assertMatch(text, /\nTOTAL: 2681 transitions, 2681 agree, 0 excluded, 0 disagree\n/);
-  for (const part of ["runs", "steps", "elections", "election timeout", "commits", "snapshots", "disagreements"]) {
-    assertStringIncludes(text, part);
-  }
+  assertEquals(await replayCommand.run({ files: [EXAMPLES] }, output), 2);
+  assertStringIncludes(output.errors.join("\n"), "not a recording or message log");
 });
 
 test("--json prints the whole report as one object", async () => {

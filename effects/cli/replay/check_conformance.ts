@@ -1,4 +1,4 @@
-// Checks etcd conformance recordings and prints the results, for both `conform` and `replay`.
+// Checks etcd conformance recordings and prints the results.
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
@@ -17,57 +17,38 @@ import {
   type Summary,
   type Tally,
 } from "../../replay/etcd/report.ts";
-import type { StepFunction } from "../../replay/etcd/tracked_node.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
 import type { ConformOptions } from "./options.ts";
 import { allRecordings, shippedRecordings } from "./recordings.ts";
-import type { Conclusion } from "./verdict.ts";
 
-export interface ConformanceResult {
+interface ConformanceResult {
   readonly files: readonly { readonly file: string; readonly report: Report }[];
   readonly total: Report;
   readonly seconds: number;
 }
 
-export interface ConformanceOptions {
-  /** Print one JSON object instead of text. */
-  readonly json?: boolean;
-  /** Default: the core's reducer. */
-  readonly step?: StepFunction | undefined;
-  /** Gives the lines and the JSON fields that end the output, and the exit code. */
-  readonly conclude?: (result: ConformanceResult, hasPassed: boolean) => Conclusion;
-}
-
-/** Checks `files` and prints the results. */
-export function checkConformance(
-  files: readonly string[],
-  { conclude, json, step }: ConformanceOptions,
-  output: Output,
-): TaskEither<Problem, ExitCode> {
+function checkConformance(files: readonly string[], json: boolean, output: Output): TaskEither<Problem, ExitCode> {
   return pipe(
     attempt(() => Promise.all(files.map((file) => checkFile(file)))), // report a missing file before any other output
     TE.flatMap((sizes) =>
       withProgress(
         output,
         sizes.reduce((sum, size) => sum + size, 0),
-        (bar) => attempt(() => checkFiles(files, step, bar, (line) => json || output.out(line))),
+        (bar) => attempt(() => checkFiles(files, bar, (line) => json || output.out(line))),
       )
     ),
     TE.map((judgement): ExitCode => {
-      const hasPassed = isPassing(judgement.total);
-      const end = conclude?.(judgement, hasPassed);
-      if (json) output.out(JSON.stringify({ ...toJson(judgement), ...end?.json }));
-      else for (const line of [...conclusion(judgement), ...end?.lines ?? []]) output.out(line);
-      return end?.code ?? (hasPassed ? 0 : 1);
+      if (json) output.out(JSON.stringify(toJson(judgement)));
+      else for (const line of conclusion(judgement)) output.out(line);
+      return isPassing(judgement.total) ? 0 : 1;
     }),
   );
 }
 
 async function checkFiles(
   files: readonly string[],
-  step: StepFunction | undefined,
   bar: Progress,
   say: (line: string) => void,
 ): Promise<ConformanceResult> {
@@ -78,7 +59,7 @@ async function checkFiles(
   for (const file of files) {
     const before = total.transitions.total;
     const tell = ({ transitions }: Report) => bar.update(count.bytes, before + transitions.total);
-    const report = await judgeFile(file, { count, step, tell });
+    const report = await judgeFile(file, { count, tell });
     addReport(total, report);
     judged.push({ file, report });
     bar.makeRoom();
@@ -138,7 +119,6 @@ function show(value: unknown, limit: number): string {
 function toJson({ files, total, seconds }: ConformanceResult): object {
   const tallies = ({ transitions, ready, init }: Report) => ({ transitions, ready, init });
   return {
-    violations: [],
     files: files.map(({ file, report }) => ({ file, ...tallies(report) })),
     total: tallies(total),
     exclusions: Object.fromEntries(total.exclusions),
@@ -165,6 +145,6 @@ export function conform({ conformance, files, json }: ConformOptions, output: Ou
     attempt(async (): Promise<readonly string[]> =>
       files.length > 0 ? files : [...await shippedRecordings(), ...await allRecordings(conformance)]
     ),
-    TE.flatMap((named) => checkConformance(named, { json }, output)),
+    TE.flatMap((named) => checkConformance(named, json, output)),
   );
 }

@@ -7,26 +7,17 @@ import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { describeMessage } from "../../replay/common/describe.ts";
 import { differenceToJson, MISSING, show } from "../../replay/common/difference.ts";
-import {
-  type DifferentStep,
-  type FirstDifference,
-  firstDifference,
-  reducersDiffer,
-  stepDiffers,
-} from "../../replay/edit/first_difference.ts";
-import { findRecordings } from "../../replay/open/find_recordings.ts";
-import { openEveryRun, type OpenRecording } from "../../replay/open/open_recordings.ts";
-import type { Place, SegmentRecord } from "../../replay/recording/record.ts";
+import { type FirstDifference, firstDifference, reducersDiffer } from "../../replay/edit/first_difference.ts";
+import type { OpenRecording } from "../../replay/open/open_recordings.ts";
+import type { SegmentRecord } from "../../replay/recording/record.ts";
 import type { Reducer, Run } from "../../replay/recording/run.ts";
-import { buildTimeline } from "../../replay/timeline/build_timeline.ts";
 import { runsOfNode } from "../../replay/timeline/index/runs.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import type { ReadCount } from "../../base/input/read_count.ts";
-import { attempt, describePlace, orThrow, type Problem } from "../../base/problem.ts";
+import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";
-import { CommandInput, countingReducer, type LoadedRecording, openInput, readFiles, readRuns } from "./input.ts";
+import { CommandInput, countingReducer, type LoadedRecording, openInput, readRuns } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { DiffOptions } from "./options.ts";
 
@@ -62,27 +53,13 @@ async function diffRecordings(names: SideNames, { run }: DiffOptions, output: Ou
   return comparisonResult(names, await compareNodes(names, first, second, output));
 }
 
-/** Finds the first difference among the independent runs of an etcd recording. For a cluster, reports every node. */
-async function diffReducers(names: SideNames, options: DiffOptions, output: Output): Promise<DiffResult> {
+async function diffReducers(names: SideNames, { run }: DiffOptions, output: Output): Promise<DiffResult> {
   const step = orThrow(await loadReducer(names[1])());
-  const found = orThrow(await findRecordings([names[0]], options.run)());
-  const compare = async (count: ReadCount): Promise<DiffResult> => {
-    for await (const { recordings, run } of openEveryRun(found, count)) {
-      if (run === null) {
-        return comparisonResult(
-          names,
-          await compareNodes(names, new CommandInput(found, recordings, output), step, output),
-        );
-      }
-      const diverging = firstDivergingStep(orThrow(await buildTimeline(recordings, { verify: false })), step);
-      if (diverging !== null) return nodeResult(names, { ...diverging, run });
-    }
-    return nodeResult(names, null);
-  };
-  return orThrow(await readFiles(found, output, (count) => attempt(() => compare(count)))());
+  const input = orThrow(await openInput([names[0]], output, { run })());
+  return comparisonResult(names, await compareNodes(names, input, step, output));
 }
 
-function nodeResult(names: SideNames, found: NodeDifference<number | string> | null): DiffResult {
+function nodeResult(names: SideNames, found: NodeDifference | null): DiffResult {
   return {
     same: found === null,
     lines: describeNodeDifference(names, found),
@@ -100,34 +77,13 @@ function comparisonResult(names: SideNames, compared: readonly NodeComparison[])
   };
 }
 
-/** A step on which another reducer diverges. */
-interface DivergingStep {
-  readonly node: NodeId;
-  readonly difference: DifferentStep;
-  readonly place: Place;
-}
-
-function firstDivergingStep(timeline: Timeline, other: Reducer): DivergingStep | null {
-  for (let number = 1; number <= timeline.length; number++) {
-    const { message, node, outbox, place, step } = timeline.step(number);
-    const before = timeline.before(number);
-    const after = timeline.after(number);
-    const difference = stepDiffers({ number: step, ms: 0, before, message, after, outbox }, other);
-    if (difference !== null) return { node, difference, place };
-  }
-  return null;
-}
-
 type SideNames = readonly [string, string];
 
-type AnyNodeDifference = NodeDifference<number | string>;
-
 /** A difference in full detail. */
-function describeNodeDifference([a, b]: SideNames, found: AnyNodeDifference | null): readonly string[] {
+function describeNodeDifference([a, b]: SideNames, found: NodeDifference | null): readonly string[] {
   if (found === null) return ["no difference"];
-  const { difference, node, place, run } = found;
+  const { difference, node, run } = found;
   const where = `run ${run} of node ${node}`;
-  const at = place === null ? [] : [`  ${describePlace(place)}`];
   const sides = (path: string, left: unknown, right: unknown, before: unknown): string => {
     const was = before === MISSING ? "" : ` (before the step: ${show(before)})`;
     return `  ${path}: ${show(left)} | ${show(right)}${was}`;
@@ -150,7 +106,6 @@ function describeNodeDifference([a, b]: SideNames, found: AnyNodeDifference | nu
     case "outcome":
       return [
         `${describeCommonPrefix(where, difference.step)} Step ${difference.step} has a different outcome.`,
-        ...at,
         `  input: ${describeMessage(difference.message)}`,
         legend,
         ...difference.differences.map(({ path, expected, actual, before }) => sides(path, expected, actual, before)),
@@ -158,7 +113,6 @@ function describeNodeDifference([a, b]: SideNames, found: AnyNodeDifference | nu
     case "error":
       return [
         `${describeCommonPrefix(where, difference.step)} In step ${difference.step} ${b} throws: ${difference.error}`,
-        ...at,
         `  input: ${describeMessage(difference.message)}`,
       ];
     case "length":
@@ -170,11 +124,11 @@ function describeCommonPrefix(where: string, step: number): string {
   return step === 1 ? `${where} begins in the same state.` : `${where} is the same up to step ${step - 1}.`;
 }
 
-function nodeDifferenceToJson(recordings: SideNames, found: AnyNodeDifference | null): object {
+function nodeDifferenceToJson(recordings: SideNames, found: NodeDifference | null): object {
   return found === null ? { recordings, same: true } : { recordings, same: false, ...detailsToJson(found) };
 }
 
-function detailsToJson({ difference: { what, ...rest }, node, place, run }: AnyNodeDifference): object {
+function detailsToJson({ difference: { what, ...rest }, node, run }: NodeDifference): object {
   return {
     node,
     run,
@@ -184,7 +138,6 @@ function detailsToJson({ difference: { what, ...rest }, node, place, run }: AnyN
     differences: "differences" in rest ? rest.differences.map(differenceToJson) : [],
     ...("error" in rest ? { error: rest.error } : {}),
     ...("longer" in rest ? { longer: rest.longer } : {}),
-    ...place,
   };
 }
 
@@ -234,16 +187,11 @@ function clusterToJson(recordings: SideNames, compared: readonly NodeComparison[
   return { recordings, same, ...(found === null ? {} : detailsToJson(found)), nodes };
 }
 
-/**
- * The first difference in a node's recordings. A run is identified by its first segment, or by name in an etcd
- * recording.
- */
-interface NodeDifference<Name extends number | string = number> {
+/** The first difference in a node's recordings. A run is identified by its first segment. */
+interface NodeDifference {
   readonly node: NodeId;
-  readonly run: Name;
+  readonly run: number;
   readonly difference: FirstDifference;
-  /** The step's file position, if known. */
-  readonly place: Place | null;
 }
 
 /** The result of comparing one node. */
@@ -390,7 +338,7 @@ function diffRuns(one: LoadedRecording, other: LoadedRecording, step: Reducer): 
 }
 
 function toNodeDifference({ node, segment }: Run, difference: FirstDifference): NodeDifference {
-  return { node: node.id, run: segment.run, difference, place: null };
+  return { node: node.id, run: segment.run, difference };
 }
 
 function countSteps({ runs }: LoadedRecording): number {

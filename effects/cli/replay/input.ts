@@ -26,25 +26,22 @@ import { heapGuard, maxLineChars } from "./heap_limit.ts";
 import { describeSkipped } from "./verdict.ts";
 
 export interface InputOptions {
-  /** The run to read from an etcd conformance recording, or the test of a log. */
+  /** The test to read from a message log. */
   readonly run?: string | undefined;
-  /** Fail if the reducer diverges from an etcd run. Default: true. */
-  readonly verify?: boolean;
 }
 
 /** Finds and opens the recordings or logs at `paths`. */
 export function openInput(
   paths: readonly string[],
   output: Output,
-  { run, verify }: InputOptions = {},
+  { run }: InputOptions = {},
 ): TaskEither<Problem, CommandInput> {
   return pipe(
     findRecordings(paths, run),
     TE.flatMap((found) =>
       pipe(
         readFiles(found, output, (count) =>
-          openFound(found, { verify, count, checkMemory: heapGuard(), maxLineChars: maxLineChars() })),
-        TE.mapLeft(withHint(`conform ${found[0].files[0]} shows what differs.`)),
+          openFound(found, { count, checkMemory: heapGuard(), maxLineChars: maxLineChars() })),
         TE.tapIO((recordings) => () => {
           const stories = recordings.flatMap(({ story }) =>
             story ?? []
@@ -78,7 +75,7 @@ function describeSeveralRuns(stories: readonly LogStory[]): readonly string[] {
 }
 
 /** Runs `read` under a progress bar that follows the bytes read from `found`. */
-export function readFiles<A>(
+function readFiles<A>(
   found: readonly FoundRecording[],
   output: Output,
   read: (count: ReadCount) => TaskEither<Problem, A>,
@@ -131,7 +128,7 @@ export class CommandInput {
     );
   }
 
-  /** Rejects runs whose state was set directly, as etcd's tests do, because forks and exports can only repeat inputs. */
+  /** Rejects runs whose state was set directly, as TinyKV's tests do, because forks and exports can only repeat inputs. */
   requireOnlyMessages(): TaskEither<Problem, void> {
     return attempt(async () => {
       for (const { name, records } of this.recordings.filter(hasInferredStates)) {
@@ -169,8 +166,8 @@ export class CommandInput {
   }
 
   async *#watch(recording: OpenRecording, count?: ReadCount): AsyncGenerator<readonly PlacedRecord[]> {
-    // Message logs and etcd's runs have no end records. Their readers mark every run as whole.
-    const isTranslated = recording.story !== undefined || hasInferredStates(recording);
+    // Message logs have no end records. Their reader marks every run as whole.
+    const isTranslated = recording.story !== undefined;
     for await (const some of recording.records(count)) {
       for (const { place, record } of some) {
         if (record.type !== "Cut" || (record.whole && isTranslated)) continue;
@@ -265,7 +262,7 @@ export async function readRuns(
   return { name, runs: collector.runs };
 }
 
-/** Interprets `--run`: a number is a run's first segment, and anything else names an etcd run. */
+/** Interprets `--run`: a number is a run's first segment, and anything else names a test of a message log. */
 export function runOption(run: string | undefined): { readonly segment?: number; readonly run?: string } {
   if (run === undefined) return {};
   return /^\d+$/.test(run) ? { segment: Number(run) } : { run };

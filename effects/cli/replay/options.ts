@@ -24,7 +24,7 @@ const port: Parser<number> = (text) =>
     E.mapLeft(() => `"${text}" is not a port. Use 1 to 65535, or 0 for any free port`),
   );
 const recordingsHelp = "recordings of a node or cluster, or a message log";
-const etcdRunHelp = "the test to read from a message log, or the run from an etcd-io/raft conformance recording";
+const testHelp = "the test to read from a message log";
 const otherVersionHelp = "another reducer version (a path or import specifier)";
 
 export const conformOptions = {
@@ -78,7 +78,7 @@ export const explainOptions = {
     "<paths...>",
     "node log files or directories, whose warnings are shown with each finding; put this option after the recordings",
   ),
-  run: optional("<name>", etcdRunHelp, text),
+  run: optional("<name>", testHelp, text),
   with: optional("<module>", `replay the recorded inputs with ${otherVersionHelp}`, text),
   data: optional(
     "<module>",
@@ -91,7 +91,7 @@ export const explainOptions = {
 export const diffOptions = {
   files: argumentList("<files...>", "two recordings or cluster directories, or one with --with"),
   with: optional("<module>", otherVersionHelp, text),
-  run: optional("<name>", etcdRunHelp, text),
+  run: optional("<name>", testHelp, text),
   json,
 };
 
@@ -105,7 +105,7 @@ export const forkOptions = {
     text,
   ),
   edit: repeated("<step=json>", "replace the input of a later step; repeatable", text),
-  run: optional("<run>", `the number of a run's first segment, or ${etcdRunHelp}`, text),
+  run: optional("<run>", `the number of a run's first segment, or ${testHelp}`, text),
   to: withDefault("<form>", "jsonl for recordings, or log for one message log", oneOf(["jsonl", "log"]), "jsonl"),
   out: optional("<path>", "the output file (default: standard output), or directory for a cluster's recordings", text),
   json: flag("print a JSON summary; requires --out"),
@@ -119,7 +119,7 @@ export const shrinkOptions = {
     "the reducer to check; without --check, it must behave like the built-in one",
     text,
   ),
-  run: optional("<run>", `the number of a run's first segment, or ${etcdRunHelp}`, text),
+  run: optional("<run>", `the number of a run's first segment, or ${testHelp}`, text),
   tries: withDefault("<n>", "the maximum number of attempts; one on a long run counts as several", positive, "20000"),
   to: optional(
     "<form>",
@@ -141,7 +141,7 @@ export const exportOptions = {
   to: withDefault("<form>", "jsonl, log or mermaid", oneOf(["jsonl", "log", "mermaid"]), "jsonl"),
   from: optional("<s>", "the first step of a mermaid diagram (default: 1)", positive),
   toStep: optional("<s>", "the last step of a mermaid diagram (default: 200 steps are drawn)", positive),
-  run: optional("<name>", etcdRunHelp, text),
+  run: optional("<name>", testHelp, text),
   out: optional(
     "<path>",
     "the output file (default: standard output), or directory for several JSON Lines recordings",
@@ -152,7 +152,7 @@ export const exportOptions = {
 
 export const viewOptions = {
   files: argumentList("<files...>", recordingsHelp),
-  run: optional("<name>", etcdRunHelp, text),
+  run: optional("<name>", testHelp, text),
   port: withDefault("<n>", "the port on 127.0.0.1; 0 picks a free one", port, "0"),
   open: flag("open the page in the default browser"),
   follow: flag("follow growing recordings, starting at their newest segments"),

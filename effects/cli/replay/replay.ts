@@ -9,14 +9,12 @@ import type { FoundRecording } from "../../replay/open/read_recordings.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
+import type { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { loadReducer } from "./load_module.ts";
 import type { FoundInput, ReplayOptions } from "./options.ts";
-import { shippedRecordings } from "./recordings.ts";
 import { replayNodes } from "./replay_nodes.ts";
-import { replayEtcd } from "./replay_etcd.ts";
 import { replayLogs } from "./replay_logs.ts";
 
 /** The replay function for one input format. */
@@ -25,19 +23,20 @@ type ReplayFiles = (options: FoundInput, output: Output, step?: Reducer) => Task
 const REPLAY_BY_FORMAT: { readonly [F in FoundRecording["format"]]: ReplayFiles } = {
   segments: replayNodes,
   lines: replayNodes,
-  etcd: replayEtcd,
   log: replayLogs,
 };
 
+const NO_FILES = "No files were given. Pass message logs, recordings, or a directory that has them.";
+
 /**
- * Runs `replay`, by default on the repository's recordings. Exits with 1 for a divergence, a safety violation, a broken
+ * Runs `replay`. Exits with 1 for a divergence, a safety violation, a broken
  * contract, an unfinished run or missing lines, and with 2 if the input is unreadable.
  */
 export function replay(options: ReplayOptions, output: Output): TaskEither<Problem, ExitCode> {
+  if (options.files.length === 0) return TE.left(new BadInput(NO_FILES));
   return pipe(
     TE.Do,
-    TE.bindW("paths", () => options.files.length > 0 ? TE.right(options.files) : attempt(shippedRecordings)),
-    TE.bindW("found", ({ paths }) => findAll(paths)),
+    TE.bindW("found", () => findAll(options.files)),
     TE.bindW("replayFiles", ({ found }) => TE.fromEither(selectReplay(found))),
     TE.bindW("step", () => options.with === undefined ? TE.right(undefined) : loadReducer(options.with)),
     TE.flatMap(({ found, replayFiles, step }) => {
@@ -56,7 +55,7 @@ function selectReplay(found: readonly FoundRecording[]): Either<Problem, ReplayF
   if (others.length === 0) return E.right(first);
   return E.left(
     new BadInput(
-      "Cannot replay node recordings, conformance recordings and message logs together: name files of one kind.",
+      "Cannot replay node recordings and message logs together: name files of one kind.",
     ),
   );
 }

@@ -36,7 +36,7 @@ export const replayCommand = command({
     "with the Raft paper's fields. The format is detected, and unrelated lines are skipped. The logs " +
     "of one cluster's nodes, given as files, a pattern or a directory, are checked as one run, also if they were " +
     "rotated or come from Docker, Kubernetes or journald. For recordings (serve --record), compares every step with " +
-    "the recorded outcome. Without files, replays a clone's tests/recordings. The last line is the verdict: passed, failed or " +
+    "the recorded outcome. The last line is the verdict: passed, failed or " +
     "incomplete. Exits with 1 for a violation, a difference, a host that breaks its contract, or missing lines.",
   examples: [
     "deno task replay log.jsonl",

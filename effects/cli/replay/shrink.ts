@@ -77,7 +77,7 @@ function shrinkToProperty(options: ShrinkOptions, output: Output): TaskEither<Pr
   const run = runOption(options.run);
   return attempt(async () => {
     const goal = orThrow(await loadTarget(options)());
-    const input = orThrow(await openInput(files, output, { ...run, verify: false })());
+    const input = orThrow(await openInput(files, output, run)());
     // Validate the output path first, so that a long search is not wasted.
     orThrow(checkOutputPath(out, input.recordings));
     orThrow(await prepareOutputPath(`${out}_test.ts`)());

@@ -72,12 +72,6 @@ export function reducersDiffer(run: Run, other: Reducer, reducer: Reducer = core
   return null;
 }
 
-/** Repeats a step with `other` and returns the difference, or null. */
-export function stepDiffers(step: RunStep, other: Reducer): DifferentStep | null {
-  const under = rerunStep(step, other);
-  return "what" in under ? under : differenceOf(step, under);
-}
-
 function rerunStep(step: RunStep, other: Reducer): RunStep | Extract<DifferentStep, { readonly what: "error" }> {
   const { before, message, number } = step;
   try {

@@ -75,10 +75,7 @@ export function findAll(paths: readonly string[]): TaskEither<Problem, readonly 
   });
 }
 
-/**
- * Finds the recordings of one cluster. An etcd conformance recording holds whole clusters, so it must be the only path,
- * and `run` selects one of its runs.
- */
+/** Finds the recordings of one cluster. `run` selects a test of a message log. */
 export function findRecordings(
   paths: readonly string[],
   run?: string,
@@ -86,16 +83,11 @@ export function findRecordings(
   return pipe(
     findAll(paths),
     TE.flatMapEither((found): Either<Problem, readonly FoundRecording[]> => {
-      const etcd = found.find(({ format }) => format === "etcd");
       if (found.length > 0 && found.every(({ format }) => format === "log")) {
         const files = found.flatMap(({ files }) => files);
         return E.right([{ ...found[0], name: files.join(", "), files, ...run === undefined ? {} : { run } }]);
       }
-      if (etcd === undefined) return run === undefined ? E.right(found) : refused(RUN_NEEDS_ETCD);
-      if (found.length === 1) return E.right([run === undefined ? etcd : { ...etcd, run }]);
-      return refused(
-        `${etcd.name}: this is a recording of a whole cluster. It cannot be opened together with other recordings.`,
-      );
+      return run === undefined ? E.right(found) : refused(RUN_NEEDS_LOG);
     }),
   );
 }
@@ -128,8 +120,7 @@ async function withUnreadableLogs(named: readonly ClassifiedPath[]): Promise<rea
   return result;
 }
 
-const RUN_NEEDS_ETCD =
-  "--run <name> applies only to etcd-io/raft conformance recordings and logs of tests, not to recordings of nodes.";
+const RUN_NEEDS_LOG = "--run <name> applies only to logs of tests, not to recordings of nodes.";
 
 async function contentsOf(folder: string): Promise<Contents> {
   const { found, skipped } = await searchFolder(folder);

@@ -6,8 +6,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { checkFile, readLines } from "../../base/input/reader.ts";
-import { attempt, orThrow, type Problem } from "../../base/problem.ts";
-import { translateRuns } from "../etcd/translate.ts";
+import { attempt, type Problem } from "../../base/problem.ts";
 import { findRecordings } from "./find_recordings.ts";
 import {
   type FileReader,
@@ -26,7 +25,7 @@ export interface OpenRecording extends NodeRecording {
 }
 
 export interface OpenOptions extends ReadOptions {
-  /** The run to read from an etcd conformance recording. Required if the file has several. */
+  /** The test to read from a message log. */
   readonly run?: string | undefined;
 }
 
@@ -49,35 +48,16 @@ export function openFound(
       attempt(async () => {
         const bytes = await sizeOf(one);
         const recordings = await readRecordings(one, FILE_READER, options);
-        // Message logs and sequenced recordings were already read completely.
+        // Message logs were already read completely.
         return recordings.map((read) => ({
           ...read,
           files: one.files,
-          bytes: read.sequenced || read.report ? 0 : bytes,
+          bytes: read.report ? 0 : bytes,
         }));
       })
     ),
     TE.map((opened) => opened.flat()),
   );
-}
-
-export interface OpenCluster {
-  /** The run's name in an etcd conformance recording, where each run is a separate cluster. */
-  readonly run: string | null;
-  /** One per node. */
-  readonly recordings: readonly OpenRecording[];
-}
-
-/** Yields each cluster in turn, without verifying it against the reducer. Throws a {@linkcode Problem}. */
-export async function* openEveryRun(found: readonly FoundRecording[], count?: ReadCount): AsyncGenerator<OpenCluster> {
-  const [{ files, format, name, run }] = found;
-  if (format !== "etcd") yield { run: null, recordings: orThrow(await openFound(found)()) };
-  else if (run !== undefined) yield { run, recordings: orThrow(await openFound(found, { verify: false, count })()) };
-  else {
-    for await (const { recordings, run } of translateRuns(name, readLines(files[0], count))) {
-      yield { run, recordings: recordings.map((read) => ({ ...read, files, bytes: 0 })) };
-    }
-  }
 }
 
 /** The total file size. Throws {@linkcode BadInput} for a missing file, or an empty one that must have a header. */

@@ -1,7 +1,6 @@
 // Reads every supported format as per-node records. Uses no file system, so it also runs in browsers.
 import type { Bytes } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { translateRun } from "../etcd/translate.ts";
 import type { TextLinesOptions } from "../../base/input/text_lines.ts";
 import type { LogStory } from "../message_log/check/checked_log.ts";
 import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
@@ -15,11 +14,11 @@ import type { ReadCount } from "../../base/input/read_count.ts";
 export interface FoundRecording {
   /** The directory or file name. */
   readonly name: string;
-  /** One node's binary segments or JSON Lines, an etcd conformance recording, or the message logs of a cluster. */
-  readonly format: "segments" | "lines" | "etcd" | "log";
+  /** One node's binary segments or JSON Lines, or the message logs of a cluster. */
+  readonly format: "segments" | "lines" | "log";
   /** The file paths, in order. */
   readonly files: readonly string[];
-  /** The run to read from an etcd conformance recording, required if it has several, or the Go test of a log. */
+  /** The test to read from a message log. */
   readonly run?: string;
   /** The files that were given or found beside it, and are not read. */
   readonly skipped?: readonly SkippedFile[];
@@ -59,8 +58,6 @@ export interface NodeRecording {
   readonly sequenced?: boolean;
   /** Whether the steps have timestamps. Default: true. */
   readonly timed?: boolean;
-  /** Whether another node in the file may have the same id, as in etcd's tests. */
-  readonly sharesId?: boolean;
   /** The result of the safety check, if the recording comes from a message log. */
   readonly report?: LogReport;
   /** @internal */
@@ -71,8 +68,6 @@ export interface NodeRecording {
 
 /** Options for the formats that are read completely before the first record is available. */
 export interface ReadOptions {
-  /** Fail if the reducer diverges from the recording. Default: true. */
-  readonly verify?: boolean | undefined;
   /** A counter of bytes read. */
   readonly count?: ReadCount | undefined;
   /**
@@ -93,7 +88,7 @@ export interface ReadOptions {
 export async function readRecordings(
   { files, format, name, run }: FoundRecording,
   reader: FileReader,
-  { checkMemory, count, maxLineChars, verify }: ReadOptions = {},
+  { checkMemory, count, maxLineChars }: ReadOptions = {},
 ): Promise<readonly NodeRecording[]> {
   const [file] = files;
   switch (format) {
@@ -101,8 +96,6 @@ export async function readRecordings(
       return [{ name, records: (count) => readRecording(segmentsAt(files, reader, count)) }];
     case "lines":
       return [{ name, records: (count) => readJsonLines(name, reader.lines(file, count)) }];
-    case "etcd":
-      return (await translateRun(name, reader.lines(file, count), { run, verify })).recordings;
     case "log": {
       const sources = files.map(async (one): Promise<LogSource> => ({
         name: files.length === 1 ? name : reader.nameOf(one),

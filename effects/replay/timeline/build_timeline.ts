@@ -86,7 +86,6 @@ async function readTracks(sources: readonly NodeRecording[], options: TimelineOp
   const isLog = sources.some(({ report, sequenced }) => sequenced || report !== undefined);
   const nodes = new Set<NodeId>();
   for (const source of sources) {
-    if (source.sharesId) nodes.clear();
     const reading = new TrackBuilder(keys, source, options);
     for await (const some of source.records(options.count)) for (const placed of some) reading.take(placed);
     const track = reading.finish();

@@ -9,7 +9,7 @@ import { buildTimeline, TIMELINE_OPTIONS } from "./build_timeline.ts";
 
 /**
  * Opens the recordings of one cluster as a timeline. `paths` may name segment files, directories, JSON Lines, a message
- * log or an etcd conformance recording. Returns the first error as a `Left`.
+ * log. Returns the first error as a `Left`.
  */
 export function openTimeline(
   paths: readonly string[],

@@ -237,7 +237,7 @@ export interface TimelineOptions {
   readonly withoutPayloads?: boolean;
   /** The number of steps between stored states of a node. Default: 256. */
   readonly keepEvery?: number;
-  /** The run to read from an etcd conformance recording. Required if the file has several. */
+  /** The test to read from a message log. */
   readonly run?: string;
   /** Called for every record read. */
   readonly watch?: (placed: PlacedRecord) => void;

@@ -13,7 +13,7 @@ export function newestSegments(paths: readonly string[]): Promise<readonly Found
     TE.traverseSeqArray((path) =>
       pipe(
         TE.fromTask(() => classifyPath(path)),
-        TE.flatMap((kind) => kind === "other" || kind === "etcd" ? TE.right([]) : findRecordings([path])),
+        TE.flatMap((kind) => kind === "other" ? TE.right([]) : findRecordings([path])),
       )
     ),
     TE.flatMapTask((found) => () => Promise.all(found.flat().map(withNewestFiles))),

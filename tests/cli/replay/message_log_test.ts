@@ -175,13 +175,6 @@ landingTest("per-node logs are merged into one timeline", async () => {
   });
 });
 
-/** A run from an etcd-io/raft recording. */
-async function etcd(): Promise<string> {
-  const file = await Deno.open(`${ROOT}/tests/recordings/examples.jsonl.gz`);
-  const text = await new Response(file.readable.pipeThrough(new DecompressionStream("gzip"))).text();
-  return text.slice(0, text.indexOf('{"run":', 1));
-}
-
 /** Ways in which editors and shells save text. */
 const ENCODINGS: Readonly<
   Record<string, (text: string) => Uint8Array<ArrayBuffer> | Promise<Uint8Array<ArrayBuffer>>>
@@ -205,8 +198,7 @@ for (const [how, save] of Object.entries(ENCODINGS)) {
   landingTest(`a message log and a recording that were saved ${how} are read as before`, async () => {
     await inFolder(async (folder, log) => {
       await run("export", log, "--out", `${folder}/all`);
-      await Deno.writeTextFile(`${folder}/etcd.jsonl`, await etcd());
-      for (const path of [log, `${folder}/all/node-1.jsonl`, `${folder}/etcd.jsonl`]) {
+      for (const path of [log, `${folder}/all/node-1.jsonl`]) {
         const before = await run("explain", path);
         await Deno.writeFile(path, await save(await Deno.readTextFile(path)));
         const after = await run("explain", path);

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
-import { firstDifference, reducersDiffer, stepDiffers } from "../../../effects/replay/edit/first_difference.ts";
+import { firstDifference, reducersDiffer } from "../../../effects/replay/edit/first_difference.ts";
 import { forkRun } from "../../../effects/replay/edit/fork.ts";
 import { runOf, stepsOf } from "../../../effects/replay/recording/run.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
@@ -58,19 +58,6 @@ Deno.test("a reducer that throws is an error at its step", () => {
     return step(node, message);
   });
   assertEquals(found?.what === "error" && [found.step, found.error], [5, "Error: it does not like this"]);
-});
-
-Deno.test("a single step is compared by field, even if the reducer throws", () => {
-  const [one] = stepsOf(RUN);
-  assertEquals(stepDiffers(one, step), null);
-  const found = stepDiffers(one, (node, message) => [{ ...step(node, message)[0], term: 9 }, step(node, message)[1]]);
-  assertEquals(found?.what === "outcome" && found.differences, [
-    { path: "node.term", expected: one.after.term, actual: 9, before: one.before.term },
-  ]);
-  const thrown = stepDiffers(one, () => {
-    throw new Error("it does not like this");
-  });
-  assertEquals(thrown?.what === "error" && [thrown.step, thrown.error], [1, "Error: it does not like this"]);
 });
 
 Deno.test("two runs are compared with the given reducer", () => {

@@ -1,5 +1,4 @@
-import { fileURLToPath } from "node:url";
-import { assert, assertEquals, assertGreaterOrEqual, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
@@ -20,8 +19,6 @@ import { times } from "../../support/times.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
 const test = testsThatNeed("read", "write");
-
-const ETCD = fileURLToPath(new URL("../../recordings/", import.meta.url));
 
 /** A chaotic run in which three nodes take part. */
 const [STORY] = randomStories(60, 60, 3).filter(({ steps }) =>
@@ -180,103 +177,6 @@ test("a step that diverges from the recording is an error unless verification is
   });
 });
 
-releaseTest("an etcd recording is detected by its header and opened in line order", async () => {
-  let length = 0;
-  for (const run of await runNames(`${ETCD}examples.jsonl.gz`)) {
-    const timeline = await open([`${ETCD}examples.jsonl.gz`], { run });
-    length += timeline.length;
-    // One of the runs restarts a node.
-    assertEquals(timeline.runs.map(({ run }) => run).filter((run) => run > 1), run === "example/restart" ? [2] : []);
-    for (let number = 1; number <= timeline.length; number++) {
-      const { at, cause, message, node, place } = timeline.step(number);
-      assertEquals(at, null);
-      if (number > 1) assertGreaterOrEqual(place.at, timeline.step(number - 1).place.at);
-      // Every peer message in these runs has a recorded sender.
-      if ("from" in message) assert(cause !== null && cause < number && message.to === node, `step ${number}`);
-      if (cause !== null) {
-        const delivery = timeline.step(cause).deliveries.find(({ duplicates, received }) =>
-          received === number || duplicates.includes(number)
-        );
-        assert(delivery !== undefined && delivery.message.type === message.type, `step ${number}`);
-      }
-    }
-  }
-  assertEquals(length, 2681 + 4); // library calls plus snapshot reports
-});
-
-landingTest("an etcd recording with several runs requires choosing one", async () => {
-  const path = `${ETCD}examples.jsonl.gz`;
-  const names = await runNames(path);
-  assertEquals(names.length, 14);
-  const [one, two, three] = names;
-  const { message, place } = await openError([path]);
-  assertEquals({ message, place }, {
-    message: `${path}: there are 14 runs in this file, each with its own cluster. ` +
-      `Choose one with --run: "${one}", "${two}", "${three}" and 11 more.`,
-    place: null,
-  });
-  const flow = `${ETCD}suite/raft_flow_control_test.jsonl.gz`;
-  const both = (await runNames(flow)).map((name) => `"${name}"`).join(", ");
-  assertStringIncludes(
-    (await openError([flow])).message,
-    `there are 2 runs in this file, each with its own cluster. Choose one with --run: ${both}.`,
-  );
-  const missing = await openError([path], { run: "nothing" });
-  assert(
-    /there are 14 runs in this file, and none is called "nothing"\. Choose/.test(missing.message),
-    missing.message,
-  );
-  await inFolder(async (folder) => {
-    const lines = (await decompressed(path)).split("\n");
-    const second = lines.findIndex((line, i) => i > 0 && line.startsWith('{"run"'));
-    await Deno.writeTextFile(`${folder}/one.jsonl`, lines.slice(0, second).join("\n"));
-    const [only, chosen] = [await open([`${folder}/one.jsonl`]), await open([path], { run: one })];
-    assertEquals([only.length, only.nodes], [chosen.length, chosen.nodes]);
-  });
-});
-
-landingTest("an etcd recording cannot be combined with others, and its errors name file and line", async () => {
-  await inFolder(async (folder) => {
-    const [etcd, copy] = [`${ETCD}examples.jsonl.gz`, `${folder}/copy.jsonl`];
-    const along = await openError([`${folder}/binary`, etcd]);
-    assert(along.message.startsWith(`${etcd}: this is a recording of a whole cluster`), along.message);
-    const lines = (await decompressed(etcd)).split("\n").slice(0, 400);
-    await Deno.writeTextFile(copy, lines.join("\n"));
-    const expected = serializeStates(await open([copy]));
-    const random = seededRandom(4);
-    let refusals = 0;
-    for (let run = 0; run < times(100); run++) {
-      const at = Math.floor(random.next() * lines.length);
-      const character = Math.floor(random.next() * lines[at].length);
-      const flipped = String.fromCharCode(lines[at].charCodeAt(character) ^ (1 << Math.floor(random.next() * 6)));
-      await Deno.writeTextFile(
-        copy,
-        lines.with(at, lines[at].slice(0, character) + flipped + lines[at].slice(character + 1)).join("\n"),
-      );
-      const timeline = await openTimeline([copy]);
-      if (E.isLeft(timeline)) {
-        assert(timeline.left.message.startsWith(`${copy}:`), timeline.left.message);
-        refusals++;
-      } else if (!/^\{"(run|node":"[^"]*","ready)/.test(lines[at])) {
-        assertEquals(serializeStates(timeline.right), expected);
-      }
-    }
-    assert(refusals > times(60, 4), `${refusals} refusals`);
-    const written = lines.findIndex((line) => /"step":.*"set":\{"log":\{"from"/.test(line));
-    await Deno.writeTextFile(copy, lines.toSpliced(written, 1).join("\n"));
-    assertStringIncludes((await openError([copy])).message, `${copy}:`);
-    const compressed = await Deno.readFile(etcd);
-    await Deno.writeFile(copy, compressed.slice(0, compressed.length >> 1));
-    const cut = await openError([copy]);
-    assert(/the compressed data is truncated or corrupt/.test(cut.message), cut.message);
-  });
-});
-
-/** The names of the runs in an etcd-io/raft recording. */
-async function runNames(path: string): Promise<readonly string[]> {
-  return (await decompressed(path)).split("\n").flatMap((line) => /^\{"run":"([^"]*)"/.exec(line)?.slice(1) ?? []);
-}
-
 async function open(paths: readonly string[], options: TimelineOptions = {}): Promise<Timeline> {
   return right(await openTimeline(paths, options));
 }
@@ -304,9 +204,4 @@ function serializeStates(timeline: Timeline): readonly string[] {
 async function compress(from: string, to: string): Promise<void> {
   const bytes = new Blob([await Deno.readFile(from)]).stream().pipeThrough(new CompressionStream("gzip"));
   await Deno.writeFile(to, bytes);
-}
-
-async function decompressed(path: string): Promise<string> {
-  const bytes = new Blob([await Deno.readFile(path)]).stream().pipeThrough(new DecompressionStream("gzip"));
-  return await new Response(bytes).text();
 }

@@ -2,7 +2,6 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
@@ -131,33 +130,9 @@ test("view rejects a corrupt recording before serving, and reports the position"
         assertStringIncludes(output.errors.join("\n"), `error: ${path} ${error}`);
       }
     }
-    await Deno.writeTextFile(
-      `${folder}/etcd.jsonl`,
-      '{"run":"example/failover","kind":"example","source":"examples","parameters":{"seed":1,"nodes":3,"maxNodes":5,"async":false,"bootstrap":"snapshot","steps":0,"electionTick":10,"heartbeatTick":1,"maxInflightMsgs":256,"checkQuorum":false,"preVote":false,"leaseBased":false,"stepDownOnRemoval":false,"disableProposalForwarding":false,"disableConfChangeValidation":false,"confChanges":false,"drop":0,"duplicate":0,"reorder":0,"partitions":false,"crashes":false,"compaction":false,"reads":false,"maxData":0,"fuzz":0,"mixedOptions":false}}\n{"nothing"\n',
-    );
-    const output = new CapturedOutput();
-    assertEquals(await main(["view", `${folder}/etcd.jsonl`], output), 2);
-    assertStringIncludes(output.errors.join("\n"), "etcd.jsonl:2: ");
   }));
 
-test("view requires --run for an etcd recording with several runs", async () => {
-  const path = fileURLToPath(new URL("../../recordings/examples.jsonl.gz", import.meta.url));
-  const cases: readonly (readonly [args: readonly string[], error: string])[] = [
-    [[], 'there are 14 runs in this file, each with its own cluster. Choose one with --run: "example/failover", '],
-    [["--run", "none"], 'there are 14 runs in this file, and none is called "none". Choose one with --run: "example/'],
-  ];
-  for (const [args, error] of cases) {
-    const output = new CapturedOutput();
-    assertEquals([await main(["view", path, ...args], output), output.lines], [2, []]);
-    assertStringIncludes(output.errors.join("\n"), `error: ${path}: ${error}`);
-  }
-  const [code, sources] = await fetchServedSources((output, signal) =>
-    runView({ files: [path], port: "0", run: "example/restart" }, output, signal)
-  );
-  assertEquals([code, sources], [0, 1]);
-});
-
-test("view --run applies only to etcd recordings", () =>
+test("view --run applies only to logs of tests", () =>
   inFolder(async (folder) => {
     await recordDemo(folder);
     const output = new CapturedOutput();

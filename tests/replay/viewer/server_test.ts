@@ -1,8 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { fileURLToPath } from "node:url";
-import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import type { FoundRecording } from "../../../effects/replay/open/read_recordings.ts";
-import { orThrow } from "../../../effects/base/problem.ts";
 import { serveViewer } from "../../../effects/replay/viewer/server.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";
@@ -120,15 +117,5 @@ test("deleted files and unavailable recordings return 404", async () => {
   const server = serveViewer({ live: true, port: 0, sources: () => Promise.reject(new Error("gone")) });
   assertEquals((await get(`${server.url}sources.json`))[0], 404);
   assertEquals((await get(server.url))[0], 200);
-  await server.close();
-});
-
-test("an etcd recording is detected by its header and must be opened alone", async () => {
-  const path = fileURLToPath(new URL("../../recordings/examples.jsonl.gz", import.meta.url));
-  assertEquals(orThrow(await findRecordings([path])()), [{ name: path, format: "etcd", files: [path] }]);
-  const [chosen] = orThrow(await findRecordings([path], "example/restart")());
-  const server = serveViewer({ live: false, port: 0, sources: () => Promise.resolve([chosen]) });
-  const { sources: [{ format, run }] } = await (await fetch(`${server.url}sources.json`)).json();
-  assertEquals([format, run], ["etcd", "example/restart"]);
   await server.close();
 });

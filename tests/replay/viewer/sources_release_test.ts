@@ -1,5 +1,5 @@
 /** What the page can open: folders of segments, JSON Lines, compressed ones, and recordings of etcd's library. */
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
 import { fileURLToPath } from "node:url";
 import { recordDemo } from "../../../effects/cli/replay/demo.ts";
@@ -53,19 +53,6 @@ Deno.test(inBrowser(
     }),
 ));
 
-Deno.test(inBrowser(
-  "the selected run of an etcd-io/raft recording is shown",
-  async (page) => {
-    const path = fileURLToPath(new URL("../../recordings/examples.jsonl.gz", import.meta.url));
-    for (const run of ["example/failover", "example/restart"]) {
-      const { length, nodes: members } = await timelineAt(path, run);
-      const [what, nodes] = await pageSummary(page, [path], run);
-      assertEquals(what, `${length.toLocaleString("en")} steps of ${members.length} nodes`);
-      assertStringIncludes(nodes, "leader");
-    }
-  },
-));
-
 Deno.test(
   inBrowser("a message log is shown regardless of its name or compression", (page) =>
     inFolder(async (folder) => {
@@ -78,10 +65,3 @@ Deno.test(
       assertEquals(await pageSummary(page, [`${folder}/log`]), [what, nodes]);
     })),
 );
-
-Deno.test(inBrowser("a run beyond the preview is shown", async (page) => {
-  const path = fileURLToPath(new URL("../../recordings/random/random-03.jsonl.gz", import.meta.url));
-  assert((await Deno.stat(path)).size > 2 * (1 << 18), "more than what is read of it at first");
-  const [what] = await pageSummary(page, [path], "random/seed-60");
-  assert(/^[\d,]+ steps of \d nodes$/.test(what), what);
-}));

@@ -11,9 +11,7 @@ import { EXACT_MARKER } from "../formats/native/marker.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
   const info = await stat(path);
-  return info.isFile() && info.size > 0
-    ? await kindOfContent(await contentHead(path), () => readFirstLine(path))
-    : "other";
+  return info.isFile() && info.size > 0 ? kindOfContent(await contentHead(path)) : "other";
 }
 
 /** Whether a file starts with the header of a log without numbers, which distinguishes it from other JSON Lines. */

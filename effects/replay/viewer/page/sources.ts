@@ -1,7 +1,7 @@
 // Reads served recordings and local files as sources for a timeline.
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../base/input/gzip.ts";
-import { firstLinesOf, isBlank, TextLines, type TextLinesOptions } from "../../../base/input/text_lines.ts";
+import { TextLines, type TextLinesOptions } from "../../../base/input/text_lines.ts";
 import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../message_log/classify/content_kind.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";
@@ -39,7 +39,7 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
     const bytes = files.reduce((sum, { size }) => sum + size, 0);
     return { sources: [{ name, format: "log", segments, bytes }], live: false };
   }
-  if (sources.length > 1 && sources.some(({ format }) => format === "log" || format === "etcd")) {
+  if (sources.length > 1 && sources.some(({ format }) => format === "log")) {
     throw new Error(`A log holds a whole cluster, so open one at a time. Got ${sources.length} files.`);
   }
   return { sources, live: false };
@@ -47,8 +47,7 @@ export async function describeFiles(files: readonly File[]): Promise<ServedSourc
 
 async function formatOf(file: File): Promise<SourceInfo["format"]> {
   const { value: head = new Uint8Array() } = await (await decompressed(file.stream())).getReader().read();
-  const firstLine = firstLinesOf(head).find((line) => !isBlank(line)) ?? "";
-  const kind = await kindOfContent(withoutLeadingZeros(head).subarray(0, HEAD_BYTES), () => Promise.resolve(firstLine));
+  const kind = kindOfContent(withoutLeadingZeros(head).subarray(0, HEAD_BYTES));
   if (kind === "other") throw new Error(`${file.name} is not a recording or a message log.`);
   return kind === "segment" ? "segments" : kind;
 }
