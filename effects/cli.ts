@@ -14,7 +14,6 @@
  * @module
  */
 import { clusterCommands } from "./cli/cluster/cluster_commands.ts";
-import type { AnyCommand } from "./cli/command.ts";
 import { replayCommands } from "./cli/replay/replay_commands.ts";
 import type { ExitCode } from "./cli/exit_code.ts";
 import { type Program, runProgram } from "./cli/program.ts";
@@ -25,16 +24,13 @@ import { type Output, processOutput } from "./cli/terminal/output.ts";
 export type { Bar, BarValues, Drawing } from "./cli/terminal/drawing.ts";
 export type { ExitCode, Output };
 
-const isForMaintainers = ({ name }: AnyCommand): boolean => name === "conform";
-
 const RAFTFOLD: Program = {
   name: "raftfold",
   description: "Raft as one pure function, and a key-value store on it.",
   groups: {
-    "Replay and debug Raft:": [...replayCommands.filter((command) => !isForMaintainers(command)), fuzzCommand],
+    "Replay and debug Raft:": [...replayCommands, fuzzCommand],
     "Run and operate a cluster:": clusterCommands,
     "Test a state machine:": [simulateCommand, exploreCommand],
-    "For maintainers:": replayCommands.filter(isForMaintainers),
   },
 };
 

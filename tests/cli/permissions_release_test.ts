@@ -32,7 +32,6 @@ const COMMANDS: Readonly<Record<string, readonly [args: string, ...flags: string
   recover: ["--force-new-cluster --id 1 --data data"],
   simulate: [""],
   explore: [""],
-  conform: [""],
 };
 
 function run(flags: string, command: string): Promise<ProcessResult> {

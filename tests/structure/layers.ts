@@ -85,7 +85,6 @@ const REPLAY_LAYERS = [
   "message_log/formats/native/",
   "message_log/formats/foreign/",
   "message_log/formats/test_output/",
-  "etcd/",
   "message_log/lines/",
   "message_log/classify/",
   "message_log/parse/",

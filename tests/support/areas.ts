@@ -7,8 +7,12 @@ export const AREAS = ["compat", "testing", "kv", "runtime", "replay", "cli", "ot
 
 export type Area = typeof AREAS[number];
 
-/** The directories that belong to the area of another directory. */
-const SHARED_AREAS: Readonly<Record<string, Area>> = { embedded: "runtime", history: "runtime" };
+/** The directories that belong to an area of another name. */
+const SHARED_AREAS: Readonly<Record<string, Area>> = {
+  embedded: "runtime",
+  history: "runtime",
+  conformance: "replay",
+};
 
 /** The area of a file in `core/`, `effects/` or `tests/`, by its path from the project's root. */
 export function areaOf(path: string): Area {

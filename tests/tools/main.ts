@@ -6,7 +6,7 @@ import { toolCommands } from "./commands/commands.ts";
 
 const TOOLS = {
   name: "tests/tools/main.ts",
-  description: "Fault injection on real processes, and benchmarks.",
+  description: "Conformance with etcd-io/raft, fault injection on real processes, and benchmarks.",
   groups: { "Commands:": toolCommands },
 };
 

@@ -12,7 +12,7 @@ export interface Installation {
 
 const OWN_PATH = "/effects/base/platform/suggested_command.ts";
 const CLONE_COMMAND = /^deno (?:task|run -A effects\/cli\.ts) (\S+)/;
-const READ_ONLY_TASK = /^deno task (replay|explain|diff|conform)\b/;
+const READ_ONLY_TASK = /^deno task (replay|explain|diff)\b/;
 
 /** Rewrites the start of a command line that works in a clone, so that it works where raftfold was started. */
 export function suggestedCommand(line: string, installation: Installation = currentInstallation()): string {

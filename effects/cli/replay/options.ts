@@ -27,12 +27,6 @@ const recordingsHelp = "recordings of a node or cluster, or a message log";
 const testHelp = "the test to read from a message log";
 const otherVersionHelp = "another reducer version (a path or import specifier)";
 
-export const conformOptions = {
-  files: argumentList("[files...]", "conformance recordings, optionally gzipped"),
-  conformance: optional("<folder>", "a directory with more recordings to check when no file is named", text),
-  json,
-};
-
 export const replayOptions = {
   files: argumentList("[files...]", "message logs of any Raft, or recordings"),
   with: optional("<module>", `replay with ${otherVersionHelp}`, text),
@@ -165,7 +159,6 @@ export const demoOptions = {
   port: viewOptions.port,
 };
 
-export type ConformOptions = ValuesOf<typeof conformOptions>;
 export type ReplayOptions = ValuesOf<typeof replayOptions>;
 export type ExplainOptions = ValuesOf<typeof explainOptions>;
 export type DiffOptions = ValuesOf<typeof diffOptions>;

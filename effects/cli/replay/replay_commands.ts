@@ -1,7 +1,6 @@
 // The definitions and help texts of the replay commands.
 import { type AnyCommand, command } from "../command.ts";
 import {
-  conformOptions,
   demoOptions,
   diffOptions,
   explainOptions,
@@ -11,21 +10,6 @@ import {
   shrinkOptions,
   viewOptions,
 } from "./options.ts";
-
-export const conformCommand = command({
-  name: "conform",
-  summary: "compare the reducer with recorded transitions",
-  description:
-    "Runs the reducer on each state and input recorded from etcd-io/raft, and reports where the outcome differs. " +
-    "Without files, checks a clone's tests/recordings.",
-  examples: [
-    "deno task conform",
-    "deno task conform tests/recordings/examples.jsonl.gz",
-    "deno task conform --json run.jsonl",
-  ],
-  parameters: conformOptions,
-  load: async () => (await import("./check_conformance.ts")).conform,
-});
 
 export const replayCommand = command({
   name: "replay",
@@ -168,7 +152,6 @@ export const demoCommand = command({
 
 /** All replay commands, in the order that `--help` lists them. */
 export const replayCommands: readonly AnyCommand[] = [
-  conformCommand,
   replayCommand,
   explainCommand,
   diffCommand,

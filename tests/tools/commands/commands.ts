@@ -1,8 +1,30 @@
-// The maintainers' commands: fault injection on real processes, and benchmarks.
+// The maintainers' commands: conformance, fault injection on real processes, and benchmarks.
 import type { Command } from "commander";
 import { type AnyCommand, command } from "../../../effects/cli/command.ts";
 import type { Output } from "../../../effects/cli/terminal/output.ts";
-import { benchClusterOptions, benchOptions, failoverOptions, incidentsOptions, tortureOptions } from "./options.ts";
+import {
+  benchClusterOptions,
+  benchOptions,
+  conformOptions,
+  failoverOptions,
+  incidentsOptions,
+  tortureOptions,
+} from "./options.ts";
+
+export const conformCommand = command({
+  name: "conform",
+  summary: "compare the reducer with recorded transitions",
+  description:
+    "Runs the reducer on each state and input recorded from etcd-io/raft, and reports where the outcome differs. " +
+    "Without files, checks tests/recordings.",
+  examples: [
+    "deno task conform",
+    "deno task conform tests/recordings/examples.jsonl.gz",
+    "deno task conform --json run.jsonl",
+  ],
+  parameters: conformOptions,
+  load: async () => (await import("../../conformance/conform.ts")).conform,
+});
 
 export const tortureCommand = command({
   name: "torture",
@@ -76,6 +98,7 @@ const benchCommand = command({
 
 /** In help order. */
 export const toolCommands: readonly AnyCommand[] = [
+  conformCommand,
   tortureCommand,
   failoverCommand,
   incidentsCommand,

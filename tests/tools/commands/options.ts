@@ -11,6 +11,7 @@ import {
 } from "../../../effects/cli/option_parsers.ts";
 import {
   argument,
+  argumentList,
   flag,
   json,
   optional,
@@ -159,3 +160,11 @@ export const benchOptions = {
 };
 
 export type BenchOptions = ValuesOf<typeof benchOptions>;
+
+export const conformOptions = {
+  files: argumentList("[files...]", "conformance recordings, optionally gzipped"),
+  conformance: optional("<folder>", "a directory with more recordings to check when no file is named", text),
+  json,
+};
+
+export type ConformOptions = ValuesOf<typeof conformOptions>;

@@ -1,5 +1,5 @@
 // Tracks a node's recorded state by applying each line's delta, independently of the reducer.
-import type { Entry } from "../../../core/mod.ts";
+import type { Entry } from "../../core/mod.ts";
 import { type RunCache, toEntry } from "./entries.ts";
 import type { RecordedSnapshot } from "./recorded_message.ts";
 import type {

@@ -2,10 +2,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { configuration } from "../../../core/configuration.ts";
-import { idOrNone } from "../../../core/entry.ts";
-import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
-import { addInflight, NO_INFLIGHTS } from "../../../core/inflights.ts";
+import { configuration } from "../../core/configuration.ts";
+import { idOrNone } from "../../core/entry.ts";
+import { withEtcdStalls } from "../../core/etcd_quirks.ts";
+import { addInflight, NO_INFLIGHTS } from "../../core/inflights.ts";
 import {
   type Common,
   type Configuration,
@@ -18,14 +18,14 @@ import {
   type Progress,
   type ReadRequest,
   type Votes,
-} from "../../../core/mod.ts";
+} from "../../core/mod.ts";
 import { type RunCache, toRecordedConfig, toSnapshot } from "./entries.ts";
 import type { ExpectedLog, ExpectedState } from "./expected.ts";
 import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
-import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
-import { isEqual } from "../common/difference.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../core/roles.ts";
+import { isEqual } from "../../effects/replay/common/difference.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
 export function toNode(expected: ExpectedState, cache: RunCache): Either<string, Node> {

@@ -2,9 +2,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import { reasonOf } from "../../base/problem.ts";
-import { isInstance } from "../../base/realm.ts";
-import { describeErrors } from "../../json/errors.ts";
+import { reasonOf } from "../../effects/base/problem.ts";
+import { isInstance } from "../../effects/base/realm.ts";
+import { describeErrors } from "../../effects/json/errors.ts";
 import { type Line, LINE_CODECS } from "./recorded.ts";
 
 /** Parses one line, or describes what is wrong with it. */

@@ -1,6 +1,6 @@
 // Recorded node states and deltas.
 import * as t from "io-ts";
-import { Count, exactly } from "../../base/input/json.ts";
+import { Count, exactly } from "../../effects/base/input/json.ts";
 import { RecordedConfig, RecordedEntry, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";
 
 export type RecordedRole = "follower" | "preCandidate" | "candidate" | "leader";

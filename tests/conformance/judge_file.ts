@@ -1,11 +1,11 @@
 // Checks a reducer against an etcd-io/raft recording: every start, transition and `Ready`.
 import * as E from "fp-ts/lib/Either.js";
-import type { Effect, Outbox } from "../../../core/mod.ts";
-import { BadInput } from "../../base/input/bad_input.ts";
+import type { Effect, Outbox } from "../../core/mod.ts";
+import { BadInput } from "../../effects/base/input/bad_input.ts";
 import { parseLine } from "./parse_line.ts";
-import type { ReadCount } from "../../base/input/read_count.ts";
-import { readLines } from "../../base/input/reader.ts";
-import { isBlank } from "../../base/input/text_lines.ts";
+import type { ReadCount } from "../../effects/base/input/read_count.ts";
+import { readLines } from "../../effects/base/input/reader.ts";
+import { isBlank } from "../../effects/base/input/text_lines.ts";
 import { RunCache } from "./entries.ts";
 import type { HeaderLine, Line, LoadLine, ReadyLine, TransitionLine } from "./recorded.ts";
 import {

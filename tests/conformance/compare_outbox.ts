@@ -1,7 +1,7 @@
 // Compares a step's effects with the recorded messages, reads, error and configuration.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Entry } from "../../../core/entry.ts";
+import type { Entry } from "../../core/entry.ts";
 import {
   type Fault,
   type Message,
@@ -13,9 +13,9 @@ import {
   proposal,
   type Refused,
   type Rejected,
-} from "../../../core/mod.ts";
-import { toBase64 } from "../../base/bytes.ts";
-import { isEqual } from "../common/difference.ts";
+} from "../../core/mod.ts";
+import { toBase64 } from "../../effects/base/bytes.ts";
+import { isEqual } from "../../effects/replay/common/difference.ts";
 import type { Differences } from "./difference.ts";
 import {
   describeEntry,

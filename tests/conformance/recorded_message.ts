@@ -1,6 +1,6 @@
 // Recorded messages and entries. Zero and empty message fields are omitted.
 import * as t from "io-ts";
-import { Base64, Count, exactly } from "../../base/input/json.ts";
+import { Base64, Count, exactly } from "../../effects/base/input/json.ts";
 
 /** An explicit `normal` differs from an absent type only in its encoded size. */
 export type RecordedEntryType = "normal" | "confChange" | "confChangeV2";

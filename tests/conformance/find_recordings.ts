@@ -1,16 +1,11 @@
 // Finds the conformance recordings that are used when no file is named.
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { BadInput } from "../../base/input/bad_input.ts";
+import { BadInput } from "../../effects/base/input/bad_input.ts";
 
-/** The recordings in the repository. Published packages have none. */
-export async function shippedRecordings(): Promise<readonly string[]> {
-  const url = new URL("../../../tests/recordings", import.meta.url);
-  const files = url.protocol === "file:" ? await recordingsIn(relative(".", fileURLToPath(url)) || ".") : [];
-  if (files.length > 0) return files;
-  throw new BadInput(
-    "No files were given. Pass message logs or recordings; the examples are only in a clone of the repository.",
-  );
+/** The recordings in the repository. */
+export function shippedRecordings(): Promise<readonly string[]> {
+  return recordingsIn(relative(".", fileURLToPath(new URL("../recordings", import.meta.url))) || ".");
 }
 
 /** The recordings below `folder`, if one is given. */

@@ -1,13 +1,13 @@
 // Converts entries, snapshots and configurations to and from their recorded form.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { NO_MEMBERS } from "../../../core/configuration.ts";
-import type { Bytes } from "../../../core/entry.ts";
-import { NO_BYTES, varintSize } from "../../../core/entry.ts";
-import type { Ticket } from "../../../core/message.ts";
-import type { ConfChange, ConfigurationIds, Entry, EntryType, NodeId, Proposal, Snapshot } from "../../../core/mod.ts";
-import type { HardState } from "../../../core/outbox.ts";
-import { fromBase64, toBase64 } from "../../base/bytes.ts";
+import { NO_MEMBERS } from "../../core/configuration.ts";
+import type { Bytes } from "../../core/entry.ts";
+import { NO_BYTES, varintSize } from "../../core/entry.ts";
+import type { Ticket } from "../../core/message.ts";
+import type { ConfChange, ConfigurationIds, Entry, EntryType, NodeId, Proposal, Snapshot } from "../../core/mod.ts";
+import type { HardState } from "../../core/outbox.ts";
+import { fromBase64, toBase64 } from "../../effects/base/bytes.ts";
 import type { RecordedHardState } from "./recorded.ts";
 import type { RecordedConfChange, RecordedConfig, RecordedEntry, RecordedSnapshot } from "./recorded_message.ts";
 

@@ -1,5 +1,5 @@
 // The results of a conformance check.
-import type { RoleChanged } from "../../../core/mod.ts";
+import type { RoleChanged } from "../../core/mod.ts";
 import type { Difference } from "./difference.ts";
 import { MAX_EXCLUDED_SHARE, type RuleName } from "./exclusions.ts";
 import type { RunKind } from "./recorded.ts";

@@ -1,8 +1,8 @@
 // The rules that exclude a transition from the conformance check. They are consulted only after a difference is found.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Node } from "../../../core/mod.ts";
-import { isEqual } from "../common/difference.ts";
+import type { Node } from "../../core/mod.ts";
+import { isEqual } from "../../effects/replay/common/difference.ts";
 import type { Difference } from "./difference.ts";
 import type { ExpectedState } from "./expected.ts";
 import { type RunCache, toEntry } from "./entries.ts";

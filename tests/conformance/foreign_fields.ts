@@ -1,6 +1,6 @@
 // Foreign fields: fields that are invalid for a message's type. Correct nodes never send them. etcd forwards or stores
 // them unread, and the reducer's messages cannot represent them.
-import { fromBase64 } from "../../base/bytes.ts";
+import { fromBase64 } from "../../effects/base/bytes.ts";
 import type { RecordedEntry, RecordedMessage, RecordedMessageType } from "./recorded_message.ts";
 
 type Field = keyof RecordedMessage;

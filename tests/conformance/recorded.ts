@@ -1,6 +1,6 @@
 // The JSON lines of an etcd-io/raft recording. A line's fields determine its kind.
 import * as t from "io-ts";
-import { Base64, Count, exactly } from "../../base/input/json.ts";
+import { Base64, Count, exactly } from "../../effects/base/input/json.ts";
 import { RecordedConfChange, RecordedConfig, RecordedMessage, RecordedSnapshot } from "./recorded_message.ts";
 import { RecordedDelta, type RecordedRole, RecordedState } from "./recorded_state.ts";
 

@@ -2,10 +2,10 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { draft } from "../../../core/draft.ts";
-import { type Effect, type Message, type Node, type Outbox, type Step, step as coreStep } from "../../../core/mod.ts";
-import { NO_EFFECTS } from "../../../core/outbox.ts";
-import { isInstance } from "../../base/realm.ts";
+import { draft } from "../../core/draft.ts";
+import { type Effect, type Message, type Node, type Outbox, type Step, step as coreStep } from "../../core/mod.ts";
+import { NO_EFFECTS } from "../../core/outbox.ts";
+import { isInstance } from "../../effects/base/realm.ts";
 import { compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareInit, compareNode } from "./compare_node.ts";
 import { compareReady, PendingReady } from "./pending_ready.ts";

@@ -3,24 +3,19 @@ import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, asser
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
 import { fileURLToPath } from "node:url";
-import { shippedRecordings } from "../../effects/cli/replay/recordings.ts";
-import { conformCommand, replayCommand } from "../../effects/cli/replay/replay_commands.ts";
+import { shippedRecordings } from "./find_recordings.ts";
+import { conformCommand } from "../tools/commands/commands.ts";
+import { replayCommand } from "../../effects/cli/replay/replay_commands.ts";
 import { main } from "../../effects/cli.ts";
 import { decodeConfChange, type Message, type Node, type Step, step } from "../../core/mod.ts";
-import { parseLine } from "../../effects/replay/etcd/parse_line.ts";
-import { RunCache, toConfChange, toEntry } from "../../effects/replay/etcd/entries.ts";
-import { MAX_EXCLUDED_SHARE } from "../../effects/replay/etcd/exclusions.ts";
-import { Judge, judgeFile } from "../../effects/replay/etcd/judge_file.ts";
+import { parseLine } from "./parse_line.ts";
+import { RunCache, toConfChange, toEntry } from "./entries.ts";
+import { MAX_EXCLUDED_SHARE } from "./exclusions.ts";
+import { Judge, judgeFile } from "./judge_file.ts";
 import { readLines } from "../../effects/base/input/reader.ts";
-import type { Line } from "../../effects/replay/etcd/recorded.ts";
-import { RecordedEntry } from "../../effects/replay/etcd/recorded_message.ts";
-import {
-  emptyReport,
-  exclusionLimitErrors,
-  isPassing,
-  type Report,
-  tallyOf,
-} from "../../effects/replay/etcd/report.ts";
+import type { Line } from "./recorded.ts";
+import { RecordedEntry } from "./recorded_message.ts";
+import { emptyReport, exclusionLimitErrors, isPassing, type Report, tallyOf } from "./report.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
@@ -67,7 +62,7 @@ test("replay refuses these recordings, and does not take them for a message log"
 
 test("--json prints the whole report as one object", async () => {
   const output = new CapturedOutput();
-  assertEquals(await main(["conform", "--json", EXAMPLES], output), 0);
+  assertEquals(await conformCommand.run({ files: [EXAMPLES], json: true }, output), 0);
   assertEquals(output.lines.length, 1);
   const { total, disagreements } = JSON.parse(output.lines[0]);
   assertEquals(total.transitions, { total: 2681, agree: 2681, excluded: 0, disagree: 0 });
@@ -462,9 +457,9 @@ test("gzip is detected by content, not by file name", async () => {
 });
 
 test("a usage error exits 2, and help exits 0", async () => {
-  assertEquals(await main(["conform", "--nonsense"], new CapturedOutput()), 2);
+  assertEquals(await main(["replay", "--nonsense"], new CapturedOutput()), 2);
   assertEquals(await main(["nonsense"], new CapturedOutput()), 2);
-  for (const args of [["--help"], ["conform", "--help"], ["replay", "--help"]]) {
+  for (const args of [["--help"], ["replay", "--help"]]) {
     const output = new CapturedOutput();
     assertEquals(await main(args, output), 0);
     if (args.length > 1) assertMatch(output.lines.join("\n"), /Examples:\n {2}deno task /);
@@ -473,14 +468,15 @@ test("a usage error exits 2, and help exits 0", async () => {
 
 releaseTest("the CLI needs only read permission", async () => {
   const cli = fileURLToPath(new URL("../../effects/cli.ts", import.meta.url));
+  const tools = fileURLToPath(new URL("../tools/main.ts", import.meta.url));
   const run = async (...args: readonly string[]) => {
-    const { code, stdout, stderr } = await runDeno(["run", "--no-prompt", "--allow-read", cli, ...args]);
+    const { code, stdout, stderr } = await runDeno(["run", "--no-prompt", "--allow-read", ...args]);
     return { code, out: stdout, err: stderr };
   };
-  const good = await run("conform", EXAMPLES);
+  const good = await run(tools, "conform", EXAMPLES);
   assertEquals(good.code, 0, good.err);
   assertMatch(good.out, /^TOTAL: 2681 transitions, 2681 agree, 0 excluded, 0 disagree$/m);
-  const bad = await run("replay", `${RECORDINGS}nothing.jsonl`);
+  const bad = await run(cli, "replay", `${RECORDINGS}nothing.jsonl`);
   assertEquals([bad.code, bad.out], [2, ""]);
   assertMatch(bad.err, /nothing\.jsonl: there is no such file\. Check the path\.\n$/);
 });

@@ -6,9 +6,9 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import { isLearner } from "../../../core/configuration.ts";
-import { proposal } from "../../../core/entry.ts";
-import { listInflights } from "../../../core/inflights.ts";
+import { isLearner } from "../../core/configuration.ts";
+import { proposal } from "../../core/entry.ts";
+import { listInflights } from "../../core/inflights.ts";
 import {
   type Entry,
   type Leader,
@@ -19,8 +19,8 @@ import {
   type ReadRequest,
   type Snapshot,
   start,
-} from "../../../core/mod.ts";
-import { toBase64 } from "../../base/bytes.ts";
+} from "../../core/mod.ts";
+import { toBase64 } from "../../effects/base/bytes.ts";
 import { compareMessages, type MessageFields, toMessageFields } from "./compare_outbox.ts";
 import type { Differences } from "./difference.ts";
 import {

@@ -2,11 +2,11 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { Difference } from "../../replay/etcd/difference.ts";
-import { RULES } from "../../replay/etcd/exclusions.ts";
-import type { ReadCount } from "../../base/input/read_count.ts";
-import { checkFile } from "../../base/input/reader.ts";
-import { judgeFile } from "../../replay/etcd/judge_file.ts";
+import type { Difference } from "./difference.ts";
+import { RULES } from "./exclusions.ts";
+import type { ReadCount } from "../../effects/base/input/read_count.ts";
+import { checkFile } from "../../effects/base/input/reader.ts";
+import { judgeFile } from "./judge_file.ts";
 import {
   addReport,
   type Disagreement,
@@ -16,12 +16,12 @@ import {
   type Report,
   type Summary,
   type Tally,
-} from "../../replay/etcd/report.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
-import type { ExitCode } from "../exit_code.ts";
-import { type Output, type Progress, withProgress } from "../terminal/output.ts";
-import type { ConformOptions } from "./options.ts";
-import { allRecordings, shippedRecordings } from "./recordings.ts";
+} from "./report.ts";
+import { attempt, type Problem } from "../../effects/base/problem.ts";
+import type { ExitCode } from "../../effects/cli/exit_code.ts";
+import { type Output, type Progress, withProgress } from "../../effects/cli/terminal/output.ts";
+import type { ConformOptions } from "../tools/commands/options.ts";
+import { allRecordings, shippedRecordings } from "./find_recordings.ts";
 
 interface ConformanceResult {
   readonly files: readonly { readonly file: string; readonly report: Report }[];

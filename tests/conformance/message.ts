@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { HostMessage, Message, Node, NodeId } from "../../../core/mod.ts";
+import type { HostMessage, Message, Node, NodeId } from "../../core/mod.ts";
 import { NO_SNAPSHOT, type RunCache, toEntries, toProposals, toSnapshot } from "./entries.ts";
 import { isValidReadContext } from "./foreign_fields.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
