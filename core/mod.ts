@@ -120,7 +120,7 @@
  * | choosing a successor | `succession.ts` |
  * | elections during a membership change | `commit_notice.ts` |
  *
- * `role_changed.ts`, `handled.ts`, `send.ts`, `draft.ts` and `bytes.ts` are helpers. `fp_ts.ts`
+ * `role_changed.ts`, `handled.ts`, `send.ts`, `message_origin.ts`, `draft.ts` and `bytes.ts` are helpers. `fp_ts.ts`
  * imports the modules `Either` and `Option` of fp-ts as `E` and `O`.
  *
  * `etcd_quirks.ts` lets old recordings replay, and `arguments/` checks options, also for the shells. The

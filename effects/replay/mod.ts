@@ -13,7 +13,7 @@
  *
  * @module
  */
-export { linesOfSentences, type Sentence } from "./common/sentence.ts";
+export { linesOfSentences, type Sentence } from "../describe/sentence.ts";
 export { firstDifference } from "./edit/first_difference.ts";
 export { EditError, forkRun } from "./edit/fork.ts";
 export { forkTimeline } from "./edit/fork_timeline.ts";
@@ -31,11 +31,11 @@ export { openTimeline } from "./timeline/open_timeline.ts";
 // The types that those signatures need.
 export type { Version } from "../wire/version.ts";
 export type { Disruption, Link, TimedDisruption } from "./common/disruption.ts";
-export type { Difference, StepDifference } from "./common/difference.ts";
+export type { Difference, StepDifference } from "../describe/difference.ts";
 export type { FirstDifference } from "./edit/first_difference.ts";
 export type { Edits } from "./edit/fork.ts";
 export type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions, TimelineEdits } from "./edit/forked.ts";
-export type { MinimizeOptions } from "./edit/minimize.ts";
+export type { MinimizeOptions } from "../base/collections/minimize.ts";
 export type { ScriptLine } from "./edit/script.ts";
 export type { Objection, Property, ShrinkOptions, Shrunken, StepCheck } from "./edit/shrink.ts";
 export type { DescribeOptions, Describer } from "./explain/describe_entry.ts";

@@ -2,7 +2,7 @@
 // symmetries are derived from this table.
 //
 // To add a message, declare it in `core/message.ts`, handle it in `core/step.ts`, `follower.ts`, `candidate.ts` and
-// `leader.ts`, list its tag and fields here, and describe it in `effects/replay/common/describe.ts`. The compiler
+// `leader.ts`, list its tag and fields here, and describe it in `effects/describe/describe.ts`. The compiler
 // enforces each step.
 //
 // The most frequent messages also have specialized code. Each such place lists the fields that it handles with

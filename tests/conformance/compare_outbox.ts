@@ -15,7 +15,7 @@ import {
   type Rejected,
 } from "../../core/mod.ts";
 import { toBase64 } from "../../effects/base/bytes.ts";
-import { isEqual } from "../../effects/replay/common/difference.ts";
+import { isEqual } from "../../effects/describe/difference.ts";
 import type { Differences } from "./difference.ts";
 import {
   describeEntry,

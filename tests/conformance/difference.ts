@@ -1,6 +1,6 @@
 // Where the reducer and a recording differ.
 import type { NodeId } from "../../core/entry.ts";
-import { isEqual } from "../../effects/replay/common/difference.ts";
+import { isEqual } from "../../effects/describe/difference.ts";
 
 /**
  * A field in which the reducer's result differs from the recording.

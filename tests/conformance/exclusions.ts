@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Node } from "../../core/mod.ts";
-import { isEqual } from "../../effects/replay/common/difference.ts";
+import { isEqual } from "../../effects/describe/difference.ts";
 import type { Difference } from "./difference.ts";
 import type { ExpectedState } from "./expected.ts";
 import { type RunCache, toEntry } from "./entries.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { idOrNone } from "../../core/entry.ts";
 import type { Apply, Entry, HardState, Node, Outbox, Persist, Snapshot } from "../../core/mod.ts";
-import { isEqual } from "../../effects/replay/common/difference.ts";
+import { isEqual } from "../../effects/describe/difference.ts";
 import type { Differences } from "./difference.ts";
 import { describeEntry, toRecordedHardState, toRecordedId, toRecordedSnapshot } from "./entries.ts";
 import type { ReadyLine, RecordedBookkeeping, RecordedRawNode } from "./recorded.ts";

@@ -25,7 +25,7 @@ import { toMessage } from "./message.ts";
 import type { RecordedMessage } from "./recorded_message.ts";
 import type { RecordedOptions, RecordedProgress } from "./recorded_state.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../core/roles.ts";
-import { isEqual } from "../../effects/replay/common/difference.ts";
+import { isEqual } from "../../effects/describe/difference.ts";
 
 /** Builds the node for a recorded state, or explains why the reducer's types cannot represent it. */
 export function toNode(expected: ExpectedState, cache: RunCache): Either<string, Node> {

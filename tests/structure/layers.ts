@@ -13,13 +13,20 @@ const LAYERS = [
   "effects/embedded/",
   "effects/history/",
   "effects/kv/",
+  "effects/describe/",
   "effects/replay/",
   "effects/testing/",
   "effects/cli/",
 ];
 
-/** Other layers may import only the `mod.ts` of these layers, so that file lists all that they depend on. */
-const ROOMS = ["effects/embedded/", "effects/history/"];
+/**
+ * Other layers may import only the `mod.ts` of a room, so that file lists all that they depend on. Importing a module
+ * loads all that it exports, so a room has further entries where `mod.ts` alone would make a program start more slowly.
+ */
+const ROOMS: Readonly<Record<string, readonly string[]>> = {
+  "effects/embedded/": [],
+  "effects/history/": [],
+};
 
 /** Neither shell imports the other. The order above already keeps `effects/host/` from importing `effects/runtime/`. */
 const SHELLS = { small: "effects/host/", large: "effects/runtime/" };
@@ -38,6 +45,7 @@ const BASE_LAYERS = [
   "problem.ts",
   "version.ts",
   "words.ts",
+  "collections/",
   "clock/",
   "random/",
   "options/",
@@ -134,8 +142,10 @@ function whyOtherShell(path: string, imported: string): string | null {
 }
 
 function whyPrivate(path: string, imported: string): string | null {
-  const room = ROOMS.find((room) => imported.startsWith(room) && !path.startsWith(room));
-  return room === undefined || imported === `${room}mod.ts` ? null : `other layers import only ${room}mod.ts.`;
+  const room = Object.keys(ROOMS).find((room) => imported.startsWith(room) && !path.startsWith(room));
+  if (room === undefined) return null;
+  const entries = ["mod.ts", ...ROOMS[room]].map((entry) => room + entry);
+  return entries.includes(imported) ? null : `other layers import only ${entries.join(", ")}.`;
 }
 
 /** Null if `path` may import `imported`, or if one of them is outside `directory`. */

@@ -3,6 +3,7 @@ import "../base/abortable_test.ts";
 import "../base/clock/simulated_clock_test.ts";
 import "../base/clock/system_clock_test.ts";
 import "../base/clock/turn_time_test.ts";
+import "../base/collections/minimize_test.ts";
 import "../base/disk/disk_test.ts";
 import "../base/disk/memory_disk_test.ts";
 import "../base/input/data_folder_test.ts";

@@ -4,7 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { explainIndex } from "../../replay/explain/entry.ts";
 import { explainLeadership } from "../../replay/explain/leadership.ts";
-import { linesOfSentences } from "../../replay/common/sentence.ts";
+import { linesOfSentences } from "../../describe/sentence.ts";
 import { openTimeline } from "../../replay/timeline/open_timeline.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import type { Problem } from "../../base/problem.ts";

@@ -1,8 +1,8 @@
 // What `replay` prints about message logs, as text and as JSON.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { many } from "../../replay/common/describe.ts";
-import { linesOfSentences } from "../../replay/common/sentence.ts";
+import { many } from "../../describe/describe.ts";
+import { linesOfSentences } from "../../describe/sentence.ts";
 import { describeNode } from "../../replay/explain/step.ts";
 import type { Joining } from "../../replay/message_log/check/checked_log.ts";
 import {

@@ -1,5 +1,5 @@
 // What `replay` prints about node recordings, as text and as JSON.
-import { inWords, many } from "../../replay/common/describe.ts";
+import { inWords, many } from "../../describe/describe.ts";
 import { describeWrongStep, type WrongStep, wrongStepToJson } from "../../replay/edit/wrong_step.ts";
 import { describePlace } from "../../replay/recording/record.ts";
 import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";

@@ -2,8 +2,8 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { many } from "../../replay/common/describe.ts";
-import { Narrator, type Sentence } from "../../replay/common/sentence.ts";
+import { many } from "../../describe/describe.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import type { KnownElsewhere } from "../../replay/explain/findings.ts";
 import { isDated, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
 import { formatNote, type LogIncident, type LogNote, LogNotes } from "../../replay/explain/log_notes.ts";

@@ -15,7 +15,7 @@ import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeli
 import { decodeAnyMessage } from "../../replay/message_log/formats/native/any_message.ts";
 import type { Reducer, Run } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem, reasonOf } from "../../base/problem.ts";
 import { capital, nodesInWords } from "../../base/words.ts";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
 import type { LogStory } from "../../replay/message_log/check/checked_log.ts";
 import { describeJoining } from "../../replay/message_log/report/report.ts";

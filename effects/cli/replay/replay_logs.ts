@@ -3,7 +3,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { stoppedBy } from "../../replay/common/disruption.ts";
 import { isOmission } from "../../replay/message_log/events/notes.ts";
 import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";

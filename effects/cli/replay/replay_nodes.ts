@@ -2,7 +2,7 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { DetailedReplay, withExpected, withGuess, type WrongStep } from "../../replay/edit/wrong_step.ts";
 import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
 import type { CutEnd } from "../../replay/recording/replayed.ts";

@@ -1,5 +1,5 @@
 // The table of statistics at the end of `replay`.
-import { inWords, many } from "../../replay/common/describe.ts";
+import { inWords, many } from "../../describe/describe.ts";
 import type { RunSummary } from "../../replay/recording/summary.ts";
 
 /** A label and its value. An empty label continues the previous row. */

@@ -13,7 +13,7 @@ import { findRecordings } from "../../replay/open/find_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import type { Reducer } from "../../replay/recording/run.ts";
 import { linesOfRuns } from "../../replay/recording/write_run.ts";
-import { Tries } from "../../replay/edit/minimize.ts";
+import { Tries } from "../../base/collections/minimize.ts";
 import { eventsOfTimeline, withFinalTicks } from "../../replay/edit/run_events.ts";
 import { shortenRun } from "../../replay/edit/scenario/keep_property.ts";
 import { eventsOfScript, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../replay/edit/script.ts";
@@ -29,7 +29,7 @@ import {
 import { describeLine, type PropertyForm, testOf } from "../../replay/edit/test_file.ts";
 import { writeLog } from "../../replay/edit/write_log.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";

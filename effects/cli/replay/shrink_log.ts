@@ -1,10 +1,10 @@
 // `shrink` without a property: turns a failing message log into a small one, tells its steps, and says how to test the fix.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { describeMessage, many, position, roleInWords } from "../../replay/common/describe.ts";
-import { isFromPeer } from "../../replay/common/message_origin.ts";
-import { linesOfSentences } from "../../replay/common/sentence.ts";
+import { describeMessage, many, position, roleInWords } from "../../describe/describe.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
+import { linesOfSentences } from "../../describe/sentence.ts";
 import { type ExcerptContext, type LogFile, shrinkToExcerpt } from "../../replay/edit/excerpt.ts";
-import { Tries } from "../../replay/edit/minimize.ts";
+import { Tries } from "../../base/collections/minimize.ts";
 import { eventsOfLog, type RunEvent } from "../../replay/edit/run_events.ts";
 import { shrinkByPlaying } from "../../replay/edit/scenario/keep_finding.ts";
 import { type Target, targetOf } from "../../replay/edit/target.ts";

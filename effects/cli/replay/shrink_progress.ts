@@ -2,7 +2,7 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import type { Problem } from "../../base/problem.ts";
 import { terminalRenderer } from "../terminal/drawing.ts";
 import { type Output, withProgress } from "../terminal/output.ts";

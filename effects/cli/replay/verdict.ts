@@ -1,5 +1,5 @@
 // The last line of `replay`, and the exit code that goes with it.
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import type { Omission } from "../../replay/message_log/events/notes.ts";
 import type { LogReport, VerdictCause } from "../../replay/message_log/report/report.ts";
 import type { SkippedFile } from "../../replay/open/read_recordings.ts";

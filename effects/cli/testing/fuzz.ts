@@ -1,6 +1,6 @@
 // `fuzz`: runs a Raft implementation in any language under seeded faults.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { attempt, type Problem, reasonOf } from "../../base/problem.ts";
 import { FuzzFailure, PROGRAM_OUTPUTS, UNREPEATABLE } from "../../testing/fuzz/failure.ts";
 import { fuzzSubject, planOf } from "../../testing/fuzz/fuzz_raft.ts";

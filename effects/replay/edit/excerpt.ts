@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { groupBy } from "../../base/group_by.ts";
 import { attempt } from "../../base/problem.ts";
 import { describeViolation } from "../checks/safety/describe_violation.ts";
-import { isFromPeer } from "../common/message_origin.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import { detached } from "../message_log/events/log_event.ts";
 import { RECORDED_HEADER } from "../message_log/formats/native/log_line.ts";
 import { replayLogs } from "../message_log/read_log.ts";
@@ -17,7 +17,7 @@ import {
   runPasses,
   type SavedLog,
 } from "../message_log/lines/saved_log.ts";
-import { partsOf, type Tries } from "./minimize.ts";
+import { partsOf, type Tries } from "../../base/collections/minimize.ts";
 import { eventsOfLog } from "./run_events.ts";
 import { scenarioOf, wasSent } from "./scenario/scenario.ts";
 import { beginsAlike, citedLines, countNewKinds, type Target, targetOf, withoutNewKinds } from "./target.ts";

@@ -5,7 +5,13 @@ import type { Outbox } from "../../../core/outbox.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
 import type { Payloads } from "../recording/payload.ts";
 import { StepChecks } from "../recording/step_checks.ts";
-import { type Difference, differencesOf, isEqual, type StepDifference, stepDifferences } from "../common/difference.ts";
+import {
+  type Difference,
+  differencesOf,
+  isEqual,
+  type StepDifference,
+  stepDifferences,
+} from "../../describe/difference.ts";
 import { type Reducer, type Run, type RunStep, stepsOf } from "../recording/run.ts";
 
 /** The first difference between two runs. */

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { entryOf } from "../common/entry_of.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 import { isEqual } from "../message_log/fold/host_contract/recent_steps.ts";
 import { EXACT_TIMES } from "../message_log/translate.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";

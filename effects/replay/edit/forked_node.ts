@@ -12,7 +12,7 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf } from "../../host/pure_host.ts";
 import { toBase64 } from "../../base/bytes.ts";
 import { encode, writeMessage } from "../../wire/mod.ts";
-import { isSelfAddressed } from "../common/message_origin.ts";
+import { isSelfAddressed } from "../../../core/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
 import { type Crash, type Disk, diskOf, type Recovery, withWrite } from "./recovery.ts";
 

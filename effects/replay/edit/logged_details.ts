@@ -2,7 +2,7 @@
 // timeline again, so that `replay` finds the same in a log that is written from those events.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
-import { pushTo } from "../common/push_to.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import type { Findings } from "../message_log/report/findings.ts";
 import { isJustStarted } from "../message_log/fold/host_contract/watcher.ts";
 import type { AppliedCommand } from "../message_log/events/log_event.ts";

@@ -7,13 +7,13 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
-import { differencesOf } from "../common/difference.ts";
+import { differencesOf } from "../../describe/difference.ts";
 import { hasSameMembers } from "../message_log/fold/host_contract/membership.ts";
 import { ForkedNode, messageKey, type Write } from "./forked_node.ts";
 import { type Origin, RecordedHosts, repeatState } from "./recorded_hosts.ts";
 import { FROM_DURABLE_DISK, recover } from "./recovery.ts";
 import { eventsOfTimeline, type RunEvent } from "./run_events.ts";
-import { isFromPeer, isSelfAddressed } from "../common/message_origin.ts";
+import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
 import { type Input, type Reducer, type Run, runOf } from "../recording/run.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 

@@ -13,10 +13,10 @@ import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, FUNCTION, NON_NEGATIVE } from "../../base/options/types.ts";
 import { isInstance } from "../../base/realm.ts";
 import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
-import { differencesOf } from "../common/difference.ts";
-import { isFromPeer } from "../common/message_origin.ts";
+import { differencesOf } from "../../describe/difference.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import type { Reducer } from "../recording/run.ts";
-import { type MinimizeOptions, minimizeWith, Tries } from "./minimize.ts";
+import { type MinimizeOptions, minimizeWith, Tries } from "../../base/collections/minimize.ts";
 import { play, type Script, type ScriptLine, type ScriptStart, type ScriptStep } from "./script.ts";
 
 /** A step as a property sees it. */

@@ -2,7 +2,7 @@
 import { Log } from "../../../core/log.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Script, ScriptLine } from "./script.ts";
-import { describeMessage } from "../common/describe.ts";
+import { describeMessage } from "../../describe/describe.ts";
 
 /**
  * The form of the property's export: a function of each step, a factory, or a `Check`. "same" requires another reducer

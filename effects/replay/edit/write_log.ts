@@ -2,9 +2,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { entryOf } from "../common/entry_of.ts";
-import { isFromPeer } from "../common/message_origin.ts";
-import { pushTo } from "../common/push_to.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import { isEmpty } from "../message_log/parse/process_log.ts";
 import { MAX_TICKS } from "../message_log/formats/native/log_reader.ts";
 import { type LogTraits, LogWriter } from "../message_log/formats/native/log_writer.ts";

@@ -21,10 +21,10 @@ import {
   differenceToJson,
   type StepDifference,
   stepDifferences,
-} from "../common/difference.ts";
+} from "../../describe/difference.ts";
 import { guess, type UnknownOutcome } from "./guess.ts";
 import type { Reducer } from "../recording/run.ts";
-import { describeEffect, describeMessage } from "../common/describe.ts";
+import { describeEffect, describeMessage } from "../../describe/describe.ts";
 
 /** A step that diverges from the recording. */
 export interface WrongStep {

@@ -8,10 +8,10 @@ import {
   many,
   position,
   whyIgnored,
-} from "../common/describe.ts";
-import { pushTo } from "../common/push_to.ts";
+} from "../../describe/describe.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline/timeline.ts";
-import { formatSteps, Narrator, type Sentence } from "../common/sentence.ts";
+import { formatSteps, Narrator, type Sentence } from "../../describe/sentence.ts";
 import { findOverwrittenEntries } from "../timeline/index/commits.ts";
 import { finalLeaders } from "../timeline/index/leaders.ts";
 import { laterRun, runsOfNode } from "../timeline/index/runs.ts";

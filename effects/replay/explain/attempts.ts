@@ -2,11 +2,11 @@
 import type { EntryId, Proposal } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { pushTo } from "../common/push_to.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeObjection, describeRejection, position } from "../common/describe.ts";
+import { describeObjection, describeRejection, position } from "../../describe/describe.ts";
 import { kvRequestIn } from "./kv_data.ts";
-import { formatSteps, type Narrator } from "../common/sentence.ts";
+import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { findWrites, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { capital, listInWords } from "../../base/words.ts";
 

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { clueIn } from "../../runtime/findings/clue.ts";
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";
-import { many } from "../common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeEntry, type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { explainIndex, knowsIndex } from "./entry.ts";
@@ -11,7 +11,7 @@ import { formatExtent, type TimeRange, timeRangeOf } from "./format_time.ts";
 import { explainKey, SLOW_WRITE_MS, writeOutcome } from "./key.ts";
 import { findKeyWrites, type KeyWrite } from "./key_writes.ts";
 import { matchingRanges, type ParsedTime, parseTimes } from "./parse_time.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { rejectionsIn } from "../timeline/index/steps.ts";
 import { listSteps } from "./step.ts";
 import { explainRange } from "./time_range.ts";

@@ -3,10 +3,10 @@ import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts"
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeConfiguration, many } from "../common/describe.ts";
+import { describeConfiguration, many } from "../../describe/describe.ts";
 import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
 import { voteResult } from "../../../core/quorum.ts";
-import type { Narrator } from "../common/sentence.ts";
+import type { Narrator } from "../../describe/sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../base/words.ts";
 import { finalLeaders } from "../timeline/index/leaders.ts";
 import { unrecordedMembers } from "../timeline/index/runs.ts";

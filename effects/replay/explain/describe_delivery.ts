@@ -1,8 +1,8 @@
 // Describes the route of a request, and why a message or a node was missing.
 import type { NodeId } from "../../../core/entry.ts";
-import { many, whyIgnored } from "../common/describe.ts";
+import { many, whyIgnored } from "../../describe/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
-import type { Narrator } from "../common/sentence.ts";
+import type { Narrator } from "../../describe/sentence.ts";
 import { capital } from "../../base/words.ts";
 import { beginsEmpty } from "../timeline/clusters.ts";
 import type { Submission } from "../timeline/index/requests.ts";

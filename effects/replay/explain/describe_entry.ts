@@ -7,8 +7,8 @@ import { type Bytes, isConfChange, type Proposal } from "../../../core/entry.ts"
 import type { OptionTable } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
 import { LeftOut } from "../recording/payload.ts";
-import { many } from "../common/describe.ts";
-import { describeTextCommand } from "../common/quoted.ts";
+import { many } from "../../describe/describe.ts";
+import { describeTextCommand } from "../../describe/quoted.ts";
 import { describeKvData } from "./kv_data.ts";
 import { listInWords } from "../../base/words.ts";
 

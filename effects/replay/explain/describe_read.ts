@@ -1,7 +1,7 @@
 // Explains the outcome of a ReadIndex request, starting from any step that received it.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import { describeRejection, many } from "../common/describe.ts";
+import { describeRejection, many } from "../../describe/describe.ts";
 import {
   describeRoute,
   HOST_NOT_NOTIFIED,
@@ -10,7 +10,7 @@ import {
   whyNotReceived,
 } from "./describe_delivery.ts";
 import { readAt, type ReadHistory, type ReadOutcome } from "../timeline/index/reads.ts";
-import { formatSteps, type Narrator } from "../common/sentence.ts";
+import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
 import { findLaterStep } from "../timeline/index/runs.ts";
 import type { SentDelivery } from "../timeline/index/steps.ts";

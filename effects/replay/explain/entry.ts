@@ -2,7 +2,7 @@
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
-import { describeRejection, position } from "../common/describe.ts";
+import { describeRejection, position } from "../../describe/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import { narrateAttempts } from "./attempts.ts";
 import { narrateApplied, narrateCommit } from "./commitment.ts";
@@ -10,7 +10,7 @@ import { DESCRIBE_OPTIONS, describeEntry, type DescribeOptions } from "./describ
 import { type EntryCopy, type EntryHistory, type IndexHistory, indexHistory } from "../timeline/index/entry_history.ts";
 import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { narrateReplication } from "./replication.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { isOver, lastRunPart } from "../timeline/index/runs.ts";
 import { describeRoute } from "./describe_delivery.ts";
 import { formatStepTime } from "./format_time.ts";

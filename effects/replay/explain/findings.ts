@@ -1,8 +1,8 @@
 // Formats the findings with which `explain` begins.
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
-import { many } from "../common/describe.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
+import { many } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { findingsOf, nextStepsOf } from "../findings/findings_of.ts";
 import { nodesInWords } from "../../base/words.ts";

@@ -1,11 +1,11 @@
 // Explains the outcome of the writes to a key.
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
-import { many, position } from "../common/describe.ts";
+import { many, position } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { explainIndex } from "./entry.ts";
 import type { KeyWrite, KeyWrites } from "./key_writes.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { commitAt } from "../timeline/index/commits.ts";
 import { findingsInRanges } from "./findings.ts";
 import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";

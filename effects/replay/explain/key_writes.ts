@@ -10,7 +10,7 @@ import { LeftOut } from "../recording/payload.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions, Describer } from "./describe_entry.ts";
-import { quoted } from "../common/quoted.ts";
+import { quoted } from "../../describe/quoted.ts";
 import { decodeKvEntry, describeKvCommand } from "./kv_data.ts";
 import { splitInline } from "../../kv/redis/inline.ts";
 import { findWrites } from "../timeline/index/requests.ts";

@@ -7,7 +7,7 @@ import type { Pair } from "../../kv/store/pair.ts";
 import { kvCommandCodec } from "../../kv/machine/command_codec.ts";
 import { decodeEnvelope, type Envelope, MAX_ENTRY_KIND } from "../../runtime/session/envelope.ts";
 import { isStamped, readStamp } from "../../runtime/session/stamp.ts";
-import { quoted } from "../common/quoted.ts";
+import { quoted } from "../../describe/quoted.ts";
 
 /** The maximum number of keys shown per command. */
 const MAX_SHOWN_KEYS = 3;

@@ -6,11 +6,11 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { nodesInWords } from "../../base/words.ts";
 import type { CheckedGroup, LogStory } from "../message_log/check/checked_log.ts";
 import { type LogEvent, peerMessageOf } from "../message_log/events/log_event.ts";
-import { addressed, many, position } from "../common/describe.ts";
+import { addressed, many, position } from "../../describe/describe.ts";
 import { describeStatus, type LoggedTimeline } from "../timeline/logged_timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { formatStepTime, type TimeRange } from "./format_time.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 
 /** Limits the sentences of one term. */
 const MAX_FACTS = 40;

@@ -4,9 +4,9 @@ import type { Message } from "../../../core/message.ts";
 import type { Effect } from "../../../core/outbox.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { NON_NEGATIVE } from "../../base/options/types.ts";
-import { isFromPeer } from "../common/message_origin.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
-import { describeMessage, describeObjection, describeRoleChange, detailsOf } from "../common/describe.ts";
+import { describeMessage, describeObjection, describeRoleChange, detailsOf } from "../../describe/describe.ts";
 
 /** Which steps to draw. */
 export interface DiagramRange {

@@ -1,11 +1,11 @@
 // Explains how an entry was replicated: which nodes hold it, and why the others do not.
 import type { NodeId } from "../../../core/entry.ts";
 import { listInWords } from "../../base/words.ts";
-import { many, position, whyIgnored } from "../common/describe.ts";
+import { many, position, whyIgnored } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
 import type { EntryCopy, EntryHistory } from "../timeline/index/entry_history.ts";
-import { formatSteps, type Narrator } from "../common/sentence.ts";
+import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { finalLeaders } from "../timeline/index/leaders.ts";
 import type { SentDelivery } from "../timeline/index/steps.ts";
 

@@ -5,7 +5,7 @@ import { campaign } from "../../../core/campaign.ts";
 import type { Message, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
-import { changesOf, describeChanged, type Difference } from "../common/difference.ts";
+import { changesOf, describeChanged, type Difference } from "../../describe/difference.ts";
 import {
   addressed,
   describeConfiguration,
@@ -18,8 +18,8 @@ import {
   many,
   position,
   roleInWords,
-} from "../common/describe.ts";
-import { describeVote, isVoteRequest } from "../common/describe_vote.ts";
+} from "../../describe/describe.ts";
+import { describeVote, isVoteRequest } from "../../describe/describe_vote.ts";
 import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 import {
   describeRoute,
@@ -31,7 +31,7 @@ import {
 import { DESCRIBE_OPTIONS, describeEntry, type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { formatStepTime } from "./format_time.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";

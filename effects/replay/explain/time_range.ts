@@ -2,12 +2,12 @@
 import { durationInWords } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings, findingsInRanges, type KnownElsewhere } from "./findings.ts";
-import { many } from "../common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { formatTime, type TimeRange, timeRangeOf } from "./format_time.ts";
 import { SLOW_WRITE_MS, writeOutcome } from "./key.ts";
-import { Narrator, type Sentence } from "../common/sentence.ts";
+import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { writeLatenciesIn, type WriteLatency } from "../timeline/index/commits.ts";
 import { leadersOf } from "../timeline/index/leaders.ts";
 import { hasTicks, stepsDuring, timeAt } from "../timeline/index/steps.ts";

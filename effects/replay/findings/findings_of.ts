@@ -6,7 +6,7 @@ import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, enclosingSpan, groupNearby, lengthOf, subtract } from "../../runtime/diagnosis/span.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
-import { countUpTo } from "../common/binary_search.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
 import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";

@@ -15,7 +15,7 @@ import {
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import type { Ways } from "../../runtime/findings/finding.ts";
 import { groupBy } from "../../base/group_by.ts";
-import { countUpTo } from "../common/binary_search.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
 import { membershipsIn } from "./member_facts.ts";

@@ -4,8 +4,8 @@ import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, maxOf, overlaps, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { countUpTo } from "../common/binary_search.ts";
-import { describeMessage, describeObjection } from "../common/describe.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
+import { describeMessage, describeObjection } from "../../describe/describe.ts";
 import { lastSignOfLife, laterRun, runAt, SHUTDOWN_MS, type Uptime } from "../timeline/index/runs.ts";
 import {
   findStep,

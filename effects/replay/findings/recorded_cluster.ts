@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupNearby, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { DEMOTION } from "../../runtime/findings/move_reasons.ts";
-import { forEachSent } from "../common/message_origin.ts";
+import { forEachSent } from "../../../core/message_origin.ts";
 import { leaderAt, type LeaderChange, leadersOf, roleChangesOf } from "../timeline/index/leaders.ts";
 import { SHUTDOWN_MS, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
 import { timeAt } from "../timeline/index/steps.ts";

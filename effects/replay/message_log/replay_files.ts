@@ -3,7 +3,7 @@
 // Every kind of log takes the same steps here. What depends on the kind is in `prepare/`.
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { LazyList } from "../common/lazy_list.ts";
+import { LazyList } from "../../base/collections/lazy_list.ts";
 import { checkEvents } from "./check/check_log.ts";
 import type { LogLines, LogStory } from "./check/checked_log.ts";
 import type { ReplayHooks } from "./check/group_options.ts";

@@ -1,7 +1,7 @@
 // Places the disruptions that a log states among the steps of its timeline.
-import { countUpTo } from "../common/binary_search.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
 import type { LoggedDisruption, TimedDisruption } from "../common/disruption.ts";
-import { pushTo } from "../common/push_to.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import type { MessageKeys } from "../recording/message_keys.ts";
 import type { DeliveryOutcomes } from "./sends.ts";
 import type { Fate } from "./timeline.ts";

@@ -14,13 +14,13 @@ import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { follower } from "../message_log/formats/foreign/illustration.ts";
 import type { LogEvent, NodeStatus } from "../message_log/events/log_event.ts";
 import { type CheckedGroup, hasFailed, type LogStory } from "../message_log/check/checked_log.ts";
-import { isFromPeer } from "../common/message_origin.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import { lastEntry } from "../checks/safety/figure_2.ts";
 import type { TracedStep } from "../checks/safety/traced_step.ts";
 import { isNewer } from "../checks/safety/leader_logs.ts";
-import { countUpTo } from "../common/binary_search.ts";
-import { describeMessage, position, roleInWords } from "../common/describe.ts";
-import { pushTo } from "../common/push_to.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
+import { describeMessage, position, roleInWords } from "../../describe/describe.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import { type Delivery, MARKS, type Timeline, type TimelineStep } from "./timeline.ts";
 
 export interface LoggedTimeline extends Timeline {

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { countUpTo } from "../common/binary_search.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
 import type { StepOrder } from "./order.ts";
 import type { Fate } from "./timeline.ts";
 import type { Track, TrackRun } from "./track.ts";

@@ -4,9 +4,9 @@
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `message_log/` need no common clock, only an order in which the rules can be checked.
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { lastUpTo } from "../common/binary_search.ts";
+import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJumps } from "./clocks.ts";
-import { pushTo } from "../common/push_to.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import type { OrderedPlace } from "../recording/record.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
 import { supersededAppends } from "./superseded.ts";

@@ -1,6 +1,6 @@
 // Matches received messages to sent ones. Identical messages, such as an idle leader's heartbeats, are matched by time
 // (`matchByDelay`).
-import { lastUpTo } from "../common/binary_search.ts";
+import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
 /** Marks a receipt with no recorded send. */

@@ -9,7 +9,7 @@ import type { ReplayedStep } from "../recording/replayed.ts";
 import { recordUpdateIn } from "../../runtime/node/state/cluster_record.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
-import { forEachSent } from "../common/message_origin.ts";
+import { forEachSent } from "../../../core/message_origin.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
 import type { MessageKeys } from "../recording/message_keys.ts";

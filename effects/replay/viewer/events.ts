@@ -3,7 +3,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { capital } from "../../base/words.ts";
 import { firstReplaced } from "../checks/invariants/logs.ts";
-import { describeConfiguration, many, positions } from "../common/describe.ts";
+import { describeConfiguration, many, positions } from "../../describe/describe.ts";
 import { describeLinks } from "../common/disruption.ts";
 import { leadersOf, roleChangesOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
 import { isOver, laterRun } from "../timeline/index/runs.ts";

@@ -16,7 +16,7 @@ import {
 import { marksOf } from "../timeline/track.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
-import { forEachSent } from "../common/message_origin.ts";
+import { forEachSent } from "../../../core/message_origin.ts";
 import { restartedStates } from "../timeline/index/disruptions.ts";
 import { findStep } from "../timeline/index/steps.ts";
 

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { lengthOf } from "../../runtime/diagnosis/span.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
-import { lastUpTo } from "../common/binary_search.ts";
+import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { isOver, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
 import { hasTicks, stepsWhere, timeAt, type TimelineOutline } from "../timeline/index/steps.ts";
 

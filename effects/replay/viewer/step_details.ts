@@ -18,8 +18,8 @@ import {
   position,
   positions,
   roleInWords,
-} from "../common/describe.ts";
-import { describeVote, isVoteRequest } from "../common/describe_vote.ts";
+} from "../../describe/describe.ts";
+import { describeVote, isVoteRequest } from "../../describe/describe_vote.ts";
 import { stoppedBy } from "../common/disruption.ts";
 import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
 import { unrecordedDuring } from "../timeline/index/unrecorded.ts";

@@ -2,7 +2,7 @@
 //
 // Each timer runs the code of one node, and the clock drains all microtasks before the next one. So whatever happens
 // between two timers is one step of that node, even in async code.
-import { entryOf } from "../../replay/common/entry_of.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import { isInstance } from "../../base/realm.ts";

@@ -1,5 +1,5 @@
 // Collects what the passing runs have exercised and warned about, for the `coverage` of a summary.
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { type Situation, SITUATIONS } from "./directed/director.ts";
 import { isDirected } from "./directed/moves.ts";
 import { isScripted, SCRIPTED_SIZE } from "./directed/scripts.ts";

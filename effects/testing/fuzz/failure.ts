@@ -1,5 +1,5 @@
 // Shrinks a failed run, and writes its report.
-import { partsOf } from "../../replay/edit/minimize.ts";
+import { partsOf } from "../../base/collections/minimize.ts";
 import { recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Cluster } from "./cluster.ts";
 import { Hang } from "./host.ts";

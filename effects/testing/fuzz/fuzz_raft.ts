@@ -2,7 +2,7 @@
 import type { OptionTable } from "../../base/options/decode.ts";
 import { arrayOf, BOOLEAN, oneOf, POSITIVE_INTEGER } from "../../base/options/types.ts";
 import { checkedOptions, integerIn, SEEDS } from "../options.ts";
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
 import type { RunSettings } from "./cluster.ts";

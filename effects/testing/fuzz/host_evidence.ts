@@ -13,7 +13,7 @@ import {
   type Transit,
 } from "../../replay/checks/causes/history.ts";
 import { isNewer } from "../../replay/checks/safety/leader_logs.ts";
-import { entryOf } from "../../replay/common/entry_of.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 import type { Quote } from "../../replay/message_log/events/notes.ts";
 import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
 import { lineOf, type ObservedRun } from "./observed_run.ts";

@@ -1,7 +1,7 @@
 // What a run needs to know about a logged message, in whichever format `replay` reads it.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, PeerMessage } from "../../../core/message.ts";
-import { isFromPeer } from "../../replay/common/message_origin.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import { isOwnDelivery } from "../../replay/message_log/formats/foreign/own_delivery.ts";
 import { ForeignReader } from "../../replay/message_log/formats/foreign/foreign_reader.ts";
 import { type Happened, isUnreadable } from "../../replay/message_log/events/log_event.ts";

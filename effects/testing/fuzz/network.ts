@@ -1,5 +1,5 @@
 // Decides whether, when and how often each message arrives.
-import { entryOf } from "../../replay/common/entry_of.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Random } from "../../base/random/random.ts";
 import { randomStream } from "../trials/random_stream.ts";

@@ -14,7 +14,7 @@ import {
   summaryOf,
   type Transit,
 } from "../../replay/checks/causes/history.ts";
-import { entryOf } from "../../replay/common/entry_of.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 import { COMMAND } from "../../replay/message_log/formats/test_output/driven_run.ts";
 import { majorityOf } from "../../replay/message_log/check/hints/hint.ts";
 import type { RpcResponse } from "../../replay/message_log/events/logged_rpc.ts";

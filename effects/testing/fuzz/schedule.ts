@@ -1,5 +1,5 @@
 // The proposals and faults of one seed. Times count election timeouts, so a schedule fits any implementation.
-import { many } from "../../replay/common/describe.ts";
+import { many } from "../../describe/describe.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { randomStream } from "../trials/random_stream.ts";
 

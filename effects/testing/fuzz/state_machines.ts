@@ -1,5 +1,5 @@
 // The service on each node: it records what is applied, and creates and checks the data of snapshots.
-import { pushTo } from "../../replay/common/push_to.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import type { Transcript } from "./transcript.ts";
 import { jsonOf } from "./values.ts";
 

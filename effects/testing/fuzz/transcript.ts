@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { parseJson } from "../../base/parse_json.ts";
 import { isConfChange } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { entryOf } from "../../replay/common/entry_of.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 import { COMMAND, describeFact, type FactKind } from "../../replay/message_log/formats/test_output/driven_run.ts";
 import { formatOwnDelivery } from "../../replay/message_log/formats/foreign/own_delivery.ts";
 import type { Clock } from "../../base/clock/clock.ts";

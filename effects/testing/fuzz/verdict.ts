@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { causeIds, causeLine, describeDiagnosis } from "../../replay/checks/diagnosis.ts";
 import type { GapKind } from "../../replay/checks/safety/gaps.ts";
 import type { SafetyRule } from "../../replay/checks/safety/rules.ts";
-import { linesOfSentences } from "../../replay/common/sentence.ts";
+import { linesOfSentences } from "../../describe/sentence.ts";
 import { withCauses } from "../../replay/message_log/report/causes.ts";
 import { describeGap } from "../../replay/message_log/report/describe_gap.ts";
 import type { Findings } from "../../replay/message_log/report/findings.ts";

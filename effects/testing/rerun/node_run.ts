@@ -4,7 +4,7 @@
 // differently. So the two runs are never compared: only the new one can prove a mistake.
 import * as E from "fp-ts/lib/Either.js";
 import { DEFAULT_OPTIONS, isConfChange, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
-import { isFromPeer, isSelfAddressed } from "../../replay/common/message_origin.ts";
+import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
 import { PATIENT_TICK } from "../../replay/edit/run_events.ts";
 import type { Findings } from "../../replay/message_log/report/findings.ts";
 import { type HostHint, isHostHint } from "../../replay/message_log/fold/host_contract/host_check.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, AssertionError, assertStrictEquals } from "@std/a
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { type Message, type MessageType, type Node, type Outbox, step } from "../../../core/mod.ts";
-import { describeMessage, position } from "../../../effects/replay/common/describe.ts";
+import { describeMessage, position } from "../../../effects/describe/describe.ts";
 import { canonical } from "./canonical.ts";
 import type { Check } from "./check.ts";
 import { arbitraries, BROKEN, HUGE, plausibleMessages, wildMessages } from "./messages.ts";

@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { entryAt } from "../../../core/entry.ts";
 import { withEtcdTrust } from "../../../core/etcd_quirks.ts";
 import { type Append, type Node, type Outbox, type PeerMessage, proposal, step } from "../../../core/mod.ts";
-import { describeMessage, position } from "../../../effects/replay/common/describe.ts";
+import { describeMessage, position } from "../../../effects/describe/describe.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../effects/wire/message_table.ts";
 import { arbitraries, BROKEN, HUGE } from "./messages.ts";
 import { nodesOfEachRole } from "./pool.ts";

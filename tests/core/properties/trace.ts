@@ -1,6 +1,6 @@
 // Traces a run: each action, each message and the node's state afterwards.
 import type { Node, Outbox } from "../../../core/mod.ts";
-import { describeMessage, position } from "../../../effects/replay/common/describe.ts";
+import { describeMessage, position } from "../../../effects/describe/describe.ts";
 import { describeAction } from "./action.ts";
 import type { Check } from "./check.ts";
 

@@ -17,7 +17,7 @@ import {
   step,
 } from "../../../core/mod.ts";
 import { isNewer } from "../../../effects/replay/checks/safety/leader_logs.ts";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import { LogFold } from "../../../effects/replay/message_log/fold/log_fold.ts";
 import type { Reducer } from "../../../effects/replay/mod.ts";
 import { FAULTS } from "../stories/faults.ts";

@@ -4,7 +4,7 @@ import type { Entry } from "../../../core/mod.ts";
 import { indexHistory } from "../../../effects/replay/timeline/index/entry_history.ts";
 import { explainLeadership, linesOfSentences } from "../../../effects/replay/mod.ts";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
-import { position } from "../../../effects/replay/common/describe.ts";
+import { position } from "../../../effects/describe/describe.ts";
 import { findOverwrittenEntries } from "../../../effects/replay/timeline/index/commits.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";

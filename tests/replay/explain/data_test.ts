@@ -4,7 +4,7 @@ import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Message, proposal } from "../../../core/mod.ts";
 import { describeEntry } from "../../../effects/replay/explain/describe_entry.ts";
-import { quoted } from "../../../effects/replay/common/quoted.ts";
+import { quoted } from "../../../effects/describe/quoted.ts";
 import { describeKvData, kvRequestIn } from "../../../effects/replay/explain/kv_data.ts";
 import { nodeCommandWords } from "../../../effects/replay/explain/node_commands.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";

@@ -1,7 +1,7 @@
 /** Explaining elections: ignored vote requests, failed pre-votes and leader crashes. */
 import { assert, assertEquals, assertExists, assertStringIncludes } from "@std/assert";
 import type { RequestPreVote } from "../../../core/mod.ts";
-import { reasonForVote } from "../../../effects/replay/common/describe_vote.ts";
+import { reasonForVote } from "../../../effects/describe/describe_vote.ts";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { describeRunEnd } from "../../../effects/replay/explain/describe_delivery.ts";
 import { explainLeadership, explainTerm, linesOfSentences } from "../../../effects/replay/mod.ts";

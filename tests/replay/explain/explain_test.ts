@@ -6,7 +6,7 @@ import {
   assertGreater,
   assertStringIncludes,
 } from "@std/assert";
-import type { Sentence } from "../../../effects/replay/common/sentence.ts";
+import type { Sentence } from "../../../effects/describe/sentence.ts";
 import {
   explainIndex,
   explainLeadership,

@@ -3,7 +3,7 @@ import { NO_BYTES } from "../../../core/entry.ts";
 import { NODE_OPTIONS } from "../../../core/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { Node } from "../../../effects/replay/message_log/formats/native/node.ts";
-import { reasonForVote } from "../../../effects/replay/common/describe_vote.ts";
+import { reasonForVote } from "../../../effects/describe/describe_vote.ts";
 import { readNode, writeNode } from "../../../effects/wire/node.ts";
 import { decode } from "../../../effects/wire/reader.ts";
 import { encode } from "../../../effects/wire/writer.ts";

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, Node, PeerMessage } from "../../../core/mod.ts";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import type { LogStep } from "../../../effects/replay/message_log/fold/log_fold.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";

@@ -1,6 +1,6 @@
 /** Shows what the foreign readers and the checker make of some lines. */
 import type { Message } from "../../../core/message.ts";
-import { LazyList } from "../../../effects/replay/common/lazy_list.ts";
+import { LazyList } from "../../../effects/base/collections/lazy_list.ts";
 import { ForeignReader } from "../../../effects/replay/message_log/formats/foreign/foreign_reader.ts";
 import { resolveRpcs } from "../../../effects/replay/message_log/formats/foreign/resolve_rpcs.ts";
 import { NodeNames } from "../../../effects/replay/message_log/events/log_event.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import * as raft from "../../../core/mod.ts";
 import { foldPersists } from "../../../effects/host/mod.ts";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import { checkLog, Message, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { run } from "../../cli/replay/command_line.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
-import { linesOfSentences } from "../../../effects/replay/common/sentence.ts";
+import { linesOfSentences } from "../../../effects/describe/sentence.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import { describeReport } from "../../../effects/replay/message_log/report/report.ts";

@@ -4,7 +4,7 @@ import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt } from "../../../core/entry.ts";
 import { type Message, proposal } from "../../../core/mod.ts";
-import { PackedNumbers } from "../../../effects/replay/common/packed_numbers.ts";
+import { PackedNumbers } from "../../../effects/base/collections/packed_numbers.ts";
 import { ForeignReader } from "../../../effects/replay/message_log/formats/foreign/foreign_reader.ts";
 import type { Happened, LogEvent } from "../../../effects/replay/message_log/events/log_event.ts";
 import { MessageStore } from "../../../effects/replay/message_log/events/message_store.ts";

@@ -1,6 +1,6 @@
 // A cluster of separate processes that a test steps by hand, each with a `recordLog` of its own.
 import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, proposal } from "../../../core/mod.ts";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import type { Files } from "./recorded_runs.ts";

@@ -15,7 +15,7 @@ import { Log, type Message, type Node, proposal } from "../../../core/mod.ts";
 import { checkLog, foldLog, type LogReport, recordLog, scanLog } from "../../../effects/replay/message_log/mod.ts";
 import { Numbering } from "../../../effects/replay/message_log/formats/native/numbering.ts";
 import { recordWith } from "../../../effects/replay/message_log/formats/native/record_log.ts";
-import { forEachSent } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent } from "../../../core/message_origin.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { left, right } from "../../support/either.ts";

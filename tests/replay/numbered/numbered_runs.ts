@@ -12,7 +12,7 @@ import { groupBy } from "../../../effects/base/group_by.ts";
 import { randomName, seededRandom } from "../../../effects/base/random/random.ts";
 import { type Files, type Mistake, type RecordedRun, recordRun } from "../message_log/recorded_runs.ts";
 import type { Lines, Random } from "../saved/forms.ts";
-import { entryOf } from "../../../effects/replay/common/entry_of.ts";
+import { entryOf } from "../../../effects/base/collections/entry_of.ts";
 
 export function randomFrom(seed: number): Random {
   const { next } = seededRandom(seed);

@@ -1,7 +1,7 @@
 // The properties of test suites whose numbered lines share an output. Each function checks one seed.
 import { assert, assertEquals } from "@std/assert";
 import { type Message, type Node, step as coreStep } from "../../../core/mod.ts";
-import { entryOf } from "../../../effects/replay/common/entry_of.ts";
+import { entryOf } from "../../../effects/base/collections/entry_of.ts";
 import { Numbering } from "../../../effects/replay/message_log/formats/native/numbering.ts";
 import { type RecordedLog, recordWith } from "../../../effects/replay/message_log/formats/native/record_log.ts";
 import { type Mistake, MISTAKES, recordRun } from "../message_log/recorded_runs.ts";

@@ -1,6 +1,6 @@
 // A seeded run of `startHost` with numbered lines, into which a test can plant a cause. It also notes what really happened.
 import { type HostStorage, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
-import { entryOf } from "../../../effects/replay/common/entry_of.ts";
+import { entryOf } from "../../../effects/base/collections/entry_of.ts";
 import { type RecordedLog, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";

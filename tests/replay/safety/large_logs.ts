@@ -1,7 +1,7 @@
 // Logs of any length in every format. Three nodes replicate one command at a time, and the leader changes every 200
 // commands. Default logs show only elections, so there the leader changes all the time.
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type PeerMessage, proposal } from "../../../core/mod.ts";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import type { LogStep } from "../../../effects/replay/message_log/fold/log_fold.ts";
 import { recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";

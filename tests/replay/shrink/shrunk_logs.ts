@@ -1,6 +1,6 @@
 // Runs `shrink` without a property, and asserts what it promises about every result.
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { forEachSent, isFromPeer } from "../../../effects/replay/common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import { type LogReport, Message, scanLog } from "../../../effects/replay/message_log/mod.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";

@@ -10,7 +10,7 @@ import { exitCode } from "../../../effects/cli/exit_code.ts";
 import { orThrow } from "../../../effects/base/problem.ts";
 import { loadReducer } from "../../../effects/cli/replay/load_module.ts";
 import { replayNodes } from "../../../effects/cli/replay/replay_nodes.ts";
-import { differencesOf } from "../../../effects/replay/common/difference.ts";
+import { differencesOf } from "../../../effects/describe/difference.ts";
 import { readRuns, type Reducer, type Run } from "../../../effects/replay/recording/run.ts";
 import { play, runsOfScript, scriptOf } from "../../../effects/replay/edit/script.ts";
 import { doesTheSame, shrink } from "../../../effects/replay/edit/shrink.ts";

@@ -51,7 +51,7 @@ const HANDLED: readonly Patch[] = [{
   find: "  TimeoutNow: {},\n",
   replace: `  TimeoutNow: {},\n  Farewell: { successor: "node", last: "position?", entries: "proposals" },\n`,
 }, {
-  file: "effects/replay/common/describe.ts",
+  file: "effects/describe/describe.ts",
   find: `    case "TimeoutNow":`,
   replace: `    case "Farewell":\n      return \`\${message.successor} is to lead\`;\n    case "TimeoutNow":`,
 }];

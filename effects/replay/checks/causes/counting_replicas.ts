@@ -4,7 +4,7 @@
 // responses when it committed, and if the leaders of the run do not otherwise behave as if it were absent.
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { countUpTo } from "../../common/binary_search.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { type BugId, type Suspect, suspect, unless } from "./bugs.ts";
 import { endOf, highest, type History, isRefusal, type MessageOf, ofType, sendersOf, type Transit } from "./history.ts";
 import type { Inquiry } from "./inquiry.ts";

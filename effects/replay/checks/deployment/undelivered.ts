@@ -7,8 +7,8 @@ import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { Shell } from "../../../json/shell_marks.ts";
 import { nodesInWords } from "../../../base/words.ts";
-import { many } from "../../common/describe.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { many } from "../../../describe/describe.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type Cause, diagnose, type Diagnosis, possibleIf } from "../diagnosis.ts";
 
 /** Entries or a snapshot that a leader has sent for an election timeout, without an arrival. */

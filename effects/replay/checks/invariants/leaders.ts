@@ -1,7 +1,7 @@
 // Leader invariants: append-only logs (§5.3), Leader Completeness (§5.4) and the commit rule (§5.4.2).
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import { changesIn } from "../../common/unapplied_changes.ts";
+import { changesIn } from "../unapplied_changes.ts";
 import { type Check, violated } from "../check.ts";
 import { type Commits, CommittedEntries } from "./committed.ts";
 import { isSameEntry, position, quoteEntry } from "./entries.ts";

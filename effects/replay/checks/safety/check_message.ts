@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, Message, PeerMessage } from "../../../../core/message.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
 import { diagnoseViolation } from "../causes/diagnose_violation.ts";
 import { History } from "../causes/history.ts";
 import { describeDiagnosis } from "../diagnosis.ts";

@@ -1,7 +1,7 @@
 // The sentence of each kind of violation.
 import type { NodeId } from "../../../../core/entry.ts";
 import { nodesInWords } from "../../../base/words.ts";
-import { addressed } from "../../common/describe.ts";
+import { addressed } from "../../../describe/describe.ts";
 import { describePosition as position } from "./leader_logs.ts";
 import type { ViolationFacts } from "./violation.ts";
 

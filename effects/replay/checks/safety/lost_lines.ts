@@ -1,7 +1,7 @@
 // Limits the effect of a line that cannot be read to the terms that it can belong to.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import type { LazyList } from "../../common/lazy_list.ts";
+import type { LazyList } from "../../../base/collections/lazy_list.ts";
 
 /**
  * For each null in `messages`, which stands for a lost one, the highest term that it can have. Terms never fall, so a

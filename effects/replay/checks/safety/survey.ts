@@ -16,8 +16,8 @@ import type {
   RequestVote,
 } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { countUpTo } from "../../common/binary_search.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
 import { changesMembership } from "./check_message.ts";
 import { creditVote } from "./elections.ts";
 import { digestOf, type Evidence, initialEvidence, type Overwrites, updateNode, updateTerm } from "./evidence.ts";

@@ -8,7 +8,7 @@ import { step } from "../../../../core/step.ts";
 import { lineOf } from "../../message_log/fold/host_contract/host_check.ts";
 import { findingsIn } from "../../message_log/read_log.ts";
 import type { Reducer } from "../../recording/run.ts";
-import type { Tries } from "../minimize.ts";
+import type { Tries } from "../../../base/collections/minimize.ts";
 import { EVENTS_PER_CHECK, eventsOfLog, type RunEvent } from "../run_events.ts";
 import { beginsAlike, citedLines, countNewKinds, type Target, targetOf } from "../target.ts";
 import { type LogStyle, writeLog } from "../write_log.ts";

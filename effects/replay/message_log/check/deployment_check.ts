@@ -20,7 +20,7 @@ import {
 } from "../../checks/deployment/host_work.ts";
 import { describeUndelivered, diagnoseUndelivered, UndeliveredData } from "../../checks/deployment/undelivered.ts";
 import { describeDiagnosis, type Diagnosis } from "../../checks/diagnosis.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
 import { type Hint, MIN_UNIX_MS } from "../events/log_event.ts";
 import { evidenceOf, type Quote } from "../events/notes.ts";
 import type { HostStep } from "../fold/host_contract/watcher.ts";

@@ -1,8 +1,8 @@
 // What a report says about a stray message: what was sent, what arrived, and where the two first differ.
 import type { Bytes } from "../../../../core/entry.ts";
 import { capital } from "../../../base/words.ts";
-import { addressed } from "../../common/describe.ts";
-import { show } from "../../common/difference.ts";
+import { addressed } from "../../../describe/describe.ts";
+import { show } from "../../../describe/difference.ts";
 import { LeftOut } from "../../recording/payload.ts";
 import type { FieldDifference, Original, StrayMessage } from "./stray_message.ts";
 

@@ -10,7 +10,7 @@ import { COMPLETE_LOG_RULES, type SafetyRule } from "../../checks/safety/rules.t
 import type { FoundViolation } from "../../checks/safety/violation.ts";
 import { termsOfLostMessages } from "../../checks/safety/lost_lines.ts";
 import type { TracedStep } from "../../checks/safety/traced_step.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { type Events, isUnreadable, type LogEvent, type NodeStatus, peerMessageOf } from "../events/log_event.ts";
 import type { GroupOptions } from "./group_options.ts";

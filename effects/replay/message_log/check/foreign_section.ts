@@ -2,8 +2,8 @@
 // Such a section may hold several clusters, one after the other or at once, so it is first put in order and split.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Gap } from "../../checks/safety/gaps.ts";
-import { many } from "../../common/describe.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { many } from "../../../describe/describe.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { RecordingError } from "../../recording/record.ts";
 import { nodesOf } from "../events/event_nodes.ts";
 import { FORMATS } from "../events/format_traits.ts";

@@ -7,7 +7,7 @@ import type { Gap, SkippedRules } from "../../checks/safety/gaps.ts";
 import type { Reducer } from "../../recording/run.ts";
 import type { Deviation } from "../../checks/safety/figure_2.ts";
 import type { FoundViolation } from "../../checks/safety/violation.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import type { DrivenRun } from "../formats/test_output/driven_run.ts";
 import type { LogFormat } from "../events/format_traits.ts";
 import type { Events, Hint, LogEvent, NodeNames } from "../events/log_event.ts";

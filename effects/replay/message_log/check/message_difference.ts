@@ -4,7 +4,7 @@ import type { Entry } from "../../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { listInWords } from "../../../base/words.ts";
-import { positions } from "../../common/describe.ts";
+import { positions } from "../../../describe/describe.ts";
 import { previewJson } from "../../../json/struct.ts";
 import { payload } from "../formats/native/dialect.ts";
 

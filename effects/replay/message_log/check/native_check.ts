@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
 import { hasObjection } from "../join/holes.ts";
 import { changesMembership } from "../../checks/safety/check_message.ts";
 import { ElectionReview } from "../../checks/safety/election_review.ts";

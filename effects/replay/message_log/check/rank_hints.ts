@@ -5,7 +5,7 @@ import { groupBy } from "../../../base/group_by.ts";
 import { adviseOnEmptyNode, adviseUserOf } from "../../checks/deployment/advice.ts";
 import { describeDiagnosis } from "../../checks/diagnosis.ts";
 import type { Deviation, DeviationKind } from "../../checks/safety/figure_2.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { type Hint, peerMessageOf } from "../events/log_event.ts";
 import { isHostHint } from "../fold/host_contract/host_check.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";

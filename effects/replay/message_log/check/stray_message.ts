@@ -4,9 +4,9 @@
 import type { Bytes, Entry } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { isSameEntry } from "../../checks/invariants/entries.ts";
-import { type Difference, differencesOf } from "../../common/difference.ts";
-import { entryOf } from "../../common/entry_of.ts";
-import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
+import { type Difference, differencesOf } from "../../../describe/difference.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import type { LogFold } from "../fold/log_fold.ts";

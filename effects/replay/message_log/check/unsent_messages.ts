@@ -5,7 +5,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { SkippedRules } from "../../checks/safety/gaps.ts";
-import { lastUpTo } from "../../common/binary_search.ts";
+import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { LogFold } from "../fold/log_fold.ts";
 import { isEmpty } from "../parse/process_log.ts";

@@ -4,8 +4,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Claim, VoterSet } from "../../checks/safety/evidence.ts";
-import { entryOf } from "../../common/entry_of.ts";
-import { isFromLeader } from "../../common/message_origin.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import { isFromLeader } from "../../../../core/message_origin.ts";
 import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 
 /** A first leader that took office without an election. The entries up to `index` need no acknowledgement. */

@@ -12,7 +12,7 @@ import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
 import { RecordingError } from "../../recording/record.ts";
 import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
 import { statementOf } from "../events/statements.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import { isTraceLine, TestReader } from "../formats/test_output/test_reader.ts";
 import { isDamagedMessage, isUnreadable, type LogEvent, NodeNames } from "../events/log_event.ts";
 import {

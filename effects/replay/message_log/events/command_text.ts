@@ -1,6 +1,6 @@
 // Decides whether two printed commands are the same. The entries in the messages overrule any guess about the text.
 import type { Entry, NodeId } from "../../../../core/entry.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type AppliedCommand, type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
 import { trailingFields, withoutFields } from "./statements.ts";
 import { digestOf } from "../../checks/safety/evidence.ts";

@@ -6,7 +6,7 @@
 //
 // Anything else after the keyword is refused, because a guess could blame a correct node.
 import type { NodeId } from "../../../../core/entry.ts";
-import { cached } from "../../common/cached.ts";
+import { cached } from "../../../base/collections/cached.ts";
 import { detached, type Happened, type LogEvent } from "./log_event.ts";
 
 export const STATEMENT_FORMS = "`raftfold: voters NODE NODE…` or `raftfold: applied NODE INDEX TEXT`";

@@ -11,8 +11,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { pushTo } from "../../common/push_to.ts";
-import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
+import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
 import { MessageKeys } from "../../recording/message_keys.ts";
 import type { Reducer } from "../../recording/run.ts";
 import { type LogEvent, peerMessageOf } from "../events/log_event.ts";

@@ -1,7 +1,7 @@
 // Combines the files that get one report into sections of events, with one numbering for all their lines.
-import { lastUpTo } from "../../common/binary_search.ts";
-import { pushTo } from "../../common/push_to.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { lastUpTo } from "../../../base/collections/binary_search.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import type { LogEvent } from "../events/log_event.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
 import { LogReader } from "../formats/native/log_reader.ts";

@@ -11,9 +11,9 @@ import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Gap } from "../../checks/safety/gaps.ts";
 import { isMajority, majorityIndex, type VoterSet } from "../../checks/safety/evidence.ts";
-import { LazyList } from "../../common/lazy_list.ts";
-import { pushTo } from "../../common/push_to.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import {
   type Events,
   handlerReplyOf,

@@ -7,8 +7,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { entryOf } from "../../common/entry_of.ts";
-import { isSelfAddressed } from "../../common/message_origin.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import { isSelfAddressed } from "../../../../core/message_origin.ts";
 import { Membership } from "../fold/host_contract/membership.ts";
 import { describeMistake } from "../fold/host_contract/mistakes.ts";
 import { OverdueReports } from "../fold/host_contract/overdue.ts";

@@ -1,11 +1,11 @@
 // Joins the logs that `recordLog` wrote in separate processes into runs, each of which is then checked like one log.
 import type { NodeId } from "../../../../core/entry.ts";
-import { lastUpTo } from "../../common/binary_search.ts";
-import { DisjointSets } from "../../common/disjoint_sets.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { lastUpTo } from "../../../base/collections/binary_search.ts";
+import { DisjointSets } from "../../../base/collections/disjoint_sets.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { LazyList } from "../../common/lazy_list.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { type Agreement, mergeByCause } from "./causal_merge.ts";
 import { type Cluster, findClusters, isOneRun, livesInOrder } from "../runs/find_clusters.ts";

@@ -1,6 +1,6 @@
 // The order in which the events of several logs are merged, in about two bytes per event.
-import { LazyList } from "../../common/lazy_list.ts";
-import { PackedNumbers } from "../../common/packed_numbers.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { PackedNumbers } from "../../../base/collections/packed_numbers.ts";
 import type { Events, LogEvent } from "../events/log_event.ts";
 import type { ProcessLog } from "../parse/process_log.ts";
 

@@ -1,7 +1,7 @@
 // Combines the files of one run into one sequence of events for each test.
 import type { Gap } from "../../checks/safety/gaps.ts";
-import { countUpTo } from "../../common/binary_search.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
 import type { Events } from "../events/log_event.ts";
 import { mergeStreams } from "./foreign_merge.ts";

@@ -1,6 +1,6 @@
 // What the names of log files say: which were rotated from the same file, and in which order.
 import { groupBy } from "../../../base/group_by.ts";
-import { pushTo } from "../../common/push_to.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
 import type { LogPart } from "./saved_log.ts";
 
 /** A file among those that were rotated from one. */

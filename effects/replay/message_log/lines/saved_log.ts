@@ -3,7 +3,7 @@
 // The text is never kept. A reader is a generator that yields a pass whenever it needs a file again, so the same code
 // serves files, downloads and strings.
 import type { TextLinesOptions } from "../../../base/input/text_lines.ts";
-import { lastUpTo } from "../../common/binary_search.ts";
+import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import { RepeatedLines } from "./repeated_lines.ts";
 import { LineRestorer } from "./restore_lines.ts";
 import type { SavedLine } from "./saved_line.ts";

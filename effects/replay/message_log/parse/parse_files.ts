@@ -1,5 +1,5 @@
 // Parses all given logs, each with the reader that it needs, and says what kind of log each has turned out to be.
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { NodeNames } from "../events/log_event.ts";
 import { LogReader } from "../formats/native/log_reader.ts";

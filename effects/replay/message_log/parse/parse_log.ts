@@ -1,7 +1,7 @@
 // Gives the lines of one saved log to its reader, and keeps the events in a packed form.
 import type { NodeId } from "../../../../core/entry.ts";
 import { BadInput } from "../../../base/input/bad_input.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { ReaderChoice } from "../classify/choose_reader.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
 import {

@@ -2,9 +2,9 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { countUpTo } from "../../common/binary_search.ts";
-import { LazyList } from "../../common/lazy_list.ts";
-import { isSelfAddressed } from "../../common/message_origin.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { isSelfAddressed } from "../../../../core/message_origin.ts";
 import { Hasher } from "../../recording/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";
 import type { Reducer } from "../../recording/run.ts";

@@ -1,5 +1,5 @@
 // Prepares the logs of another Raft for the check. They may count terms and entries from 0, and may contain tests.
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import type { Hint, NodeNames } from "../events/log_event.ts";
 import type { IndexBase } from "../formats/foreign/index_base.ts";

@@ -1,5 +1,5 @@
 // Prepares what all logs in this library's format have in common, with or without numbers.
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import type { ParsedLog } from "../check/checked_log.ts";
 import { type Events, peerMessageOf } from "../events/log_event.ts";
 import type { Note } from "../events/notes.ts";

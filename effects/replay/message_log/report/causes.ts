@@ -7,7 +7,7 @@ import { suspectsOf } from "../../checks/causes/diagnose_violation.ts";
 import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../../checks/causes/history.ts";
 import { adviseUserOf } from "../../checks/deployment/advice.ts";
 import { type Cause, diagnose } from "../../checks/diagnosis.ts";
-import { lastUpTo } from "../../common/binary_search.ts";
+import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
 import type { StrayMessage } from "../check/stray_message.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";

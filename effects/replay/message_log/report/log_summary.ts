@@ -14,12 +14,12 @@ import {
   describeRoleChange,
   position,
   roleInWords,
-} from "../../common/describe.ts";
-import { describeVote, isVoteRequest, reasonForVote } from "../../common/describe_vote.ts";
+} from "../../../describe/describe.ts";
+import { describeVote, isVoteRequest, reasonForVote } from "../../../describe/describe_vote.ts";
 import { describeLinks, type LoggedDisruption } from "../../common/disruption.ts";
-import { forEachSent, isFromPeer } from "../../common/message_origin.ts";
+import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
 import { firstReplaced } from "../../checks/invariants/logs.ts";
-import { describeTextCommand } from "../../common/quoted.ts";
+import { describeTextCommand } from "../../../describe/quoted.ts";
 import type { LogLines } from "../check/checked_log.ts";
 import { kindOfState, type LogStep } from "../fold/log_fold.ts";
 import type { LogEvent } from "../events/log_event.ts";

@@ -1,7 +1,7 @@
 // Says what the readers have left out of a run's files, or have read only in part.
 import { previewJson } from "../../../json/struct.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { many } from "../../common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import type { ParsedLog } from "../check/checked_log.ts";
 import { describeCut } from "../classify/choose_reader.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";

@@ -2,14 +2,14 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../base/group_by.ts";
 import { listInWords } from "../../../base/words.ts";
-import { Narrator, type Sentence } from "../../common/sentence.ts";
+import { Narrator, type Sentence } from "../../../describe/sentence.ts";
 import {
   COMPLETE_LOG_RULES,
   type ProofLine,
   type SafetyRule,
   type SafetyViolation,
 } from "../../checks/safety/rules.ts";
-import { many } from "../../common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import { withProof } from "../../checks/safety/violation.ts";
 import { causeLine, describeDiagnosis } from "../../checks/diagnosis.ts";
 import { describeViolation } from "../../checks/safety/describe_violation.ts";

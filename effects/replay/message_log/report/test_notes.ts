@@ -1,6 +1,6 @@
 // What a report says about tests that share an output.
 import { listInWords } from "../../../base/words.ts";
-import { many } from "../../common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import type { CheckedGroup, LogLines } from "../check/checked_log.ts";
 import type { Note } from "../events/notes.ts";
 import type { MergedFiles } from "../join/join_logs.ts";

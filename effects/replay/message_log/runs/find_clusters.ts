@@ -12,8 +12,8 @@
 //   start with other entries than those nodes had committed.
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { DisjointSets } from "../../common/disjoint_sets.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { DisjointSets } from "../../../base/collections/disjoint_sets.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import { isJustStarted } from "../fold/host_contract/watcher.ts";
 import { isSameState } from "../formats/native/log_writer.ts";
 import type { Life, Outline } from "./outline.ts";

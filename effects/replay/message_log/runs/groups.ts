@@ -5,8 +5,8 @@
 // look like a log whose start is missing, which can hide a violation but not invent one.
 import type { NodeId } from "../../../../core/entry.ts";
 import { TINYKV_BOOTSTRAP } from "../../checks/safety/survey.ts";
-import { LazyList } from "../../common/lazy_list.ts";
-import { pushTo } from "../../common/push_to.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
 import { FORMATS, type LogFormat } from "../events/format_traits.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { nodesOf } from "../events/event_nodes.ts";

@@ -7,7 +7,7 @@ import type { Life, Outline } from "./outline.ts";
 import { groupOf, isEmpty } from "../parse/process_log.ts";
 import { haveRunTogether, inOrderOfStarts, orderOfProcesses, precedes } from "./process_order.ts";
 import { compareStarts } from "./stored_states.ts";
-import { DisjointSets } from "../../common/disjoint_sets.ts";
+import { DisjointSets } from "../../../base/collections/disjoint_sets.ts";
 
 export function isNumbered(lives: readonly Life[]): boolean {
   return lives.some(({ outline }) => outline.log.recorder !== undefined);

@@ -5,7 +5,7 @@
 // only if no message passes between them, and each follows a test's line of its own.
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { countUpTo } from "../../common/binary_search.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 import type { TestLine, TestSpans } from "../parse/numbered/test_spans.ts";

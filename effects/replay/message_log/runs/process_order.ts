@@ -1,7 +1,7 @@
 // Orders the processes of a node whose lines are numbered: by time, or else by their places in the files.
 import { groupBy } from "../../../base/group_by.ts";
-import { DisjointSets } from "../../common/disjoint_sets.ts";
-import { pushTo } from "../../common/push_to.ts";
+import { DisjointSets } from "../../../base/collections/disjoint_sets.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
 import { compareStarts, isUnbroken } from "./stored_states.ts";
 import type { Life, Outline } from "./outline.ts";
 import { groupOf, type Recorder } from "../parse/process_log.ts";

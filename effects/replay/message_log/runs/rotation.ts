@@ -5,11 +5,11 @@
 // mean something else: the files of different nodes, or of separate runs.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { LazyList } from "../../common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
 import { resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";
-import { isFromLeader } from "../../common/message_origin.ts";
+import { isFromLeader } from "../../../../core/message_origin.ts";
 import { type Events, type LogEvent, messageOf, MIN_UNIX_MS, NodeNames, writerOf } from "../events/log_event.ts";
 import { RECORDED_STEP } from "../formats/native/log_line.ts";
 import { EventPacker } from "../events/packed_events.ts";

@@ -1,9 +1,9 @@
 // Splits the log of a recorder that several tests have shared, so that each part resembles the log of another process.
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { entryOf } from "../../common/entry_of.ts";
-import { LazyList } from "../../common/lazy_list.ts";
-import { pushTo } from "../../common/push_to.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
 import type { LogEvent } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 import { LogFold } from "../fold/log_fold.ts";

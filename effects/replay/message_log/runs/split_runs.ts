@@ -3,9 +3,9 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { digestOf } from "../../checks/safety/evidence.ts";
-import { entryOf } from "../../common/entry_of.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import { MAX_LOOKAHEAD, splitAt } from "./groups.ts";
-import { isFromLeader } from "../../common/message_origin.ts";
+import { isFromLeader } from "../../../../core/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 

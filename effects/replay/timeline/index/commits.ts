@@ -1,8 +1,8 @@
 // What became of a write: which entry was committed at each index, and when.
 import type { Entry, EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Span } from "../../../runtime/diagnosis/span.ts";
-import { countUpTo } from "../../common/binary_search.ts";
-import { position } from "../../common/describe.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { position } from "../../../describe/describe.ts";
 import type { Timeline } from "../timeline.ts";
 import { oncePerTimeline, stepsDuring, stepsWhere, timeAt } from "./steps.ts";
 

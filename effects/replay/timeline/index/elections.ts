@@ -5,9 +5,9 @@ import type { PeerMessage, RequestPreVote, RequestVote } from "../../../../core/
 import type { RoleChangeReason } from "../../../../core/outbox.ts";
 import { type WhyNoVote, whyNoVote } from "../../../../core/vote.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { countUpTo } from "../../common/binary_search.ts";
-import { position } from "../../common/describe.ts";
-import { reasonForVote } from "../../common/describe_vote.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { position } from "../../../describe/describe.ts";
+import { reasonForVote } from "../../../describe/describe_vote.ts";
 import type { Delivery, Timeline } from "../timeline.ts";
 import { nextRoleChange, type RoleChange, roleChangesOf } from "./leaders.ts";
 import { hasStopped, runAt } from "./runs.ts";

@@ -5,7 +5,7 @@ import type { Leader } from "../../../../core/node.ts";
 import type { RoleChanged, RoleChangeReason } from "../../../../core/outbox.ts";
 import type { Election } from "../../../runtime/diagnosis/evidence.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { countUpTo } from "../../common/binary_search.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
 import { hasStopped, runAt, unrecordedMembers } from "./runs.ts";
 import { unrecordedPeriodsOf } from "./unrecorded.ts";

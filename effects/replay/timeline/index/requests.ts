@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
 import type { ForwardedPropose, Message, Propose, Ticket } from "../../../../core/message.ts";
 import type { RefusedReason, RejectReason } from "../../../../core/outbox.ts";
-import { position } from "../../common/describe.ts";
+import { position } from "../../../describe/describe.ts";
 import type { Timeline, TimelineStep } from "../timeline.ts";
 import { nodeAt, type SentDelivery, sentIn, stepsWhere } from "./steps.ts";
 

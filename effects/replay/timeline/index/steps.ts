@@ -9,8 +9,8 @@ import type { Fault, Refused, RejectReason, RoleName } from "../../../../core/ou
 import type { Span } from "../../../runtime/diagnosis/span.ts";
 import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../../wire/names.ts";
-import { countUpTo } from "../../common/binary_search.ts";
-import { pushTo } from "../../common/push_to.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
 import { type Delivery, MARKS, type Timeline, type TimelineStep } from "../timeline.ts";
 
 /** The parts of a timeline that need no replay. */

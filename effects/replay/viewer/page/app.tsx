@@ -1,7 +1,7 @@
 // The page's layout: a header, and either the playground or the replay of a recording.
 import type { JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { many } from "../../common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import { hasTimestamps } from "./axis.ts";
 import { Toolbar } from "./toolbar.tsx";
 import { Events } from "./events.tsx";

@@ -1,5 +1,5 @@
 // The horizontal axis, which positions steps by time or by step number.
-import { countUpTo } from "../../common/binary_search.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
 import type { Branch } from "../protocol.ts";
 
 /** The axis unit: milliseconds or steps. */

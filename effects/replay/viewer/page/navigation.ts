@@ -2,7 +2,7 @@
 import { batch } from "@preact/signals";
 import { nodesOf } from "../../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../../runtime/findings/finding.ts";
-import { countUpTo } from "../../common/binary_search.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { type AxisUnit, stepAt, stepPosition } from "./axis.ts";
 import {
   axis,

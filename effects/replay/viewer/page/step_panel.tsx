@@ -1,6 +1,6 @@
 // The details of the selected step: input, state changes, effects and message outcomes.
 import type { ComponentChildren, JSX } from "preact";
-import { whyIgnored } from "../../common/describe.ts";
+import { whyIgnored } from "../../../describe/describe.ts";
 import type { Fate } from "../../timeline/timeline.ts";
 import type { SentMessageView } from "../step_details.ts";
 import { formatTime } from "./format_time.ts";

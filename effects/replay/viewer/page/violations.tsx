@@ -1,7 +1,7 @@
 // The safety report of a message log. Each violation and each line of evidence links to its step.
 import type { JSX } from "preact";
 import type { LogViolation } from "../../message_log/report/report.ts";
-import { many } from "../../common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import { StepLink } from "./step_panel.tsx";
 import { branch } from "./store.ts";
 

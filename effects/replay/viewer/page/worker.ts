@@ -8,7 +8,7 @@ import { NoMessages } from "../../message_log/classify/choose_reader.ts";
 import { decodeAnyMessage } from "../../message_log/formats/native/any_message.ts";
 import type { NodeNames } from "../../message_log/events/log_event.ts";
 import type { LogReport } from "../../message_log/report/report.ts";
-import { isFromPeer } from "../../common/message_origin.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
 import { foreignLogOf } from "../../open/read_recordings.ts";
 import {
   buildLoggedTimeline,

@@ -5,7 +5,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../../base/problem.ts";
-import { many } from "../../common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import { type Action, reportClosed } from "./action.ts";
 import { framesOf, type Preset, PRESETS } from "./presets.ts";
 import { firstFrame, type Frame, MAX_ACTIONS, MAX_COMMAND_CHARS, nextFrame } from "./run.ts";

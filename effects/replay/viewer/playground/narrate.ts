@@ -4,7 +4,7 @@ import type { Append, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
 import { majority } from "../../../../core/quorum.ts";
-import { describeVote, isVoteRequest } from "../../common/describe_vote.ts";
+import { describeVote, isVoteRequest } from "../../../describe/describe_vote.ts";
 import type { ClusterEvent } from "../../cluster/history.ts";
 import { firstReplaced } from "../../checks/invariants/logs.ts";
 import type { Action } from "./action.ts";

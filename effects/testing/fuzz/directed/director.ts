@@ -2,7 +2,7 @@
 //
 // One node at a time, a candidate or a leader, is connected to some of its peers. A partition holds back all other
 // messages, and a later move may deliver them.
-import { many } from "../../../replay/common/describe.ts";
+import { many } from "../../../describe/describe.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import { groupBy } from "../../../base/group_by.ts";
 import { nodesInWords } from "../../../base/words.ts";

@@ -5,7 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
-import { entryOf } from "../../../replay/common/entry_of.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { MessageReader } from "../messages.ts";
 import type { Envelope, Transcript } from "../transcript.ts";
 import type { MessageKind } from "./moves.ts";

@@ -9,7 +9,7 @@ import {
   type Transit,
 } from "../../../replay/checks/causes/history.ts";
 import { isNewer } from "../../../replay/checks/safety/leader_logs.ts";
-import { pushTo } from "../../../replay/common/push_to.ts";
+import { pushTo } from "../../../base/collections/push_to.ts";
 import type { FoundHint, HintFacts } from "../../../replay/message_log/check/hints/hint_facts.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { findIn, firstTimeoutOf, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_period.ts";

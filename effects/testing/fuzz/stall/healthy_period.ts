@@ -1,7 +1,7 @@
 // The end of a run, in which some nodes are up and connected. A missing message was then never sent.
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Transit } from "../../../replay/checks/causes/history.ts";
-import { LazyList } from "../../../replay/common/lazy_list.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { findFacts } from "../../../replay/message_log/check/hints/find_hints.ts";
 import type { FoundHint, HintFacts, HintKind } from "../../../replay/message_log/check/hints/hint_facts.ts";
 import type { LogEvent } from "../../../replay/message_log/events/log_event.ts";

@@ -1,6 +1,6 @@
 // Shrinks a plan that fails: looks for a shorter run with fewer events, nodes, clients and faults that still fails. The
 // function that runs a plan is passed in.
-import { partsOf } from "../../../replay/edit/minimize.ts";
+import { partsOf } from "../../../base/collections/minimize.ts";
 import type { Faults } from "../../trials/faults.ts";
 import type { PlannedEvent } from "../../trials/events.ts";
 import type { Plan } from "./plan.ts";

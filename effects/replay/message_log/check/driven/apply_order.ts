@@ -7,7 +7,7 @@ import {
   violation,
   type ViolationFacts,
 } from "../../../checks/safety/violation.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
 import { COMMAND, type Fact } from "../../formats/test_output/driven_run.ts";
 import { CommandTexts } from "../../events/command_text.ts";

@@ -9,7 +9,7 @@ import type { Observed } from "../../../checks/safety/evidence.ts";
 import { requestOfOldTerm } from "../../../checks/safety/figure_2.ts";
 import type { ProofLine } from "../../../checks/safety/rules.ts";
 import { type FoundViolation, violation } from "../../../checks/safety/violation.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { endOf } from "../../formats/foreign/pair_responses.ts";
 import { handlerReplyOf, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
 import type { Fact } from "../../formats/test_output/driven_run.ts";

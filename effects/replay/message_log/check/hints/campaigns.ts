@@ -2,7 +2,7 @@
 // delivered, as a node's report of its role, or as a remark.
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import { type LogEvent, messageOf, type RefusalReason } from "../../events/log_event.ts";
-import { isFromLeader } from "../../../common/message_origin.ts";
+import { isFromLeader } from "../../../../../core/message_origin.ts";
 
 /** A leader's term, with the first event that shows it. */
 export interface Reign extends Pick<LogEvent, "at" | "line"> {

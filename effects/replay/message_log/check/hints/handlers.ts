@@ -5,10 +5,10 @@
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage, RequestVote } from "../../../../../core/message.ts";
 import { isNewer } from "../../../checks/safety/leader_logs.ts";
-import type { LazyList } from "../../../common/lazy_list.ts";
-import { isFromLeader, isFromPeer } from "../../../common/message_origin.ts";
-import { pushTo } from "../../../common/push_to.ts";
-import { HeldEntries } from "../../../common/held_entries.ts";
+import type { LazyList } from "../../../../base/collections/lazy_list.ts";
+import { isFromLeader, isFromPeer } from "../../../../../core/message_origin.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
+import { HeldEntries } from "../../events/held_entries.ts";
 import {
   type Events,
   handlerReplyOf,
@@ -17,7 +17,7 @@ import {
   messageOf,
   type Reply,
 } from "../../events/log_event.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { hasFailed, type NumberedGroup } from "./hint.ts";
 import type { FoundHint, HintFacts, WrongRejectionKind } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";

@@ -5,9 +5,9 @@ import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../.
 import { endOf } from "../../../checks/causes/history.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import { type LogEvent, peerMessageOf } from "../../events/log_event.ts";
-import { isFromLeader, isFromPeer } from "../../../common/message_origin.ts";
+import { isFromLeader, isFromPeer } from "../../../../../core/message_origin.ts";
 import type { Reign } from "./campaigns.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf, type NumberedGroup } from "./hint.ts";
 import { type FoundHint, type Loss, LOSSES } from "./hint_facts.ts";
 import { nodesIn } from "./kinds.ts";

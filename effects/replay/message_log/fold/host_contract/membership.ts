@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../../../core/configuration.ts";
 import { type Entry, isConfChange, type NodeId } from "../../../../../core/entry.ts";
 import type { Node } from "../../../../../core/node.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type Finding, Findings, type HostStep, type Watcher } from "./watcher.ts";
 
 interface Sighting {

@@ -2,7 +2,7 @@
 import type { ConfigurationIds } from "../../../../../core/configuration.ts";
 import type { NodeId } from "../../../../../core/entry.ts";
 import { type Cause, diagnose, type Diagnosis, possibleIf, provenIf } from "../../../checks/diagnosis.ts";
-import { describeObjection } from "../../../common/describe.ts";
+import { describeObjection } from "../../../../describe/describe.ts";
 import type { Mistake, MistakeKind, Objection, ObservationKind, Report } from "./mistake_facts.ts";
 import { type Breach, BREACHES, CONTRACT_PAGE, type ErrorType } from "./rules.ts";
 

@@ -8,7 +8,7 @@ import { listsMember } from "../../../../../core/install_snapshot.ts";
 import type { Message, PeerMessage } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Effect } from "../../../../../core/outbox.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import type { Report } from "./mistake_facts.ts";
 import { REPORTS } from "./mistakes.ts";
 import { type Finding, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";

@@ -1,7 +1,7 @@
 // Recognizes a state that a node has had shortly before, to which a host has returned by mistake (rule 1).
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Node } from "../../../../../core/node.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { isSameState } from "../../formats/native/log_writer.ts";
 import type { HostStep } from "./watcher.ts";
 

@@ -4,8 +4,8 @@ import type { NodeId } from "../../../../../core/entry.ts";
 import type { Applied, Persisted, ReadIndex, SnapshotAvailable } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Fault, Refused } from "../../../../../core/outbox.ts";
-import { isFromPeer } from "../../../common/message_origin.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { isFromPeer } from "../../../../../core/message_origin.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
 
 /** For at least this many lines after a write, a late `Persisted` is distinguished from an invented one. */

@@ -4,9 +4,9 @@
 // is harmless: the follower has received them before.
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { GapKind } from "../../../checks/safety/gaps.ts";
-import { LazyList } from "../../../common/lazy_list.ts";
-import { HeldEntries } from "../../../common/held_entries.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { LazyList } from "../../../../base/collections/lazy_list.ts";
+import { HeldEntries } from "../../events/held_entries.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type Events, handlerReplyOf, type LogEvent, messageOf } from "../../events/log_event.ts";
 import { endOf } from "./pair_responses.ts";
 

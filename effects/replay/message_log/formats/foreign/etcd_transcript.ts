@@ -4,7 +4,7 @@
 // A transcript lists a message when it is sent, and again when it is delivered or dropped.
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Gap } from "../../../checks/safety/gaps.ts";
-import { isFromPeer } from "../../../common/message_origin.ts";
+import { isFromPeer } from "../../../../../core/message_origin.ts";
 import { type Fields, type FieldValue, MALFORMED, type Reading, saysSent } from "./fields.ts";
 import { translateMessage } from "./raftpb.ts";
 import { unescape } from "./struct_text.ts";

@@ -1,5 +1,5 @@
 // The syntax-independent form of a logged struct, and what the readers of all formats make of a line.
-import { cached } from "../../../common/cached.ts";
+import { cached } from "../../../../base/collections/cached.ts";
 import type { LogEvent } from "../../events/log_event.ts";
 
 /** An event before it gets its line and time. */

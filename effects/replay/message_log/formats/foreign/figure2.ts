@@ -14,7 +14,7 @@ import type { Append, Header } from "../../../../../core/message.ts";
 import { isInstance } from "../../../../base/realm.ts";
 import { LeftOut } from "../../../recording/payload.ts";
 import { NodeNames } from "../../events/log_event.ts";
-import { cached } from "../../../common/cached.ts";
+import { cached } from "../../../../base/collections/cached.ts";
 import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";
 import { laterVerdictOf, withFlatSnapshot, withLaterTerm } from "./later_names.ts";
 import {

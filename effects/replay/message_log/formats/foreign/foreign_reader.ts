@@ -13,7 +13,7 @@ import {
   NodeNames,
   unreadable,
 } from "../../events/log_event.ts";
-import { isFromPeer } from "../../../common/message_origin.ts";
+import { isFromPeer } from "../../../../../core/message_origin.ts";
 import { EtcdLogReader } from "./etcd_log.ts";
 import { isTraceEvent, translateTraceEvent } from "./etcd_trace.ts";
 import { TranscriptReader } from "./etcd_transcript.ts";

@@ -5,8 +5,8 @@
 // why a correct follower would have rejected the append, and if that one duplicate explains the follower's whole term.
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Append, RequestVote } from "../../../../../core/message.ts";
-import { entryOf } from "../../../common/entry_of.ts";
-import type { LazyList } from "../../../common/lazy_list.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
+import type { LazyList } from "../../../../base/collections/lazy_list.ts";
 import type { LoggedRpc } from "../../events/logged_rpc.ts";
 import { endOf, type Pairing } from "./pair_responses.ts";
 

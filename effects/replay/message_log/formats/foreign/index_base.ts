@@ -4,8 +4,8 @@
 // last index and the commit index each get their own offset. Where the lines allow two readings, the one that blames
 // nobody is chosen.
 import type { EntryId } from "../../../../../core/entry.ts";
-import { LazyList } from "../../../common/lazy_list.ts";
-import { HeldEntries } from "../../../common/held_entries.ts";
+import { LazyList } from "../../../../base/collections/lazy_list.ts";
+import { HeldEntries } from "../../events/held_entries.ts";
 import type { RpcRequest } from "../../events/logged_rpc.ts";
 
 /** What the lines `raftfold: first-index=0` and `raftfold: commit=index` state. */

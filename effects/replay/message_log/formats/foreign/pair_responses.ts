@@ -3,9 +3,9 @@
 // A response in the paper names neither its request nor an index. It is paired by the id that it repeats, by the index
 // that it reports, or because only one request on its link is still unanswered. Responses may overtake each
 // other, so their order proves nothing.
-import type { LazyList } from "../../../common/lazy_list.ts";
-import { pushTo } from "../../../common/push_to.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import type { LazyList } from "../../../../base/collections/lazy_list.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import type { LoggedRpc, RpcRequest, RpcResponse } from "../../events/logged_rpc.ts";
 
 /** What is known about the request that a response answers. */

@@ -1,5 +1,5 @@
 // Finds the responses to pre-votes in a log where only the requests say that they are pre-votes.
-import type { LazyList } from "../../../common/lazy_list.ts";
+import type { LazyList } from "../../../../base/collections/lazy_list.ts";
 import type { LoggedRpc } from "../../events/logged_rpc.ts";
 
 /** The number of requests on one link that are considered for a response. */

@@ -5,8 +5,8 @@ import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../../core/message.ts";
 import type { GapKind } from "../../../checks/safety/gaps.ts";
 import { requestOfOldTerm } from "../../../checks/safety/figure_2.ts";
-import { LazyList } from "../../../common/lazy_list.ts";
-import { pushTo } from "../../../common/push_to.ts";
+import { LazyList } from "../../../../base/collections/lazy_list.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
 import {
   type Events,
   type Happened,

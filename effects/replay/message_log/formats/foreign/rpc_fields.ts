@@ -1,5 +1,5 @@
 // The names that implementations give to the fields of Figure 2, and how their values are read.
-import { pushTo } from "../../../common/push_to.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
 import { type Fields, type FieldValue, MALFORMED } from "./fields.ts";
 
 /** The normalized names that a field with one meaning may have. If a struct has several of them, the first counts. */

@@ -2,7 +2,7 @@
 import { parseJson } from "../../../../base/parse_json.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { isObject } from "../../../../json/struct.ts";
-import { cached } from "../../../common/cached.ts";
+import { cached } from "../../../../base/collections/cached.ts";
 import {
   bytesOfCodes,
   type Fields,

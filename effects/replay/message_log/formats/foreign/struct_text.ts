@@ -1,6 +1,6 @@
 // Parses structs as programs print them: protobuf text, Go's `%+v`, Rust's `{:?}` and similar forms, which can be nested
 // in each other.
-import { pushTo } from "../../../common/push_to.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
 import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, type Struct, utf8Of } from "./fields.ts";
 
 /** The type is the first field of a message. Only `MsgHup`, the zero value, omits it. */

@@ -1,6 +1,6 @@
 // Keeps a response that says only `success` from counting as a vote, where it may answer an unrecognized append.
-import { entryOf } from "../../../common/entry_of.ts";
-import type { LazyList } from "../../../common/lazy_list.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
+import type { LazyList } from "../../../../base/collections/lazy_list.ts";
 import type { LoggedRpc, RpcResponse } from "../../events/logged_rpc.ts";
 
 /** The requests on one link. */

@@ -7,7 +7,7 @@ import * as t from "io-ts";
 import { previewJson, required, struct } from "../../../../json/struct.ts";
 import { nonNegativeInteger } from "../../../../json/values.ts";
 import type { Disruption } from "../../../common/disruption.ts";
-import { isFromPeer } from "../../../common/message_origin.ts";
+import { isFromPeer } from "../../../../../core/message_origin.ts";
 import type { JsonObject } from "./json_objects.ts";
 import { decodeLine } from "./log_line.ts";
 import { Message } from "./message.ts";

@@ -9,7 +9,7 @@ import { listInWords } from "../../../../base/words.ts";
 import { parseJson } from "../../../../base/parse_json.ts";
 import type { LoggedDisruption } from "../../../common/disruption.ts";
 import { decodeEvent } from "./event_line.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { RecordingError } from "../../../recording/record.ts";
 import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts";
 import type { JsonCodec } from "../../../../json/values.ts";

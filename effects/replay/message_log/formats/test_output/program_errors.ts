@@ -1,5 +1,5 @@
 // Finds the errors that a program prints itself, and the place in its own code that each one comes from.
-import { many } from "../../../common/describe.ts";
+import { many } from "../../../../describe/describe.ts";
 import type { Hint } from "../../events/log_event.ts";
 
 /** An error message. It starts with the place in the source code once a stack frame has shown that. */

@@ -2,7 +2,7 @@
 //
 // A trailing field is ignored if most lines with messages have it too, or if it names the node that applied the command
 // and the text before it matches the entry in the messages.
-import { many } from "../../../common/describe.ts";
+import { many } from "../../../../describe/describe.ts";
 import { ADDRESS } from "../../events/command_text.ts";
 import { depthOf } from "../foreign/line_joiner.ts";
 import { namedNodesOf } from "../../events/event_nodes.ts";

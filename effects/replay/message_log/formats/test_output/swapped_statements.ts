@@ -1,8 +1,8 @@
 // Recognizes `applied INDEX NODE`. If nodes are numbered, each such line is valid, and only many together show the swap.
 import type { NodeId } from "../../../../../core/entry.ts";
-import { lastUpTo } from "../../../common/binary_search.ts";
-import { entryOf } from "../../../common/entry_of.ts";
-import { pushTo } from "../../../common/push_to.ts";
+import { lastUpTo } from "../../../../base/collections/binary_search.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
 import { CommandTexts, entriesIn } from "../../events/command_text.ts";
 import { namedNodesOf } from "../../events/event_nodes.ts";
 import type { AppliedCommand, Events } from "../../events/log_event.ts";

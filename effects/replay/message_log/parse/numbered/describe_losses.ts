@@ -1,6 +1,6 @@
 // Says which numbered lines are missing or damaged, and what else in their files was not read.
 import { groupBy } from "../../../../base/group_by.ts";
-import { many } from "../../../common/describe.ts";
+import { many } from "../../../../describe/describe.ts";
 import type { OrderedLines } from "./recorder_lines.ts";
 import type { Damage, FileScan } from "./scan_files.ts";
 

@@ -1,6 +1,6 @@
 // The files that have numbered lines. Their lines are counted through all of them, in the order in which they are read.
-import { lastUpTo } from "../../../common/binary_search.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { lastUpTo } from "../../../../base/collections/binary_search.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type LogPart, MAX_SAVED_LINE_CHARS, type Passes, SavedLog } from "../../lines/saved_log.ts";
 import { LineScanner } from "../../lines/line_scanner.ts";
 import { ANY_MARKER, resemblesNumberedLine } from "../../formats/native/marker.ts";

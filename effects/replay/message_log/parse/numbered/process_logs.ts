@@ -1,7 +1,7 @@
 // Turns the stretches of a recorder into what the join takes. The steps after a gap resemble those of another process.
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Node } from "../../../../../core/node.ts";
-import { LazyList } from "../../../common/lazy_list.ts";
+import { LazyList } from "../../../../base/collections/lazy_list.ts";
 import { type Excerpt, type ProcessLog, type ProcessLogs, stateOf } from "../process_log.ts";
 import type { Events } from "../../events/log_event.ts";
 import type { Stretch } from "./recorder_lines.ts";

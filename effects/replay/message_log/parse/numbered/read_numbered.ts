@@ -3,10 +3,10 @@
 // Files that share a recorder become one log, which the join then treats like one file of a log without numbers.
 import { groupBy } from "../../../../base/group_by.ts";
 import { BadInput } from "../../../../base/input/bad_input.ts";
-import { countUpTo } from "../../../common/binary_search.ts";
-import { DisjointSets } from "../../../common/disjoint_sets.ts";
-import { entryOf } from "../../../common/entry_of.ts";
-import { LazyList } from "../../../common/lazy_list.ts";
+import { countUpTo } from "../../../../base/collections/binary_search.ts";
+import { DisjointSets } from "../../../../base/collections/disjoint_sets.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
+import { LazyList } from "../../../../base/collections/lazy_list.ts";
 import { isEmpty, type ProcessLogs, type Recorder } from "../process_log.ts";
 import { LogReader } from "../../formats/native/log_reader.ts";
 import type { ParsedFile } from "../parse_log.ts";

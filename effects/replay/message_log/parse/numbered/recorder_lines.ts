@@ -2,8 +2,8 @@
 //
 // Each line is decoded and packed when it is found, and only its row is sorted later. No order needs the text again.
 import type { NodeId } from "../../../../../core/entry.ts";
-import { PackedNumbers } from "../../../common/packed_numbers.ts";
-import { pushTo } from "../../../common/push_to.ts";
+import { PackedNumbers } from "../../../../base/collections/packed_numbers.ts";
+import { pushTo } from "../../../../base/collections/push_to.ts";
 import type { LogEvent } from "../../events/log_event.ts";
 import { endsLikeRecordedHeader, REPEATED_HEADER_END } from "../../formats/native/log_line.ts";
 import type { EventPacker } from "../../events/packed_events.ts";

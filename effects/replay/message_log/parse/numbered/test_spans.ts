@@ -1,7 +1,7 @@
 // Divides the files of numbered lines at each line `raftfold: test NAME`. `runs/marked_runs.ts` decides which of those
 // lines really begin a run.
-import { lastUpTo } from "../../../common/binary_search.ts";
-import { entryOf } from "../../../common/entry_of.ts";
+import { lastUpTo } from "../../../../base/collections/binary_search.ts";
+import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { groupBy } from "../../../../base/group_by.ts";
 import type { NumberedFile, NumberedFiles } from "./numbered_files.ts";
 

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { Node } from "../../../../../core/node.ts";
-import { detailsOf } from "../../../common/describe.ts";
+import { detailsOf } from "../../../../describe/describe.ts";
 import { RoleIcon } from "../role_icon.tsx";
 import { PacketSymbol } from "./ring.tsx";
 import {

@@ -1,13 +1,13 @@
 // Short descriptions of messages, effects and reasons, shared by all replay output.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { ConfChange } from "../../../core/conf_change.ts";
-import type { ConfigurationIds } from "../../../core/configuration.ts";
-import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { IgnoreReason, Message, MessageIgnored, OwnStatus } from "../../../core/message.ts";
-import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../../core/outbox.ts";
-import { listInWords } from "../../base/words.ts";
-import { quoteReason } from "../../runtime/findings/move_reasons.ts";
+import type { ConfChange } from "../../core/conf_change.ts";
+import type { ConfigurationIds } from "../../core/configuration.ts";
+import type { EntryId, NodeId } from "../../core/entry.ts";
+import type { IgnoreReason, Message, MessageIgnored, OwnStatus } from "../../core/message.ts";
+import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../core/outbox.ts";
+import { listInWords } from "../base/words.ts";
+import { quoteReason } from "../runtime/findings/move_reasons.ts";
 
 /** A position as index and term: `5/2`. */
 export function position({ index, term }: EntryId): string {

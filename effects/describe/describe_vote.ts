@@ -1,11 +1,11 @@
 // Explains a vote with the terms and indexes that decided it. The playground, the viewer and the commands all use these words.
 import * as O from "fp-ts/lib/Option.js";
-import type { Message, RequestPreVote, RequestVote } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
-import type { Outbox } from "../../../core/outbox.ts";
-import { whyNoVote } from "../../../core/vote.ts";
+import type { Message, RequestPreVote, RequestVote } from "../../core/message.ts";
+import type { Node } from "../../core/node.ts";
+import type { Outbox } from "../../core/outbox.ts";
+import { whyNoVote } from "../../core/vote.ts";
 import { many, milliseconds, position } from "./describe.ts";
-import { forEachSent } from "./message_origin.ts";
+import { forEachSent } from "../../core/message_origin.ts";
 
 type Request = RequestVote | RequestPreVote;
 

@@ -1,6 +1,6 @@
 // The entries that each node holds, in about one bit per entry.
-import type { EntryId, NodeId } from "../../../core/entry.ts";
-import { entryOf } from "./entry_of.ts";
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 
 /** A word stays within V8's small integers. */
 const WORD_BITS = 30;

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { Log } from "../../../core/mod.ts";
+import { Log } from "../../core/mod.ts";
 import {
   changesOf,
   describeChanged,
@@ -10,10 +10,10 @@ import {
   MISSING,
   plain,
   stepDifferences,
-} from "../../../effects/replay/common/difference.ts";
-import { nodesOfEachRole } from "../../core/properties/pool.ts";
-import { everyChange } from "../recording/mutations.ts";
-import * as samples from "../../wire/samples.ts";
+} from "../../effects/describe/difference.ts";
+import { nodesOfEachRole } from "../core/properties/pool.ts";
+import { everyChange } from "../replay/recording/mutations.ts";
+import * as samples from "../wire/samples.ts";
 
 const { follower, leader } = samples.NODES;
 

@@ -1,5 +1,5 @@
 // Shows users' bytes in a report.
-import type { Bytes } from "../../../core/entry.ts";
+import type { Bytes } from "../../core/entry.ts";
 import { many } from "./describe.ts";
 
 /** Keys and values are truncated to this length. */

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import type { Effect, Message } from "../../../core/mod.ts";
+import type { Effect, Message } from "../../core/mod.ts";
 import {
   describeChange,
   describeEffect,
@@ -9,9 +9,9 @@ import {
   inWords,
   many,
   positions,
-} from "../../../effects/replay/common/describe.ts";
-import * as samples from "../../wire/samples.ts";
-import { listInWords, nodesInWords } from "../../../effects/base/words.ts";
+} from "../../effects/describe/describe.ts";
+import * as samples from "../wire/samples.ts";
+import { listInWords, nodesInWords } from "../../effects/base/words.ts";
 
 Deno.test("every message, effect and reason has a distinct description", () => {
   const messages = Object.values(samples.MESSAGES).map((message: Message) => describeMessage(message));

@@ -2,12 +2,12 @@
 //
 // Values are normalized for reading first: options are unwrapped, bytes become base64, log entries are keyed by index,
 // and a leader's progress is keyed by node id.
-import { listInflights } from "../../../core/inflights.ts";
-import { Log } from "../../../core/log.ts";
-import type { Node } from "../../../core/node.ts";
-import type { Step } from "../../../core/step.ts";
-import { toBase64 } from "../../base/bytes.ts";
-import { isInstance } from "../../base/realm.ts";
+import { listInflights } from "../../core/inflights.ts";
+import { Log } from "../../core/log.ts";
+import type { Node } from "../../core/node.ts";
+import type { Step } from "../../core/step.ts";
+import { toBase64 } from "../base/bytes.ts";
+import { isInstance } from "../base/realm.ts";
 
 /** Marks a field that exists on only one side. */
 export const MISSING: unique symbol = Symbol("missing");

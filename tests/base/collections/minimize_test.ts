@@ -1,5 +1,5 @@
 import { assert, assertArrayIncludes, assertEquals, assertGreater } from "@std/assert";
-import { minimize, minimizeWith } from "../../../effects/replay/edit/minimize.ts";
+import { minimize, minimizeWith } from "../../../effects/base/collections/minimize.ts";
 
 const NUMBERS = Array.from({ length: 200 }, (_, i) => i);
 

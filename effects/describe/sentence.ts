@@ -1,5 +1,5 @@
 // Explanations are lists of indented sentences, each linked to the steps that it mentions.
-import { listInWords } from "../../base/words.ts";
+import { listInWords } from "../base/words.ts";
 
 /** One line of an explanation. */
 export interface Sentence {

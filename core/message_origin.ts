@@ -1,6 +1,6 @@
 // Lists the messages that a step sends, and classifies a received one by origin: a peer, the node itself, or its host.
-import type { Append, Heartbeat, InstallSnapshot, Message, PeerMessage, Persisted } from "../../../core/message.ts";
-import type { Outbox } from "../../../core/outbox.ts";
+import type { Append, Heartbeat, InstallSnapshot, Message, PeerMessage, Persisted } from "./message.ts";
+import type { Outbox } from "./outbox.ts";
 
 /** Whether a message comes from a peer of the node that receives it. */
 export function isFromPeer(message: Message): message is PeerMessage {
