@@ -108,23 +108,32 @@ export function variantCodec<M extends Message>(
   return struct(`${/^[AEIOU]/.test(type) ? "an" : "a"} ${type}`, { ...fields, ...more } as FieldsOf<M>);
 }
 
-export function sendableKinds(
-  { bytes, entry, option, payload, proposal, struct }: JsonDialect,
-): FieldsByKind<SendableKind> {
-  const id = { index: required(nonNegativeInteger), term: required(nonNegativeInteger) };
-  const position = struct<EntryId>("a position", id);
-  const content = {
-    type: optional<EntryType>(entryType, "normal"),
-    data: optional(payload, NO_BYTES),
-    size: { ...optional(nonNegativeInteger, UNKNOWN_SIZE), isDerived: true },
-  };
-  const configuration = required(struct<ConfigurationIds>("a configuration", {
+const POSITION: FieldsOf<EntryId> = { index: required(nonNegativeInteger), term: required(nonNegativeInteger) };
+
+export function positionCodec(struct: JsonDialect["struct"]): JsonCodec<EntryId> {
+  return struct<EntryId>("a position", POSITION);
+}
+
+export function configurationCodec(struct: JsonDialect["struct"]): JsonCodec<ConfigurationIds> {
+  return struct<ConfigurationIds>("a configuration", {
     voters: required(ids),
     votersOutgoing: optional(ids, NO_MEMBERS.votersOutgoing),
     learners: optional(ids, NO_MEMBERS.learners),
     learnersNext: optional(ids, NO_MEMBERS.learnersNext),
     autoLeave: optional(t.boolean, false),
-  }));
+  });
+}
+
+export function sendableKinds(
+  { bytes, entry, option, payload, proposal, struct }: JsonDialect,
+): FieldsByKind<SendableKind> {
+  const position = positionCodec(struct);
+  const content = {
+    type: optional<EntryType>(entryType, "normal"),
+    data: optional(payload, NO_BYTES),
+    size: { ...optional(nonNegativeInteger, UNKNOWN_SIZE), isDerived: true },
+  };
+  const configuration = required(configurationCodec(struct));
   const fullEntry = struct<Entry>("an entry", {
     index: optional(nonNegativeInteger, 0),
     term: optional(nonNegativeInteger, 0),
@@ -138,7 +147,7 @@ export function sendableKinds(
     position: optional(position, ORIGIN),
     entries: optional(arrayOf(entry(fullEntry)), []),
     proposals: required(arrayOf(proposal(struct<Proposal>("a proposal", content)))),
-    snapshot: required(struct<Snapshot>("a snapshot", { ...id, configuration, data: optional(bytes, NO_BYTES) })),
+    snapshot: required(struct<Snapshot>("a snapshot", { ...POSITION, configuration, data: optional(bytes, NO_BYTES) })),
     configuration,
     "whole?": optional(option(nonNegativeInteger), O.none),
     "position?": optional(option(position), O.none),

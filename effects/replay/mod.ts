@@ -14,33 +14,38 @@
  * @module
  */
 export { linesOfSentences, type Sentence } from "../describe/sentence.ts";
-export { firstDifference } from "./edit/first_difference.ts";
-export { EditError, forkRun } from "./edit/fork.ts";
+export { type FirstDifference, firstDifference } from "./edit/first_difference.ts";
+export { EditError, type Edits, forkRun } from "./edit/fork.ts";
 export { forkTimeline } from "./edit/fork_timeline.ts";
-export type { Script } from "./edit/script.ts";
-export { type CheckedStep, doesTheSame, objectionTo, shrink } from "./edit/shrink.ts";
+export type { Script, ScriptLine } from "./edit/script.ts";
+export {
+  type CheckedStep,
+  doesTheSame,
+  type Objection,
+  objectionTo,
+  type Property,
+  shrink,
+  type ShrinkOptions,
+  type Shrunken,
+  type StepCheck,
+} from "./edit/shrink.ts";
 export { explainIndex } from "./explain/entry.ts";
 export { explainLeadership, explainTerm } from "./explain/leadership.ts";
-export { sequenceDiagram } from "./explain/mermaid.ts";
+export { type DiagramRange, sequenceDiagram } from "./explain/mermaid.ts";
 export { explainStep } from "./explain/step.ts";
-export { runOf } from "./recording/run.ts";
+export { type Input, type Reducer, type Run, runOf } from "./recording/run.ts";
 export type { NodeRecording } from "./open/read_recordings.ts";
 export { buildTimeline } from "./timeline/build_timeline.ts";
 export { openTimeline } from "./timeline/open_timeline.ts";
 
 // The types that those signatures need.
 export type { Version } from "../wire/version.ts";
-export type { Disruption, Link, TimedDisruption } from "./common/disruption.ts";
+export type { Disruption, Link, TimedDisruption } from "../recorder/mod.ts";
 export type { Difference, StepDifference } from "../describe/difference.ts";
-export type { FirstDifference } from "./edit/first_difference.ts";
-export type { Edits } from "./edit/fork.ts";
 export type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions, TimelineEdits } from "./edit/forked.ts";
 export type { MinimizeOptions } from "../base/collections/minimize.ts";
-export type { ScriptLine } from "./edit/script.ts";
-export type { Objection, Property, ShrinkOptions, Shrunken, StepCheck } from "./edit/shrink.ts";
 export type { DescribeOptions, Describer } from "./explain/describe_entry.ts";
-export type { DiagramRange } from "./explain/mermaid.ts";
-export type { Hash } from "./recording/hash.ts";
+export type { Hash } from "../wire/hash.ts";
 export type {
   CutRecord,
   EndRecord,
@@ -55,7 +60,6 @@ export type {
   StepsRecord,
   WrittenRecord,
 } from "./recording/record.ts";
-export type { Input, Reducer, Run } from "./recording/run.ts";
 export type { Hashes } from "./recording/step_checks.ts";
 export type {
   Delivery,

@@ -7,6 +7,7 @@ const LAYERS = [
   "effects/base/",
   "effects/wire/",
   "effects/json/",
+  "effects/recorder/",
   "effects/machine/",
   "effects/host/",
   "effects/runtime/",
@@ -24,6 +25,7 @@ const LAYERS = [
  * loads all that it exports, so a room has further entries where `mod.ts` alone would make a program start more slowly.
  */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
+  "effects/recorder/": [],
   "effects/embedded/": [],
   "effects/history/": [],
 };
@@ -86,7 +88,6 @@ const EMBEDDED_LAYERS = ["replicate/", "jobs/", "mod.ts"];
 
 /** The same rule inside `effects/replay/`. */
 const REPLAY_LAYERS = [
-  "common/",
   "recording/",
   "checks/",
   "message_log/events/",

@@ -11,6 +11,7 @@ export type Area = typeof AREAS[number];
 const SHARED_AREAS: Readonly<Record<string, Area>> = {
   embedded: "runtime",
   history: "runtime",
+  recorder: "replay",
   describe: "replay",
   conformance: "replay",
 };

@@ -23,7 +23,7 @@ import { parseJson } from "../../base/parse_json.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, printData, withProgress } from "../terminal/output.ts";
 import { type CommandInput, countingReducer, openInput, runOption, selectRun } from "./input.ts";
-import { stoppedBy } from "../../replay/common/disruption.ts";
+import { stoppedBy } from "../../recorder/mod.ts";
 import { logOf } from "./log_output.ts";
 import type { ForkOptions } from "./options.ts";
 import { makeDirectory, writeFile } from "./output_files.ts";

@@ -4,7 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { many } from "../../describe/describe.ts";
-import { stoppedBy } from "../../replay/common/disruption.ts";
+import { stoppedBy } from "../../recorder/mod.ts";
 import { isOmission } from "../../replay/message_log/events/notes.ts";
 import { MAX_PAYLOAD_BYTES } from "../../replay/message_log/read_log.ts";
 import type { HooksFor } from "../../replay/message_log/replay_files.ts";

@@ -4,8 +4,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Check, HostView } from "../checks/check.ts";
-import type { Link } from "../common/disruption.ts";
-import { linesOfWholeRun, type WholeRunEvent } from "../message_log/formats/native/log_writer.ts";
+import { linesOfWholeRun, type Link, type WholeRunEvent } from "../../recorder/mod.ts";
 
 /** One event in the run of a test cluster. */
 export type ClusterEvent =

@@ -10,7 +10,7 @@ import { type DurableState, EMPTY_DISK, type Host } from "../../host/pure_host.t
 import type { Check } from "../checks/check.ts";
 import { allChecks } from "../checks/invariants/all_checks.ts";
 import { oneLeaseAtATime } from "../checks/invariants/fitness.ts";
-import type { Link } from "../common/disruption.ts";
+import type { Link } from "../../recorder/mod.ts";
 import type { History } from "./history.ts";
 
 /** Options for `createCluster`. */

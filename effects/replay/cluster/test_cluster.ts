@@ -8,7 +8,7 @@ import { FUNCTION, type OptionType } from "../../base/options/types.ts";
 import { type Host, isForPeer } from "../../host/pure_host.ts";
 import { isInstance } from "../../base/realm.ts";
 import { Violation } from "../checks/check.ts";
-import { isBlocked, type Link } from "../common/disruption.ts";
+import { isBlocked, type Link } from "../../recorder/mod.ts";
 import { type ClusterEvent, eventsSince, HistoryChecker, toMessageLog } from "./history.ts";
 import { emptyState, initialDisk, type Packet, requireInteger, type State, type TestClusterOptions } from "./state.ts";
 import * as transitions from "./transitions.ts";

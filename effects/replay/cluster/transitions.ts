@@ -19,7 +19,7 @@ import {
 } from "../../host/pure_host.ts";
 import { seededRandom } from "../../base/random/random.ts";
 import type { ClusterEvent } from "./history.ts";
-import { isBlocked, type Link } from "../common/disruption.ts";
+import { isBlocked, type Link } from "../../recorder/mod.ts";
 import type { Packet, State } from "./state.ts";
 
 /** Turns nodes that reply to each other forever into an error instead of a hanging test. */

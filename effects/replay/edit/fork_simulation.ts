@@ -5,7 +5,7 @@ import type { Node } from "../../../core/node.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import type { Disruption } from "../common/disruption.ts";
+import type { Disruption } from "../../recorder/mod.ts";
 import { restartedStates } from "../timeline/index/disruptions.ts";
 import { ForkedDisruptions } from "./forked_disruptions.ts";
 import { laterRun, latestRun } from "../timeline/index/runs.ts";

@@ -10,7 +10,7 @@
 import type { Message } from "../../../core/message.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { FUNCTION, NON_NEGATIVE } from "../../base/options/types.ts";
-import { stoppedBy } from "../common/disruption.ts";
+import { stoppedBy } from "../../recorder/mod.ts";
 import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
 import { EDIT_OPTIONS, EditError } from "./fork.ts";
 import { ForkSimulation } from "./fork_simulation.ts";

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import type { TimedDisruption } from "../common/disruption.ts";
+import type { TimedDisruption } from "../../recorder/mod.ts";
 import type { Reducer } from "../recording/run.ts";
 
 /** Changes to a cluster's inputs. */

@@ -1,6 +1,6 @@
 // Repeats in a fork the disruptions that its log states.
 import type { NodeId } from "../../../core/entry.ts";
-import { type Disruption, isBlocked, type Link, stoppedBy, type TimedDisruption } from "../common/disruption.ts";
+import { type Disruption, isBlocked, type Link, stoppedBy, type TimedDisruption } from "../../recorder/mod.ts";
 import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 

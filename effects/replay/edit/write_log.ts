@@ -7,8 +7,7 @@ import { isFromPeer } from "../../../core/message_origin.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import { isEmpty } from "../message_log/parse/process_log.ts";
 import { MAX_TICKS } from "../message_log/formats/native/log_reader.ts";
-import { type LogTraits, LogWriter } from "../message_log/formats/native/log_writer.ts";
-import { Message } from "../message_log/formats/native/message.ts";
+import { type LogTraits, LogWriter, Message } from "../../recorder/mod.ts";
 import { nodeOf, type RunEvent, type StateEvent, type StepEvent } from "./run_events.ts";
 
 export interface LogStyle {

@@ -1,7 +1,7 @@
 // Finds the retries of a client request: other proposals that carry the same request.
 import type { EntryId, Proposal } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import { LeftOut } from "../recording/payload.ts";
+import { LeftOut } from "../../wire/left_out.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection, position } from "../../describe/describe.ts";

@@ -6,7 +6,7 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Bytes, isConfChange, type Proposal } from "../../../core/entry.ts";
 import type { OptionTable } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
-import { LeftOut } from "../recording/payload.ts";
+import { LeftOut } from "../../wire/left_out.ts";
 import { many } from "../../describe/describe.ts";
 import { describeTextCommand } from "../../describe/quoted.ts";
 import { describeKvData } from "./kv_data.ts";

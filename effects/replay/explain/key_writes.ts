@@ -6,7 +6,7 @@ import { CommandTable, fitsArity, keysIn } from "../../kv/engine/command_table.t
 import { asLatin1 } from "../../kv/engine/words.ts";
 import type { KvCommand } from "../../kv/machine/command.ts";
 import { isQuery } from "../../kv/machine/transaction_codec.ts";
-import { LeftOut } from "../recording/payload.ts";
+import { LeftOut } from "../../wire/left_out.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions, Describer } from "./describe_entry.ts";

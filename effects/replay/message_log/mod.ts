@@ -22,8 +22,7 @@
  */
 // README.md in this directory follows one log through the code.
 export { Effect } from "./formats/native/effect.ts";
-export { Message } from "./formats/native/message.ts";
-export { Node } from "./formats/native/node.ts";
+export { Message, Node, type RecordedLog, recordLog, type RecordLogOptions } from "../../recorder/mod.ts";
 export { checkMessage } from "../checks/safety/check_message.ts";
 export { type Evidence, initialEvidence, type SafetyAssumptions } from "../checks/safety/evidence.ts";
 export type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
@@ -33,4 +32,3 @@ export type { LogReport, LogViolation, VerdictCause } from "./report/report.ts";
 export { checkMachine } from "./check_machine.ts";
 export { checkLog, foldLog } from "./read_log.ts";
 export { scanLog, type ScannedStep } from "./scan_log.ts";
-export { type RecordedLog, recordLog, type RecordLogOptions } from "./formats/native/record_log.ts";

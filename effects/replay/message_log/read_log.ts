@@ -11,7 +11,7 @@ import { decodeLines, splitLines } from "../../base/input/text_lines.ts";
 import { attemptNow, type Problem, reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Findings } from "./report/findings.ts";
-import type { Node } from "./formats/native/node.ts";
+import type { Node } from "../../recorder/mod.ts";
 import type { HooksFor, ReplayedLog } from "./replay_files.ts";
 import type { LogReport } from "./report/report.ts";
 import { type FilePass, type LogSource, runPasses } from "./lines/saved_log.ts";

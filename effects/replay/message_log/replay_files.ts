@@ -10,7 +10,7 @@ import type { ReplayHooks } from "./check/group_options.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";
 import type { Note } from "./events/notes.ts";
 import { LogReader } from "./formats/native/log_reader.ts";
-import type { Node } from "./formats/native/node.ts";
+import type { Node } from "../../recorder/mod.ts";
 import type { LoggedTest } from "./formats/test_output/test_reader.ts";
 import type { Passes, SavedLog } from "./lines/saved_log.ts";
 import type { PreparedLog } from "./prepare/prepared_log.ts";

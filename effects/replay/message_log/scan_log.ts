@@ -5,8 +5,7 @@ import type { Outbox } from "../../../core/outbox.ts";
 import { attemptNow, type Problem } from "../../base/problem.ts";
 import type { Findings } from "./report/findings.ts";
 import { kindOfState } from "./fold/log_fold.ts";
-import type { Message } from "./formats/native/message.ts";
-import type { Node } from "./formats/native/node.ts";
+import type { Message, Node } from "../../recorder/mod.ts";
 import { replayText } from "./read_log.ts";
 import type { HooksFor } from "./replay_files.ts";
 

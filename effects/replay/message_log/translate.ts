@@ -9,7 +9,7 @@ import { PackedNumbers } from "../../base/collections/packed_numbers.ts";
 import type { OrderedPlace, PlacedRecord, Records } from "../recording/record.ts";
 import { type Input, type Run, runOf } from "../recording/run.ts";
 import { recordsOf } from "../recording/write_run.ts";
-import type { Node } from "./formats/native/node.ts";
+import type { Node } from "../../recorder/mod.ts";
 import type { LogStory } from "./check/checked_log.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";
 import type { Findings } from "./report/findings.ts";

@@ -1,7 +1,7 @@
 // Writes recordings as JSON Lines, as described in `FORMAT.md`.
 import type { RecordingRecord, Records, StepsRecord } from "./record.ts";
 import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM, JSON_VERSION, LINE_CODECS } from "./json_record.ts";
-import { hex32 } from "./hash.ts";
+import { hex32 } from "../../wire/hash.ts";
 
 /** Formats one recording. Call `header`, then `record` for each record, then `end`. */
 export class LineWriter {

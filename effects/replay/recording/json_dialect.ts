@@ -3,22 +3,16 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
-import { integerBetween } from "../../base/input/json.ts";
 import { isInstance } from "../../base/realm.ts";
-import { type Hash, hex32, hexadecimal, parseHash } from "./hash.ts";
+import { hex32 } from "../../wire/hash.ts";
 import { type MessageCodecs, messageCodecs } from "../../json/message.ts";
 import { recordedStruct } from "../../json/struct.ts";
 import { bytes, type JsonCodec, mapCodec, option } from "../../json/values.ts";
-import { LeftOut, MAX_PAYLOAD_BYTES } from "./payload.ts";
-
-/** 64 bits, in sixteen hexadecimal digits. */
-export const hash: JsonCodec<Hash> = mapCodec(
-  "hash",
-  t.string,
-  (value): value is Hash => typeof value === "object" && value !== null && "high" in value && "low" in value,
-  (value) => E.fromOption(() => `expected 16 hexadecimal digits, got "${value}"`)(parseHash(value)),
-  hexadecimal,
-);
+import { LeftOut } from "../../wire/left_out.ts";
+import { Log } from "../../../core/log.ts";
+import { hash, payloadLength } from "../../json/left_out.ts";
+import { nodeCodec } from "../../json/node.ts";
+import type { Node } from "../../../core/node.ts";
 
 /** 32 bits, in eight hexadecimal digits. */
 export const checksumCodec: JsonCodec<number> = mapCodec(
@@ -31,9 +25,6 @@ export const checksumCodec: JsonCodec<number> = mapCodec(
       : E.left(`expected 8 hexadecimal digits, got "${value}"`),
   hex32,
 );
-
-/** The length of an unrecorded payload, for which a placeholder is allocated. */
-export const payloadLength: JsonCodec<number> = integerBetween(0, MAX_PAYLOAD_BYTES);
 
 const omittedPayload = t.type({ length: payloadLength, hash: option(hash) });
 
@@ -57,3 +48,19 @@ export const RECORDING_CODECS: MessageCodecs = messageCodecs({
 });
 
 export const message: JsonCodec<Message> = RECORDING_CODECS.message;
+
+const logPosition: JsonCodec<Log> = mapCodec(
+  "log",
+  RECORDING_CODECS.position,
+  (value): value is Log => value instanceof Log,
+  (value) => E.right(Log.after(value)),
+  (value) => value.snapshot,
+);
+
+/** A state without the entries of its log. Recordings before format 1.9 have etcd's trust, and lack the field. */
+export const node: JsonCodec<Node> = nodeCodec({
+  log: logPosition,
+  message,
+  snapshot: RECORDING_CODECS.snapshot,
+  trustsByDefault: true,
+});

@@ -3,11 +3,11 @@
 import * as t from "io-ts";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
-import { checksumCodec, hash, RECORDING_CODECS } from "./json_dialect.ts";
-import { node } from "./json_node.ts";
+import { checksumCodec, node, RECORDING_CODECS } from "./json_dialect.ts";
+import { hash } from "../../json/left_out.ts";
 import { type JsonCodec, nonNegativeInteger, option } from "../../json/values.ts";
 import type { CutRecord, EndRecord, EntriesRecord, GapRecord, KeyframeRecord, SegmentRecord } from "./record.ts";
-import { avalanche, type Hash, HIGH_SEED } from "./hash.ts";
+import { avalanche, type Hash, HIGH_SEED } from "../../wire/hash.ts";
 import { FORMATS, type Version } from "../../wire/version.ts";
 
 /** The version that is written, which the binary form shares. 1.1 added text checksums and the final line. */

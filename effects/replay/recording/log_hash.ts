@@ -5,7 +5,7 @@
 import type { Entry } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import { EntryHasher } from "./entry_hash.ts";
-import type { Hasher } from "./hash.ts";
+import type { Hasher } from "../../wire/hash.ts";
 import type { Payloads } from "./payload.ts";
 
 const INITIAL_CAPACITY = 1024;

@@ -5,7 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../../core/message.ts";
-import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "./hash.ts";
+import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "../../wire/hash.ts";
 import { PayloadStripper } from "./payload.ts";
 import { typeCode } from "../../wire/entry.ts";
 import { writeMessage } from "../../wire/message.ts";

@@ -9,7 +9,7 @@ import { writeEffect } from "../../wire/outbox.ts";
 import { writeSnapshot } from "../../wire/snapshot.ts";
 import { Writer } from "../../wire/writer.ts";
 import { EntryHasher } from "./entry_hash.ts";
-import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "./hash.ts";
+import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "../../wire/hash.ts";
 import type { LogHash } from "./log_hash.ts";
 import { type Payloads, PayloadStripper } from "./payload.ts";
 

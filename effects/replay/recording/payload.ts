@@ -8,47 +8,20 @@
 // note   length · hash (8), or nothing
 // ```
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../../core/entry.ts";
 import type { Message, MessageType } from "../../../core/message.ts";
 import { buildMessage } from "../../wire/message_fields.ts";
 import { fieldsOf, type Kind, MESSAGE_TYPES, type Values } from "../../wire/message_table.ts";
-import { decode } from "../../wire/reader.ts";
-import type { Reader } from "../../wire/reader.ts";
+import { decode, type Reader } from "../../wire/reader.ts";
 import { WireError } from "../../wire/wire_error.ts";
 import { Writer } from "../../wire/writer.ts";
 import * as E from "fp-ts/lib/Either.js";
-import { type Hash, Hasher } from "./hash.ts";
+import { type Hash, Hasher } from "../../wire/hash.ts";
+import { LeftOut } from "../../wire/left_out.ts";
+import { MAX_PAYLOAD_BYTES } from "../../wire/left_out.ts";
 
 /** How much of each command is recorded: all of it, its length and hash, or only its length. */
 export type Payloads = "full" | "hash" | "none";
-
-/** A zero-filled placeholder for an unrecorded payload. All instances share one buffer. */
-export class LeftOut extends Uint8Array {
-  /** The hash of the original payload, if recorded. */
-  readonly of: Option<Hash>;
-
-  /** Slices are plain arrays, because the hash does not apply to them. */
-  static get [Symbol.species](): Uint8ArrayConstructor {
-    return Uint8Array;
-  }
-
-  /** Creates a placeholder of `length` bytes. */
-  constructor(length: number, of: Option<Hash>) {
-    super(zeros(length), 0, length);
-    this.of = of;
-  }
-}
-
-/** Limits the memory that a corrupt length can allocate. */
-export const MAX_PAYLOAD_BYTES: number = 1 << 30;
-
-let zeroBuffer = new ArrayBuffer(1024);
-
-function zeros(length: number): ArrayBuffer {
-  if (length > zeroBuffer.byteLength) zeroBuffer = new ArrayBuffer(Math.max(length, 2 * zeroBuffer.byteLength));
-  return zeroBuffer;
-}
 
 /** Whether an entry holds a command, which a recording may omit. */
 export function hasPayload({ type, data }: Proposal): boolean {

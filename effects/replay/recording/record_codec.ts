@@ -18,7 +18,7 @@ import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from
 import type { Reader } from "../../wire/reader.ts";
 import { FORMATS, type Version } from "../../wire/version.ts";
 import type { Writer } from "../../wire/writer.ts";
-import type { Hash } from "./hash.ts";
+import type { Hash } from "../../wire/hash.ts";
 import { entriesWithPlaceholders, type Payloads, withPlaceholders } from "./payload.ts";
 import type {
   EndRecord,

@@ -4,7 +4,7 @@ import type { Message, MessageType } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { NO_EFFECTS, type Outbox } from "../../../core/outbox.ts";
 import { type Step, step } from "../../../core/step.ts";
-import { sameHash } from "./hash.ts";
+import { sameHash } from "../../wire/hash.ts";
 import { Keyframe } from "./keyframe.ts";
 import type { CutRecord, Place, PlacedRecord, SegmentRecord, StepsRecord } from "./record.ts";
 import { stateHash } from "./state_hash.ts";

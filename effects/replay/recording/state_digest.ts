@@ -13,7 +13,7 @@ import { ROLE_NAMES } from "../../wire/names.ts";
 import { writeOptions } from "../../wire/options.ts";
 import { writeSnapshot } from "../../wire/snapshot.ts";
 import { Writer } from "../../wire/writer.ts";
-import { Hasher } from "./hash.ts";
+import { Hasher } from "../../wire/hash.ts";
 import type { LogHash } from "./log_hash.ts";
 
 /** Caches the hash of a rarely changing value by object identity. */

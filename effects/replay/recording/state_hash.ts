@@ -3,7 +3,7 @@ import { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
 import { writeNode } from "../../wire/node.ts";
 import { Writer } from "../../wire/writer.ts";
-import { type Hash, Hasher } from "./hash.ts";
+import { type Hash, Hasher } from "../../wire/hash.ts";
 import { LogHash } from "./log_hash.ts";
 import type { Payloads } from "./payload.ts";
 

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { type Hash, Hasher } from "./hash.ts";
+import { type Hash, Hasher } from "../../wire/hash.ts";
 import { LogHash } from "./log_hash.ts";
 import { OutboxHash } from "./outbox_hash.ts";
 import type { Payloads } from "./payload.ts";

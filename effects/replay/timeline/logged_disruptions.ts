@@ -1,6 +1,6 @@
 // Places the disruptions that a log states among the steps of its timeline.
 import { countUpTo } from "../../base/collections/binary_search.ts";
-import type { LoggedDisruption, TimedDisruption } from "../common/disruption.ts";
+import type { LoggedDisruption, TimedDisruption } from "../../recorder/mod.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import type { MessageKeys } from "../recording/message_keys.ts";
 import type { DeliveryOutcomes } from "./sends.ts";

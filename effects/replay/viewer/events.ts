@@ -4,7 +4,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { capital } from "../../base/words.ts";
 import { firstReplaced } from "../checks/invariants/logs.ts";
 import { describeConfiguration, many, positions } from "../../describe/describe.ts";
-import { describeLinks } from "../common/disruption.ts";
+import { describeLinks } from "../../recorder/mod.ts";
 import { leadersOf, roleChangesOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
 import { isOver, laterRun } from "../timeline/index/runs.ts";
 import { outlivesRecording } from "../timeline/index/unrecorded.ts";

@@ -20,7 +20,7 @@ import {
   roleInWords,
 } from "../../describe/describe.ts";
 import { describeVote, isVoteRequest } from "../../describe/describe_vote.ts";
-import { stoppedBy } from "../common/disruption.ts";
+import { stoppedBy } from "../../recorder/mod.ts";
 import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
 import { unrecordedDuring } from "../timeline/index/unrecorded.ts";
 import { isOver, latestRun } from "../timeline/index/runs.ts";

@@ -1,5 +1,5 @@
 // The compact containers that hold millions of states and transitions.
-import { avalanche } from "../../replay/recording/hash.ts";
+import { avalanche } from "../../wire/hash.ts";
 
 // ---- Integer lists ----
 // A growable `Int32Array`.

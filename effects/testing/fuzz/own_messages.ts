@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { parseJson } from "../../base/parse_json.ts";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import type { PeerMessage } from "../../../core/message.ts";
-import { Message } from "../../replay/message_log/formats/native/message.ts";
+import { Message } from "../../recorder/mod.ts";
 import { isObject } from "../../json/struct.ts";
 import { fieldsOf, flagsOf, isPeerType, MESSAGE_TYPES } from "../../wire/message_table.ts";
 

@@ -1,7 +1,7 @@
 // What `rerun` knows about a host between a start and a crash.
 import type { Outbox } from "../../../core/outbox.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
-import { Message } from "../../replay/message_log/formats/native/message.ts";
+import { Message } from "../../recorder/mod.ts";
 import type { GiveInput } from "./surroundings.ts";
 
 export class HostProcess {

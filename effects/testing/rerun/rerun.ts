@@ -2,7 +2,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 import type { Findings } from "../../replay/message_log/report/findings.ts";
 import type { HostHint } from "../../replay/message_log/fold/host_contract/host_check.ts";
-import { isSameState } from "../../replay/message_log/formats/native/log_writer.ts";
+import { isSameState } from "../../recorder/mod.ts";
 import { type ScannedStep, scanWithFindings } from "../../replay/message_log/scan_log.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { reasonOf } from "../../base/problem.ts";

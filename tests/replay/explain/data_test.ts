@@ -10,7 +10,7 @@ import { nodeCommandWords } from "../../../effects/replay/explain/node_commands.
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";
 import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
-import { LeftOut } from "../../../effects/replay/recording/payload.ts";
+import { LeftOut } from "../../../effects/wire/left_out.ts";
 import { encodeEnvelope, entryTagger } from "../../../effects/runtime/session/envelope.ts";
 import { writeStamp } from "../../../effects/runtime/session/stamp.ts";
 import { bytes } from "../../support/bytes.ts";

@@ -2,7 +2,7 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { NODE_OPTIONS } from "../../../core/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
-import { Node } from "../../../effects/replay/message_log/formats/native/node.ts";
+import { Node } from "../../../effects/recorder/node.ts";
 import { reasonForVote } from "../../../effects/describe/describe_vote.ts";
 import { readNode, writeNode } from "../../../effects/wire/node.ts";
 import { decode } from "../../../effects/wire/reader.ts";

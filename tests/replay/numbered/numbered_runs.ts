@@ -1,12 +1,8 @@
 // Records simulated runs with numbered lines, and says what the checks find in them.
 import type { Message } from "../../../core/mod.ts";
-import {
-  type RecordedLog,
-  type RecordLogOptions,
-  recordWith,
-} from "../../../effects/replay/message_log/formats/native/record_log.ts";
-import { withMarker } from "../../../effects/replay/message_log/formats/native/marker.ts";
-import { Numbering } from "../../../effects/replay/message_log/formats/native/numbering.ts";
+import { type RecordedLog, type RecordLogOptions, recordWith } from "../../../effects/recorder/record_log.ts";
+import { withMarker } from "../../../effects/recorder/marker.ts";
+import { Numbering } from "../../../effects/recorder/numbering.ts";
 import type { LogReport } from "../../../effects/replay/message_log/report/report.ts";
 import { groupBy } from "../../../effects/base/group_by.ts";
 import { randomName, seededRandom } from "../../../effects/base/random/random.ts";

@@ -2,8 +2,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { type Message, type Node, step as coreStep } from "../../../core/mod.ts";
 import { entryOf } from "../../../effects/base/collections/entry_of.ts";
-import { Numbering } from "../../../effects/replay/message_log/formats/native/numbering.ts";
-import { type RecordedLog, recordWith } from "../../../effects/replay/message_log/formats/native/record_log.ts";
+import { Numbering } from "../../../effects/recorder/numbering.ts";
+import { type RecordedLog, recordWith } from "../../../effects/recorder/record_log.ts";
 import { type Mistake, MISTAKES, recordRun } from "../message_log/recorded_runs.ts";
 import { type Lines, oneOf, type Random } from "../saved/forms.ts";
 import { randomFrom, type Result } from "./numbered_runs.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import fc from "fast-check";
 import * as O from "fp-ts/lib/Option.js";
-import { type Hash, Hasher, hexadecimal, parseHash, sameHash } from "../../../effects/replay/recording/hash.ts";
+import { type Hash, Hasher, hexadecimal, parseHash, sameHash } from "../../../effects/wire/hash.ts";
 
 function hashOf(tell: (hasher: Hasher) => void): Hash {
   const hasher = new Hasher();

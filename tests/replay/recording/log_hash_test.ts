@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
 import { entryAt } from "../../../core/entry.ts";
 import { type Entry, Log, proposal } from "../../../core/mod.ts";
-import { Hasher, hexadecimal } from "../../../effects/replay/recording/hash.ts";
+import { Hasher, hexadecimal } from "../../../effects/wire/hash.ts";
 import { LogHash } from "../../../effects/replay/recording/log_hash.ts";
 
 /** What a step may do to a log. */

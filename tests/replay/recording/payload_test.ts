@@ -1,14 +1,14 @@
 import { assertEquals, assertInstanceOf } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Proposal, proposal, proposeConfChange } from "../../../core/mod.ts";
-import { hexadecimal } from "../../../effects/replay/recording/hash.ts";
+import { hexadecimal } from "../../../effects/wire/hash.ts";
 import {
   hasPayload,
-  LeftOut,
   payloadHash,
   PayloadStripper,
   withPlaceholders,
 } from "../../../effects/replay/recording/payload.ts";
+import { LeftOut } from "../../../effects/wire/left_out.ts";
 import { encode, Reader, readMessage, writeMessage } from "../../../effects/wire/mod.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import * as samples from "../../wire/samples.ts";

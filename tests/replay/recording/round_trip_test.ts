@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import type { Message, Node } from "../../../core/mod.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
-import { LeftOut } from "../../../effects/replay/recording/payload.ts";
+import { LeftOut } from "../../../effects/wire/left_out.ts";
 import type { Payloads } from "../../../effects/replay/recording/mod.ts";
 import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
 import { readJsonLines } from "../../../effects/replay/recording/read_jsonl.ts";

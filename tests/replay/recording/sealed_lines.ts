@@ -1,5 +1,5 @@
 // Repairs the text checksums of edited lines, so that a test reaches the error that it is about.
-import { hex32 } from "../../../effects/replay/recording/hash.ts";
+import { hex32 } from "../../../effects/wire/hash.ts";
 import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM } from "../../../effects/replay/recording/json_record.ts";
 
 const SEAL = /,"text":"[0-9a-f]{8}"\}$/;

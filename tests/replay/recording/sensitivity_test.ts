@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
 import { configuration } from "../../../core/configuration.ts";
 import { type Effect, type Entry, Log, type Node, type Outbox } from "../../../core/mod.ts";
-import { Hasher, hexadecimal } from "../../../effects/replay/recording/hash.ts";
+import { Hasher, hexadecimal } from "../../../effects/wire/hash.ts";
 import { LogHash } from "../../../effects/replay/recording/log_hash.ts";
 import { OutboxHash } from "../../../effects/replay/recording/outbox_hash.ts";
 import type { Payloads } from "../../../effects/replay/recording/payload.ts";

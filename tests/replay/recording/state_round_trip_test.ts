@@ -11,7 +11,7 @@ import { type EntryType, type Inflights, Log, type Message, type Node, proposal,
 import { NO_LEASE } from "../../../core/roles.ts";
 import { readRuns } from "../../../effects/replay/recording/run.ts";
 import { exportLines } from "../../../effects/replay/recording/export_jsonl.ts";
-import { hexadecimal } from "../../../effects/replay/recording/hash.ts";
+import { hexadecimal } from "../../../effects/wire/hash.ts";
 import type { PlacedRecord } from "../../../effects/replay/recording/record.ts";
 import { replayRecords } from "../records.ts";
 import { stateHash } from "../../../effects/replay/recording/state_hash.ts";

@@ -13,7 +13,7 @@ import {
 } from "../../../effects/replay/checks/safety/entry_table.ts";
 import { checkLog, foldLog, Node, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { SentMessages } from "../../../effects/replay/message_log/check/sent_messages.ts";
-import { hexadecimal } from "../../../effects/replay/recording/hash.ts";
+import { hexadecimal } from "../../../effects/wire/hash.ts";
 import { payloadHash } from "../../../effects/replay/recording/payload.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";

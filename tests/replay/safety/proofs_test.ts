@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { step } from "../../../core/mod.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
-import { LogWriter } from "../../../effects/replay/message_log/formats/native/log_writer.ts";
+import { LogWriter } from "../../../effects/recorder/log_writer.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { setups } from "../../core/properties/setups.ts";

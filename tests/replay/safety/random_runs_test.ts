@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
-import { LogWriter } from "../../../effects/replay/message_log/formats/native/log_writer.ts";
+import { LogWriter } from "../../../effects/recorder/log_writer.ts";
 import { checkLog, type LogReport, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
 import { buildTimeline, type Reducer } from "../../../effects/replay/mod.ts";

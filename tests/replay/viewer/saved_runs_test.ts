@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import type { Node } from "../../../core/node.ts";
 import { createCluster, type TestCluster } from "../../../effects/replay/cluster/test_cluster.ts";
-import { stoppedBy } from "../../../effects/replay/common/disruption.ts";
+import { stoppedBy } from "../../../effects/recorder/disruption.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { checkLog, Node as NodeCodec } from "../../../effects/replay/message_log/mod.ts";
 import { translateLogs } from "../../../effects/replay/message_log/translate.ts";

@@ -3,7 +3,7 @@ import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { typeCode } from "../../../wire/entry.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
-import { Hasher } from "../../recording/hash.ts";
+import { Hasher } from "../../../wire/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";
 import { type Check, violated } from "../check.ts";
 import { footprintOf, isSameEntry, position, quoteEntry } from "./entries.ts";

@@ -1,7 +1,7 @@
 // What the check of a whole log takes and returns.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { LoggedDisruption } from "../../common/disruption.ts";
+import type { LoggedDisruption } from "../../../recorder/mod.ts";
 import type { Events, Hint, LogGroup, NodeNames } from "../events/log_event.ts";
 import type { DrivenRun } from "../formats/test_output/driven_run.ts";
 import type { LoggedTest } from "../formats/test_output/test_reader.ts";

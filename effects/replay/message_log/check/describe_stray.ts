@@ -3,7 +3,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { capital } from "../../../base/words.ts";
 import { addressed } from "../../../describe/describe.ts";
 import { show } from "../../../describe/difference.ts";
-import { LeftOut } from "../../recording/payload.ts";
+import { LeftOut } from "../../../wire/left_out.ts";
 import type { FieldDifference, Original, StrayMessage } from "./stray_message.ts";
 
 type DescribeLine = (line: number) => string;

@@ -6,7 +6,7 @@ import type { Node } from "../../../../core/node.ts";
 import { listInWords } from "../../../base/words.ts";
 import { positions } from "../../../describe/describe.ts";
 import { previewJson } from "../../../json/struct.ts";
-import { payload } from "../formats/native/dialect.ts";
+import { payload } from "../../../recorder/mod.ts";
 
 const HEARTBEATS_NEED_TICKS = 'the reducer sends heartbeats only after an input of type "Beat" or "Tick"';
 

@@ -7,7 +7,7 @@ import { readLines } from "../../../base/input/reader.ts";
 import { isBlank } from "../../../base/input/text_lines.ts";
 import { isHeaderLine, recordedHeaderStart } from "../formats/native/log_line.ts";
 import { type FileKind, HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "./content_kind.ts";
-import { EXACT_MARKER } from "../formats/native/marker.ts";
+import { EXACT_MARKER } from "../../../recorder/mod.ts";
 
 export async function kindOfFile(path: string): Promise<FileKind> {
   const info = await stat(path);

@@ -11,7 +11,7 @@ import { extraOf, type FlagName, flagsOf, type HasOnly, type HeaderName } from "
 import { isSameEntry } from "../../checks/invariants/entries.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { PackedNumbers } from "../../../base/collections/packed_numbers.ts";
-import { LeftOut } from "../../recording/payload.ts";
+import { LeftOut } from "../../../wire/left_out.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { detached, type Events, type Happened, type LogEvent, type Reply } from "./log_event.ts";
 import type { LoggedRpc, RpcRequest } from "./logged_rpc.ts";

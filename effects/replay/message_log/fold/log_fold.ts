@@ -10,7 +10,7 @@ import { isEqual } from "./host_contract/recent_steps.ts";
 import { isJustStarted } from "./host_contract/watcher.ts";
 import type { DiskMode } from "../formats/native/log_line.ts";
 import type { Happened, LogEvent } from "../events/log_event.ts";
-import type { Message } from "../formats/native/message.ts";
+import type { Message } from "../../../recorder/mod.ts";
 import { isCopy, MIN_SHARED_ENTRIES } from "../formats/native/stated_logs.ts";
 
 /** One reducer call caused by a log line. */

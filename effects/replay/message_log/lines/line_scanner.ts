@@ -14,7 +14,7 @@ import {
   type NumberedLine,
   readExact,
   readReformatted,
-} from "../formats/native/marker.ts";
+} from "../../../recorder/mod.ts";
 import { quotingOf, readInspected, readWithEscapedQuotes, readXmlText, type Unquote } from "./requoted_lines.ts";
 
 /** Receives what a scanner finds. `saved` is the line of the file on which it begins. */

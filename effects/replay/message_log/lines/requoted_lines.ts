@@ -1,7 +1,7 @@
 // Reads a numbered line that a pretty-printer or a file format has quoted unlike JSON. The checksum confirms the result.
 import { splitLines } from "../../../base/input/text_lines.ts";
 import { valueEnd } from "../formats/native/json_objects.ts";
-import { type NumberedLine, readExact } from "../formats/native/marker.ts";
+import { type NumberedLine, readExact } from "../../../recorder/mod.ts";
 
 export interface RequotedLine {
   readonly found: NumberedLine;

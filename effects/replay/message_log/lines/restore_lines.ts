@@ -20,7 +20,7 @@ import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./col
 import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
 import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
-import { EXACT_MARKER } from "../formats/native/marker.ts";
+import { EXACT_MARKER } from "../../../recorder/mod.ts";
 
 /** Compose may show the times of a container whose program writes records. */
 const MAX_COLLECTORS = 4;

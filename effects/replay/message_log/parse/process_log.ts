@@ -5,7 +5,7 @@ import type { Node } from "../../../../core/node.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { isSelfAddressed } from "../../../../core/message_origin.ts";
-import { Hasher } from "../../recording/hash.ts";
+import { Hasher } from "../../../wire/hash.ts";
 import { payloadHash } from "../../recording/payload.ts";
 import type { Reducer } from "../../recording/run.ts";
 import type { Events, Interruption, LogEvent } from "../events/log_event.ts";

@@ -16,14 +16,13 @@ import {
   roleInWords,
 } from "../../../describe/describe.ts";
 import { describeVote, isVoteRequest, reasonForVote } from "../../../describe/describe_vote.ts";
-import { describeLinks, type LoggedDisruption } from "../../common/disruption.ts";
+import { describeLinks, type LoggedDisruption, type Message } from "../../../recorder/mod.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
 import { firstReplaced } from "../../checks/invariants/logs.ts";
 import { describeTextCommand } from "../../../describe/quoted.ts";
 import type { LogLines } from "../check/checked_log.ts";
 import { kindOfState, type LogStep } from "../fold/log_fold.ts";
 import type { LogEvent } from "../events/log_event.ts";
-import type { Message } from "../formats/native/message.ts";
 
 export interface NotableEvent {
   /** Set if several files were joined. */

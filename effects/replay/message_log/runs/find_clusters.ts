@@ -15,7 +15,7 @@ import { groupBy } from "../../../base/group_by.ts";
 import { DisjointSets } from "../../../base/collections/disjoint_sets.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { isJustStarted } from "../fold/host_contract/watcher.ts";
-import { isSameState } from "../formats/native/log_writer.ts";
+import { isSameState } from "../../../recorder/mod.ts";
 import type { Life, Outline } from "./outline.ts";
 import { isEmpty } from "../parse/process_log.ts";
 import { byFiles, haveRunTogether, orderOfProcesses } from "./process_order.ts";

@@ -1,7 +1,7 @@
 // The state of the nodes' processes in a timeline whose log states its disruptions.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { TimedDisruption } from "../../common/disruption.ts";
+import type { TimedDisruption } from "../../../recorder/mod.ts";
 import { findStep, type TimelineOutline } from "./steps.ts";
 
 /** The disruptions before a step. The last step also stands for the end of the run, so it has all of them. */

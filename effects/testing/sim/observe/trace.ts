@@ -4,7 +4,7 @@ import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
-import { Hasher, hexadecimal } from "../../../replay/recording/hash.ts";
+import { Hasher, hexadecimal } from "../../../wire/hash.ts";
 import { stateHash } from "../../../replay/recording/state_hash.ts";
 import { writeMessage } from "../../../wire/message.ts";
 import { Writer } from "../../../wire/writer.ts";

@@ -37,7 +37,7 @@ export const REPORTS: readonly Mutant[] = [
   {
     name: "report-ignores-its-shell",
     description: "A log does not name its shell, so a size limit of the network is blamed on the leader.",
-    file: "effects/replay/message_log/formats/native/log_writer.ts",
+    file: "effects/recorder/log_writer.ts",
     find: "...first, host: shellOf(node),",
     replace: "...first,",
     ...caughtBy("startHost: a network that drops"),

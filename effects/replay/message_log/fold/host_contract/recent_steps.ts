@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Node } from "../../../../../core/node.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
-import { isSameState } from "../../formats/native/log_writer.ts";
+import { isSameState } from "../../../../recorder/mod.ts";
 import type { HostStep } from "./watcher.ts";
 
 /** A host that steps an old state has usually taken it just before. */

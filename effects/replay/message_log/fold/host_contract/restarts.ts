@@ -12,7 +12,7 @@ import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { isSameEntry } from "../../../checks/invariants/entries.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { isSelfAddressed } from "../../../../../core/message_origin.ts";
-import { Hasher, hashHeader } from "../../../recording/hash.ts";
+import { Hasher, hashHeader } from "../../../../wire/hash.ts";
 import type { Observation } from "./mistake_facts.ts";
 import type { Finding, HostStep, Watcher } from "./watcher.ts";
 import type { LostSteps } from "./lost_steps.ts";

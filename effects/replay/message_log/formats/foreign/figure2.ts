@@ -12,7 +12,7 @@ import {
 } from "../../../../../core/entry.ts";
 import type { Append, Header } from "../../../../../core/message.ts";
 import { isInstance } from "../../../../base/realm.ts";
-import { LeftOut } from "../../../recording/payload.ts";
+import { LeftOut } from "../../../../wire/left_out.ts";
 import { NodeNames } from "../../events/log_event.ts";
 import { cached } from "../../../../base/collections/cached.ts";
 import { type Fields, type FieldValue, MALFORMED, saysSent, type Struct, textField, utf8Of } from "./fields.ts";

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Reading } from "./fields.ts";
-import { Message } from "../native/message.ts";
+import { Message } from "../../../../recorder/mod.ts";
 
 const START = /^\{"from":\d,"to":(\d),"raftfold":\[/;
 const UNREADABLE: Reading = { node: 0, happened: { kind: "marker", marker: "unreadable" } };

@@ -4,7 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { describeErrors } from "../../../../json/errors.ts";
 import { message as recorded } from "../../../recording/json_dialect.ts";
-import { Message } from "./message.ts";
+import { Message } from "../../../../recorder/mod.ts";
 
 /** Accepts a message copied from a recording or written as in a message log. A `Left` describes the error. */
 export function decodeAnyMessage(json: unknown): Either<string, Message> {

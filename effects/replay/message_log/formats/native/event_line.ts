@@ -1,18 +1,14 @@
-// The lines of a message log that state a disruption, such as `{"event":"stop","node":1}`. A restart has no such line,
-// because the node's state line says it all.
+// Decodes the lines of a message log that state a disruption, such as `{"event":"stop","node":1}`.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import { previewJson, required, struct } from "../../../../json/struct.ts";
 import { nonNegativeInteger } from "../../../../json/values.ts";
-import type { Disruption } from "../../../common/disruption.ts";
 import { isFromPeer } from "../../../../../core/message_origin.ts";
 import type { JsonObject } from "./json_objects.ts";
 import { decodeLine } from "./log_line.ts";
-import { Message } from "./message.ts";
-
-type StatedDisruption = Exclude<Disruption, { readonly type: "restart" }>;
+import { Message, type StatedDisruption } from "../../../../recorder/mod.ts";
 
 const stopCodec = struct<{ readonly node: number }>("a stop", { node: required(nonNegativeInteger) });
 
@@ -24,17 +20,6 @@ const lossCodec = struct<{ readonly reason: "dropped" | "partitioned" | "down"; 
   reason: required(t.keyof({ dropped: null, partitioned: null, down: null })),
   of: required(Message),
 });
-
-export function encodeEvent(disruption: StatedDisruption): string {
-  switch (disruption.type) {
-    case "stop":
-      return JSON.stringify({ event: "stop", node: disruption.node });
-    case "links":
-      return JSON.stringify({ event: "links", blocked: disruption.blocked });
-    case "loss":
-      return JSON.stringify({ event: "loss", reason: disruption.reason, of: Message.encode(disruption.message) });
-  }
-}
 
 /** A `Left` describes the error. */
 export function decodeEvent({ event, ...fields }: JsonObject["value"]): Either<string, StatedDisruption> {

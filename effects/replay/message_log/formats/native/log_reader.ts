@@ -7,7 +7,7 @@ import { DEFAULT_OPTIONS } from "../../../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../../../wire/message_table.ts";
 import { listInWords } from "../../../../base/words.ts";
 import { parseJson } from "../../../../base/parse_json.ts";
-import type { LoggedDisruption } from "../../../common/disruption.ts";
+import { type LoggedDisruption, Message, type Node, optionsInVersion } from "../../../../recorder/mod.ts";
 import { decodeEvent } from "./event_line.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { RecordingError } from "../../../recording/record.ts";
@@ -28,14 +28,12 @@ import {
   INVALID_NODES,
   isRecordedLine,
   MESSAGE_EXAMPLE,
-  optionsInVersion,
   RECORDED_HEADER_START,
   RECORDED_STEP,
   recordedHeaderStart,
   REPEATED_HEADER_END,
 } from "./log_line.ts";
-import { Message } from "./message.ts";
-import { newNode, type Node, partialNodeCodec } from "./node.ts";
+import { newNode, partialNodeCodec } from "./partial_node.ts";
 import { plainMessage } from "./plain_message.ts";
 import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
 import { StatedLogs } from "./stated_logs.ts";

@@ -3,7 +3,7 @@
 import type { Entry } from "../../../../../core/entry.ts";
 import { Log } from "../../../../../core/log.ts";
 import { isSameEntry } from "../../../checks/invariants/entries.ts";
-import { LeftOut } from "../../../recording/payload.ts";
+import { LeftOut } from "../../../../wire/left_out.ts";
 
 /** The number of entries from which sharing them saves more than it costs. */
 export const MIN_SHARED_ENTRIES = 2_000;

@@ -4,7 +4,7 @@ import { detached } from "../../events/log_event.ts";
 import { LineRestorer } from "../../lines/restore_lines.ts";
 import type { Passes } from "../../lines/saved_log.ts";
 import { LineScanner } from "../../lines/line_scanner.ts";
-import type { NumberedLine } from "../../formats/native/marker.ts";
+import type { NumberedLine } from "../../../../recorder/mod.ts";
 
 /** The most text that is kept of each end of a file. */
 const MAX_END_CHARS = 2 ** 22;

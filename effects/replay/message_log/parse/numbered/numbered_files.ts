@@ -3,7 +3,7 @@ import { lastUpTo } from "../../../../base/collections/binary_search.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type LogPart, MAX_SAVED_LINE_CHARS, type Passes, SavedLog } from "../../lines/saved_log.ts";
 import { LineScanner } from "../../lines/line_scanner.ts";
-import { ANY_MARKER, resemblesNumberedLine } from "../../formats/native/marker.ts";
+import { ANY_MARKER, resemblesNumberedLine } from "../../../../recorder/mod.ts";
 
 /** `"raftfold` in a list of bytes, as which journald saves a line with colors. */
 const MARKER_BYTES = "34,114,97,102,116,102,111,108,100";

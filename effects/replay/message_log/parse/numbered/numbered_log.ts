@@ -2,7 +2,7 @@
 import { plainLine, type SavedLine } from "../../lines/saved_line.ts";
 import { type Passes, SavedLog } from "../../lines/saved_log.ts";
 import { LineScanner } from "../../lines/line_scanner.ts";
-import type { NumberedLine } from "../../formats/native/marker.ts";
+import type { NumberedLine } from "../../../../recorder/mod.ts";
 import type { NumberedFile, NumberedFiles } from "./numbered_files.ts";
 import type { ProcessLogs } from "../process_log.ts";
 

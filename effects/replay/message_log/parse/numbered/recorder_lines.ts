@@ -8,7 +8,7 @@ import type { LogEvent } from "../../events/log_event.ts";
 import { endsLikeRecordedHeader, REPEATED_HEADER_END } from "../../formats/native/log_line.ts";
 import type { EventPacker } from "../../events/packed_events.ts";
 import type { LineDecoder } from "./line_decoder.ts";
-import type { NumberedLine } from "../../formats/native/marker.ts";
+import type { NumberedLine } from "../../../../recorder/mod.ts";
 
 /** Lines with consecutive numbers. */
 export interface Stretch {

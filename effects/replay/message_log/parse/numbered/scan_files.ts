@@ -11,7 +11,7 @@ import { type AppliedLine, AppliedLines, type Neighbor, withoutSuffix } from "./
 import { FileEnds, linesAcrossFiles } from "./file_ends.ts";
 import { LineDecoder } from "./line_decoder.ts";
 import { LineScanner, type ScanListener } from "../../lines/line_scanner.ts";
-import type { LineId, NumberedLine } from "../../formats/native/marker.ts";
+import type { LineId, NumberedLine } from "../../../../recorder/mod.ts";
 import { type NumberedFile, NumberedFiles } from "./numbered_files.ts";
 import { RecorderLines } from "./recorder_lines.ts";
 import type { TestLine } from "./test_spans.ts";

@@ -1,55 +1,19 @@
-// The JSON codecs of complete and partial node states.
+// Decodes the states that people write by hand, which leave out most fields.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
-import type { Entry, EntryId, NodeId } from "../../../../../core/entry.ts";
-import { Log } from "../../../../../core/log.ts";
+import type { NodeId } from "../../../../../core/entry.ts";
 import type * as core from "../../../../../core/node.ts";
 import type { Options } from "../../../../../core/options.ts";
 import { becomeLeader } from "../../../../../core/roles.ts";
 import { bootstrap } from "../../../../../core/start.ts";
-import { withFieldPaths } from "../../../../json/errors.ts";
-import { nodeCodec } from "../../../recording/json_node.ts";
-import { type JsonCodec, mapCodec, nonNegativeInteger } from "../../../../json/values.ts";
-import { LOG_CODECS, withPositions } from "./dialect.ts";
-import { Message } from "./message.ts";
+import type { JsonCodec } from "../../../../json/values.ts";
 import { expandEntry, NEW_IN_ROLE, STATE_FIELD_NAMES } from "./shorthand.ts";
 import { closestName } from "../../../../../core/arguments/closest_name.ts";
-import { isObject, optional, previewJson, struct } from "../../../../json/struct.ts";
-
-/** The state of a node. */
-export type Node = core.Node;
-
-interface LogJson extends EntryId {
-  readonly entries: readonly Entry[];
-}
-
-/** A log as its snapshot position and the entries after it. */
-const log: JsonCodec<Log> = mapCodec(
-  "a log",
-  struct<LogJson>("a log", {
-    index: optional(nonNegativeInteger, 0),
-    term: optional(nonNegativeInteger, 0),
-    entries: optional(LOG_CODECS.entries, []),
-  }),
-  (value): value is Log => value instanceof Log,
-  ({ entries, index, term }) => {
-    const all = withPositions(entries, { index, term });
-    const gap = all.findIndex((entry, i) => entry.index !== index + 1 + i);
-    return gap < 0 ? E.right(Log.of({ index, term }, all)) : E.left(`entry ${index + 1 + gap} is missing`);
-  },
-  (value) => ({ ...value.snapshot, entries: value.slice(value.first, value.lastIndex) }),
-);
-
-/** The codec of a state, with its whole log. Use it to copy or store a state, which `structuredClone` would break. */
-export const Node: t.Type<Node, unknown> = withFieldPaths(nodeCodec({
-  log,
-  message: Message,
-  snapshot: LOG_CODECS.snapshot,
-  trustsByDefault: false, // a program may run a state that it has stored; in a log, the header's version decides
-}));
+import { isObject, previewJson } from "../../../../json/struct.ts";
+import { Node } from "../../../../recorder/mod.ts";
 
 interface BootstrapArguments {
   readonly id: NodeId;

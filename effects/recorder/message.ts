@@ -2,12 +2,12 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import type * as core from "../../../../../core/message.ts";
-import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
-import { withFieldPaths } from "../../../../json/errors.ts";
-import { isObject, previewJson } from "../../../../json/struct.ts";
+import type * as core from "../../core/message.ts";
+import { MESSAGE_TYPES } from "../wire/message_table.ts";
+import { withFieldPaths } from "../json/errors.ts";
+import { isObject, previewJson } from "../json/struct.ts";
 import { LOG_CODECS, withPositions } from "./dialect.ts";
-import { closestName } from "../../../../../core/arguments/closest_name.ts";
+import { closestName } from "../../core/arguments/closest_name.ts";
 
 /** Any input of the reducer. */
 export type Message = core.Message;

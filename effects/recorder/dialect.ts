@@ -3,16 +3,16 @@ import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
-import type { ConfChange } from "../../../../../core/conf_change.ts";
-import { proposeConfChange } from "../../../../../core/conf_change_bytes.ts";
-import { type Bytes, type Entry, type EntryId, ORIGIN, type Proposal } from "../../../../../core/entry.ts";
-import { hash, payloadLength } from "../../../recording/json_dialect.ts";
-import { confChangeCodec, type MessageCodecs, messageCodecs } from "../../../../json/message.ts";
-import { isObject, optional, required, struct } from "../../../../json/struct.ts";
-import { type JsonCodec, option } from "../../../../json/values.ts";
-import { LeftOut } from "../../../recording/payload.ts";
-import { bytes } from "../../../../json/text_bytes.ts";
-import { sizedEntry, sizedProposal, TEXT_DIALECT, withEntrySize } from "../../../../json/text_dialect.ts";
+import type { ConfChange } from "../../core/conf_change.ts";
+import { proposeConfChange } from "../../core/conf_change_bytes.ts";
+import { type Bytes, type Entry, type EntryId, ORIGIN, type Proposal } from "../../core/entry.ts";
+import { hash, payloadLength } from "../json/left_out.ts";
+import { confChangeCodec, type MessageCodecs, messageCodecs } from "../json/message.ts";
+import { isObject, optional, required, struct } from "../json/struct.ts";
+import { type JsonCodec, option } from "../json/values.ts";
+import { LeftOut } from "../wire/left_out.ts";
+import { bytes } from "../json/text_bytes.ts";
+import { sizedEntry, sizedProposal, TEXT_DIALECT, withEntrySize } from "../json/text_dialect.ts";
 
 /** A payload that was recorded only by length and hash. */
 const omittedPayload = struct<Pick<LeftOut, "length" | "of">>("data", {

@@ -1,18 +1,19 @@
 // The JSON codec of a node's state.
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
-import { type Configuration, configuration } from "../../../core/configuration.ts";
-import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust, withoutMarks } from "../../../core/etcd_quirks.ts";
-import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../../core/inflights.ts";
-import { Log } from "../../../core/log.ts";
-import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../../core/node.ts";
-import { type DEFAULT_OPTIONS, type Options, storedOptions } from "../../../core/options.ts";
-import type { Progress } from "../../../core/progress.ts";
-import type { Message } from "../../../core/message.ts";
-import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
-import type { Snapshot } from "../../../core/snapshot.ts";
-import { message, RECORDING_CODECS } from "./json_dialect.ts";
-import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "../../json/values.ts";
+import { type Configuration, configuration } from "../../core/configuration.ts";
+import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust, withoutMarks } from "../../core/etcd_quirks.ts";
+import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../core/inflights.ts";
+import type { Log } from "../../core/log.ts";
+import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../core/node.ts";
+import { type DEFAULT_OPTIONS, type Options, storedOptions } from "../../core/options.ts";
+import type { Progress } from "../../core/progress.ts";
+import type { Message } from "../../core/message.ts";
+import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../core/roles.ts";
+import type { Snapshot } from "../../core/snapshot.ts";
+import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger, option } from "./values.ts";
+import { configurationCodec, positionCodec } from "./sendable.ts";
+import { recordedStruct } from "./struct.ts";
 
 /** The options that every recording has. */
 const FIRST_OPTIONS = {
@@ -71,20 +72,12 @@ function optionsCodec(trustsByDefault: boolean): JsonCodec<Options> {
 
 const members: JsonCodec<Configuration> = mapCodec(
   "configuration",
-  RECORDING_CODECS.configuration,
+  configurationCodec(recordedStruct),
   (value): value is Configuration => isObjectWith(value, "members"),
   (value) => E.right(configuration(value)),
   ({ voters, votersOutgoing, learners, learnersNext, autoLeave }) => {
     return { voters, votersOutgoing, learners, learnersNext, autoLeave };
   },
-);
-
-const position: JsonCodec<Log> = mapCodec(
-  "log",
-  RECORDING_CODECS.position,
-  (value): value is Log => value instanceof Log,
-  (value) => E.right(Log.after(value)),
-  (value) => value.snapshot,
 );
 
 const inflights: JsonCodec<Inflights> = mapCodec(
@@ -125,7 +118,7 @@ const election: JsonCodec<ElectionState> = t.intersection([
       t.type({ peer: nonNegativeInteger, healthy: t.boolean, priority: nonNegativeInteger, promiseMs: anyNumber }),
       t.partial({ connected: t.boolean }),
     ])),
-    lost: option(RECORDING_CODECS.position),
+    lost: option(positionCodec(recordedStruct)),
     clusterExists: t.boolean,
     announced: option(t.type({ term: nonNegativeInteger, remainingMs: anyNumber })),
     promisedMs: anyNumber,
@@ -218,14 +211,6 @@ export function nodeCodec({ log, message, snapshot, trustsByDefault }: NodeParts
     (value) => value,
   );
 }
-
-/** A state without the entries of its log. Recordings before format 1.9 have etcd's trust, and lack the field. */
-export const node: JsonCodec<Node> = nodeCodec({
-  log: position,
-  message,
-  snapshot: RECORDING_CODECS.snapshot,
-  trustsByDefault: true,
-});
 
 function leadershipCodec(request: JsonCodec<ReadRequest>): JsonCodec<Leadership> {
   return t.type({

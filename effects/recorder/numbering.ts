@@ -1,8 +1,8 @@
 // Numbers the lines of one recorder, and decides when it repeats the states of its nodes.
-import { isObject, previewJson } from "../../../../json/struct.ts";
-import { randomName, systemRandom } from "../../../../base/random/random.ts";
+import { isObject, previewJson } from "../json/struct.ts";
+import { randomName, systemRandom } from "../base/random/random.ts";
 import { RECORDER_ID, withMarker } from "./marker.ts";
-import { isInstance } from "../../../../base/realm.ts";
+import { isInstance } from "../base/realm.ts";
 
 /** The states are repeated after this many bytes of lines, or after `STATE_FACTOR` times their size if that is more. */
 const MIN_REPEAT_BYTES = 1_000_000;

@@ -4,8 +4,8 @@
 // that differ in a single word never collide.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Bytes, EntryId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
+import type { Bytes, EntryId } from "../../core/entry.ts";
+import type { PeerMessage } from "../../core/message.ts";
 
 /** A 64-bit hash as two unsigned 32-bit halves. */
 export interface Hash {

@@ -1,15 +1,14 @@
 // Writes a message log, line by line.
 import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import type { NodeId } from "../../../../../core/entry.ts";
-import { withoutMarks } from "../../../../../core/etcd_quirks.ts";
-import { DEFAULT_OPTIONS, type Options } from "../../../../../core/options.ts";
-import { bootstrap } from "../../../../../core/start.ts";
-import { shellOf } from "../../../../json/shell_marks.ts";
-import { anyNumber } from "../../../../json/values.ts";
-import type { Disruption } from "../../../common/disruption.ts";
-import { encodeEvent } from "./event_line.ts";
-import { versionFor } from "./log_line.ts";
+import type { NodeId } from "../../core/entry.ts";
+import { withoutMarks } from "../../core/etcd_quirks.ts";
+import { DEFAULT_OPTIONS, type Options } from "../../core/options.ts";
+import { bootstrap } from "../../core/start.ts";
+import { shellOf } from "../json/shell_marks.ts";
+import { anyNumber } from "../json/values.ts";
+import type { Disruption, StatedDisruption } from "./disruption.ts";
+import { versionFor } from "./version.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
 
@@ -84,6 +83,17 @@ export function* linesOfWholeRun(nodes: Iterable<Node>, events: Iterable<WholeRu
     if (event.type === "input") yield writer.message(event.node, event.message);
     else if (event.type === "restart") yield* writer.begin(event.state);
     else yield encodeEvent(event);
+  }
+}
+
+function encodeEvent(disruption: StatedDisruption): string {
+  switch (disruption.type) {
+    case "stop":
+      return JSON.stringify({ event: "stop", node: disruption.node });
+    case "links":
+      return JSON.stringify({ event: "links", blocked: disruption.blocked });
+    case "loss":
+      return JSON.stringify({ event: "loss", reason: disruption.reason, of: Message.encode(disruption.message) });
   }
 }
 

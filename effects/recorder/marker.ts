@@ -1,9 +1,9 @@
 // The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/reference/formats.md defines it.
 import * as O from "fp-ts/lib/Option.js";
-import { parseJson } from "../../../../base/parse_json.ts";
-import { isShell } from "../../../../json/shell_marks.ts";
-import { isObject } from "../../../../json/struct.ts";
-import { tableChecksum } from "../../../../wire/checksum.ts";
+import { parseJson } from "../base/parse_json.ts";
+import { isShell } from "../json/shell_marks.ts";
+import { isObject } from "../json/struct.ts";
+import { tableChecksum } from "../wire/checksum.ts";
 
 export interface LineId {
   /** The id of the recorder. */

@@ -1,9 +1,9 @@
 // Records a message log for a program that calls `step` directly.
-import type { NodeId } from "../../../../../core/entry.ts";
-import type { Node } from "../../../../../core/node.ts";
-import { type Step, step as coreStep } from "../../../../../core/step.ts";
-import { decodeOrThrow, type OptionTable } from "../../../../base/options/decode.ts";
-import { FUNCTION } from "../../../../base/options/types.ts";
+import type { NodeId } from "../../core/entry.ts";
+import type { Node } from "../../core/node.ts";
+import { type Step, step as coreStep } from "../../core/step.ts";
+import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
+import { FUNCTION } from "../base/options/types.ts";
 import { Message } from "./message.ts";
 import { isSameState, LogWriter } from "./log_writer.ts";
 import { type Numbering, numberingFor } from "./numbering.ts";

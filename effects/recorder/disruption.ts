@@ -1,9 +1,9 @@
 // What happens to a cluster between the steps of its nodes. Only the log of a test cluster states these events. For any
 // other source, the tools must infer them from the steps.
-import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
-import { listInWords, nodesInWords } from "../../base/words.ts";
+import type { NodeId } from "../../core/entry.ts";
+import type { PeerMessage } from "../../core/message.ts";
+import type { Node } from "../../core/node.ts";
+import { listInWords, nodesInWords } from "../base/words.ts";
 
 /** The link that carries the messages of one node to another. */
 export type Link = readonly [from: NodeId, to: NodeId];
@@ -14,6 +14,9 @@ export type Disruption =
   | { readonly type: "restart"; readonly node: NodeId; readonly state: Node }
   | { readonly type: "links"; readonly blocked: readonly Link[] }
   | { readonly type: "loss"; readonly reason: "dropped" | "partitioned" | "down"; readonly message: PeerMessage };
+
+/** A disruption that has a line of its own. A restart has none, because the node's state line says it all. */
+export type StatedDisruption = Exclude<Disruption, { readonly type: "restart" }>;
 
 /**
  * A disruption in a message log.
