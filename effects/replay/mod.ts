@@ -33,7 +33,25 @@ export { explainIndex } from "./explain/entry.ts";
 export { explainLeadership, explainTerm } from "./explain/leadership.ts";
 export { type DiagramRange, sequenceDiagram } from "./explain/mermaid.ts";
 export { explainStep } from "./explain/step.ts";
-export { type Input, type Reducer, type Run, runOf } from "./recording/run.ts";
+export {
+  type CutRecord,
+  type EndRecord,
+  type EntriesRecord,
+  type GapRecord,
+  type Hashes,
+  type Input,
+  type KeyframeCause,
+  type KeyframeRecord,
+  type PlacedRecord,
+  type RecordingRecord,
+  type Records,
+  type Reducer,
+  type Run,
+  runOf,
+  type SegmentRecord,
+  type StepsRecord,
+  type WrittenRecord,
+} from "../recording/mod.ts";
 export type { NodeRecording } from "./open/read_recordings.ts";
 export { buildTimeline } from "./timeline/build_timeline.ts";
 export { openTimeline } from "./timeline/open_timeline.ts";
@@ -46,21 +64,6 @@ export type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions, Tim
 export type { MinimizeOptions } from "../base/collections/minimize.ts";
 export type { DescribeOptions, Describer } from "./explain/describe_entry.ts";
 export type { Hash } from "../wire/hash.ts";
-export type {
-  CutRecord,
-  EndRecord,
-  EntriesRecord,
-  GapRecord,
-  KeyframeCause,
-  KeyframeRecord,
-  PlacedRecord,
-  RecordingRecord,
-  Records,
-  SegmentRecord,
-  StepsRecord,
-  WrittenRecord,
-} from "./recording/record.ts";
-export type { Hashes } from "./recording/step_checks.ts";
 export type {
   Delivery,
   Fate,

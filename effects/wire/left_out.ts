@@ -1,6 +1,8 @@
 // Stands in for a command that a recording has left out, so that size limits behave the same in a replay.
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Hash } from "./hash.ts";
+import { type Hash, Hasher } from "./hash.ts";
+import type { Bytes } from "../../core/entry.ts";
+import * as O from "fp-ts/lib/Option.js";
 
 /** A zero-filled placeholder for an unrecorded payload. All instances share one buffer. */
 export class LeftOut extends Uint8Array {
@@ -27,4 +29,12 @@ let zeroBuffer = new ArrayBuffer(1024);
 function zeros(length: number): ArrayBuffer {
   if (length > zeroBuffer.byteLength) zeroBuffer = new ArrayBuffer(Math.max(length, 2 * zeroBuffer.byteLength));
   return zeroBuffer;
+}
+
+/** The hash of a command, also if it was left out. */
+export function payloadHash(data: Bytes, hasher: Hasher = new Hasher()): Hash {
+  if (data instanceof LeftOut && O.isSome(data.of)) return data.of.value;
+  hasher.reset();
+  hasher.bytes(data);
+  return hasher.hash();
 }

@@ -12,7 +12,7 @@ import {
   stepDifferences,
 } from "../../effects/describe/difference.ts";
 import { nodesOfEachRole } from "../core/properties/pool.ts";
-import { everyChange } from "../replay/recording/mutations.ts";
+import { everyChange } from "../recording/mutations.ts";
 import * as samples from "../wire/samples.ts";
 
 const { follower, leader } = samples.NODES;

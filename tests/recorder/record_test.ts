@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type Node, step } from "../../core/mod.ts";
 import { foldLog, Node as NodeCodec, recordLog } from "../../effects/replay/message_log/mod.ts";
 import { right } from "../support/either.ts";
-import { singleNodeRun } from "../replay/recording/node_runs.ts";
+import { singleNodeRun } from "../recording/node_runs.ts";
 
 const CAMPAIGN: Message = { type: "Campaign" };
 

@@ -15,6 +15,7 @@ const LAYERS = [
   "effects/history/",
   "effects/kv/",
   "effects/describe/",
+  "effects/recording/",
   "effects/replay/",
   "effects/testing/",
   "effects/cli/",
@@ -28,6 +29,9 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   "effects/recorder/": [],
   "effects/embedded/": [],
   "effects/history/": [],
+  "effects/recording/": [
+    "public.ts", // the entry point `/recording`, which loads the file system but no reader
+  ],
 };
 
 /** Neither shell imports the other. The order above already keeps `effects/host/` from importing `effects/runtime/`. */
@@ -88,7 +92,6 @@ const EMBEDDED_LAYERS = ["replicate/", "jobs/", "mod.ts"];
 
 /** The same rule inside `effects/replay/`. */
 const REPLAY_LAYERS = [
-  "recording/",
   "checks/",
   "message_log/events/",
   "message_log/formats/native/",

@@ -13,6 +13,7 @@ const SHARED_AREAS: Readonly<Record<string, Area>> = {
   history: "runtime",
   recorder: "replay",
   describe: "replay",
+  recording: "replay",
   conformance: "replay",
 };
 

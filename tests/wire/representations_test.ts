@@ -11,11 +11,11 @@ import { EventPacker } from "../../effects/replay/message_log/events/packed_even
 import { LOG_CODECS } from "../../effects/recorder/dialect.ts";
 import { plainMessage } from "../../effects/replay/message_log/formats/native/plain_message.ts";
 import { Hasher } from "../../effects/wire/hash.ts";
-import { RECORDING_CODECS } from "../../effects/replay/recording/json_dialect.ts";
-import { LogHash } from "../../effects/replay/recording/log_hash.ts";
-import { MessageKeys } from "../../effects/replay/recording/message_keys.ts";
-import { OutboxHash } from "../../effects/replay/recording/outbox_hash.ts";
-import { PayloadStripper, withHashes, withPlaceholders } from "../../effects/replay/recording/payload.ts";
+import { RECORDING_CODECS } from "../../effects/recording/json_dialect.ts";
+import { LogHash } from "../../effects/recording/log_hash.ts";
+import { MessageKeys } from "../../effects/recording/message_keys.ts";
+import { OutboxHash } from "../../effects/recording/outbox_hash.ts";
+import { PayloadStripper, withHashes, withPlaceholders } from "../../effects/recording/payload.ts";
 import { isPeerType } from "../../effects/wire/message_table.ts";
 import { decode, encode, readMessage, writeMessage } from "../../effects/wire/mod.ts";
 import { canonical } from "../core/properties/canonical.ts";

@@ -7,7 +7,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type RaftKvNode, startRaftKvNode } from "../../kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../kv/serve/settings.ts";
-import { fileRecorder } from "../../replay/recording/file_recorder.ts";
+import { fileRecorder } from "../../recording/public.ts";
 import { systemClock } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";

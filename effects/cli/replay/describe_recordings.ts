@@ -1,9 +1,7 @@
 // What `replay` prints about node recordings, as text and as JSON.
 import { inWords, many } from "../../describe/describe.ts";
 import { describeWrongStep, type WrongStep, wrongStepToJson } from "../../replay/edit/wrong_step.ts";
-import { describePlace } from "../../replay/recording/record.ts";
-import type { CutEnd, Difference } from "../../replay/recording/replayed.ts";
-import { type RunSummary, summaryToJson } from "../../replay/recording/summary.ts";
+import { type CutEnd, describePlace, type Difference, type RunSummary, summaryToJson } from "../../recording/mod.ts";
 
 export interface ReplayResult {
   readonly name: string;

@@ -15,7 +15,7 @@ import type { ExitCode } from "../exit_code.ts";
 import { type Output, printData, type Progress } from "../terminal/output.ts";
 import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
-import { exportLines } from "../../replay/recording/export_jsonl.ts";
+import { exportLines } from "../../recording/mod.ts";
 import { type CommandInput, openInput } from "./input.ts";
 import { logOf } from "./log_output.ts";
 import { eventsOfTimeline } from "../../replay/edit/run_events.ts";

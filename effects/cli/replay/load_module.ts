@@ -3,7 +3,7 @@ import { pathToFileURL } from "node:url";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { Reducer } from "../../replay/recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../base/problem.ts";
 

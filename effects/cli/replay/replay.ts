@@ -6,7 +6,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { findAll } from "../../replay/open/find_recordings.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
-import type { Reducer } from "../../replay/recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
 import type { Problem } from "../../base/problem.ts";

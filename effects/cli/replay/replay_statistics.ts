@@ -1,6 +1,6 @@
 // The table of statistics at the end of `replay`.
 import { inWords, many } from "../../describe/describe.ts";
-import type { RunSummary } from "../../replay/recording/summary.ts";
+import type { RunSummary } from "../../recording/mod.ts";
 
 /** A label and its value. An empty label continues the previous row. */
 type Row = readonly [name: string, text: string];

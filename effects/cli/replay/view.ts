@@ -7,7 +7,7 @@ import { describeReport } from "../../replay/message_log/report/report.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { foreignLogOf, type FoundRecording, reportsOf } from "../../replay/open/read_recordings.ts";
-import { SegmentDecoder } from "../../replay/recording/segment_decoder.ts";
+import { SegmentDecoder } from "../../recording/mod.ts";
 import { newestSegments } from "../../replay/viewer/recordings.ts";
 import { serveViewer, type ViewerServer } from "../../replay/viewer/server.ts";
 import { BadInput } from "../../base/input/bad_input.ts";

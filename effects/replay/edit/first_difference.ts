@@ -3,8 +3,7 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
-import type { Payloads } from "../recording/payload.ts";
-import { StepChecks } from "../recording/step_checks.ts";
+import { type Payloads, type Reducer, type Run, type RunStep, StepChecks, stepsOf } from "../../recording/mod.ts";
 import {
   type Difference,
   differencesOf,
@@ -12,7 +11,6 @@ import {
   type StepDifference,
   stepDifferences,
 } from "../../describe/difference.ts";
-import { type Reducer, type Run, type RunStep, stepsOf } from "../recording/run.ts";
 
 /** The first difference between two runs. */
 export type FirstDifference =

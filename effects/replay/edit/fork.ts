@@ -4,7 +4,7 @@ import type { Message } from "../../../core/message.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { implementing, required } from "../../base/options/types.ts";
 import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
-import type { Input, Run } from "../recording/run.ts";
+import type { Input, Run } from "../../recording/mod.ts";
 
 /** Changes to a run's inputs. */
 export interface Edits {

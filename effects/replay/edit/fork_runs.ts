@@ -5,7 +5,7 @@ import type { Node } from "../../../core/node.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { isEqual } from "../message_log/fold/host_contract/recent_steps.ts";
 import { EXACT_TIMES } from "../message_log/translate.ts";
-import { type Input, type Run, runOf } from "../recording/run.ts";
+import { type Input, type Run, runOf } from "../../recording/mod.ts";
 import { MIN_UNIX_MS } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { ForkedTimeline } from "./forked.ts";

@@ -4,7 +4,7 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { TimedDisruption } from "../../recorder/mod.ts";
-import type { Reducer } from "../recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 
 /** Changes to a cluster's inputs. */
 export interface TimelineEdits {

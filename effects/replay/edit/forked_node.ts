@@ -13,7 +13,7 @@ import { applyEntry, idsOf } from "../../host/pure_host.ts";
 import { toBase64 } from "../../base/bytes.ts";
 import { encode, writeMessage } from "../../wire/mod.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
-import type { Reducer } from "../recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 import { type Crash, type Disk, diskOf, type Recovery, withWrite } from "./recovery.ts";
 
 /** A write that the node has requested. */

@@ -6,7 +6,7 @@ import type { Node } from "../../../core/node.ts";
 import type { AppliedCommand, Events } from "../message_log/events/log_event.ts";
 import { kindOfState, LogFold, type LogStep, type StateKind } from "../message_log/fold/log_fold.ts";
 import type { DiskMode } from "../message_log/formats/native/log_line.ts";
-import type { Reducer } from "../recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 import { jumpsOf } from "../timeline/packed_timeline.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 

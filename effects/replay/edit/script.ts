@@ -14,7 +14,7 @@ import { type Origin, RecordedHosts, repeatState } from "./recorded_hosts.ts";
 import { FROM_DURABLE_DISK, recover } from "./recovery.ts";
 import { eventsOfTimeline, type RunEvent } from "./run_events.ts";
 import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
-import { type Input, type Reducer, type Run, runOf } from "../recording/run.ts";
+import { type Input, type Reducer, type Run, runOf } from "../../recording/mod.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** A line of a script: "told" delivers `message`, and "started" restarts the node. */

@@ -15,7 +15,7 @@ import { isInstance } from "../../base/realm.ts";
 import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
 import { differencesOf } from "../../describe/difference.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
-import type { Reducer } from "../recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 import { type MinimizeOptions, minimizeWith, Tries } from "../../base/collections/minimize.ts";
 import { play, type Script, type ScriptLine, type ScriptStart, type ScriptStep } from "./script.ts";
 

@@ -6,12 +6,20 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
-import { Keyframe } from "../recording/keyframe.ts";
-import type { Payloads } from "../recording/payload.ts";
-import type { KeyframeRecord, PlacedRecord, RecordingRecord, Records } from "../recording/record.ts";
-import { Replayer } from "../recording/replayer.ts";
-import type { CutEnd, Difference as ReplayDifference, ReplayedStep } from "../recording/replayed.ts";
-import type { RunSummary } from "../recording/summary.ts";
+import {
+  type CutEnd,
+  type Difference as ReplayDifference,
+  Keyframe,
+  type KeyframeRecord,
+  type Payloads,
+  type PlacedRecord,
+  type RecordingRecord,
+  type Records,
+  type Reducer,
+  type ReplayedStep,
+  Replayer,
+  type RunSummary,
+} from "../../recording/mod.ts";
 import {
   changesOf,
   describeChanged,
@@ -23,7 +31,6 @@ import {
   stepDifferences,
 } from "../../describe/difference.ts";
 import { guess, type UnknownOutcome } from "./guess.ts";
-import type { Reducer } from "../recording/run.ts";
 import { describeEffect, describeMessage } from "../../describe/describe.ts";
 
 /** A step that diverges from the recording. */

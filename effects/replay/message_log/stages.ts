@@ -3,7 +3,7 @@
 // README.md follows a numbered line through this file. What only other lines need is in `unnumbered_logs.ts`.
 import { groupBy } from "../../base/group_by.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import type { Reducer } from "../recording/run.ts";
+import type { Reducer } from "../../recording/mod.ts";
 import { checkEvents } from "./check/check_log.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";
 import { NodeNames } from "./events/log_event.ts";

@@ -6,9 +6,15 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import type { Version } from "../../wire/version.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { PackedNumbers } from "../../base/collections/packed_numbers.ts";
-import type { OrderedPlace, PlacedRecord, Records } from "../recording/record.ts";
-import { type Input, type Run, runOf } from "../recording/run.ts";
-import { recordsOf } from "../recording/write_run.ts";
+import {
+  type Input,
+  type OrderedPlace,
+  type PlacedRecord,
+  type Records,
+  recordsOf,
+  type Run,
+  runOf,
+} from "../../recording/mod.ts";
 import type { Node } from "../../recorder/mod.ts";
 import type { LogStory } from "./check/checked_log.ts";
 import { noMessagesError } from "./classify/choose_reader.ts";

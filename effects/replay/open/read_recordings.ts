@@ -6,9 +6,7 @@ import type { LogStory } from "../message_log/check/checked_log.ts";
 import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
 import type { LogReport } from "../message_log/report/report.ts";
 import { translateLogs } from "../message_log/translate.ts";
-import { readJsonLines } from "../recording/read_jsonl.ts";
-import { readRecording, type RecordingFile } from "../recording/reader.ts";
-import type { Records } from "../recording/record.ts";
+import { readJsonLines, readRecording, type RecordingFile, type Records } from "../../recording/mod.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
 
 export interface FoundRecording {

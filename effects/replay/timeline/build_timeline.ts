@@ -7,16 +7,22 @@ import { step as coreStep } from "../../../core/step.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, FUNCTION, NON_NEGATIVE, STRING } from "../../base/options/types.ts";
 import { markShell } from "../../json/shell_marks.ts";
-import { Replayer } from "../recording/replayer.ts";
-import { entriesWithHashes, withHashes } from "../recording/payload.ts";
-import type { Difference } from "../recording/replayed.ts";
-import { Disagreement, type PlacedRecord, RecordingError, type SegmentRecord } from "../recording/record.ts";
+import {
+  type Difference,
+  Disagreement,
+  entriesWithHashes,
+  MessageKeys,
+  type PlacedRecord,
+  RecordingError,
+  Replayer,
+  type SegmentRecord,
+  withHashes,
+} from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt } from "../../base/problem.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { RunEnd, Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { type ClusterTracks, duplicateError, sortIntoClusters } from "./clusters.ts";
-import { MessageKeys } from "../recording/message_keys.ts";
 import { placeDisruptions } from "./logged_disruptions.ts";
 import { orderByPlaces, orderSteps } from "./order.ts";
 import { mayOmitAppends } from "./superseded.ts";

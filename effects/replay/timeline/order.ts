@@ -7,7 +7,7 @@ import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJumps } from "./clocks.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import type { OrderedPlace } from "../recording/record.ts";
+import type { OrderedPlace } from "../../recording/mod.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
 import { supersededAppends } from "./superseded.ts";
 import { NO_KEY, type Track } from "./track.ts";

@@ -7,7 +7,7 @@ import type { Step } from "../../../core/step.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import type { Place } from "../recording/record.ts";
+import type { Place } from "../../recording/mod.ts";
 import { countUpTo, lastUpTo } from "../../base/collections/binary_search.ts";
 import { forEachSent } from "../../../core/message_origin.ts";
 import { BlockReplayer } from "./block.ts";

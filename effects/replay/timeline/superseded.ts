@@ -4,7 +4,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
-import type { SegmentRecord } from "../recording/record.ts";
+import type { SegmentRecord } from "../../recording/mod.ts";
 import { APPEND_KINDS, type Track } from "./track.ts";
 
 const TICK = MESSAGE_TYPES.code("Tick");

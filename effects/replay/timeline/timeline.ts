@@ -8,7 +8,7 @@ import type { Step } from "../../../core/step.ts";
 import type { Problem } from "../../base/problem.ts";
 import type { DuplicateId } from "../checks/deployment/duplicate_ids.ts";
 import type { TimedDisruption } from "../../recorder/mod.ts";
-import type { Place, PlacedRecord } from "../recording/record.ts";
+import type { Place, PlacedRecord } from "../../recording/mod.ts";
 
 /** The steps of all nodes in a total order, numbered from 1. */
 export interface Timeline {

@@ -3,16 +3,13 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox } from "../../../core/outbox.ts";
-import type { Payloads } from "../recording/payload.ts";
-import type { Place } from "../recording/record.ts";
-import type { ReplayedStep } from "../recording/replayed.ts";
+import type { MessageKeys, Payloads, Place, ReplayedStep } from "../../recording/mod.ts";
 import { recordUpdateIn } from "../../runtime/node/state/cluster_record.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../../../core/message_origin.ts";
 import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
-import type { MessageKeys } from "../recording/message_keys.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import { Repetitions } from "./withheld.ts";
 

@@ -5,7 +5,7 @@
 // hashes, so n states collide with probability at most n²/2⁶⁵.
 import * as E from "fp-ts/lib/Either.js";
 import { type Proposal, proposal } from "../../../core/entry.ts";
-import { fileRecorder } from "../../replay/recording/file_recorder.ts";
+import { fileRecorder } from "../../recording/public.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import type { Disk } from "../../base/disk/disk.ts";
 import { seededRandom } from "../../base/random/random.ts";

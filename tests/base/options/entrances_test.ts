@@ -15,7 +15,7 @@ import * as t from "io-ts";
 import { findInvalidOption } from "../../../core/arguments/option_check.ts";
 import { options as reducerOptions } from "../../../core/options.ts";
 import { httpServer, kvStateMachine, memoryStore, respServer, sqliteStore } from "../../../effects/kv/mod.ts";
-import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
+import { fileRecorder } from "../../../effects/recording/public.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
 import { START_JOB_OPTIONS } from "../../../effects/embedded/jobs/start_job_options.ts";
 import { START_NODE_OPTIONS } from "../../../effects/runtime/node/contract/option_table.ts";

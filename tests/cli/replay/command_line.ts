@@ -1,10 +1,10 @@
 // Runs the CLI in a temporary directory with two recorded scenarios and modules for `--with` and `--check`.
 import { fileURLToPath } from "node:url";
 import { main } from "../../../effects/cli.ts";
-import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
+import { linesOfRuns } from "../../../effects/recording/write_run.ts";
 import type { Output } from "../../../effects/cli/terminal/output.ts";
 import { CapturedOutput } from "../captured_output.ts";
-import { sealed } from "../../replay/recording/sealed_lines.ts";
+import { sealed } from "../../recording/sealed_lines.ts";
 import { LEADER_CRASHED, LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
 import { tempDirectory } from "../../support/directory.ts";
 

@@ -3,8 +3,8 @@ import { assert, assertArrayIncludes, assertEquals, assertStringIncludes } from 
 import { landingTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
-import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
-import { sealed } from "../../replay/recording/sealed_lines.ts";
+import { recordOn, singleNodeRun } from "../../recording/node_runs.ts";
+import { sealed } from "../../recording/sealed_lines.ts";
 import { corruptChecksum, inFolder, ROOT, run } from "./command_line.ts";
 import { runDeno } from "../../support/process.ts";
 

@@ -1,7 +1,7 @@
 /** `diff` on clusters, node by node. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
+import { linesOfRuns } from "../../../effects/recording/write_run.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder, run } from "./command_line.ts";
 import { LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";

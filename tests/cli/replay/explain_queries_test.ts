@@ -5,7 +5,7 @@ import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
-import { recordOn, singleNodeRun } from "../../replay/recording/node_runs.ts";
+import { recordOn, singleNodeRun } from "../../recording/node_runs.ts";
 import { run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";

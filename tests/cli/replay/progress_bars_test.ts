@@ -1,8 +1,8 @@
 /** Progress bars of the replay commands, which appear only on a terminal. */
 import { assert, assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message } from "../../../core/mod.ts";
-import { runOf } from "../../../effects/replay/recording/run.ts";
-import { linesOfRuns } from "../../../effects/replay/recording/write_run.ts";
+import { runOf } from "../../../effects/recording/run.ts";
+import { linesOfRuns } from "../../../effects/recording/write_run.ts";
 import { right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { type Drawn, DrawnBars } from "../terminal/drawn_bars.ts";

@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { kvStateMachine, memoryStore, type SqliteStore, sqliteStore } from "../../../effects/kv/mod.ts";
 import { setStoreAside } from "../../../effects/kv/serve/set_store_aside.ts";
-import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
+import { fileRecorder } from "../../../effects/recording/file_recorder.ts";
 import { reasonOf } from "../../../effects/base/problem.ts";
 import { type ResettableStorage, SET_ASIDE } from "../../../effects/runtime/storage/set_aside.ts";
 import {

@@ -1,7 +1,7 @@
 // `checkMachine` on a new release of a machine, with a log of the old one.
 import { assertEquals, assertMatch } from "@std/assert";
 import type { HostMachine } from "../../../effects/host/mod.ts";
-import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
+import { fileRecorder } from "../../../effects/recording/public.ts";
 import * as raft from "../../../mod.ts";
 import { run as runCommand } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";

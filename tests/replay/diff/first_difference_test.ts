@@ -3,8 +3,8 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Node, type Step, step } from "../../../core/mod.ts";
 import { firstDifference, reducersDiffer } from "../../../effects/replay/edit/first_difference.ts";
 import { forkRun } from "../../../effects/replay/edit/fork.ts";
-import { runOf, stepsOf } from "../../../effects/replay/recording/run.ts";
-import { singleNodeRun } from "../recording/node_runs.ts";
+import { runOf, stepsOf } from "../../../effects/recording/run.ts";
+import { singleNodeRun } from "../../recording/node_runs.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 200 });
 const RUN = runOf(NODE_RUN.first, NODE_RUN.steps.map(({ message }) => message));

@@ -1,7 +1,7 @@
 import { assert, assertArrayIncludes, assertEquals, assertExists, assertGreater } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { reducersDiffer } from "../../../effects/replay/edit/first_difference.ts";
-import { placedRecordsOf } from "../records.ts";
+import { placedRecordsOf } from "../../recording/records.ts";
 import { describeWrongStep, DetailedReplay, withGuess } from "../../../effects/replay/edit/wrong_step.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { observable } from "../../wire/round_trip.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { explainOddities } from "../../../effects/replay/explain/anomalies.ts";
 import { explainIndex, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
-import { fileRecorder } from "../../../effects/replay/recording/mod.ts";
+import { fileRecorder } from "../../../effects/recording/public.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { StateMachine } from "../../../effects/machine/state_machine.ts";
 import { right } from "../../support/either.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertNotMatch, assertStringIncludes } from 
 import * as t from "io-ts";
 import fs from "node:fs";
 import { gzipSync } from "node:zlib";
-import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { diskFiles } from "../../../effects/recording/disk_files.ts";
 import { jsonCodec, textLogger } from "../../../mod.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { Counter } from "../../runtime/node/counter.ts";

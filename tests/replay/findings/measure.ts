@@ -2,7 +2,7 @@
 //
 //     deno task bench:explain [steps]
 import { ROOT } from "../../cli/replay/command_line.ts";
-import { steadyCluster } from "../recording/steady_cluster.ts";
+import { steadyCluster } from "../../recording/steady_cluster.ts";
 import { sharedDirectory } from "../../support/directory.ts";
 import { runDeno } from "../../support/process.ts";
 

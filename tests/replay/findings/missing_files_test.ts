@@ -3,8 +3,8 @@ import { assert, assertAlmostEquals, assertEquals, assertMatch, assertNotMatch }
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
 import { buildTimeline, explainLeadership, linesOfSentences, type Timeline } from "../../../effects/replay/mod.ts";
-import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
-import { readRecording, type RecordingFile } from "../../../effects/replay/recording/reader.ts";
+import { diskFiles } from "../../../effects/recording/disk_files.ts";
+import { readRecording, type RecordingFile } from "../../../effects/recording/reader.ts";
 import { leadersOf } from "../../../effects/replay/timeline/index/leaders.ts";
 import { stepsWhere } from "../../../effects/replay/timeline/index/steps.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";

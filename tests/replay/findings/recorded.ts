@@ -1,8 +1,8 @@
 /** Simulated nodes that record, and what `explain` says about them. */
 import { assertEquals } from "@std/assert";
 import { textLogger } from "../../../effects/base/logging/writers.ts";
-import { fileRecorder } from "../../../effects/replay/recording/file_recorder.ts";
-import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
+import { fileRecorder } from "../../../effects/recording/file_recorder.ts";
+import { diskFiles } from "../../../effects/recording/disk_files.ts";
 import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import { run } from "../../cli/replay/command_line.ts";

@@ -1,7 +1,7 @@
 /** `explain` says nothing untrue about lost volumes, second clusters, crashes, full disks and unusual elections. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
-import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { diskFiles } from "../../../effects/recording/disk_files.ts";
+import { readRecording } from "../../../effects/recording/reader.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";

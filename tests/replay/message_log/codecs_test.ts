@@ -8,7 +8,7 @@ import { Effect, Message, Node } from "../../../effects/replay/message_log/mod.t
 import { describeErrors } from "../../../effects/json/errors.ts";
 import { left, right } from "../../support/either.ts";
 import { EFFECTS, FAULT_REASONS, REFUSED_REASONS, ROLE_CHANGE_REASONS } from "../../wire/samples.ts";
-import { singleNodeRun } from "../recording/node_runs.ts";
+import { singleNodeRun } from "../../recording/node_runs.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 const NODE_RUN = singleNodeRun({ commands: 30, compactEvery: 10 });

@@ -5,7 +5,7 @@ import { bootstrap, NODE_OPTIONS } from "../../../core/mod.ts";
 import { foldLog, Node } from "../../../effects/replay/message_log/mod.ts";
 import { LogReader } from "../../../effects/replay/message_log/formats/native/log_reader.ts";
 import { LogWriter } from "../../../effects/recorder/log_writer.ts";
-import { node as recordedNode } from "../../../effects/replay/recording/json_dialect.ts";
+import { node as recordedNode } from "../../../effects/recording/json_dialect.ts";
 import { right } from "../../support/either.ts";
 
 const VERSIONS = { "1.2": withEtcdStalls(NODE_OPTIONS), "1.6": withEtcdTrust(NODE_OPTIONS), "1.7": NODE_OPTIONS };

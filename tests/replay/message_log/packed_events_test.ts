@@ -10,8 +10,7 @@ import type { Happened, LogEvent } from "../../../effects/replay/message_log/eve
 import { MessageStore } from "../../../effects/replay/message_log/events/message_store.ts";
 import { EventPacker } from "../../../effects/replay/message_log/events/packed_events.ts";
 import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
-import { LeftOut } from "../../../effects/wire/left_out.ts";
-import { payloadHash } from "../../../effects/replay/recording/payload.ts";
+import { LeftOut, payloadHash } from "../../../effects/wire/left_out.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
 import { anyMessage } from "../../wire/arbitraries.ts";

@@ -14,7 +14,7 @@ import {
 import { checkLog, foldLog, Node, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { SentMessages } from "../../../effects/replay/message_log/check/sent_messages.ts";
 import { hexadecimal } from "../../../effects/wire/hash.ts";
-import { payloadHash } from "../../../effects/replay/recording/payload.ts";
+import { payloadHash } from "../../../effects/wire/left_out.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";
 

@@ -8,12 +8,12 @@ import {
 } from "@std/assert";
 import { step } from "../../../core/mod.ts";
 import { testOf } from "../../../effects/replay/edit/test_file.ts";
-import { runOf } from "../../../effects/replay/recording/run.ts";
+import { runOf } from "../../../effects/recording/run.ts";
 import { play, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../../effects/replay/edit/script.ts";
 import { objectionTo, type Property, shrink } from "../../../effects/replay/edit/shrink.ts";
-import { placedRecordsOf, replayRecords } from "../records.ts";
+import { placedRecordsOf, replayRecords } from "../../recording/records.ts";
 import { type Check, violated } from "../../../effects/replay/checks/check.ts";
-import { singleNodeRun } from "../recording/node_runs.ts";
+import { singleNodeRun } from "../../recording/node_runs.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { chaos, runsOf, timelineOf } from "../stories/chaos.ts";
 import { FAULTS } from "../stories/faults.ts";

@@ -1,15 +1,15 @@
 // Recorded cluster runs with random faults.
 import fc from "fast-check";
 import type { Message, Node, NodeId } from "../../../core/mod.ts";
-import { type Reducer, type Run, runOf } from "../../../effects/replay/recording/run.ts";
+import { type Reducer, type Run, runOf } from "../../../effects/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
-import { placedRecordsOf } from "../records.ts";
+import { placedRecordsOf } from "../../recording/records.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { PLAIN, type Setup } from "../../core/properties/setup.ts";
 import { World } from "../../core/properties/world.ts";
-import { type NodeRun, nodeRunsOf } from "../recording/node_runs.ts";
+import { type NodeRun, nodeRunsOf } from "../../recording/node_runs.ts";
 import type { Check } from "../../core/properties/check.ts";
 import { assert } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";

@@ -1,9 +1,9 @@
 // Recorded runs of a single-node cluster, for tests about payloads rather than replication.
 import { bootstrap, type Bytes, DEFAULT_OPTIONS as options, type Message, proposal } from "../../../core/mod.ts";
-import { type Run, runOf } from "../../../effects/replay/recording/run.ts";
+import { type Run, runOf } from "../../../effects/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { right } from "../../support/either.ts";
-import { InstantCluster } from "../recording/instant_cluster.ts";
+import { InstantCluster } from "../../recording/instant_cluster.ts";
 import { timelineOf } from "./chaos.ts";
 
 /** Runs the node on the given messages. Disk writes and applies complete immediately. */

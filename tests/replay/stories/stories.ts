@@ -1,6 +1,6 @@
 // Short recorded scenarios with three nodes.
 import type { NodeId } from "../../../core/mod.ts";
-import type { Run } from "../../../effects/replay/recording/run.ts";
+import type { Run } from "../../../effects/recording/run.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import type { Action } from "../../core/properties/action.ts";
 import { PLAIN } from "../../core/properties/setup.ts";

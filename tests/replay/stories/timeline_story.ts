@@ -7,9 +7,9 @@ import { type MemoryDisk, memoryDisk } from "../../../effects/base/disk/memory_d
 import type { Timeline, TimelineOptions } from "../../../effects/replay/timeline/timeline.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
-import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
-import { fileRecorder, type FileRecorderOptions } from "../../../effects/replay/recording/mod.ts";
-import { readRecording } from "../../../effects/replay/recording/reader.ts";
+import { diskFiles } from "../../../effects/recording/disk_files.ts";
+import { fileRecorder, type FileRecorderOptions } from "../../../effects/recording/public.ts";
+import { readRecording } from "../../../effects/recording/reader.ts";
 import type { Check } from "../../core/properties/check.ts";
 import { anySchedule } from "../../core/properties/schedule.ts";
 import { setups } from "../../core/properties/setups.ts";

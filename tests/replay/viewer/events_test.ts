@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message } from "../../../core/mod.ts";
 import { forkTimeline } from "../../../effects/replay/edit/fork_timeline.ts";
 import { buildTimeline, runOf } from "../../../effects/replay/mod.ts";
-import { placedRecordsOf } from "../records.ts";
+import { placedRecordsOf } from "../../recording/records.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { right } from "../../support/either.ts";

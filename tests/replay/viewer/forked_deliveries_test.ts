@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
 import { buildTimeline, forkTimeline, runOf } from "../../../effects/replay/mod.ts";
-import { placedRecordsOf } from "../records.ts";
+import { placedRecordsOf } from "../../recording/records.ts";
 import { MARKS } from "../../../effects/replay/timeline/timeline.ts";
 import { ForkedView } from "../../../effects/replay/viewer/forked_view.ts";
 import { right } from "../../support/either.ts";

@@ -5,7 +5,7 @@ import type { CDPSession, Page } from "playwright-core";
 import { findRecordings } from "../../../effects/replay/open/find_recordings.ts";
 import { orThrow } from "../../../effects/base/problem.ts";
 import { serveViewer } from "../../../effects/replay/viewer/server.ts";
-import { steadyCluster } from "../recording/steady_cluster.ts";
+import { steadyCluster } from "../../recording/steady_cluster.ts";
 import { launch } from "./browser.ts";
 import { sharedDirectory } from "../../support/directory.ts";
 

@@ -10,7 +10,7 @@ import {
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Entry, type EntryId, type Message } from "../../../core/mod.ts";
 import { buildTimeline, runOf } from "../../../effects/replay/mod.ts";
-import { placedRecordsOf } from "../records.ts";
+import { placedRecordsOf } from "../../recording/records.ts";
 import { MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { findKeyWrites } from "../../../effects/replay/explain/key_writes.ts";

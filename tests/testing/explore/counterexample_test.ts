@@ -9,9 +9,9 @@ import {
 } from "../../../effects/testing/explore/mod.ts";
 import { recordTrace } from "../../../effects/testing/explore/explore.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
-import { diskFiles } from "../../../effects/replay/recording/disk_files.ts";
-import { readRecording } from "../../../effects/replay/recording/reader.ts";
-import { replayRecords } from "../../replay/records.ts";
+import { diskFiles } from "../../../effects/recording/disk_files.ts";
+import { readRecording } from "../../../effects/recording/reader.ts";
+import { replayRecords } from "../../recording/records.ts";
 import { acknowledgesAtOnce, forgetsItsVote, replacesItsLog, votesForShorterLogs, votesTwice } from "./broken.ts";
 
 interface Fault {

@@ -4,7 +4,7 @@ import type { Log } from "../../../../core/log.ts";
 import { typeCode } from "../../../wire/entry.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { Hasher } from "../../../wire/hash.ts";
-import { payloadHash } from "../../recording/payload.ts";
+import { payloadHash } from "../../../wire/left_out.ts";
 import { type Check, violated } from "../check.ts";
 import { footprintOf, isSameEntry, position, quoteEntry } from "./entries.ts";
 import { IndexWords } from "./index_words.ts";

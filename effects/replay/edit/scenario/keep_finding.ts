@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { step } from "../../../../core/step.ts";
 import { lineOf } from "../../message_log/fold/host_contract/host_check.ts";
 import { findingsIn } from "../../message_log/read_log.ts";
-import type { Reducer } from "../../recording/run.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import type { Tries } from "../../../base/collections/minimize.ts";
 import { EVENTS_PER_CHECK, eventsOfLog, type RunEvent } from "../run_events.ts";
 import { beginsAlike, citedLines, countNewKinds, type Target, targetOf } from "../target.ts";

@@ -1,6 +1,6 @@
 // Shortens a long run that violates a property, before `shrink` minimizes its literal script.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Reducer } from "../../recording/run.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import type { Tries } from "../../../base/collections/minimize.ts";
 import type { RunEvent } from "../run_events.ts";
 import { type Script, scriptOfEvents } from "../script.ts";

@@ -10,7 +10,7 @@ import { isObject } from "../../../json/struct.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { differencesOf } from "../../../describe/difference.ts";
 import { isSelfAddressed } from "../../../../core/message_origin.ts";
-import type { Reducer } from "../../recording/run.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import { ForkedNode, type SentMessage, type TakenStep } from "../forked_node.ts";
 import { indexAt } from "../mark.ts";
 import { repeatState } from "../recorded_hosts.ts";

@@ -5,7 +5,7 @@
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import type { Reducer } from "../../recording/run.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import { partsOf, type Tries } from "../../../base/collections/minimize.ts";
 import { nodeOf, type RunEvent, withFinalTicks } from "../run_events.ts";
 import { type PlayedAction, playScenario } from "./play_scenario.ts";

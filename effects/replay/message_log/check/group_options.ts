@@ -4,7 +4,7 @@ import type { Node } from "../../../../core/node.ts";
 import type { Shell } from "../../../json/shell_marks.ts";
 import type { DuplicateId } from "../../checks/deployment/duplicate_ids.ts";
 import type { Gap, SkippedRules } from "../../checks/safety/gaps.ts";
-import type { Reducer } from "../../recording/run.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import type { Deviation } from "../../checks/safety/figure_2.ts";
 import type { FoundViolation } from "../../checks/safety/violation.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";

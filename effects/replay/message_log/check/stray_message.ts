@@ -7,7 +7,7 @@ import { isSameEntry } from "../../checks/invariants/entries.ts";
 import { type Difference, differencesOf } from "../../../describe/difference.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
-import { MessageKeys } from "../../recording/message_keys.ts";
+import { MessageKeys } from "../../../recording/mod.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import type { LogFold } from "../fold/log_fold.ts";
 import { dataDigestOf } from "../parse/process_log.ts";

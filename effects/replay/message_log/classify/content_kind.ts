@@ -3,7 +3,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { describeOtherCompression } from "../../../base/input/gzip.ts";
 import { firstLinesOf } from "../../../base/input/text_lines.ts";
 import { FORMATS, startsWithMagic } from "../../../wire/version.ts";
-import { HEADER_FIELD } from "../../recording/read_jsonl.ts";
+import { HEADER_FIELD } from "../../../recording/mod.ts";
 
 /** Any unrecognized text counts as a "log", because messages may follow unrelated lines. */
 export type FileKind = "segment" | "lines" | "log" | "other";

@@ -10,8 +10,7 @@ import { fieldsOf, type Kind, mayHaveReason, MESSAGE_TYPES, type Values } from "
 import { Reader } from "../../../wire/reader.ts";
 import { WireError } from "../../../wire/wire_error.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { LeftOut } from "../../../wire/left_out.ts";
-import { payloadHash } from "../../recording/payload.ts";
+import { LeftOut, payloadHash } from "../../../wire/left_out.ts";
 
 /** An address is the number of a chunk times this, plus an offset. A chunk ends with the message that passes it. */
 const CHUNK_BYTES = 1 << 18;

@@ -5,7 +5,7 @@ import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import { step as coreStep } from "../../../../core/step.ts";
 import { isSelfAddressed } from "../../../../core/message_origin.ts";
-import type { Reducer } from "../../recording/run.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import { isEqual } from "./host_contract/recent_steps.ts";
 import { isJustStarted } from "./host_contract/watcher.ts";
 import type { DiskMode } from "../formats/native/log_line.ts";

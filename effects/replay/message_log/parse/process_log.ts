@@ -6,8 +6,8 @@ import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { isSelfAddressed } from "../../../../core/message_origin.ts";
 import { Hasher } from "../../../wire/hash.ts";
-import { payloadHash } from "../../recording/payload.ts";
-import type { Reducer } from "../../recording/run.ts";
+import { payloadHash } from "../../../wire/left_out.ts";
+import type { Reducer } from "../../../recording/mod.ts";
 import type { Events, Interruption, LogEvent } from "../events/log_event.ts";
 import type { LogReader } from "../formats/native/log_reader.ts";
 

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { describeErrors } from "../../../../json/errors.ts";
-import { message as recorded } from "../../../recording/json_dialect.ts";
+import { message as recorded } from "../../../../recording/mod.ts";
 import { Message } from "../../../../recorder/mod.ts";
 
 /** Accepts a message copied from a recording or written as in a message log. A `Left` describes the error. */

@@ -1,0 +1,205 @@
+// Checks that no record of a recording is missing, duplicated or out of order. Whole segments may be missing, because
+// each one begins with a keyframe.
+import * as O from "fp-ts/lib/Option.js";
+import type { EntryId } from "../../core/entry.ts";
+import {
+  type CutRecord,
+  type EntriesRecord,
+  type GapRecord,
+  type KeyframeRecord,
+  type Place,
+  type PlacedRecord,
+  RecordingError,
+  type SegmentRecord,
+  type StepsRecord,
+} from "./record.ts";
+
+/** The type of record that may come next. */
+type ExpectedRecord = "Segment" | "Keyframe" | "Steps";
+
+/** The part of a keyframe's log that has not been read yet. */
+interface UnreadEntries {
+  prev: EntryId;
+  readonly last: EntryId;
+}
+
+/** Checks the records of one node, one by one, while they are read. */
+export class Continuity {
+  #segment: SegmentRecord | null = null;
+  #steps = 0;
+  #missing: UnreadEntries | null = null;
+  #expected: ExpectedRecord = "Segment";
+  #afterGap = false;
+  #ended = true;
+
+  /** Whether the last run has ended, or none has started. */
+  get complete(): boolean {
+    return this.#ended;
+  }
+
+  /** The number of steps in the current run so far. */
+  get before(): number {
+    return this.#steps;
+  }
+
+  /** The number of the last segment; 0 before the first one. */
+  get sequence(): number {
+    return this.#segment?.sequence ?? 0;
+  }
+
+  /** Whether `segment` continues the current run. */
+  continuesRun(segment: SegmentRecord): boolean {
+    return this.#segment !== null && !this.#ended && this.#segment.run === segment.run &&
+      this.#missingBefore(segment) === 0;
+  }
+
+  /** Adds to the next segment how many are missing before it, if any are. */
+  withMissing(segment: SegmentRecord): SegmentRecord {
+    const missing = this.#missingBefore(segment);
+    return missing > 0 ? { ...segment, missing } : segment;
+  }
+
+  #missingBefore({ sequence }: SegmentRecord): number {
+    return this.#segment === null ? 0 : Math.max(0, sequence - this.#segment.sequence - 1);
+  }
+
+  /** Skips an empty segment. */
+  passOver(sequence: number): void {
+    if (this.#segment !== null) this.#segment = { ...this.#segment, sequence };
+  }
+
+  /** Checks the next record. Throws {@linkcode RecordingError} if it is out of sequence. */
+  check({ record, place }: PlacedRecord): void {
+    switch (record.type) {
+      case "Segment":
+        return this.#beginSegment(record, place);
+      case "Keyframe":
+        return this.#keyframe(record, place);
+      case "Entries":
+        return this.#entries(record, place);
+      case "Steps":
+        return this.#stepsFollow(record, place);
+      case "Gap":
+        return this.#gap(record, place);
+      case "End":
+        this.#follows("Steps", record.type, record.before, place);
+        if (this.#missing !== null) throw this.#logIncomplete(place);
+        return this.#close();
+      case "Cut":
+        return this.#close();
+    }
+  }
+
+  /** Creates the record that marks a run without an end record. */
+  cut(bytes: number, whole: boolean): CutRecord {
+    return { type: "Cut", before: this.#ended ? 0 : this.#steps, bytes, whole };
+  }
+
+  #beginSegment(segment: SegmentRecord, place: Place): void {
+    const last = this.#segment;
+    if (last !== null) {
+      const { sequence } = segment;
+      if (sequence <= last.sequence) {
+        throw new RecordingError(place, `the segments are out of order: this is ${sequence}, after ${last.sequence}`);
+      }
+      if (segment.node !== last.node) {
+        throw new RecordingError(
+          place,
+          `this is a recording of node ${segment.node}, but the previous segments are of node ${last.node}`,
+        );
+      }
+      if (O.isSome(segment.cluster) && O.isSome(last.cluster) && segment.cluster.value !== last.cluster.value) {
+        throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
+      }
+    }
+    if (this.continuesRun(segment)) {
+      if (segment.before !== this.#steps) throw this.#stepsMissing(segment.before, place);
+      if (segment.payloads !== last?.payloads) {
+        throw new RecordingError(place, "the payload mode changes within the run");
+      }
+    } else {
+      const followsPrevious = last !== null && this.#missingBefore(segment) === 0;
+      if (followsPrevious && (segment.run !== segment.sequence || segment.before !== 0)) {
+        throw new RecordingError(place, `the beginning of the run is missing: it began with segment ${segment.run}`);
+      }
+      this.#steps = segment.before;
+      this.#missing = null;
+    }
+    this.#segment = segment;
+    this.#expected = "Keyframe";
+    this.#afterGap = false;
+    this.#ended = false;
+  }
+
+  #keyframe({ applies, before, cause, last, node }: KeyframeRecord, place: Place): void {
+    if (this.#expected === "Segment") throw this.#outOfPlace("Keyframe", place);
+    if (before !== this.#steps) throw this.#stepsMissing(before, place);
+    if (this.#missing !== null && !this.#afterGap) throw this.#logIncomplete(place);
+    if (cause === "start" && (before !== 0 || this.#expected !== "Keyframe")) throw this.#outOfPlace("Keyframe", place);
+    if (node.id !== this.#segment?.node) throw new RecordingError(place, `the keyframe belongs to node ${node.id}`);
+    const prev = node.log.snapshot;
+    if (last.index < prev.index) throw new RecordingError(place, "the log ends before it begins");
+    if (applies > 0 && (cause !== "start" || applies > last.index || node.applied < prev.index)) {
+      throw new RecordingError(place, `the log cannot be applied up to ${applies}`);
+    }
+    this.#missing = last.index === prev.index ? null : { prev, last };
+    this.#expected = "Steps";
+    this.#afterGap = false;
+  }
+
+  #entries({ prev, entries }: EntriesRecord, place: Place): void {
+    const missing = this.#missing;
+    if (this.#expected !== "Steps" || missing === null) throw this.#outOfPlace("Entries", place);
+    if (prev.index !== missing.prev.index || prev.term !== missing.prev.term || entries.length === 0) {
+      throw new RecordingError(
+        place,
+        `the log of the keyframe continues after ${missing.prev.index}, not ${prev.index}`,
+      );
+    }
+    entries.forEach(({ index }, i) => {
+      if (index !== prev.index + 1 + i) throw new RecordingError(place, `entry ${prev.index + 1 + i} is missing`);
+    });
+    const { index, term } = entries[entries.length - 1];
+    if (index > missing.last.index || (index === missing.last.index && term !== missing.last.term)) {
+      throw new RecordingError(place, `the log of the keyframe does not end at ${missing.last.index}`);
+    }
+    this.#missing = index === missing.last.index ? null : { prev: { index, term }, last: missing.last };
+  }
+
+  #stepsFollow({ before, messages }: StepsRecord, place: Place): void {
+    this.#follows("Steps", "Steps", before, place);
+    this.#steps += messages.length;
+  }
+
+  // A gap may precede a segment's keyframe, because the recorder starts a new segment after a write error.
+  #gap({ before, steps }: GapRecord, place: Place): void {
+    if (this.#expected === "Segment") throw this.#outOfPlace("Gap", place);
+    if (before !== this.#steps) throw this.#stepsMissing(before, place);
+    this.#steps += steps;
+    this.#expected = "Keyframe";
+    this.#afterGap = true;
+  }
+
+  #close(): void {
+    this.#ended = true;
+    this.#missing = null;
+    this.#expected = "Segment";
+  }
+
+  #follows(expected: ExpectedRecord, type: string, before: number, place: Place): void {
+    if (this.#expected !== expected) throw this.#outOfPlace(type, place);
+    if (before !== this.#steps) throw this.#stepsMissing(before, place);
+  }
+
+  #outOfPlace(type: string, place: Place): RecordingError {
+    return new RecordingError(place, `a record of type ${type} is out of place: ${this.#expected} was expected`);
+  }
+
+  #stepsMissing(before: number, place: Place): RecordingError {
+    return new RecordingError(place, `step ${this.#steps + 1} was expected here, but found step ${before + 1}`);
+  }
+
+  #logIncomplete(place: Place): RecordingError {
+    return new RecordingError(place, "the log of the last keyframe is not complete");
+  }
+}

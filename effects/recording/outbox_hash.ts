@@ -1,0 +1,179 @@
+// Hashes outboxes. Frequent effects are hashed field by field, and rare ones through their wire encoding.
+import * as O from "fp-ts/lib/Option.js";
+import type { Entry, Proposal } from "../../core/entry.ts";
+import type { PeerMessage, Persisted } from "../../core/message.ts";
+import type { Effect, Outbox, Persist } from "../../core/outbox.ts";
+import { writeMessage } from "../wire/message.ts";
+import type { HasOnly, HeaderName } from "../wire/message_table.ts";
+import { writeEffect } from "../wire/outbox.ts";
+import { writeSnapshot } from "../wire/snapshot.ts";
+import { Writer } from "../wire/writer.ts";
+import { EntryHasher } from "./entry_hash.ts";
+import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "../wire/hash.ts";
+import type { LogHash } from "./log_hash.ts";
+import { type Payloads, PayloadStripper } from "./payload.ts";
+
+/** Tags for hashed effects and messages. `ENCODED` precedes the wire encoding of any other type. */
+const ENCODED = 0;
+const SEND = 11;
+const PERSIST = 1;
+const APPLY = 2;
+const APPENDED = 3;
+const READ_READY = 4;
+const APPEND = 5;
+const APPEND_RESPONSE = 6;
+const HEARTBEAT = 7;
+const HEARTBEAT_RESPONSE = 8;
+const PERSISTED = 9;
+const FORWARDED_PROPOSE = 10;
+
+/** Feeds outboxes to a hasher. */
+export class OutboxHash {
+  readonly #log: LogHash;
+  readonly #writer = new Writer(256);
+  readonly #proposals: EntryHasher;
+  readonly #notes: PayloadStripper;
+  /** Caches the hash of the last entry array, because the same array is persisted and sent to every peer. */
+  #entries: readonly Entry[] | null = null;
+  readonly #ofEntries = new Hasher();
+
+  /** `log` provides cached entry hashes. */
+  constructor(log: LogHash, payloads: Payloads) {
+    this.#log = log;
+    this.#proposals = new EntryHasher(payloads);
+    this.#notes = new PayloadStripper(payloads);
+  }
+
+  outbox(hasher: Hasher, outbox: Outbox): void {
+    hasher.word(outbox.length);
+    for (let i = 0; i < outbox.length; i++) this.#effect(hasher, outbox[i]);
+    this.#entries = null; // do not retain entries that the node has compacted
+  }
+
+  #effect(hasher: Hasher, effect: Effect): void {
+    switch (effect.type) {
+      case "Persist":
+        hasher.word(PERSIST);
+        this.#persist(hasher, effect);
+        return;
+      case "Send":
+        hasher.word(SEND);
+        this.#message(hasher, effect.message);
+        return;
+      case "Apply":
+        hasher.word(APPLY);
+        this.#run(hasher, effect.entries);
+        return;
+      case "Appended":
+        hasher.word(APPENDED);
+        hasher.number(effect.ticket);
+        hasher.number(effect.first);
+        hasher.number(effect.count);
+        return;
+      case "ReadReady":
+        hasher.word(READ_READY);
+        hasher.number(effect.ticket);
+        hasher.number(effect.index);
+        return;
+    }
+    this.#encoded(hasher, effect, writeEffect);
+  }
+
+  #persist(hasher: Hasher, { hardState, entries, snapshot, sync, then }: Persist): void {
+    if (O.isNone(hardState)) {
+      hasher.word(0);
+    } else {
+      hasher.word(1);
+      hasher.number(hardState.value.term);
+      hasher.optional(hardState.value.vote);
+      hasher.number(hardState.value.commit);
+    }
+    this.#run(hasher, entries);
+    if (O.isNone(snapshot)) {
+      hasher.word(0);
+    } else {
+      this.#writer.reset();
+      writeSnapshot(this.#writer, snapshot.value);
+      hasher.bytes(this.#writer.view());
+    }
+    hasher.boolean(sync);
+    hasher.word(then.length);
+    for (let i = 0; i < then.length; i++) this.#message(hasher, then[i]);
+  }
+
+  #message(hasher: Hasher, message: PeerMessage | Persisted): void {
+    switch (message.type) {
+      case "Append":
+        message satisfies HasOnly<HeaderName | "prev" | "entries" | "commit">;
+        hashHeader(hasher, APPEND, message);
+        hashPosition(hasher, message.prev);
+        hasher.number(message.commit);
+        this.#run(hasher, message.entries);
+        return;
+      case "AppendResponse":
+        message satisfies HasOnly<HeaderName | "index" | "hint">;
+        hashHeader(hasher, APPEND_RESPONSE, message);
+        hasher.number(message.index);
+        if (O.isNone(message.hint)) {
+          hasher.word(0);
+        } else {
+          hasher.word(1);
+          hashPosition(hasher, message.hint.value);
+        }
+        return;
+      case "Heartbeat":
+        message satisfies HasOnly<HeaderName | "commit" | "read" | UnhashedFlag>;
+        hashHeader(hasher, HEARTBEAT, message);
+        hasher.number(message.commit);
+        hasher.optional(message.read);
+        return;
+      case "HeartbeatResponse":
+        message satisfies HasOnly<HeaderName | "read">;
+        hashHeader(hasher, HEARTBEAT_RESPONSE, message);
+        hasher.optional(message.read);
+        return;
+      case "Persisted":
+        message satisfies HasOnly<"term" | "last" | "snapshot">;
+        hasher.word(PERSISTED);
+        hasher.number(message.term);
+        hashPosition(hasher, message.last);
+        hasher.optional(message.snapshot);
+        return;
+      case "ForwardedPropose":
+        message satisfies HasOnly<HeaderName | "entries">;
+        hashHeader(hasher, FORWARDED_PROPOSE, message);
+        this.#proposed(hasher, message.entries);
+        return;
+    }
+    this.#encoded(hasher, this.#notes.message(message), writeMessage);
+  }
+
+  #encoded<A>(hasher: Hasher, value: A, write: (writer: Writer, value: A) => void): void {
+    hasher.word(ENCODED);
+    this.#writer.reset();
+    write(this.#writer, value);
+    hasher.bytes(this.#writer.view());
+  }
+
+  #run(hasher: Hasher, entries: readonly Entry[]): void {
+    hasher.word(entries.length);
+    if (entries.length === 0) return;
+    const ofEntries = this.#ofEntries;
+    if (entries !== this.#entries) {
+      this.#entries = entries;
+      ofEntries.reset();
+      for (let i = 0; i < entries.length; i++) this.#log.entry(ofEntries, entries[i]);
+    }
+    hasher.word(ofEntries.high());
+    hasher.word(ofEntries.low());
+  }
+
+  #proposed(hasher: Hasher, proposals: readonly Proposal[]): void {
+    hasher.word(proposals.length);
+    for (let i = 0; i < proposals.length; i++) {
+      this.#proposals.proposal(proposals[i]);
+      hasher.word(this.#proposals.high);
+      hasher.word(this.#proposals.low);
+    }
+  }
+}

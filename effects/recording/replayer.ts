@@ -1,0 +1,237 @@
+// Runs recorded messages through the reducer and compares each outcome with the recorded hashes. Also runs in browsers.
+import * as O from "fp-ts/lib/Option.js";
+import type { Message, MessageType } from "../../core/message.ts";
+import type { Node } from "../../core/node.ts";
+import { NO_EFFECTS, type Outbox } from "../../core/outbox.ts";
+import { type Step, step } from "../../core/step.ts";
+import { sameHash } from "../wire/hash.ts";
+import { Keyframe } from "./keyframe.ts";
+import type { CutRecord, Place, PlacedRecord, SegmentRecord, StepsRecord } from "./record.ts";
+import { stateHash } from "./state_hash.ts";
+import { StepChecks } from "./step_checks.ts";
+import { countState, countStep, emptySummary, type RunSummary } from "./summary.ts";
+import type { CutEnd, Difference, Watch } from "./replayed.ts";
+
+/** Options for a replay. */
+export interface ReplayOptions {
+  /** The reducer to use. Default: the core's `step`. */
+  readonly step?: ((node: Node, message: Message) => Step) | undefined;
+  /** Compare each step with the recorded hashes. Default: true. */
+  readonly verify?: boolean;
+  /** Callbacks for each start and step. */
+  readonly watch?: Watch;
+}
+
+/** Steps that are buffered until their keyframe's log is complete. */
+type BufferedSteps = readonly [steps: StepsRecord, place: Place];
+
+/** Replays the recording of one node, record by record. */
+export class Replayer {
+  /** Statistics of the steps replayed so far. */
+  readonly summary: RunSummary = emptySummary();
+  /** The first divergence of each run. The rest of such a run is skipped. */
+  readonly differences: Difference[] = [];
+  /** The runs that lack an end record. */
+  readonly cuts: CutEnd[] = [];
+  readonly #step: (node: Node, message: Message) => Step;
+  readonly #watch: Watch;
+  readonly #verify: boolean;
+  #segment: SegmentRecord | null = null;
+  /** Whether the current run is still open. */
+  #running = false;
+  #checks = new StepChecks("full");
+  /** The replayed state, once a keyframe has provided it. */
+  #node: Node | null = null;
+  #keyframe: Keyframe | null = null;
+  #keyframePlace: Place | null = null;
+  /** Compares the replayed state with the keyframe once its log is complete. */
+  #compare: (() => void) | null = null;
+  #waiting: BufferedSteps[] = [];
+  #differs = false;
+
+  /** Creates a replayer for one node's recording. */
+  constructor(options: ReplayOptions = {}) {
+    this.#step = options.step ?? step;
+    this.#watch = options.watch ?? {};
+    this.#verify = options.verify ?? true;
+  }
+
+  /** Replays the next record. */
+  take({ record, place }: PlacedRecord): void {
+    switch (record.type) {
+      case "Segment":
+        return this.#beginSegment(record);
+      case "Keyframe":
+        this.#keyframe = new Keyframe(record);
+        this.#keyframePlace = place;
+        if (this.#node !== null && !this.#differs) this.#compareKeyframe(this.#node, this.#keyframe, place);
+        return this.#completeKeyframe();
+      case "Entries":
+        this.#keyframe?.add(record);
+        return this.#completeKeyframe();
+      case "Steps":
+        if (this.#differs) return;
+        if (this.#node === null) this.#waiting.push([record, place]);
+        else this.#replay(record, place);
+        return;
+      case "Gap":
+        if (record.steps > 0) this.summary.gaps++; // a zero-step gap only replaces the state
+        this.summary.leftOut += record.steps;
+        return this.#forget();
+      case "Cut":
+        this.summary.cut++;
+        this.cuts.push(this.#cutEnd(record, place));
+        this.#running = false;
+        return this.#forget();
+      case "End":
+        this.#running = false;
+        return this.#forget();
+    }
+  }
+
+  #beginSegment(segment: SegmentRecord): void {
+    const last = this.#segment;
+    this.#segment = segment;
+    this.#running = true;
+    this.summary.nodes.add(segment.node);
+    if (last?.run === segment.run && segment.missing === undefined) return;
+    if (last?.run !== segment.run) this.summary.runs++;
+    this.#differs = false;
+    this.#checks = new StepChecks(segment.payloads);
+    this.#forget();
+  }
+
+  #cutEnd({ before, bytes, whole = false }: CutRecord, place: Place): CutEnd {
+    return { run: this.#running ? this.#segment?.run ?? 0 : 0, steps: before, bytes, whole, place };
+  }
+
+  /** Discards the state until the next keyframe. */
+  #forget(): void {
+    for (const [steps] of this.#waiting) this.summary.unreachable += steps.messages.length;
+    this.#node = null;
+    this.#keyframe = null;
+    this.#compare = null;
+    this.#waiting = [];
+  }
+
+  /** Schedules the comparison of the replayed state with a keyframe. */
+  #compareKeyframe(node: Node, keyframe: Keyframe, place: Place): void {
+    if (!this.#verify) {
+      this.#compare = () => {};
+      return;
+    }
+    const state = this.#checks.hashes(node).state;
+    this.#checks.restart();
+    const payloads = this.#segment?.payloads ?? "full";
+    this.#compare = (): void => {
+      if (O.isNone(state) || sameHash(state.value, stateHash(keyframe.node(), payloads))) return;
+      const { before } = keyframe.record;
+      this.#differ(before, null, "keyframe", `the state after step ${before} does not match the keyframe`, place);
+    };
+  }
+
+  #completeKeyframe(): void {
+    const keyframe = this.#keyframe;
+    const keyframePlace = this.#keyframePlace;
+    if (keyframe === null || keyframePlace === null || !keyframe.complete) return;
+    this.#keyframe = null;
+    if (this.#compare !== null) {
+      this.#compare();
+      this.#compare = null;
+    } else if (!this.#differs) {
+      this.#begin(keyframe, keyframePlace);
+    }
+  }
+
+  #begin(keyframe: Keyframe, place: Place): void {
+    const node = keyframe.node();
+    const { applies, before } = keyframe.record;
+    this.#node = node;
+    if (this.#verify) {
+      this.#checks.begin(node);
+      this.#checks.advance();
+    }
+    countState(this.summary, node);
+    const outbox = startOutbox(node, applies);
+    this.#watch.started?.({ run: this.#segment?.run ?? 0, before, node, outbox, place });
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const [steps, at] of waiting) this.#replay(steps, at);
+  }
+
+  #replay(steps: StepsRecord, place: Place): void {
+    const { checks, messages, times } = steps;
+    for (let i = 0; i < messages.length && !this.#differs; i++) {
+      const number = steps.before + i + 1;
+      const stepped = this.#replayStep(messages[i], number, times?.[i] ?? steps.ms, place);
+      if (this.#verify && stepped !== checks[i]) this.#outcomeDiffers(number, messages[i], stepped, checks[i], place);
+    }
+    if (this.#verify && !this.#differs) this.#compareHashes(steps, place);
+  }
+
+  /** Replays a step and returns its checksum. */
+  #replayStep(message: Message, number: number, ms: number, place: Place): number {
+    const before = this.#node;
+    if (before === null) return NO_CHECKSUM;
+    let outcome: Step;
+    let check: number;
+    try {
+      outcome = this.#step(before, message);
+      check = this.#verify ? this.#checks.step(outcome[0], outcome[1]) : NO_CHECKSUM;
+    } catch (error) {
+      this.#differ(number, message.type, "error", String(error), place);
+      return NO_CHECKSUM;
+    }
+    const [after, outbox] = outcome;
+    this.#node = after;
+    countStep(this.summary, before, message, after, outbox);
+    const { stepped } = this.#watch;
+    if (stepped !== undefined) {
+      stepped({ run: this.#segment?.run ?? 0, number, ms, before, message, after, outbox, place });
+    }
+    return check;
+  }
+
+  #outcomeDiffers(number: number, { type }: Message, got: number, recorded: number, place: Place): void {
+    if (this.#differs) return;
+    const outbox = (got & 0xffff) !== (recorded & 0xffff);
+    const state = (got >>> 16) !== (recorded >>> 16);
+    const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
+    this.#differ(number, type, what, `the ${what} differs from the recording`, place);
+  }
+
+  /** Catches a divergence that the per-step checksums missed. The exact step is then unknown. */
+  #compareHashes({ before, messages, hashes }: StepsRecord, place: Place): void {
+    if (this.#node === null || messages.length === 0) return;
+    const got = this.#checks.hashes(this.#node);
+    const outbox = !sameHash(got.outboxes, hashes.outboxes);
+    const stateKnown = O.isSome(got.state) && O.isSome(hashes.state);
+    const state = !sameHash(got.states, hashes.states) ||
+      (stateKnown && !sameHash(got.state.value, hashes.state.value));
+    if (!outbox && !state) return;
+    const last = before + messages.length;
+    const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
+    const details = `the ${what} differs from the recording in one of the steps ${before + 1} to ${last}`;
+    this.#differ(before + 1, messages[0].type, what, details, place);
+  }
+
+  #differ(
+    step: number,
+    message: MessageType | null,
+    what: Difference["what"],
+    details: string,
+    place: Place,
+  ): void {
+    this.#differs = true;
+    const { run = 0, node = 0 } = this.#segment ?? {};
+    this.differences.push({ run, node, step, message, what, details, place });
+  }
+}
+
+/** Never equals a checksum. */
+const NO_CHECKSUM = -1;
+
+/** The startup outbox that applies the log up to index `applies`. */
+function startOutbox({ applied, log }: Node, applies: number): Outbox {
+  return applies > applied ? [{ type: "Apply", entries: log.slice(applied + 1, applies) }] : NO_EFFECTS;
+}

@@ -1,0 +1,72 @@
+// Converts runs to recordings, computing their hashes with a reducer.
+import { Log } from "../../core/log.ts";
+import { step as coreStep } from "../../core/step.ts";
+import { LineWriter } from "./export_jsonl.ts";
+import type { KeyframeCause, RecordingRecord } from "./record.ts";
+import { StepChecks } from "./step_checks.ts";
+import type { Reducer, Run } from "./run.ts";
+
+/** The maximum number of steps between full hashes. */
+const HASH_INTERVAL_STEPS = 256;
+
+/** Yields the records of a recording of `runs`, which must be consecutive runs of one node. */
+export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): Generator<RecordingRecord> {
+  let sequence = (runs[0]?.segment.sequence ?? 1) - 1;
+  for (let i = 0; i < runs.length; i++) {
+    const last = runs[i - 1];
+    const run = runs[i];
+    const next = runs[i + 1];
+    const { before, segment } = run;
+    const continuesRun = last !== undefined && last.segment.run === segment.run;
+    if (continuesRun) {
+      const steps = last.before + last.inputs.length;
+      yield { type: "Gap", before: steps, steps: before - steps };
+    } else {
+      sequence++;
+      yield { ...segment, before, sequence, run: before === 0 ? sequence : segment.run };
+    }
+    yield* keyframeRecords(run, continuesRun ? "gap" : before === 0 ? "start" : "segment");
+    yield* stepRecords(run, reducer);
+    if (next?.segment.run !== segment.run) yield endRecord(run);
+  }
+}
+
+/** Returns a JSON Lines recording of `runs`, which must be consecutive runs of one node. */
+export function linesOfRuns(runs: readonly Run[], reducer: Reducer = coreStep): readonly string[] {
+  const writer = new LineWriter();
+  const lines = [writer.header()];
+  for (const record of recordsOf(runs, reducer)) for (const line of writer.record(record)) lines.push(line);
+  lines.push(writer.end());
+  return lines;
+}
+
+function* keyframeRecords({ node, applies, before }: Run, cause: KeyframeCause): Generator<RecordingRecord> {
+  const { log } = node;
+  yield { type: "Keyframe", cause, before, node: { ...node, log: Log.after(log.snapshot) }, last: log.last, applies };
+  if (log.length > 0) yield { type: "Entries", prev: log.snapshot, entries: log.slice(log.first, log.last.index) };
+}
+
+function* stepRecords({ segment, node, before, inputs }: Run, reducer: Reducer): Generator<RecordingRecord> {
+  const checks = new StepChecks(segment.payloads);
+  checks.begin(node);
+  checks.advance();
+  let state = node;
+  for (let from = 0; from < inputs.length;) {
+    const { ms } = inputs[from];
+    let to = from;
+    const written: number[] = [];
+    for (; to < inputs.length && to - from < HASH_INTERVAL_STEPS && inputs[to].ms === ms; to++) {
+      const [after, outbox] = reducer(state, inputs[to].message);
+      written.push(checks.step(after, outbox));
+      state = after;
+    }
+    const messages = inputs.slice(from, to).map(({ message }) => message);
+    yield { type: "Steps", before: before + from, ms, messages, checks: written, hashes: checks.hashes(state) };
+    from = to;
+  }
+}
+
+function endRecord({ before, inputs, ended }: Run): RecordingRecord {
+  const steps = before + inputs.length;
+  return ended ? { type: "End", before: steps } : { type: "Cut", before: steps, bytes: 0, whole: true };
+}
