@@ -1,6 +1,6 @@
 // The functions of /debugger and /log, and `createCluster`, refuse a misspelled or mistyped option.
 import { assertRejects } from "@std/assert";
-import { createCluster } from "../../effects/replay/cluster/test_cluster.ts";
+import { createCluster } from "../../effects/checks/cluster/test_cluster.ts";
 import { initialEvidence, recordLog } from "../../effects/replay/message_log/mod.ts";
 import * as debug from "../../effects/replay/mod.ts";
 

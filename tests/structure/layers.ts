@@ -16,6 +16,7 @@ const LAYERS = [
   "effects/kv/",
   "effects/describe/",
   "effects/recording/",
+  "effects/checks/",
   "effects/replay/",
   "effects/testing/",
   "effects/cli/",
@@ -31,6 +32,10 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   "effects/history/": [],
   "effects/recording/": [
     "public.ts", // the entry point `/recording`, which loads the file system but no reader
+  ],
+  "effects/checks/": [
+    "invariants/mod.ts", // the entry points `/invariants` and `/explore` need no rules for logs
+    "cluster/mod.ts", // nor does `/testing`
   ],
 };
 
@@ -92,7 +97,6 @@ const EMBEDDED_LAYERS = ["replicate/", "jobs/", "mod.ts"];
 
 /** The same rule inside `effects/replay/`. */
 const REPLAY_LAYERS = [
-  "checks/",
   "message_log/events/",
   "message_log/formats/native/",
   "message_log/formats/foreign/",
@@ -110,7 +114,6 @@ const REPLAY_LAYERS = [
   "open/",
   "timeline/",
   "findings/",
-  "cluster/",
   "edit/",
   "explain/",
   "viewer/",

@@ -14,6 +14,7 @@ const SHARED_AREAS: Readonly<Record<string, Area>> = {
   recorder: "replay",
   describe: "replay",
   recording: "replay",
+  checks: "replay",
   conformance: "replay",
 };
 

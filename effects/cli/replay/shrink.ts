@@ -8,7 +8,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { step as coreStep } from "../../../core/step.ts";
-import type { Check } from "../../replay/checks/check.ts";
+import type { Check } from "../../checks/invariants/mod.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { linesOfRuns, type Reducer } from "../../recording/mod.ts";

@@ -14,7 +14,7 @@ import { foldLine } from "../../replay/message_log/report/log_summary.ts";
 import { replayLogs } from "../../replay/message_log/read_log.ts";
 import { describeReport } from "../../replay/message_log/report/report.ts";
 import type { FoundRecording } from "../../replay/open/read_recordings.ts";
-import { COMPLETE_LOG_RULES } from "../../replay/checks/safety/rules.ts";
+import { COMPLETE_LOG_RULES } from "../../checks/mod.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem } from "../../base/problem.ts";

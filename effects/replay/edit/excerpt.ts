@@ -3,7 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { groupBy } from "../../base/group_by.ts";
 import { attempt } from "../../base/problem.ts";
-import { describeViolation } from "../checks/safety/describe_violation.ts";
+import { describeViolation } from "../../checks/mod.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { detached } from "../message_log/events/log_event.ts";
 import { RECORDED_HEADER } from "../message_log/formats/native/log_line.ts";

@@ -12,7 +12,7 @@ import { type Step, step as coreStep } from "../../../core/step.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, FUNCTION, NON_NEGATIVE } from "../../base/options/types.ts";
 import { isInstance } from "../../base/realm.ts";
-import { type Check, type ClusterView, type HostView, Violation } from "../checks/check.ts";
+import { type Check, type ClusterView, type HostView, Violation } from "../../checks/invariants/mod.ts";
 import { differencesOf } from "../../describe/difference.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import type { Reducer } from "../../recording/mod.ts";

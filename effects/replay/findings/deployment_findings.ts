@@ -1,23 +1,24 @@
 // Finds the faults in the network, the storage, the state machine or the ids of a cluster that runs one of our shells.
 import { type Shell, shellOf } from "../../json/shell_marks.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
-import { describeDuplicateId, DUPLICATE_ID_DIAGNOSIS, type DuplicateId } from "../checks/deployment/duplicate_ids.ts";
 import {
   blockingApply,
+  describeDiagnosis,
+  describeDuplicateId,
+  describeUndelivered,
   describeWork,
+  diagnoseUndelivered,
   diagnoseWork,
+  type Diagnosis,
+  DUPLICATE_ID_DIAGNOSIS,
+  type DuplicateId,
   MIN_BLOCKING_MS,
   type ProcessEnd,
-  unfinishedWork,
-  type Work,
-} from "../checks/deployment/host_work.ts";
-import {
-  describeUndelivered,
-  diagnoseUndelivered,
   type Undelivered,
   UndeliveredData,
-} from "../checks/deployment/undelivered.ts";
-import { describeDiagnosis, type Diagnosis } from "../checks/diagnosis.ts";
+  unfinishedWork,
+  type Work,
+} from "../../checks/mod.ts";
 import { findStep, stepsDuring, stepsWhere, timeAt } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";

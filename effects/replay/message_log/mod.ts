@@ -23,9 +23,15 @@
 // README.md in this directory follows one log through the code.
 export { Effect } from "./formats/native/effect.ts";
 export { Message, Node, type RecordedLog, recordLog, type RecordLogOptions } from "../../recorder/mod.ts";
-export { checkMessage } from "../checks/safety/check_message.ts";
-export { type Evidence, initialEvidence, type SafetyAssumptions } from "../checks/safety/evidence.ts";
-export type { ProofLine, SafetyRule, SafetyViolation } from "../checks/safety/rules.ts";
+export {
+  checkMessage,
+  type Evidence,
+  initialEvidence,
+  type ProofLine,
+  type SafetyAssumptions,
+  type SafetyRule,
+  type SafetyViolation,
+} from "../../checks/mod.ts";
 export type { LogFormat } from "./events/format_traits.ts";
 export type { Omission } from "./events/notes.ts";
 export type { LogReport, LogViolation, VerdictCause } from "./report/report.ts";

@@ -6,7 +6,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
 import type { Problem } from "../../base/problem.ts";
-import type { DuplicateId } from "../checks/deployment/duplicate_ids.ts";
+import type { DuplicateId } from "../../checks/mod.ts";
 import type { TimedDisruption } from "../../recorder/mod.ts";
 import type { Place, PlacedRecord } from "../../recording/mod.ts";
 

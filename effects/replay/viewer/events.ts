@@ -2,7 +2,7 @@
 // refusals and membership changes.
 import type { NodeId } from "../../../core/entry.ts";
 import { capital } from "../../base/words.ts";
-import { firstReplaced } from "../checks/invariants/logs.ts";
+import { firstReplaced } from "../../checks/invariants/mod.ts";
 import { describeConfiguration, many, positions } from "../../describe/describe.ts";
 import { describeLinks } from "../../recorder/mod.ts";
 import { leadersOf, roleChangesOf, takeoverRequestAt } from "../timeline/index/leaders.ts";

@@ -12,13 +12,15 @@
  *
  * @module
  */
-// The implementation is in the replay layer, because the viewer's playground runs on it.
-export { type Check, Violation } from "../../replay/checks/check.ts";
-export type { ClusterEvent } from "../../replay/cluster/history.ts";
-export type { InitialDisk, Packet, TestClusterOptions } from "../../replay/cluster/state.ts";
+// The implementation is in `checks/`, below the debugger, because the viewer's playground runs on it.
+export { type Check, Violation } from "../../checks/invariants/mod.ts";
 export {
+  type ClusterEvent,
   ClusterViolation,
   createCluster,
+  type InitialDisk,
   type MessageFilter,
+  type Packet,
   type TestCluster,
-} from "../../replay/cluster/test_cluster.ts";
+  type TestClusterOptions,
+} from "../../checks/cluster/mod.ts";

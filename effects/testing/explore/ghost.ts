@@ -2,14 +2,17 @@
 // state; {@linkcode updateHistory} updates and checks them.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
-import { violated } from "../../replay/checks/check.ts";
+import {
+  assertDurableCommit,
+  assertFreshRead,
+  assertHasCommittedEntries,
+  assertMatchesCommitted,
+  type Commits,
+  COMMITTED_STAYS,
+  ELECTION_SAFETY,
+  violated,
+} from "../../checks/invariants/mod.ts";
 import type { DurableState, Host } from "../../host/pure_host.ts";
-import type { Commits } from "../../replay/checks/invariants/committed.ts";
-import { assertDurableCommit } from "../../replay/checks/invariants/disks.ts";
-import { ELECTION_SAFETY } from "../../replay/checks/invariants/elections.ts";
-import { assertHasCommittedEntries } from "../../replay/checks/invariants/leaders.ts";
-import { assertMatchesCommitted, COMMITTED_STAYS } from "../../replay/checks/invariants/monotonic.ts";
-import { assertFreshRead } from "../../replay/checks/invariants/reads.ts";
 import { memoizedCanonical } from "./host_key.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 

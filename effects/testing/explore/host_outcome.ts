@@ -7,7 +7,7 @@ import type { Options } from "../../../core/options.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { start as startNode } from "../../../core/start.ts";
 import { type Step, step as production } from "../../../core/step.ts";
-import type { Violation } from "../../replay/checks/check.ts";
+import type { Violation } from "../../checks/invariants/mod.ts";
 import type { Host } from "../../host/pure_host.ts";
 
 /** The functions under test. */

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { violated } from "../../replay/checks/check.ts";
+import { violated } from "../../checks/invariants/mod.ts";
 
 const FULL_PROMISE = "Only time ends a full promise";
 

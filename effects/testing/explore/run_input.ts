@@ -8,14 +8,16 @@ import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { ElectionState, Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { type ClusterView, violated, Violation } from "../../replay/checks/check.ts";
 import {
   assertDurableLog,
   assertDurablePromise,
   assertValidWrite,
+  type ClusterView,
   DISK_INVARIANTS,
-} from "../../replay/checks/invariants/disks.ts";
-import { STEP_CHECKS } from "../../replay/checks/invariants/step_checks.ts";
+  STEP_CHECKS,
+  violated,
+  Violation,
+} from "../../checks/invariants/mod.ts";
 import {
   apply,
   bootHost,

@@ -3,14 +3,16 @@ import { proposal } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { Violation } from "../../replay/checks/check.ts";
-import { DISK_INVARIANTS } from "../../replay/checks/invariants/disks.ts";
-import { ELECTION_SAFETY } from "../../replay/checks/invariants/elections.ts";
-import { ONE_LEASE } from "../../replay/checks/invariants/fitness.ts";
-import { LEADER_COMPLETENESS } from "../../replay/checks/invariants/leaders.ts";
-import { LINEARIZABLE_READS } from "../../replay/checks/invariants/reads.ts";
-import { STEP_CHECKS } from "../../replay/checks/invariants/step_checks.ts";
-import { WHOLE_LOGS_MATCH } from "../../replay/checks/invariants/whole_logs.ts";
+import {
+  DISK_INVARIANTS,
+  ELECTION_SAFETY,
+  LEADER_COMPLETENESS,
+  LINEARIZABLE_READS,
+  ONE_LEASE,
+  STEP_CHECKS,
+  Violation,
+  WHOLE_LOGS_MATCH,
+} from "../../checks/invariants/mod.ts";
 import type { Host } from "../../host/pure_host.ts";
 import { decodeAction, encodeWithInput, type Input, type Mode } from "./input.ts";
 import { ApplyGraph } from "./apply_graph.ts";

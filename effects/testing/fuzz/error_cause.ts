@@ -2,13 +2,15 @@
 // its state.
 import {
   acknowledgedBy,
+  type Cause,
+  diagnose,
   type History,
   type NodeEvent,
   ofType,
+  possibleIf,
   type Transit,
   until,
-} from "../../replay/checks/causes/history.ts";
-import { type Cause, diagnose, possibleIf } from "../../replay/checks/diagnosis.ts";
+} from "../../checks/mod.ts";
 import { possible } from "../../replay/message_log/check/hints/bugs.ts";
 import { evidenceOf } from "../../replay/message_log/events/notes.ts";
 import type { Hint } from "../../replay/message_log/events/log_event.ts";

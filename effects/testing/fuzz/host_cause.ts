@@ -1,9 +1,7 @@
 // Says what the failure of a host of the reducer shows about the host. The causes of other Rafts would point at the
 // reducer, which the host's author did not write.
-import { isCampaign, isFromLeader, type Transit } from "../../replay/checks/causes/history.ts";
+import { type FoundViolation, isCampaign, isFromLeader, NO_DIAGNOSIS, type Transit } from "../../checks/mod.ts";
 import { isObject } from "../../json/struct.ts";
-import { NO_DIAGNOSIS } from "../../replay/checks/diagnosis.ts";
-import type { FoundViolation } from "../../replay/checks/safety/violation.ts";
 import { evidenceOf } from "../../replay/message_log/events/notes.ts";
 import type { HintFacts } from "../../replay/message_log/check/hints/hint_facts.ts";
 import type { Mistake } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";

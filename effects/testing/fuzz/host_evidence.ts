@@ -7,12 +7,12 @@ import {
   hasArrived,
   highest,
   isCampaign,
+  isNewer,
   isReplication,
   isResponse,
   type NodeEvent,
   type Transit,
-} from "../../replay/checks/causes/history.ts";
-import { isNewer } from "../../replay/checks/safety/leader_logs.ts";
+} from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import type { Quote } from "../../replay/message_log/events/notes.ts";
 import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";

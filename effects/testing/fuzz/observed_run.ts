@@ -13,7 +13,7 @@ import {
   type NodeEvent,
   summaryOf,
   type Transit,
-} from "../../replay/checks/causes/history.ts";
+} from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { COMMAND } from "../../replay/message_log/formats/test_output/driven_run.ts";
 import { majorityOf } from "../../replay/message_log/check/hints/hint.ts";

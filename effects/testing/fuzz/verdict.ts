@@ -1,8 +1,6 @@
 // Decides whether a run failed, and explains why.
 import * as E from "fp-ts/lib/Either.js";
-import { causeIds, causeLine, describeDiagnosis } from "../../replay/checks/diagnosis.ts";
-import type { GapKind } from "../../replay/checks/safety/gaps.ts";
-import type { SafetyRule } from "../../replay/checks/safety/rules.ts";
+import { causeIds, causeLine, describeDiagnosis, type GapKind, type SafetyRule } from "../../checks/mod.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
 import { withCauses } from "../../replay/message_log/report/causes.ts";
 import { describeGap } from "../../replay/message_log/report/describe_gap.ts";

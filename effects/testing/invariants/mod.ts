@@ -24,39 +24,43 @@
  *
  * @module
  */
-export { allChecks } from "../../replay/checks/invariants/all_checks.ts";
-export { type Bounds, queuesEnd } from "../../replay/checks/invariants/bounds.ts";
 export {
+  acknowledgementsAreVerified,
+  allChecks,
+  type Bounds,
   type Check,
   type ClusterView,
+  type Commits,
+  commitsHaveMajorities,
+  type Committed,
+  type CommittedEntries,
+  committedStays,
+  electionSafety,
+  electionsHaveMajorities,
+  everyRoleChangeIsExplained,
   type HostView,
-  type Recovered,
-  type Stepped,
-  Violation,
-} from "../../replay/checks/check.ts";
-export type { Commits, Committed, CommittedEntries } from "../../replay/checks/invariants/committed.ts";
-export { promisesAreKept } from "../../replay/checks/invariants/durable_promises.ts";
-export { electionSafety, oneVotePerTerm } from "../../replay/checks/invariants/elections.ts";
-export {
-  lostEntriesAreProtected,
-  oneLeaseAtATime,
-  unfitNodesNeverLead,
-} from "../../replay/checks/invariants/fitness.ts";
-export {
   leaderAppendOnly,
   leaderCompleteness,
   leadersCountTheirOwnTerm,
+  logMatching,
+  lostEntriesAreProtected,
   matchesOnlyGrow,
-  oneChangeAtATime,
-} from "../../replay/checks/invariants/leaders.ts";
-export { logMatching } from "../../replay/checks/invariants/log_matching.ts";
-export { commitsHaveMajorities, electionsHaveMajorities } from "../../replay/checks/invariants/majorities.ts";
-export {
-  acknowledgementsAreVerified,
-  everyRoleChangeIsExplained,
   nobodyObjects,
-} from "../../replay/checks/invariants/outboxes.ts";
-export { committedStays, nothingGoesBack, onlyDurableIsApplied } from "../../replay/checks/invariants/monotonic.ts";
-export { type ReadOptions, readsAreLinearizable } from "../../replay/checks/invariants/reads.ts";
-export { stateMachineSafety } from "../../replay/checks/invariants/state_machine_safety.ts";
-export { onlyVotersCampaign, votersAreLoyal, votersWait } from "../../replay/checks/invariants/voters.ts";
+  nothingGoesBack,
+  oneChangeAtATime,
+  oneLeaseAtATime,
+  oneVotePerTerm,
+  onlyDurableIsApplied,
+  onlyVotersCampaign,
+  promisesAreKept,
+  queuesEnd,
+  type ReadOptions,
+  readsAreLinearizable,
+  type Recovered,
+  stateMachineSafety,
+  type Stepped,
+  unfitNodesNeverLead,
+  Violation,
+  votersAreLoyal,
+  votersWait,
+} from "../../checks/invariants/mod.ts";

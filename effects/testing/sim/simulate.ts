@@ -15,7 +15,7 @@
  *
  * @module
  */
-import type { Check } from "../../replay/checks/check.ts";
+import type { Check } from "../../checks/invariants/mod.ts";
 import type { App } from "./app.ts";
 import { clientWorkload } from "./clients/workload.ts";
 import { investigateFailure, type PlanRunner } from "./investigate_failure.ts";

@@ -1,6 +1,6 @@
 // The interface between a simulated cluster and its workload: clients, further checks and recorders.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Check, ClusterView, HostView } from "../../replay/checks/check.ts";
+import type { Check, ClusterView, HostView } from "../../checks/invariants/mod.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Recorder } from "../../runtime/node/contract/settings.ts";

@@ -6,7 +6,7 @@ import { wait } from "../../base/clock/clock.ts";
 import type { MemoryDisk } from "../../base/disk/memory_disk.ts";
 import { isInstance } from "../../base/realm.ts";
 import { allChecks } from "../invariants/mod.ts";
-import { Violation } from "../../replay/checks/check.ts";
+import { Violation } from "../../checks/invariants/mod.ts";
 import type { MemberChanges, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type MemoryNetwork, memoryNetwork } from "../../runtime/transport/memory/memory_network.ts";

@@ -5,7 +5,7 @@ import type { Action } from "./action.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
 
-export { violated, Violation } from "../../../effects/replay/checks/check.ts";
+export { violated, Violation } from "../../../effects/checks/invariants/check.ts";
 
 /** One call of the reducer by `host`. */
 export interface Stepped extends SteppedNode {

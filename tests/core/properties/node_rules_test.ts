@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import { assertFreshRead } from "../../../effects/replay/checks/invariants/reads.ts";
+import { assertFreshRead } from "../../../effects/checks/invariants/reads.ts";
 import type { Check } from "./check.ts";
 import { assertAlways, budget, run } from "./run.ts";
 import { NODE_PROFILES, schedules } from "./schedule.ts";

@@ -1,6 +1,6 @@
 // Performs the actions of property tests on a reducer cluster. Every write and apply waits for an action.
 import { type ConfChange, type NodeId, type Proposal, proposal, proposeConfChange, step } from "../../../core/mod.ts";
-import { DISK_INVARIANTS } from "../../../effects/replay/checks/invariants/disks.ts";
+import { DISK_INVARIANTS } from "../../../effects/checks/invariants/disks.ts";
 import { type Reducer, ReducerCluster } from "../cluster/cluster.ts";
 import type { Action, Target } from "./action.ts";
 import { type Check, violated } from "./check.ts";

@@ -1,6 +1,6 @@
 /** Membership changes, pre-votes, unusual starts and early ends get no correct run blamed, and hide no bug. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
-import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
+import { COMPLETE_LOG_RULES } from "../../../effects/checks/safety/rules.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

@@ -16,7 +16,7 @@ import {
   type RequestVote,
   step,
 } from "../../../core/mod.ts";
-import { isNewer } from "../../../effects/replay/checks/safety/leader_logs.ts";
+import { isNewer } from "../../../effects/checks/safety/leader_logs.ts";
 import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import { LogFold } from "../../../effects/replay/message_log/fold/log_fold.ts";
 import type { Reducer } from "../../../effects/replay/mod.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import * as E from "fp-ts/lib/Either.js";
-import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
+import { COMPLETE_LOG_RULES } from "../../../effects/checks/safety/rules.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";

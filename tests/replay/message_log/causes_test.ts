@@ -1,6 +1,6 @@
 /** A cause is printed only if the run supports it, judged by the order of sending. */
 import { assertEquals, assertMatch } from "@std/assert";
-import { causeIds, describeDiagnosis, diagnose, type Support } from "../../../effects/replay/checks/diagnosis.ts";
+import { causeIds, describeDiagnosis, diagnose, type Support } from "../../../effects/checks/diagnosis.ts";
 import { withCauses } from "../../../effects/replay/message_log/report/causes.ts";
 import { checkMessage, initialEvidence } from "../../../effects/replay/message_log/mod.ts";
 import { findingsIn } from "../../../effects/replay/message_log/read_log.ts";

@@ -1,7 +1,7 @@
 /** The logs of separate processes get the verdict of a shared log, and no correct run fails in any layout. */
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId, proposal } from "../../../core/mod.ts";
-import { COMPLETE_LOG_RULES } from "../../../effects/replay/checks/safety/rules.ts";
+import { COMPLETE_LOG_RULES } from "../../../effects/checks/safety/rules.ts";
 import { checkLog, type LogReport, type LogViolation, recordLog } from "../../../effects/replay/message_log/mod.ts";
 import { right } from "../../support/either.ts";
 import { releaseTest } from "../../support/tiers.ts";

@@ -17,7 +17,7 @@ import { anyMessage } from "../../wire/arbitraries.ts";
 import { printRuns, randomConvention } from "../conventions/conventions.ts";
 import { simulate } from "../conventions/homemade_raft.ts";
 import { randomFrom } from "../conventions/runs.ts";
-import { LARGE_FORMATS, largeLog } from "../safety/large_logs.ts";
+import { LARGE_FORMATS, largeLog } from "../../checks/large_logs.ts";
 
 function assertRoundTrip(events: readonly LogEvent[], store: MessageStore | null = null): void {
   const packer = new EventPacker(store);

@@ -1,5 +1,5 @@
 // What the reports about a run claim, taken from their findings and never from their sentences.
-import { causeIds, type Diagnosis } from "../../../effects/replay/checks/diagnosis.ts";
+import { causeIds, type Diagnosis } from "../../../effects/checks/diagnosis.ts";
 import { type LogSource, replayLogs } from "../../../effects/replay/message_log/read_log.ts";
 import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";

@@ -1,6 +1,6 @@
 /** Single runs for what the seeded ones do not compare: the wording of a report, and the limits of separating tests. */
 import { assertEquals, assertMatch, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
-import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
+import { causeIds } from "../../../effects/checks/diagnosis.ts";
 import { checkLog, type LogReport } from "../../../effects/replay/message_log/mod.ts";
 import { replayText } from "../../../effects/replay/message_log/read_log.ts";
 import { run } from "../../cli/replay/command_line.ts";

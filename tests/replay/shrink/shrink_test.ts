@@ -12,7 +12,7 @@ import { runOf } from "../../../effects/recording/run.ts";
 import { play, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../../effects/replay/edit/script.ts";
 import { objectionTo, type Property, shrink } from "../../../effects/replay/edit/shrink.ts";
 import { placedRecordsOf, replayRecords } from "../../recording/records.ts";
-import { type Check, violated } from "../../../effects/replay/checks/check.ts";
+import { type Check, violated } from "../../../effects/checks/invariants/check.ts";
 import { singleNodeRun } from "../../recording/node_runs.ts";
 import { PLAIN } from "../../core/properties/setup.ts";
 import { chaos, runsOf, timelineOf } from "../stories/chaos.ts";

@@ -1,7 +1,7 @@
 /** A run that the playground saves is the same run in the viewer, in the commands and in a fork. */
 import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import type { Node } from "../../../core/node.ts";
-import { createCluster, type TestCluster } from "../../../effects/replay/cluster/test_cluster.ts";
+import { createCluster, type TestCluster } from "../../../effects/checks/cluster/test_cluster.ts";
 import { stoppedBy } from "../../../effects/recorder/disruption.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { checkLog, Node as NodeCodec } from "../../../effects/replay/message_log/mod.ts";

@@ -1,6 +1,6 @@
 // Plays random sessions of the playground, with the actions that its page offers.
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import type { TestCluster } from "../../../effects/replay/cluster/test_cluster.ts";
+import type { TestCluster } from "../../../effects/checks/cluster/test_cluster.ts";
 import type { Action } from "../../../effects/replay/viewer/playground/action.ts";
 import { framesOf, type Preset, PRESETS } from "../../../effects/replay/viewer/playground/presets.ts";
 import { type Frame, nextFrame } from "../../../effects/replay/viewer/playground/run.ts";

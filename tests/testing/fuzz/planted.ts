@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { checkLog } from "../../../effects/replay/message_log/mod.ts";
 import { findingsIn } from "../../../effects/replay/message_log/read_log.ts";
-import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
+import { causeIds } from "../../../effects/checks/diagnosis.ts";
 import { CAUSE_IDS, FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzSubject, type StageOptions, WARNINGS } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";

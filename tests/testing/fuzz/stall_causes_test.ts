@@ -1,6 +1,6 @@
 /** The causes of a stall follow its facts, also where the small Raft has no bug that produces them. */
 import { assertEquals } from "@std/assert";
-import { causeIds } from "../../../effects/replay/checks/diagnosis.ts";
+import { causeIds } from "../../../effects/checks/diagnosis.ts";
 import type { HintFacts } from "../../../effects/replay/message_log/check/hints/hint_facts.ts";
 import { hintOf } from "../../../effects/replay/message_log/check/hints/kinds.ts";
 

@@ -12,7 +12,7 @@ import {
   type ReadRequest,
 } from "../../../core/mod.ts";
 import { ownProgress } from "../../../core/progress.ts";
-import { judgeStatus } from "../../../effects/replay/checks/invariants/bounds.ts";
+import { judgeStatus } from "../../../effects/checks/invariants/bounds.ts";
 import { queuesEnd } from "../../../effects/testing/invariants/mod.ts";
 import type { Status } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { assertViolation, follower, History, leader, logOf } from "./history.ts";

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { explore } from "../../../effects/testing/explore/mod.ts";
 import * as invariants from "../../../effects/testing/invariants/mod.ts";
-import * as wholeLogs from "../../../effects/replay/checks/invariants/whole_logs.ts";
+import * as wholeLogs from "../../../effects/checks/invariants/whole_logs.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { JUDGEMENTS } from "../../../effects/testing/sim/checks/guarantees.ts";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";

@@ -7,7 +7,7 @@ import {
   assertDurableLog,
   assertDurablePromise,
   assertValidWrite,
-} from "../../../effects/replay/checks/invariants/disks.ts";
+} from "../../../effects/checks/invariants/disks.ts";
 import { assertDurableVotes } from "../../core/properties/checks/disks.ts";
 import { ack, assertViolation, entry, follower, leader, logOf, vote } from "./history.ts";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { describeEntry, isSameEntry } from "../../../effects/replay/checks/invariants/entries.ts";
-import { firstMismatch, firstMissing, firstReplaced, holds } from "../../../effects/replay/checks/invariants/logs.ts";
+import { describeEntry, isSameEntry } from "../../../effects/checks/invariants/entries.ts";
+import { firstMismatch, firstMissing, firstReplaced, holds } from "../../../effects/checks/invariants/logs.ts";
 import { entry, follower, leader, logOf } from "./history.ts";
 
 describe("isSameEntry()", () => {

@@ -9,7 +9,7 @@ import {
   assertStringIncludes,
 } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import { violated } from "../../../effects/replay/checks/check.ts";
+import { violated } from "../../../effects/checks/invariants/check.ts";
 import type { Recorder } from "../../../effects/runtime/node/contract/settings.ts";
 import type { App } from "../../../effects/testing/sim/app.ts";
 import type { RunOutcome } from "../../../effects/testing/sim/observe/outcome.ts";

@@ -1,10 +1,14 @@
 // State Machine Safety (§5.4.3) from the lines `raftfold: applied`, with the messages that led to a violation.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../../core/entry.ts";
-import { digestOf } from "../../checks/safety/evidence.ts";
-import { describePosition } from "../../checks/safety/leader_logs.ts";
-import type { ProofLine } from "../../checks/safety/rules.ts";
-import { type Divergence, type FoundViolation, violation } from "../../checks/safety/violation.ts";
+import {
+  describePosition,
+  digestOf,
+  type Divergence,
+  type FoundViolation,
+  type ProofLine,
+  violation,
+} from "../../../checks/mod.ts";
 import { CommandTexts } from "../events/command_text.ts";
 import type { DrivenRun } from "../formats/test_output/driven_run.ts";
 import {

@@ -3,23 +3,24 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { type Shell, shellOf } from "../../../json/shell_marks.ts";
 import {
+  blockingApply,
   type DatedProcess,
+  describeDiagnosis,
   describeDuplicateId,
+  describeUndelivered,
+  describeWork,
+  diagnoseUndelivered,
+  diagnoseWork,
+  type Diagnosis,
   DUPLICATE_ID_DIAGNOSIS,
   type DuplicateId,
   findDuplicateId,
-} from "../../checks/deployment/duplicate_ids.ts";
-import {
-  blockingApply,
-  describeWork,
-  diagnoseWork,
   MIN_BLOCKING_MS,
   type ProcessEnd,
+  UndeliveredData,
   unfinishedWork,
   type Work,
-} from "../../checks/deployment/host_work.ts";
-import { describeUndelivered, diagnoseUndelivered, UndeliveredData } from "../../checks/deployment/undelivered.ts";
-import { describeDiagnosis, type Diagnosis } from "../../checks/diagnosis.ts";
+} from "../../../checks/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { type Hint, MIN_UNIX_MS } from "../events/log_event.ts";
 import { evidenceOf, type Quote } from "../events/notes.ts";

@@ -1,15 +1,20 @@
 // Checks the log of another Raft implementation. Only its lines are evidence, and the reducer merely illustrates them.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
-import type { Gap } from "../../checks/safety/gaps.ts";
+import {
+  castVote,
+  checkLeader,
+  COMPLETE_LOG_RULES,
+  creditVote,
+  describeViolation,
+  type FoundViolation,
+  type Gap,
+  type SafetyRule,
+  StepChecker,
+  termsOfLostMessages,
+  type TracedStep,
+} from "../../../checks/mod.ts";
 import { initialStates, inputsFor } from "../formats/foreign/illustration.ts";
-import { castVote, checkLeader, creditVote } from "../../checks/safety/elections.ts";
-import { StepChecker } from "../../checks/safety/figure_2.ts";
-import { describeViolation } from "../../checks/safety/describe_violation.ts";
-import { COMPLETE_LOG_RULES, type SafetyRule } from "../../checks/safety/rules.ts";
-import type { FoundViolation } from "../../checks/safety/violation.ts";
-import { termsOfLostMessages } from "../../checks/safety/lost_lines.ts";
-import type { TracedStep } from "../../checks/safety/traced_step.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { type Events, isUnreadable, type LogEvent, type NodeStatus, peerMessageOf } from "../events/log_event.ts";

@@ -1,7 +1,7 @@
 // Checks one section of a log whose nodes must be inferred: another implementation's, or a native one without a header.
 // Such a section may hold several clusters, one after the other or at once, so it is first put in order and split.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Gap } from "../../checks/safety/gaps.ts";
+import type { Gap } from "../../../checks/mod.ts";
 import { many } from "../../../describe/describe.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { RecordingError } from "../../../recording/mod.ts";

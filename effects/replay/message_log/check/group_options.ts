@@ -2,11 +2,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Shell } from "../../../json/shell_marks.ts";
-import type { DuplicateId } from "../../checks/deployment/duplicate_ids.ts";
-import type { Gap, SkippedRules } from "../../checks/safety/gaps.ts";
+import type { Deviation, DuplicateId, FoundViolation, Gap, SkippedRules } from "../../../checks/mod.ts";
 import type { Reducer } from "../../../recording/mod.ts";
-import type { Deviation } from "../../checks/safety/figure_2.ts";
-import type { FoundViolation } from "../../checks/safety/violation.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import type { DrivenRun } from "../formats/test_output/driven_run.ts";
 import type { LogFormat } from "../events/format_traits.ts";

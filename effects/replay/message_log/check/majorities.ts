@@ -1,13 +1,16 @@
 // Applies the majority rules to one group: chooses its voters, and says what a finding assumes about them.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { Gap } from "../../checks/safety/gaps.ts";
+import {
+  type Claim,
+  describeViolation,
+  type FoundViolation,
+  type Gap,
+  MAJORITY_RULES,
+  type Survey,
+  type VoterSet,
+} from "../../../checks/mod.ts";
 import { nodesInWords } from "../../../base/words.ts";
-import type { Claim, VoterSet } from "../../checks/safety/evidence.ts";
-import { describeViolation } from "../../checks/safety/describe_violation.ts";
-import { MAJORITY_RULES } from "../../checks/safety/rules.ts";
-import type { FoundViolation } from "../../checks/safety/violation.ts";
-import type { Survey } from "../../checks/safety/survey.ts";
 import type { Events, Hint, LogEvent } from "../events/log_event.ts";
 import { AssumedVoters, outsidersIn, StatedVoters } from "./voters.ts";
 

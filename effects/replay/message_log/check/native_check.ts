@@ -6,11 +6,13 @@ import type { Node } from "../../../../core/node.ts";
 import { groupBy } from "../../../base/group_by.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { hasObjection } from "../join/holes.ts";
-import { changesMembership } from "../../checks/safety/check_message.ts";
-import { ElectionReview } from "../../checks/safety/election_review.ts";
-import { castVote } from "../../checks/safety/elections.ts";
-import { COMPLETE_LOG_RULES } from "../../checks/safety/rules.ts";
-import type { FoundViolation } from "../../checks/safety/violation.ts";
+import {
+  castVote,
+  changesMembership,
+  COMPLETE_LOG_RULES,
+  ElectionReview,
+  type FoundViolation,
+} from "../../../checks/mod.ts";
 import { HostCheck } from "../fold/host_contract/host_check.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";

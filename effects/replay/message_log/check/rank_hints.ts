@@ -2,9 +2,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Shell } from "../../../json/shell_marks.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { adviseOnEmptyNode, adviseUserOf } from "../../checks/deployment/advice.ts";
-import { describeDiagnosis } from "../../checks/diagnosis.ts";
-import type { Deviation, DeviationKind } from "../../checks/safety/figure_2.ts";
+import {
+  adviseOnEmptyNode,
+  adviseUserOf,
+  describeDiagnosis,
+  type Deviation,
+  type DeviationKind,
+} from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { type Hint, peerMessageOf } from "../events/log_event.ts";
 import { isHostHint } from "../fold/host_contract/host_check.ts";

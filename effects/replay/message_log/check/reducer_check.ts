@@ -9,20 +9,32 @@ import type { Log } from "../../../../core/log.ts";
 import type { PeerMessage, RequestVote } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { capital } from "../../../base/words.ts";
-import { type Check, type HostView, Violation } from "../../checks/check.ts";
-import { queuesEnd } from "../../checks/invariants/bounds.ts";
-import { type Commits, CommittedTerms } from "../../checks/invariants/committed.ts";
-import { assertHasCommittedEntries, LEADER_COMPLETENESS } from "../../checks/invariants/leaders.ts";
-import { logMatchingWithin } from "../../checks/invariants/log_matching.ts";
-import { committedStaysIn, onlyDurableIsApplied } from "../../checks/invariants/monotonic.ts";
-import { nobodyObjects } from "../../checks/invariants/outboxes.ts";
-import { STEP_CHECKS } from "../../checks/invariants/step_checks.ts";
-import { logWritesAreReported, ownCommitsAreImmutable } from "../../checks/invariants/whole_logs.ts";
-import { CommitProof } from "../../checks/safety/commit_proof.ts";
-import { checkLeader } from "../../checks/safety/elections.ts";
-import { type Evidence, initialEvidence } from "../../checks/safety/evidence.ts";
-import { isNewer } from "../../checks/safety/leader_logs.ts";
-import { type FoundViolation, violation } from "../../checks/safety/violation.ts";
+import {
+  assertHasCommittedEntries,
+  type Check,
+  type Commits,
+  committedStaysIn,
+  CommittedTerms,
+  type HostView,
+  LEADER_COMPLETENESS,
+  logMatchingWithin,
+  logWritesAreReported,
+  nobodyObjects,
+  onlyDurableIsApplied,
+  ownCommitsAreImmutable,
+  queuesEnd,
+  STEP_CHECKS,
+  Violation,
+} from "../../../checks/invariants/mod.ts";
+import {
+  checkLeader,
+  CommitProof,
+  type Evidence,
+  type FoundViolation,
+  initialEvidence,
+  isNewer,
+  violation,
+} from "../../../checks/mod.ts";
 import { addressed, roleInWords } from "../../../describe/describe.ts";
 import { forEachSent, isFromLeader, isFromPeer } from "../../../../core/message_origin.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";

@@ -4,16 +4,23 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { step as coreStep } from "../../../../core/step.ts";
-import { withQuickCampaigns } from "../../checks/unapplied_changes.ts";
-import type { Gap, SkippedRules } from "../../checks/safety/gaps.ts";
+import {
+  type CheckResult,
+  checkWithVoters,
+  COMPLETE_LOG_RULES,
+  describeViolation,
+  type Deviation,
+  type Evidence,
+  type FoundViolation,
+  type Gap,
+  MAJORITY_RULES,
+  nodeFacts,
+  type SafetyRule,
+  type SkippedRules,
+  type Survey,
+  withQuickCampaigns,
+} from "../../../checks/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
-import { checkWithVoters } from "../../checks/safety/check_message.ts";
-import { type CheckResult, type Evidence, nodeFacts } from "../../checks/safety/evidence.ts";
-import type { Deviation } from "../../checks/safety/figure_2.ts";
-import { describeViolation } from "../../checks/safety/describe_violation.ts";
-import { COMPLETE_LOG_RULES, MAJORITY_RULES, type SafetyRule } from "../../checks/safety/rules.ts";
-import type { FoundViolation } from "../../checks/safety/violation.ts";
-import type { Survey } from "../../checks/safety/survey.ts";
 import { addressed } from "../../../describe/describe.ts";
 import { Majorities } from "./majorities.ts";
 import { isStatement } from "../events/statements.ts";

@@ -3,7 +3,7 @@
 // The check keeps only fingerprints of the sent messages, so this folds the sender's steps again to find the original.
 import type { Bytes, Entry } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { isSameEntry } from "../../checks/invariants/entries.ts";
+import { isSameEntry } from "../../../checks/invariants/mod.ts";
 import { type Difference, differencesOf } from "../../../describe/difference.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";

@@ -1,7 +1,6 @@
 // A first pass over the events of a group, which finds out what the log lacks before any rule argues from that.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Gap } from "../../checks/safety/gaps.ts";
-import { Survey } from "../../checks/safety/survey.ts";
+import { type Gap, Survey } from "../../../checks/mod.ts";
 import { appointmentIn } from "./voters.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";

@@ -4,7 +4,7 @@
 // process in doubt, so a report claims missing steps only if a gap or a restart shows them.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { SkippedRules } from "../../checks/safety/gaps.ts";
+import type { SkippedRules } from "../../../checks/mod.ts";
 import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { LogFold } from "../fold/log_fold.ts";

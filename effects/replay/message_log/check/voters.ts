@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../../core/message.ts";
-import type { Claim, VoterSet } from "../../checks/safety/evidence.ts";
+import type { Claim, VoterSet } from "../../../checks/mod.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { isFromLeader } from "../../../../core/message_origin.ts";
 import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../events/log_event.ts";

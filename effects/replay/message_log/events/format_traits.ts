@@ -1,5 +1,5 @@
 // The formats of message logs, and everything that the checker, the hints and the report must know about each.
-import type { Gap } from "../../checks/safety/gaps.ts";
+import type { Gap } from "../../../checks/mod.ts";
 
 /**
  * The origin of a message log. `tinykv`, `etcd` and `raft-rs` are those libraries' messages, and `figure-2` is any RPC

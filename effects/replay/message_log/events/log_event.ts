@@ -2,13 +2,9 @@
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Header, Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { Diagnosis } from "../../checks/diagnosis.ts";
-import type { Gap, GapKind } from "../../checks/safety/gaps.ts";
+import type { Diagnosis, FoundViolation, Gap, GapKind, ProofLine, TracedStep } from "../../../checks/mod.ts";
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
-import type { TracedStep } from "../../checks/safety/traced_step.ts";
-import type { ProofLine } from "../../checks/safety/rules.ts";
-import type { FoundViolation } from "../../checks/safety/violation.ts";
 import type { LoggedRpc, RpcForm } from "./logged_rpc.ts";
 import type { LogFormat } from "./format_traits.ts";
 

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, Heartbeat, InstallSnapshot, RequestPreVote, RequestVote } from "../../../../core/message.ts";
-import type { GapKind } from "../../checks/safety/gaps.ts";
+import type { GapKind } from "../../../checks/mod.ts";
 
 /** @ignore */
 export type RpcRequest = Append | Heartbeat | InstallSnapshot | RequestPreVote | RequestVote;

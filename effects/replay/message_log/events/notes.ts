@@ -1,5 +1,5 @@
 // What a stage says about a log besides its events: notes on how it was read, and the lines that a hint quotes.
-import type { ProofLine } from "../../checks/safety/rules.ts";
+import type { ProofLine } from "../../../checks/mod.ts";
 
 /**
  * Why a part of a log was not checked:

@@ -9,8 +9,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import type { Gap } from "../../checks/safety/gaps.ts";
-import { isMajority, majorityIndex, type VoterSet } from "../../checks/safety/evidence.ts";
+import { type Gap, isMajority, majorityIndex, type VoterSet } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";

@@ -1,5 +1,5 @@
 // Combines the files of one run into one sequence of events for each test.
-import type { Gap } from "../../checks/safety/gaps.ts";
+import type { Gap } from "../../../checks/mod.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../formats/foreign/resolve_rpcs.ts";

@@ -2,11 +2,20 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { type BugId, type Suspect, suspect } from "../../checks/causes/bugs.ts";
-import { suspectsOf } from "../../checks/causes/diagnose_violation.ts";
-import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../../checks/causes/history.ts";
-import { adviseUserOf } from "../../checks/deployment/advice.ts";
-import { type Cause, diagnose } from "../../checks/diagnosis.ts";
+import {
+  adviseUserOf,
+  type BugId,
+  type Cause,
+  diagnose,
+  History,
+  isResponse,
+  type LoggedMessage,
+  type NodeEvent,
+  type Suspect,
+  suspect,
+  suspectsOf,
+  type Transit,
+} from "../../../checks/mod.ts";
 import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
 import type { StrayMessage } from "../check/stray_message.ts";

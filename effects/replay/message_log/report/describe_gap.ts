@@ -1,6 +1,6 @@
 // The wording of each gap in a log, and the change to the logging that closes it.
 import { nodesInWords } from "../../../base/words.ts";
-import type { Gap, GapKind } from "../../checks/safety/gaps.ts";
+import type { Gap, GapKind } from "../../../checks/mod.ts";
 import type { LogFormat } from "../events/format_traits.ts";
 
 const IN_HANDLER = "Log each call at the end of its handler, on the node that receives it.";

@@ -1,8 +1,12 @@
 // What the check of a log has found, as data. `report.ts` turns it into English, and nothing reads that English back.
 import { groupBy } from "../../../base/group_by.ts";
-import { type Diagnosis, NO_DIAGNOSIS } from "../../checks/diagnosis.ts";
-import type { SkippedRules } from "../../checks/safety/gaps.ts";
-import { COMPLETE_LOG_RULES, type SafetyRule } from "../../checks/safety/rules.ts";
+import {
+  COMPLETE_LOG_RULES,
+  type Diagnosis,
+  NO_DIAGNOSIS,
+  type SafetyRule,
+  type SkippedRules,
+} from "../../../checks/mod.ts";
 import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements } from "../check/group_options.ts";
 import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "../check/checked_log.ts";
 import type { Hint } from "../events/log_event.ts";

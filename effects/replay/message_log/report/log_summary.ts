@@ -18,7 +18,7 @@ import {
 import { describeVote, isVoteRequest, reasonForVote } from "../../../describe/describe_vote.ts";
 import { describeLinks, type LoggedDisruption, type Message } from "../../../recorder/mod.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
-import { firstReplaced } from "../../checks/invariants/logs.ts";
+import { firstReplaced } from "../../../checks/invariants/mod.ts";
 import { describeTextCommand } from "../../../describe/quoted.ts";
 import type { LogLines } from "../check/checked_log.ts";
 import { kindOfState, type LogStep } from "../fold/log_fold.ts";

@@ -1,5 +1,5 @@
 // Decides whether a gap in a log means that lines are lost, or only that the log cannot support some rules.
-import type { GapKind } from "../../checks/safety/gaps.ts";
+import type { GapKind } from "../../../checks/mod.ts";
 import type { CheckedGroup, ParsedLog } from "../check/checked_log.ts";
 import { type Events, isDamagedMessage } from "../events/log_event.ts";
 import type { Omission } from "../events/notes.ts";

@@ -4,15 +4,16 @@ import { groupBy } from "../../../base/group_by.ts";
 import { listInWords } from "../../../base/words.ts";
 import { Narrator, type Sentence } from "../../../describe/sentence.ts";
 import {
+  causeLine,
   COMPLETE_LOG_RULES,
+  describeDiagnosis,
+  describeViolation,
   type ProofLine,
   type SafetyRule,
   type SafetyViolation,
-} from "../../checks/safety/rules.ts";
+  withProof,
+} from "../../../checks/mod.ts";
 import { many } from "../../../describe/describe.ts";
-import { withProof } from "../../checks/safety/violation.ts";
-import { causeLine, describeDiagnosis } from "../../checks/diagnosis.ts";
-import { describeViolation } from "../../checks/safety/describe_violation.ts";
 import { hasFailed, type Joining } from "../check/checked_log.ts";
 import { describeGap, remedyFor } from "./describe_gap.ts";
 import type { Findings } from "./findings.ts";

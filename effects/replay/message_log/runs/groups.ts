@@ -4,7 +4,7 @@
 // deployment. It can also hold several groups at once, such as TinyKV's regions. Splitting too often only makes a group
 // look like a log whose start is missing, which can hide a violation but not invent one.
 import type { NodeId } from "../../../../core/entry.ts";
-import { TINYKV_BOOTSTRAP } from "../../checks/safety/survey.ts";
+import { TINYKV_BOOTSTRAP } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
 import { FORMATS, type LogFormat } from "../events/format_traits.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { digestOf } from "../../checks/safety/evidence.ts";
+import { digestOf } from "../../../checks/mod.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { MAX_LOOKAHEAD, splitAt } from "./groups.ts";
 import { isFromLeader } from "../../../../core/message_origin.ts";

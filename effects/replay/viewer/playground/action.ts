@@ -1,7 +1,7 @@
 // Playground actions. Each is a `TestCluster` method call as data, so that a run can be saved as a test.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerStatus } from "../../../../core/message.ts";
-import type { TestCluster } from "../../cluster/test_cluster.ts";
+import type { TestCluster } from "../../../checks/cluster/mod.ts";
 
 /** A method name and its arguments. */
 export type Action =

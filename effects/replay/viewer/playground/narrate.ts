@@ -5,8 +5,8 @@ import type { Node } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
 import { majority } from "../../../../core/quorum.ts";
 import { describeVote, isVoteRequest } from "../../../describe/describe_vote.ts";
-import type { ClusterEvent } from "../../cluster/history.ts";
-import { firstReplaced } from "../../checks/invariants/logs.ts";
+import type { ClusterEvent } from "../../../checks/cluster/mod.ts";
+import { firstReplaced } from "../../../checks/invariants/mod.ts";
 import type { Action } from "./action.ts";
 
 /** One explanation. Routine notes, such as heartbeats, are hidden by default. */

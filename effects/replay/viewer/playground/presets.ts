@@ -1,6 +1,6 @@
 // The playground's scenarios. A script only injects faults and requests; the reducer decides every outcome.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { TestCluster } from "../../cluster/test_cluster.ts";
+import type { TestCluster } from "../../../checks/cluster/mod.ts";
 import { type Action, reportClosed } from "./action.ts";
 import { firstFrame, type Frame, nextFrame, type Setup } from "./run.ts";
 

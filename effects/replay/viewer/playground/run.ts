@@ -1,7 +1,6 @@
 // A playground run: the sequence of test cluster values that a list of actions produces.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { TestClusterOptions } from "../../cluster/state.ts";
-import { createCluster, type TestCluster } from "../../cluster/test_cluster.ts";
+import { createCluster, type TestCluster, type TestClusterOptions } from "../../../checks/cluster/mod.ts";
 import { narrate, narrateAction, type Note } from "./narrate.ts";
 import { type Action, applyAction } from "./action.ts";
 

@@ -3,13 +3,7 @@
 // A correct node may queue its input and output, drop late responses, ignore vote requests during a lease, or repeat a
 // request until it is answered. So these checks read only scripted situations, in which nothing is late, and
 // they give a node time to react.
-import {
-  type Cause,
-  causeLine,
-  describeDiagnosis,
-  diagnose,
-  type Diagnosis,
-} from "../../../replay/checks/diagnosis.ts";
+import { type Cause, causeLine, describeDiagnosis, diagnose, type Diagnosis } from "../../../checks/mod.ts";
 import { possible } from "../../../replay/message_log/check/hints/bugs.ts";
 import { readable } from "../readable.ts";
 import type { Sent, Traffic } from "./traffic.ts";

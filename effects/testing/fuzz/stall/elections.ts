@@ -5,10 +5,10 @@ import {
   highest,
   isCampaign,
   isFromLeader,
+  isNewer,
   isReplication,
   type Transit,
-} from "../../../replay/checks/causes/history.ts";
-import { isNewer } from "../../../replay/checks/safety/leader_logs.ts";
+} from "../../../checks/mod.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
 import type { FoundHint, HintFacts } from "../../../replay/message_log/check/hints/hint_facts.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";

@@ -1,6 +1,6 @@
 // The end of a run, in which some nodes are up and connected. A missing message was then never sent.
 import type { PeerMessage } from "../../../../core/message.ts";
-import type { Transit } from "../../../replay/checks/causes/history.ts";
+import type { Transit } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { findFacts } from "../../../replay/message_log/check/hints/find_hints.ts";
 import type { FoundHint, HintFacts, HintKind } from "../../../replay/message_log/check/hints/hint_facts.ts";

@@ -9,7 +9,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { Check } from "../../../replay/checks/check.ts";
+import type { Check } from "../../../checks/invariants/mod.ts";
 import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
 import { boundMs } from "../lasting/service.ts";
 import type { FaultyWorld } from "../nemesis/faulty_world.ts";

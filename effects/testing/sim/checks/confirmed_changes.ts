@@ -14,7 +14,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { isJoint } from "../../../../core/configuration.ts";
 import { isConfChange, type NodeId } from "../../../../core/entry.ts";
-import type { Check, Stepped } from "../../../replay/checks/check.ts";
+import type { Check, Stepped } from "../../../checks/invariants/mod.ts";
 import type { MemberChanges, ProposeError } from "../../../runtime/node/contract/raft_node.ts";
 import { commitOf, inspectDisk } from "../simulated_host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "../nemesis/faulty_world.ts";

@@ -2,7 +2,7 @@
 // they form.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Check } from "../../../replay/checks/check.ts";
+import { type Check, CommittedEntries } from "../../../checks/invariants/mod.ts";
 import type { DiskOperation, MemoryDisk } from "../../../base/disk/memory_disk.ts";
 import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
@@ -10,7 +10,6 @@ import { reasonOf } from "../../../base/problem.ts";
 import type { Address, Incarnation } from "../../../runtime/storage/storage.ts";
 import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import type { Transport } from "../../../runtime/transport/transport.ts";
-import { CommittedEntries } from "../../../replay/checks/invariants/committed.ts";
 import * as invariants from "../../invariants/mod.ts";
 import { Machine, type Process } from "../simulated_host/machine.ts";
 import { Observer } from "../observe/observer.ts";

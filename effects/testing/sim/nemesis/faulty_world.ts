@@ -1,7 +1,7 @@
 // The application-independent view of a simulated cluster that the nemesis uses.
 import type { Configuration } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { HostView } from "../../../replay/checks/check.ts";
+import type { HostView } from "../../../checks/invariants/mod.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
 import type { MemberChanges, RaftNode } from "../../../runtime/node/contract/raft_node.ts";

@@ -9,7 +9,7 @@ import {
   type HostView,
   type Recovered,
   Violation,
-} from "../../../replay/checks/check.ts";
+} from "../../../checks/invariants/mod.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { Trace } from "./trace.ts";
 import { emptyFaultCounts, type FaultName } from "../../trials/faults.ts";

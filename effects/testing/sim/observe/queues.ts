@@ -1,6 +1,6 @@
 // Checks that the queues and logs of simulated nodes stay bounded.
 import type { Bounds } from "../../invariants/mod.ts";
-import { judgeStatus } from "../../../replay/checks/invariants/bounds.ts";
+import { judgeStatus } from "../../../checks/invariants/mod.ts";
 import type { Status } from "../../../runtime/node/contract/raft_node.ts";
 import type { Plan } from "../plan/plan.ts";
 

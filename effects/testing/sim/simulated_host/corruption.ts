@@ -3,7 +3,7 @@ import { contentOf } from "../../../base/disk/content_of.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Disk } from "../../../base/disk/disk.ts";
 import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
-import { firstReplaced } from "../../../replay/checks/invariants/logs.ts";
+import { firstReplaced } from "../../../checks/invariants/mod.ts";
 import { equalBytes } from "../../../base/bytes.ts";
 import { DATA_DIR } from "./inspect.ts";
 import * as O from "fp-ts/lib/Option.js";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { HostView } from "../../../replay/checks/check.ts";
+import type { HostView } from "../../../checks/invariants/mod.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import {
   type DiskOperation,

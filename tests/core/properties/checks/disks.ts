@@ -10,8 +10,8 @@ import {
   describeMissingMajority,
   DISK_INVARIANTS,
   type DiskLookup,
-} from "../../../../effects/replay/checks/invariants/disks.ts";
-import { describeEntry, isSameEntry, position } from "../../../../effects/replay/checks/invariants/entries.ts";
+} from "../../../../effects/checks/invariants/disks.ts";
+import { describeEntry, isSameEntry, position } from "../../../../effects/checks/invariants/entries.ts";
 import { type Check, violated } from "../check.ts";
 import type { Host } from "../host.ts";
 

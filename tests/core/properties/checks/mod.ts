@@ -1,12 +1,12 @@
-// All checks: those of `effects/replay/checks/invariants/`, and those that need the disks and state machines of this simulation.
+// All checks: those of `effects/checks/invariants/`, and those that need the disks and state machines of this simulation.
 import { allChecks as checksOfNodes, oneLeaseAtATime } from "../../../../effects/testing/invariants/mod.ts";
 import type { Check } from "../check.ts";
-import type { Check as LogCheck } from "../../../../effects/replay/checks/check.ts";
+import type { Check as LogCheck } from "../../../../effects/checks/invariants/check.ts";
 import {
   assertLogsMatch,
   logWritesAreReported,
   WHOLE_LOGS_MATCH,
-} from "../../../../effects/replay/checks/invariants/whole_logs.ts";
+} from "../../../../effects/checks/invariants/whole_logs.ts";
 import { commitsAreDurable, electionsAreDurable, promisesAreDurable, stableIsDurable, writesAddUp } from "./disks.ts";
 import { appliesAreContiguous, configurationsAgree, statesAgree } from "./state_machines.ts";
 

@@ -1,7 +1,7 @@
 // Checks the inputs and states of the simulated state machines.
 import * as O from "fp-ts/lib/Option.js";
-import { describeEntry } from "../../../../effects/replay/checks/invariants/entries.ts";
-import { holds } from "../../../../effects/replay/checks/invariants/logs.ts";
+import { describeEntry } from "../../../../effects/checks/invariants/entries.ts";
+import { holds } from "../../../../effects/checks/invariants/logs.ts";
 import { type Check, violated } from "../check.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Each simulated fault has its intended effect and is healed. */
 import { assert, assertEquals, assertExists, assertGreater, assertGreaterOrEqual, assertLess } from "@std/assert";
-import type { Check } from "../../../../effects/replay/checks/check.ts";
+import type { Check } from "../../../../effects/checks/invariants/check.ts";
 import { FAULT_NAMES, type FaultName } from "../../../../effects/testing/trials/faults.ts";
 import { makePlan } from "../../../../effects/testing/sim/plan/make_plan.ts";
 import type { RunOutcome, Tally } from "../../../../effects/testing/sim/observe/outcome.ts";

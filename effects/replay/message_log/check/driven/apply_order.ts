@@ -1,12 +1,12 @@
 // State Machine Safety (§5.4.3) within one node: between two crashes, it applies each command once and in order.
 import type { NodeId } from "../../../../../core/entry.ts";
-import type { ProofLine } from "../../../checks/safety/rules.ts";
 import {
   type FoundViolation,
   type MachineEvent,
+  type ProofLine,
   violation,
   type ViolationFacts,
-} from "../../../checks/safety/violation.ts";
+} from "../../../../checks/mod.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
 import { COMMAND, type Fact } from "../../formats/test_output/driven_run.ts";

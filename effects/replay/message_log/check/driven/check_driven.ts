@@ -1,6 +1,5 @@
 // Applies the rules that need the exact order of a run of `fuzz`.
-import type { SkippedRules } from "../../../checks/safety/gaps.ts";
-import type { FoundViolation } from "../../../checks/safety/violation.ts";
+import type { FoundViolation, SkippedRules } from "../../../../checks/mod.ts";
 import type { Events } from "../../events/log_event.ts";
 import { ApplyOrder } from "./apply_order.ts";
 import type { DrivenRun } from "../../formats/test_output/driven_run.ts";

@@ -5,10 +5,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Append, AppendResponse, InstallSnapshot, PeerMessage, RequestVote } from "../../../../../core/message.ts";
-import type { Observed } from "../../../checks/safety/evidence.ts";
-import { requestOfOldTerm } from "../../../checks/safety/figure_2.ts";
-import type { ProofLine } from "../../../checks/safety/rules.ts";
-import { type FoundViolation, violation } from "../../../checks/safety/violation.ts";
+import {
+  type FoundViolation,
+  type Observed,
+  type ProofLine,
+  requestOfOldTerm,
+  violation,
+} from "../../../../checks/mod.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { endOf } from "../../formats/foreign/pair_responses.ts";
 import { handlerReplyOf, type LogEvent, peerMessageOf } from "../../events/log_event.ts";

@@ -1,6 +1,5 @@
 // The bugs that keep a Raft from making progress. `kinds.ts` has the conditions under which a hint cites them.
-import { BUGS as SAFETY_BUGS } from "../../../checks/causes/bugs.ts";
-import { type Cause, possibleIf } from "../../../checks/diagnosis.ts";
+import { BUGS as SAFETY_BUGS, type Cause, possibleIf } from "../../../../checks/mod.ts";
 
 const BUGS = {
   // Many of these can also stall a cluster. A later text replaces one whose symptom then differs.

@@ -2,7 +2,7 @@
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import { type LogEvent, type LogGroup, messageOf } from "../../events/log_event.ts";
-import { isNewer } from "../../../checks/safety/leader_logs.ts";
+import { isNewer } from "../../../../checks/mod.ts";
 import { isFromPeer } from "../../../../../core/message_origin.ts";
 import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";

@@ -4,7 +4,7 @@
 // order than they run, and a node may restart without a line that says so.
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage, RequestVote } from "../../../../../core/message.ts";
-import { isNewer } from "../../../checks/safety/leader_logs.ts";
+import { isNewer } from "../../../../checks/mod.ts";
 import type { LazyList } from "../../../../base/collections/lazy_list.ts";
 import { isFromLeader, isFromPeer } from "../../../../../core/message_origin.ts";
 import { pushTo } from "../../../../base/collections/push_to.ts";

@@ -4,16 +4,16 @@
 // fact could only refute tests it for not being false.
 import type { NodeId } from "../../../../../core/entry.ts";
 import { listInWords } from "../../../../base/words.ts";
-import type { BugId } from "../../../checks/causes/bugs.ts";
 import {
+  type BugId,
   type Cause,
   describeDiagnosis,
+  describePosition,
   diagnose,
   type Diagnosis,
   possibleIf,
   provenIf,
-} from "../../../checks/diagnosis.ts";
-import { describePosition } from "../../../checks/safety/leader_logs.ts";
+} from "../../../../checks/mod.ts";
 import type { Hint, LogGroup } from "../../events/log_event.ts";
 import { type Bug, possible } from "./bugs.ts";
 import { evidenceOf } from "../../events/notes.ts";

@@ -1,6 +1,6 @@
 // Finds leaders that are replaced although nothing failed, and leaders that do not step down.
 import type { NodeId } from "../../../../../core/entry.ts";
-import { isRefusal } from "../../../checks/causes/history.ts";
+import { isRefusal } from "../../../../checks/mod.ts";
 import { type LogEvent, type LogGroup, messageOf, peerMessageOf } from "../../events/log_event.ts";
 import { campaignOf, type Reign } from "./campaigns.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Append, AppendResponse, Heartbeat, InstallSnapshot } from "../../../../../core/message.ts";
-import { endOf } from "../../../checks/causes/history.ts";
+import { endOf } from "../../../../checks/mod.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import { type LogEvent, peerMessageOf } from "../../events/log_event.ts";
 import { isFromLeader, isFromPeer } from "../../../../../core/message_origin.ts";

@@ -1,6 +1,6 @@
 // Names the rules of the contract that a host has broken, from a log with every input of its nodes.
 import type { Node } from "../../../../../core/node.ts";
-import { describeDiagnosis, type Diagnosis } from "../../../checks/diagnosis.ts";
+import { describeDiagnosis, type Diagnosis } from "../../../../checks/mod.ts";
 import type { Hint } from "../../events/log_event.ts";
 import { evidenceOf } from "../../events/notes.ts";
 import { Membership } from "./membership.ts";

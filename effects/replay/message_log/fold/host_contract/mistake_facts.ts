@@ -3,7 +3,7 @@ import type { ConfigurationIds } from "../../../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { Message } from "../../../../../core/message.ts";
 import type { FaultReason, RefusedReason } from "../../../../../core/outbox.ts";
-import type { MachineEvent } from "../../../checks/safety/violation.ts";
+import type { MachineEvent } from "../../../../checks/mod.ts";
 import type { ErrorType } from "./rules.ts";
 
 /** What a host owes a node after an effect. */

@@ -1,7 +1,7 @@
 // The one table from what a log or a run of `fuzzRaft` shows about a host to the rules of the contract.
 import type { ConfigurationIds } from "../../../../../core/configuration.ts";
 import type { NodeId } from "../../../../../core/entry.ts";
-import { type Cause, diagnose, type Diagnosis, possibleIf, provenIf } from "../../../checks/diagnosis.ts";
+import { type Cause, diagnose, type Diagnosis, possibleIf, provenIf } from "../../../../checks/mod.ts";
 import { describeObjection } from "../../../../describe/describe.ts";
 import type { Mistake, MistakeKind, Objection, ObservationKind, Report } from "./mistake_facts.ts";
 import { type Breach, BREACHES, CONTRACT_PAGE, type ErrorType } from "./rules.ts";

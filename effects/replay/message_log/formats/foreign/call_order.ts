@@ -3,7 +3,7 @@
 // Such a log shows a follower that acknowledges entries before it gets them. A leader that merely sends entries again
 // is harmless: the follower has received them before.
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
-import type { GapKind } from "../../../checks/safety/gaps.ts";
+import type { GapKind } from "../../../../checks/mod.ts";
 import { LazyList } from "../../../../base/collections/lazy_list.ts";
 import { HeldEntries } from "../../events/held_entries.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";

@@ -4,8 +4,7 @@
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../../core/message.ts";
 import type { NodeStatus, RefusalReason } from "../../events/log_event.ts";
-import { isNewer } from "../../../checks/safety/leader_logs.ts";
-import { violation } from "../../../checks/safety/violation.ts";
+import { isNewer, violation } from "../../../../checks/mod.ts";
 import { MALFORMED, type Reading } from "./fields.ts";
 
 const ID = String.raw`([\da-f]{1,20})`;

@@ -3,7 +3,7 @@
 //
 // A transcript lists a message when it is sent, and again when it is delivered or dropped.
 import type { NodeId } from "../../../../../core/entry.ts";
-import type { Gap } from "../../../checks/safety/gaps.ts";
+import type { Gap } from "../../../../checks/mod.ts";
 import { isFromPeer } from "../../../../../core/message_origin.ts";
 import { type Fields, type FieldValue, MALFORMED, type Reading, saysSent } from "./fields.ts";
 import { translateMessage } from "./raftpb.ts";

@@ -2,7 +2,7 @@
 // lines are skipped.
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../../core/message.ts";
-import type { Gap } from "../../../checks/safety/gaps.ts";
+import type { Gap } from "../../../../checks/mod.ts";
 import { isOwnDelivery, readOwnDelivery } from "./own_delivery.ts";
 import type { LogFormat } from "../../events/format_traits.ts";
 import {

@@ -13,7 +13,7 @@ import { DEFAULT_OPTIONS } from "../../../../../core/options.ts";
 import { bootstrap } from "../../../../../core/start.ts";
 import { step } from "../../../../../core/step.ts";
 import type { LogEvent } from "../../events/log_event.ts";
-import type { Survey } from "../../../checks/safety/survey.ts";
+import type { Survey } from "../../../../checks/mod.ts";
 
 type Input = Pick<LogEvent, "happened" | "node">;
 

@@ -3,8 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../../core/message.ts";
-import type { GapKind } from "../../../checks/safety/gaps.ts";
-import { requestOfOldTerm } from "../../../checks/safety/figure_2.ts";
+import { type GapKind, requestOfOldTerm } from "../../../../checks/mod.ts";
 import { LazyList } from "../../../../base/collections/lazy_list.ts";
 import { pushTo } from "../../../../base/collections/push_to.ts";
 import {

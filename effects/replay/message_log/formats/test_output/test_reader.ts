@@ -4,7 +4,7 @@
 import type { EntryId, NodeId } from "../../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../../core/message.ts";
 import { isFromPeer } from "../../../../../core/message_origin.ts";
-import type { TracedState, TracedStep } from "../../../checks/safety/traced_step.ts";
+import type { TracedState, TracedStep } from "../../../../checks/mod.ts";
 import type { StatedBase } from "../foreign/index_base.ts";
 import { type DrivenRun, withLine } from "./driven_run.ts";
 import { LineShapes } from "./line_shapes.ts";

@@ -1,6 +1,6 @@
 // The playground's state and the operations that change it.
 import { batch, computed, effect, type ReadonlySignal, type Signal, signal } from "@preact/signals";
-import type { TestCluster } from "../../../cluster/test_cluster.ts";
+import type { TestCluster } from "../../../../checks/cluster/mod.ts";
 import type { Action } from "../../playground/action.ts";
 import { formatLink, type LinkedRun, MAX_LINK_CHARS } from "../../playground/link.ts";
 import type { Note } from "../../playground/narrate.ts";

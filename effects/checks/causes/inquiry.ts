@@ -1,0 +1,43 @@
+// A violation, together with all that is known about its run.
+import type { NodeId } from "../../../core/entry.ts";
+import type { FoundViolation, ViolationFacts, ViolationKind } from "../safety/violation.ts";
+import { type BugId, type Suspect, suspect, suspectAt } from "./bugs.ts";
+import type { History, NodeEvent, Span } from "./history.ts";
+
+export interface Circumstances {
+  readonly history: History;
+  /** All violations of the run, in order. */
+  readonly violations: readonly FoundViolation[];
+  /** The size of a majority, or null if the voters are unknown. */
+  readonly quorum: number | null;
+  /** Whether `fuzz` has driven the run. It copies each message, and prints each command itself. */
+  readonly isDriven: boolean;
+  /** What was added to the log's own indexes. */
+  readonly indexOffset: number;
+}
+
+export interface Inquiry<Kind extends ViolationKind = ViolationKind>
+  extends Circumstances, Pick<FoundViolation, "evidence" | "line"> {
+  readonly facts: ViolationFacts<Kind>;
+}
+
+/**
+ * A bug that needs a restart within `span`. It is `known` if the log shows one, which ranks it high, and `hidden` if
+ * the log would not show one.
+ */
+export function restartSuspects(
+  id: BugId,
+  history: History,
+  node: NodeId,
+  span: Span,
+): { readonly known: Suspect; readonly hidden: Suspect } {
+  const crash = history.latest("crash", node, span);
+  return {
+    known: suspectAt(id, crash, describeCrash(crash)),
+    hidden: suspect(id, !history.knows.hasAllCrashes),
+  };
+}
+
+export function describeCrash(crash: NodeEvent | undefined): string {
+  return `node ${crash?.node} ${crash?.isRestart ? "restarts" : "crashes"}`;
+}

@@ -1,0 +1,130 @@
+// Why a state machine gets the wrong snapshot, or its commands out of order.
+import type { NodeId } from "../../../core/entry.ts";
+import type { MachineEvent } from "../safety/violation.ts";
+import { type BugId, orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
+import {
+  acknowledgedBy,
+  hasRealTerm,
+  type History,
+  type MessageOf,
+  ofType,
+  type Span,
+  type Transit,
+  until,
+} from "./history.ts";
+import type { Inquiry } from "./inquiry.ts";
+import { causesOfKeptEntry, offsetSuspect } from "./lost_entries.ts";
+
+/** The bug that leaves the wrong applied index after each event. */
+const WRONG_INDEX: Readonly<Record<MachineEvent, BugId>> = {
+  apply: "apply-loop",
+  crash: "applied-index-after-restart",
+  restart: "applied-index-after-restart",
+  compaction: "applied-index-after-compaction",
+  restore: "applied-index-after-snapshot",
+};
+
+function snapshotsFor(history: History, node: NodeId, span: Span): readonly Transit<MessageOf<"InstallSnapshot">>[] {
+  return ofType(history.receivedBy(node, span), "InstallSnapshot");
+}
+
+/** The node's life up to the violation. */
+function lifeOf({ facts: { node }, history, line }: Inquiry): Span {
+  return history.lifeUntil(node, history.timeOf(node, line) ?? line);
+}
+
+export function causesOfWrongRestore(inquiry: Inquiry<"wrong-restore">): readonly Suspect[] {
+  const { facts: { index, node }, history } = inquiry;
+  const life = lifeOf(inquiry);
+  const offer = snapshotsFor(history, node, life).at(-1);
+  // The data was already wrong on the node that sent it, or that read it from its own storage.
+  const [holder, by] = offer === undefined ? [node, life.by] : [offer.message.from, offer.sentBy];
+  const compaction = history.eventsOf("compaction", holder, until(by)).findLast((one) => one.index === index);
+  const installed = snapshotsFor(history, holder, until(by)).findLast(({ message }) =>
+    message.snapshot.index === index
+  );
+  const since = { after: compaction?.at ?? installed?.at ?? -Infinity, by };
+  const losses = [
+    suspectAt("snapshot-not-persisted", history.latest("crash", holder, since), `node ${holder} crashes`),
+    suspectAt("snapshot-data-not-kept", compaction ? undefined : installed, `node ${holder} gets that snapshot`),
+  ];
+  return orElse(losses, suspect("wrong-snapshot-data", true));
+}
+
+export function causesOfOlderRestore(inquiry: Inquiry<"restore-goes-back">): readonly Suspect[] {
+  const { facts: { index, node }, history } = inquiry;
+  const life = lifeOf(inquiry);
+  const offer = snapshotsFor(history, node, life).at(-1);
+  const passed = (["apply", "restore"] as const).flatMap((kind) => history.eventsOf(kind, node, life))
+    .filter((one) => one.index > index);
+  // A snapshot that was still new when it arrived has been overtaken on its way to the state machine.
+  const wasStale = offer !== undefined && passed.some(({ at }) => at < offer.at);
+  return [
+    suspect("snapshot-applied-late", !wasStale),
+    suspectAt("stale-snapshot-installed", offer, `node ${node} gets a snapshot`),
+  ];
+}
+
+export function causesOfRepeatedCommand(inquiry: Inquiry<"applied-again">): readonly Suspect[] {
+  const { facts: { after, index, node, reached }, history } = inquiry;
+  if (after !== "apply") return [suspect(WRONG_INDEX[after], true)];
+  const life = lifeOf(inquiry);
+  const since = { after: history.latest("apply", node, until(life.by - 1))?.at ?? life.after, by: life.by };
+  const snapshot = snapshotsFor(history, node, since).findLast(({ message }) => message.snapshot.index < reached);
+  const lowering = ofType(history.receivedBy(node, since), "Append", "Heartbeat").findLast(({ message }) =>
+    Math.min(message.commit, message.type === "Append" ? message.prev.index + message.entries.length : Infinity) ===
+      index - 1
+  );
+  const lateAck = finalLateAck(history, node, { after: life.after, by: since.after });
+  return [
+    suspectAt("old-ack-counted", lateAck, `node ${node} gets an acknowledgement for a term that it no longer leads`),
+    suspectAt("stale-snapshot-installed", snapshot, `node ${node} gets an older snapshot`),
+    suspectAt("commit-index-falls", lowering, `node ${node} gets a message that commits only up to index ${index - 1}`),
+    suspect("apply-loop", true),
+  ];
+}
+
+/** The last message that the node received in `span`, if it acknowledges an append of a term that the node had left. */
+function finalLateAck(history: History, node: NodeId, span: Span): Transit | undefined {
+  const received = history.receivedBy(node, span);
+  const last = received.at(-1);
+  if (last === undefined || !history.knows.hasExactArrivals || acknowledgedBy(last) === 0) return undefined;
+  return received.some(({ message }) => hasRealTerm(message) && message.term > last.term) ? last : undefined;
+}
+
+export function causesOfSkippedCommand(inquiry: Inquiry<"apply-skipped">): readonly Suspect[] {
+  const { facts: { after, node, skipped }, history } = inquiry;
+  const life = lifeOf(inquiry);
+  const covers = ({ message }: Transit<MessageOf<"InstallSnapshot">>): boolean => message.snapshot.index >= skipped;
+  const offer = snapshotsFor(history, node, life).find(covers);
+  const earlier = until(life.after);
+  const saved = history.eventsOf("compaction", node, earlier).findLast(({ index }) => index >= skipped) ??
+    snapshotsFor(history, node, earlier).findLast(covers);
+  const hasRestarted = after === "crash" || after === "restart";
+  const unrestored = [
+    suspectAt("snapshot-not-applied", offer, `node ${node} gets a snapshot that covers that command`),
+    suspectAt(
+      "snapshot-not-persisted",
+      hasRestarted ? saved : undefined,
+      `the snapshot of node ${node} covers that command`,
+    ),
+  ];
+  const offsets = after === "compaction" || after === "restore" ? [offsetSuspect(history, node, life.by)] : [];
+  return [
+    ...causesOfSilentEntry(inquiry, life.by),
+    ...orElse(unrestored, suspect(WRONG_INDEX[after], true), ...offsets),
+  ];
+}
+
+/** A node that once had an entry without a command at the skipped index may have applied that, and not reported it. */
+function causesOfSilentEntry({ facts: { node, skipped }, history }: Inquiry<"apply-skipped">, by: number): Suspect[] {
+  const copiesIn = (transits: readonly Transit[]) =>
+    ofType(transits, "Append").flatMap(({ message }) => message.entries.filter(({ index }) => index === skipped));
+  const received = history.receivedBy(node, until(by));
+  const copies = copiesIn([...received, ...history.sentBy(node).filter(({ sentBy }) => sentBy <= by)]);
+  const commands = copiesIn(history.all).filter(({ data }) => data.length > 0);
+  const wanted = commands.findLast(({ term }) => copies.some((one) => one.term === term)) ?? commands.at(-1);
+  if (wanted === undefined || !copies.some(({ data, term }) => data.length === 0 && term !== wanted.term)) return [];
+  const isSent = copies.some(({ term }) => term === wanted.term);
+  return [...isSent ? causesOfKeptEntry(history, node, wanted, by) : [], suspect("commit-beyond-verified", true)];
+}

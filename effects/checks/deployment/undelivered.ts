@@ -1,0 +1,176 @@
+// Finds a link that carries a leader's heartbeats, but not its entries. The deliveries alone look like a leader that sends no
+// entries, so this follows what the leader's reducer has sent.
+import { type NodeId, payloadSize } from "../../../core/entry.ts";
+import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
+import type { Append, InstallSnapshot, Message } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Outbox } from "../../../core/outbox.ts";
+import type { Shell } from "../../json/shell_marks.ts";
+import { nodesInWords } from "../../base/words.ts";
+import { many } from "../../describe/describe.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
+import { type Cause, diagnose, type Diagnosis, possibleIf } from "../diagnosis.ts";
+
+/** Entries or a snapshot that a leader has sent for an election timeout, without an arrival. */
+export interface Undelivered {
+  readonly shell: Shell;
+  readonly leader: NodeId;
+  readonly peers: readonly NodeId[];
+  readonly isSnapshot: boolean;
+  /** The data in the smallest of those messages. */
+  readonly bytes: number;
+  /** Where the first was sent, and where the last answer to a heartbeat arrived. */
+  readonly sentAt: number;
+  readonly answeredAt: number;
+}
+
+interface Pending {
+  /** The first index that the peer lacks. */
+  readonly index: number;
+  readonly isSnapshot: boolean;
+  readonly sentAt: number;
+  bytes: number;
+  answeredAt: number;
+  /** The leader's ticks in which the peer has answered a heartbeat, and the latest of them. */
+  answeredTicks: number;
+  lastTick: number;
+}
+
+interface Leadership {
+  node: Node;
+  ticks: number;
+  readonly pending: Map<NodeId, Pending>;
+}
+
+export class UndeliveredData {
+  readonly #shell: Shell;
+  readonly #leaders = new Map<NodeId, Leadership>();
+  /** Without the steps of a peer, its silence does not show whether a message has arrived. */
+  readonly #seen = new Set<NodeId>();
+  /** Nor does the silence of a peer that ignores entries, as on a full disk, because it records only some of them. */
+  readonly #ignoring = new Set<NodeId>();
+
+  constructor(shell: Shell) {
+    this.#shell = shell;
+  }
+
+  /** `at` is the step's line or number. */
+  stepped(message: Message, after: Node, outbox: Outbox, at: number): void {
+    this.#seen.add(after.id);
+    const arrived = message.type === "MessageIgnored" ? message.message : message;
+    if (arrived.type === "Append" || arrived.type === "InstallSnapshot") this.#arrived(arrived);
+    if (arrived.type === "Append" && arrived.entries.length > 0) {
+      if (message.type === "MessageIgnored") this.#ignoring.add(after.id);
+      else this.#ignoring.delete(after.id);
+    }
+
+    if (after.role !== "leader") return void this.#leaders.delete(after.id);
+    const leadership = entryOf(this.#leaders, after.id, () => ({ node: after, ticks: 0, pending: new Map() }));
+    leadership.node = after;
+    if (message.type === "Tick") leadership.ticks++;
+    const pending = "from" in message ? leadership.pending.get(message.from) : undefined;
+    if (pending !== undefined && message.type === "HeartbeatResponse" && pending.lastTick < leadership.ticks) {
+      Object.assign(pending, { answeredAt: at, answeredTicks: pending.answeredTicks + 1, lastTick: leadership.ticks });
+    }
+    for (const effect of outbox) if (effect.type === "Send") this.#sent(leadership, effect.message, at);
+  }
+
+  /** What the latest leader is still unable to deliver. */
+  finish(): Undelivered | null {
+    const latest = [...this.#leaders.values()].sort((a, b) => b.node.term - a.node.term).at(0);
+    if (latest === undefined) return null;
+    const { node, pending, ticks } = latest;
+    const { electionTick, heartbeatTick } = node.options;
+    const stalled = [...pending].filter(([peer, { answeredTicks, index, lastTick }]) =>
+      this.#seen.has(peer) && !this.#ignoring.has(peer) && answeredTicks * heartbeatTick >= electionTick &&
+      ticks - lastTick < electionTick &&
+      matchOf(node, peer) < index
+    ).sort(([a], [b]) => a - b);
+    if (stalled.length === 0) return null;
+    const [, { answeredAt, isSnapshot, sentAt }] = stalled[0];
+    const alike = stalled.filter(([, one]) => one.isSnapshot === isSnapshot);
+    const bytes = Math.min(...alike.map(([, one]) => one.bytes));
+    const peers = alike.map(([peer]) => peer);
+    return { shell: this.#shell, leader: node.id, peers, isSnapshot, bytes, sentAt, answeredAt };
+  }
+
+  #sent({ pending, ticks }: Leadership, message: Message, at: number): void {
+    // `startNode` transfers its snapshots outside the reducer, and reports their problems itself.
+    const isSnapshot = message.type === "InstallSnapshot" && this.#shell === "startHost";
+    if (!isSnapshot && (message.type !== "Append" || message.entries.length === 0)) return;
+    const index = message.type === "Append" ? message.prev.index + 1 : message.snapshot.index;
+    const bytes = message.type === "Append" ? payloadSize(message.entries) : message.snapshot.data.length;
+    const known = pending.get(message.to);
+    if (known === undefined || index < known.index || isSnapshot !== known.isSnapshot) {
+      pending.set(message.to, {
+        index,
+        isSnapshot,
+        bytes,
+        sentAt: at,
+        answeredAt: 0,
+        answeredTicks: 0,
+        lastTick: ticks,
+      });
+    } else if (index === known.index) known.bytes = Math.min(known.bytes, bytes);
+  }
+
+  #arrived(message: Append | InstallSnapshot): void {
+    const all = this.#leaders.get(message.from)?.pending;
+    const pending = all?.get(message.to);
+    if (pending === undefined) return;
+    // A later append may overtake the missing one, and is rejected.
+    if (message.type === "InstallSnapshot" || (message.entries.length > 0 && message.prev.index < pending.index)) {
+      all?.delete(message.to);
+    }
+  }
+}
+
+/** Infinity if `peer` is no longer a member. */
+function matchOf(node: Node, peer: NodeId): number {
+  return node.role === "leader" ? node.own.progress[node.configuration.members.indexOf(peer)]?.match ?? Infinity : 0;
+}
+
+/** A clause about the leader's messages: `its appends with … do not reach node 2, although its heartbeats do`. */
+export function describeUndelivered({ bytes, isSnapshot, peers }: Undelivered, whose: string): string {
+  const what = isSnapshot
+    ? `snapshots of ${many(bytes, "byte")}`
+    : `appends with ${many(bytes, "byte")} of commands or more`;
+  return `${whose} ${what} are sent to ${nodesInWords(peers)} but do not arrive, although its heartbeats do`;
+}
+
+/** Half of the lowest limit leaves room for the JSON around the data. */
+const isLarge = ({ bytes }: Undelivered): boolean => bytes > MIN_MESSAGE_BYTES / 2;
+
+const CAUSES: readonly Cause<Undelivered>[] = [
+  {
+    id: "size-limit",
+    when: (facts) => possibleIf(isLarge(facts)),
+    text: ({ shell }) =>
+      shell === "startHost"
+        ? "The network behind `send`, or a proxy in it, limits the size of messages. Set `maxMessageBytes` below that limit."
+        : "The transport, or a proxy between the nodes, limits the size of messages. Raise that limit, or use smaller commands.",
+  },
+  {
+    id: "parts-altered",
+    when: (facts) => possibleIf(isLarge(facts) && facts.shell === "startHost"),
+    text:
+      "With `maxMessageBytes`, the network alters or drops the parts. The receiver's `onWarning` reports an altered one.",
+  },
+  {
+    id: "slow-link",
+    when: (facts) => possibleIf(isLarge(facts)),
+    text: "The link is so slow that the message is still on its way.",
+  },
+  {
+    id: "data-dropped",
+    when: (facts) => possibleIf(!isLarge(facts)),
+    text: ({ shell }) =>
+      shell === "startHost"
+        ? "The network behind `send` drops or damages the messages that carry data. Pass `receive` all their fields."
+        : "The transport drops the messages that carry data.",
+  },
+];
+
+export function diagnoseUndelivered(facts: Undelivered): Diagnosis {
+  return diagnose(CAUSES, facts);
+}

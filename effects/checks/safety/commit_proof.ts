@@ -1,0 +1,338 @@
+// Proves from messages and stated logs alone that a committed entry is replaced (§5.4.3), or that a leader commits an
+// entry of an earlier term by counting its replicas (§5.4.2).
+//
+// It needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the fields
+// have in the native format, which other implementations need not share.
+import * as O from "fp-ts/lib/Option.js";
+import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
+import type { Log } from "../../../core/log.ts";
+import type { Append, Heartbeat, PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { changesMembership } from "./check_message.ts";
+import { entryFacts } from "./entry_table.ts";
+import { digestOf, type Evidence, majorityIndex, type Observed, termFacts } from "./evidence.ts";
+import { describePosition, MAX_TERMS_SEARCHED } from "./leader_logs.ts";
+import { differ } from "./replication.ts";
+import type { ProofLine } from "./rules.ts";
+import { type FoundViolation, violation, type ViolationFacts } from "./violation.ts";
+
+/** Only the latest terms are compared. Later commits imply the earlier ones, so this hides only very late messages. */
+const MAX_TERMS_KEPT = 16;
+
+/** What the messages of one term show about its leader. */
+interface Leader {
+  readonly node: NodeId;
+  readonly term: number;
+  /** The highest entry that it has shown, and the highest one of an earlier term. */
+  last: Observed<EntryId> | null;
+  inherited: Observed<EntryId> | null;
+  /** The lowest commit index that it had as leader. A heartbeat does not count, because it may announce less. */
+  firstCommit: Observed<{ readonly index: number }> | null;
+  /** The highest commit index that it has announced. */
+  commit: number;
+  readonly acks: Map<NodeId, Observed<{ readonly index: number }>>;
+}
+
+/** An entry that `node` knows to be committed, together with all entries before it. */
+interface Commit extends Observed<EntryId> {
+  readonly node: NodeId;
+}
+
+/** Where the entries of a term begin. One leader has created them all, so this holds in every log that has any. */
+interface TermStart {
+  /** The lowest index at which the term was seen. */
+  readonly index: number;
+  /** The term of the entry before it, or null if unknown. */
+  readonly previousTerm: number | null;
+}
+
+export class CommitProof {
+  /** Whether to look for violations. The facts are collected either way. */
+  isActive = false;
+  readonly #report: (violation: FoundViolation) => void;
+  readonly #leaders = new Map<number, Leader>();
+  /** By the term in which the commit is known. */
+  readonly #commits = new Map<number, Commit>();
+  readonly #starts = new Map<number, TermStart>();
+  /** By term, the lowest entry of that term that a second leader has sent. */
+  readonly #rivalEntries = new Map<number, Observed<EntryId> & { readonly node: NodeId }>();
+  /** By term, the highest entry that a second leader has shown as committed. */
+  readonly #rivalCommits = new Map<number, Commit>();
+  /** The latest stated log of each node. */
+  readonly #stated = new Map<NodeId, { readonly log: Log; readonly line: number }>();
+  /** The highest commit index in any state or message. */
+  #highestCommit = 0;
+  #voters: readonly NodeId[] | null = null;
+  #mayChangeVoters = false;
+  #hasConflict = false;
+  #hasOtherData = false;
+
+  constructor(report: (violation: FoundViolation) => void) {
+    this.#report = report;
+  }
+
+  /** Whether nothing so far suggests other voters than those of the first state. */
+  get hasFixedVoters(): boolean {
+    return !this.#mayChangeVoters;
+  }
+
+  /** Call for each state that the log gives. */
+  stated({ applied, commit, configuration, id, log, role, term }: Node, line: number): void {
+    const { voters, votersOutgoing } = configuration;
+    this.#voters ??= voters;
+    const entries = log.slice(log.first, log.lastIndex);
+    this.#mayChangeVoters ||= voters.join() !== this.#voters.join() || votersOutgoing.length > 0 ||
+      entries.some((entry) => entry.index > applied && isConfChange(entry));
+    this.#addStarts(log.snapshot, entries);
+    this.#compareWithStated(id, entries, line);
+    this.#stated.set(id, { log, line });
+    this.#highestCommit = Math.max(this.#highestCommit, commit);
+    if (log.knows(commit)) this.#addCommit(term, id, log.idAt(commit), line);
+    const leader = role === "leader" ? this.#leaderOf(id, term) : null;
+    if (leader === null) return;
+    leader.firstCommit ??= { index: commit, line };
+    this.#addShown(leader, log.snapshot, entries, line);
+  }
+
+  /** `isUnsent` means that the sender's reducer has not produced the message. */
+  delivered(message: PeerMessage, line: number, isUnsent: boolean): void {
+    const { from, term, to } = message;
+    if (message.type === "InstallSnapshot") {
+      const { configuration, index } = message.snapshot;
+      this.#mayChangeVoters ||= configuration.voters.join() !== this.#voters?.join();
+      this.#highestCommit = Math.max(this.#highestCommit, index);
+      return this.#addCommit(term, from, message.snapshot, line);
+    }
+    this.#mayChangeVoters ||= !this.#voters?.includes(from) ||
+      (message.type === "Append" && changesMembership(message));
+    if (message.type === "AppendResponse" && O.isNone(message.hint)) {
+      const leader = this.#leaders.get(term);
+      if (leader?.node !== to || message.index <= (leader.acks.get(from)?.index ?? 0)) return;
+      leader.acks.set(from, { index: message.index, line });
+    } else if (message.type === "Append" || message.type === "Heartbeat") {
+      const leader = this.#leaderOf(from, term);
+      if (leader !== null) this.#addRequest(leader, message, line, isUnsent);
+      else if (message.type === "Append") this.#addRivalAppend(message, line);
+    }
+  }
+
+  /**
+   * Call when a leader's reducer commits by counting acknowledgements. Those are logged, but the reducer's log may be
+   * wrong, so the entry is taken from the messages.
+   */
+  counted({ commit, id, term }: Node, line: number): void {
+    const leader = this.#leaders.get(term);
+    if (leader?.node !== id || leader.last === null || this.#mayChangeVoters) return;
+    const entry = this.#entryAt(leader.last, commit);
+    if (entry?.term === term) this.#addCommit(term, id, entry, line);
+  }
+
+  /**
+   * Makes the comparisons that another order of concurrent events would have made: those of a term's second leader, and
+   * those of a stated log with the appends before it.
+   */
+  review(evidence: Evidence): void {
+    if (!this.isActive) return;
+    for (const [term, commit] of this.#rivalCommits) this.#addCommit(term, commit.node, commit, commit.line);
+    for (const { index, line, node, term } of this.#rivalEntries.values()) {
+      const [, commit] = [...this.#commits].find(([knownIn, commit]) => knownIn < term && commit.index >= index) ?? [];
+      if (commit === undefined) continue;
+      this.#reportConflict(line, { kind: "leader-lacks-commit", node, term, index, other: commit.node }, [
+        commitLine(commit),
+      ]);
+    }
+    for (const [node, { line, log }] of this.#stated) {
+      for (const { data, index, term } of log.slice(log.first, log.lastIndex)) {
+        const sent = entryFacts(termFacts(evidence, term).entries, index);
+        const digest = digestOf(data);
+        if (this.#hasOtherData || data.length === 0 || sent === undefined || !differ(sent.digest, digest)) continue;
+        this.#hasOtherData = true;
+        const facts = { kind: "entries-differ", node, entry: { index, term }, previousTerms: null } as const;
+        this.#report(violation(line, facts, [{ line: sent.line, note: "the entry is first sent" }]));
+      }
+    }
+  }
+
+  /** The starts of the terms describe the first leader's log, so only the entries that the append shows are used. */
+  #addRivalAppend({ commit, entries, from, prev, term }: Append, line: number): void {
+    const committed = [prev, ...entries].findLast(({ index }) => index <= commit);
+    if (committed !== undefined && committed.index > (this.#rivalCommits.get(term)?.index ?? 0)) {
+      setBounded(this.#rivalCommits, term, { index: committed.index, term: committed.term, line, node: from });
+    }
+    const index = entries.find((entry) => entry.term === term)?.index ?? Infinity;
+    if (index >= (this.#rivalEntries.get(term)?.index ?? Infinity)) return;
+    setBounded(this.#rivalEntries, term, { index, term, line, node: from });
+  }
+
+  /** Null for the second leader of a term, which another rule reports. */
+  #leaderOf(node: NodeId, term: number): Leader | null {
+    const known = this.#leaders.get(term);
+    if (known !== undefined) return known.node === node ? known : null;
+    const leader: Leader = { node, term, last: null, inherited: null, firstCommit: null, commit: 0, acks: new Map() };
+    setBounded(this.#leaders, term, leader);
+    return leader;
+  }
+
+  #addRequest(leader: Leader, message: Append | Heartbeat, line: number, isUnsent: boolean): void {
+    const { commit } = message;
+    if (message.type === "Append") {
+      const { entries, prev } = message;
+      this.#addStarts(prev, entries);
+      this.#compareWithStated(leader.node, entries, line);
+      this.#addShown(leader, prev, entries, line);
+      if (commit < (leader.firstCommit?.index ?? Infinity)) leader.firstCommit = { index: commit, line };
+      this.#addAnnounced(leader, entries.at(-1) ?? prev, commit, line);
+    }
+    if (isUnsent && commit > this.#highestCommit) this.#checkOlderCommit(leader, commit, line);
+    this.#highestCommit = Math.max(this.#highestCommit, commit);
+    leader.commit = Math.max(leader.commit, commit);
+    if (leader.last !== null) this.#addAnnounced(leader, leader.last, leader.commit, line);
+  }
+
+  #addAnnounced({ node, term }: Leader, last: EntryId, commit: number, line: number): void {
+    if (Math.min(commit, last.index) <= (this.#commits.get(term)?.index ?? 0)) return;
+    const entry = this.#entryAt(last, commit);
+    if (entry !== null) this.#addCommit(term, node, entry, line);
+  }
+
+  /** While a node leads, only acknowledgements raise its commit index, and only to an entry of its own term. */
+  #checkOlderCommit(leader: Leader, commit: number, line: number): void {
+    const { acks, firstCommit, inherited, node, term } = leader;
+    if (this.#voters === null || this.#mayChangeVoters || inherited === null || firstCommit === null) return;
+    if (commit <= firstCommit.index) return;
+    const held = [...acks].map(([id, { index }]) => [id, index] as const);
+    const replicated = majorityIndex({ voters: this.#voters }, [[node, Infinity], ...held]);
+    if (replicated < commit || replicated > inherited.index) return;
+    this.#report(violation(line, { kind: "commit-of-older-term", node, term, commit }, [
+      { line: firstCommit.line, note: `the leader's commit index is ${firstCommit.index}` },
+      ...inherited.line === firstCommit.line
+        ? []
+        : [{ line: inherited.line, note: `its log has ${describePosition(inherited)}` }],
+      ...[...acks].map(([id, { index, line }]) => ({ line, note: `node ${id} acknowledges up to index ${index}` })),
+    ]));
+  }
+
+  #addShown(leader: Leader, prev: EntryId, entries: readonly EntryId[], line: number): void {
+    const old = entries.findLast(({ term }) => term < leader.term) ?? prev;
+    if (old.term > 0 && old.term < leader.term && old.index > (leader.inherited?.index ?? 0)) {
+      leader.inherited = { index: old.index, term: old.term, line };
+    }
+    const { index, term } = entries.at(-1) ?? prev;
+    // Term 0 stands for a position whose term was left out.
+    if (term === 0) return;
+    if (index > (leader.last?.index ?? 0)) leader.last = { index, term, line };
+    if (!this.isActive) return;
+    for (const [knownIn, commit] of this.#commits) {
+      if (knownIn <= leader.term) this.#compareWithLeader(commit, leader, { index, term, line }, line);
+    }
+  }
+
+  #addCommit(knownIn: number, node: NodeId, { index, term }: EntryId, line: number): void {
+    if (term === 0) return;
+    const commit = { index, term, line, node };
+    if (this.isActive) {
+      for (const other of this.#commits.values()) this.#compareCommits(other, commit);
+      for (const leader of this.#leaders.values()) {
+        if (leader.term >= knownIn && leader.last !== null) this.#compareWithLeader(commit, leader, leader.last, line);
+      }
+    }
+    if (index > (this.#commits.get(knownIn)?.index ?? 0)) setBounded(this.#commits, knownIn, commit);
+  }
+
+  /** The rule for messages compares only appends with each other. An entry without data may have left it out. */
+  #compareWithStated(holder: NodeId, entries: readonly Entry[], line: number): void {
+    if (!this.isActive || this.#hasOtherData) return;
+    for (const [node, { line: statedLine, log }] of this.#stated) {
+      const other = entries.find(({ data, index, term }) => {
+        if (index < log.first || !log.matches(index, term)) return false;
+        const [a, b] = [data, log.at(index).data].map((one) => one.length === 0 ? null : digestOf(one));
+        return a !== null && b !== null && a !== b;
+      });
+      if (other === undefined) continue;
+      this.#hasOtherData = true;
+      const entry = { index: other.index, term: other.term };
+      return this.#report(
+        violation(line, { kind: "entries-differ", node: holder, entry, previousTerms: null }, [{
+          line: statedLine,
+          note: `the log of node ${node}`,
+        }]),
+      );
+    }
+  }
+
+  #compareCommits(first: Commit, second: Commit): void {
+    const index = this.#conflictOf(first, second);
+    if (index === null) return;
+    this.#reportConflict(second.line, { kind: "commits-differ", node: second.node, index, other: first.node }, [
+      commitLine(first),
+    ]);
+  }
+
+  #compareWithLeader(commit: Commit, { node, term }: Leader, shown: Observed<EntryId>, line: number): void {
+    const index = this.#conflictOf(commit, shown);
+    if (index === null) return;
+    this.#reportConflict(line, { kind: "leader-lacks-commit", node, term, index, other: commit.node }, [
+      commitLine(commit),
+      { line: shown.line, note: `the log of node ${node} has ${describePosition(shown)}` },
+    ]);
+  }
+
+  /** The later conflicts follow from the first. */
+  #reportConflict(line: number, facts: ViolationFacts, proof: readonly ProofLine[]): void {
+    if (this.#hasConflict) return;
+    this.#hasConflict = true;
+    this.#report(violation(line, facts, proof));
+  }
+
+  // ---- Logs, as far as their last entries determine them ----
+
+  #addStarts(prev: EntryId, entries: readonly EntryId[]): void {
+    this.#addStart(prev, null);
+    let last = prev;
+    for (const entry of entries) {
+      const follows = entry.index === last.index + 1 && last.term > 0 && last.term < entry.term;
+      if (entry.term !== last.term) this.#addStart(entry, follows ? last.term : null);
+      last = entry;
+    }
+  }
+
+  #addStart({ index, term }: EntryId, previousTerm: number | null): void {
+    const known = this.#starts.get(term);
+    const isNew = known === undefined || index < known.index || (index === known.index && known.previousTerm === null);
+    if (isNew) this.#starts.set(term, { index, previousTerm });
+  }
+
+  /** The entry at `index` in a log that ends at `last`, or `last` itself if that is lower. Null if unknown. */
+  #entryAt(last: EntryId, index: number): EntryId | null {
+    if (index >= last.index) return last;
+    let term: number | null = last.term;
+    for (let i = 0; i < MAX_TERMS_SEARCHED && term !== null; i++) {
+      const start: TermStart | undefined = this.#starts.get(term);
+      if (start !== undefined && start.index <= index) return { index, term };
+      term = start?.previousTerm ?? null;
+    }
+    return null;
+  }
+
+  /** An index at which the logs that end at `a` and `b` certainly have different terms, or null. */
+  #conflictOf(a: EntryId, b: EntryId): number | null {
+    for (let i = 0; i < MAX_TERMS_SEARCHED && a.term !== b.term; i++) {
+      if (a.term < b.term) [a, b] = [b, a];
+      // Terms never fall within a log, so the older one cannot have the newer term at any of its indexes.
+      const { index = a.index, previousTerm = null } = this.#starts.get(a.term) ?? {};
+      if (Math.min(index, a.index) <= b.index) return Math.min(index, a.index);
+      if (previousTerm === null) return null;
+      a = { index: index - 1, term: previousTerm };
+    }
+    return null;
+  }
+}
+
+function commitLine(commit: Commit): ProofLine {
+  return { line: commit.line, note: `node ${commit.node} has committed up to ${describePosition(commit)}` };
+}
+
+function setBounded<A>(byTerm: Map<number, A>, term: number, value: A): void {
+  byTerm.set(term, value);
+  if (byTerm.size > MAX_TERMS_KEPT) byTerm.delete(Math.min(...byTerm.keys()));
+}

@@ -1,0 +1,79 @@
+// Reconstructs logs from evidence. By Log Matching, a log is determined by its last entry and by the entry after which
+// each term began.
+import type { EntryId, NodeId } from "../../../core/entry.ts";
+import { entryFacts } from "./entry_table.ts";
+import { type Evidence, type Observed, type Overwrites, termFacts } from "./evidence.ts";
+import { descending, lookup } from "./int_map.ts";
+
+/** Limits the work per message. Giving up can hide a violation but not invent one. */
+export const MAX_TERMS_SEARCHED = 32;
+
+export function describePosition({ index, term }: EntryId): string {
+  return `index ${index} of term ${term}`;
+}
+
+/** Whether a log that ends at `a` is more up to date than one that ends at `b` (§5.4.1). */
+export function isNewer(a: EntryId, b: EntryId): boolean {
+  return a.term > b.term || (a.term === b.term && a.index > b.index);
+}
+
+/** The last entry that two logs share, given their last entries; null if unknown. */
+function commonPrefix(evidence: Evidence, a: EntryId | null, b: EntryId | null): EntryId | null {
+  for (let i = 0; i < MAX_TERMS_SEARCHED && a !== null && b !== null; i++) {
+    if (a.term === b.term) return a.index < b.index ? a : b;
+    if (a.term > b.term) a = termFacts(evidence, a.term).base;
+    else b = termFacts(evidence, b.term).base;
+  }
+  return null;
+}
+
+/** The entry at `index` in the log of the leader of `term`; null if unknown. */
+export function leaderEntry(evidence: Evidence, term: number, index: number): EntryId | null {
+  for (let i = 0; i < MAX_TERMS_SEARCHED; i++) {
+    const { base, entries } = termFacts(evidence, term);
+    if (entryFacts(entries, index) !== undefined || (base !== null && index > base.index)) return { index, term };
+    if (base === null) return null;
+    term = base.term;
+  }
+  return null;
+}
+
+/**
+ * Finds an entry newer than `last` that `node` must still hold in `term`: it showed the entry in an earlier term, and no
+ * leader that reached it since could have overwritten the entry.
+ */
+export function newerEntryHeld(
+  evidence: Evidence,
+  node: NodeId,
+  term: number,
+  last: EntryId,
+): Observed<EntryId> | null {
+  // Some implementations give term 0 to an entry that they have compacted, so such a position cannot be compared.
+  if (!evidence.assumptions.complete || (last.term === 0 && last.index > 0)) return null;
+  const laterTerms: (readonly [number, Overwrites])[] = [];
+  const surviving = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
+    if (shown === null || !isNewer(shown, last)) return null;
+    const kept = laterTerms.reduceRight<EntryId | null>(
+      (entry, [term, { gotSnapshot, minPrevIndex }]) =>
+        minPrevIndex > shown.index && !gotSnapshot ? entry : commonPrefix(evidence, entry, { index: Infinity, term }),
+      shown,
+    );
+    return kept !== null && isNewer(kept, last) ? { ...kept, line: shown.line } : null;
+  };
+  for (const [earlier, facts] of descending(lookup(evidence.nodes, node), term)) {
+    // In merged logs, a node's request may precede the line on which it received an append of an earlier term.
+    const overwrites = earlier < term ? lowest(facts, facts.overall) : facts;
+    // Installing a snapshot may discard the whole log.
+    if ((overwrites.gotSnapshot && !evidence.checksSnapshots) || laterTerms.length === MAX_TERMS_SEARCHED) break;
+    const held = surviving(facts.held);
+    // A campaign precedes the appends of its own term, so these may overwrite what it showed.
+    laterTerms.push([earlier, overwrites]);
+    const found = held ?? surviving(facts.campaign);
+    if (found !== null && earlier < term) return found;
+  }
+  return null;
+}
+
+function lowest(a: Overwrites, b: Overwrites): Overwrites {
+  return { minPrevIndex: Math.min(a.minPrevIndex, b.minPrevIndex), gotSnapshot: a.gotSnapshot || b.gotSnapshot };
+}
