@@ -2,17 +2,17 @@
 // each one begins with a keyframe.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../core/entry.ts";
-import {
-  type CutRecord,
-  type EntriesRecord,
-  type GapRecord,
-  type KeyframeRecord,
-  type Place,
-  type PlacedRecord,
-  RecordingError,
-  type SegmentRecord,
-  type StepsRecord,
+import type {
+  CutRecord,
+  EntriesRecord,
+  GapRecord,
+  KeyframeRecord,
+  Place,
+  PlacedRecord,
+  SegmentRecord,
+  StepsRecord,
 } from "./record.ts";
+import { RecordingError } from "../base/input/recording_error.ts";
 
 /** The type of record that may come next. */
 type ExpectedRecord = "Segment" | "Keyframe" | "Steps";

@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, Proposal } from "../../core/entry.ts";
 import { typeCode } from "../wire/entry.ts";
 import { Hasher } from "../wire/hash.ts";
-import { hasPayload, type Payloads } from "./payload.ts";
+import { hasPayload, type Payloads } from "../wire/payload.ts";
 import { LeftOut } from "../wire/left_out.ts";
 
 /** A reusable hasher for single entries, which avoids allocation. */

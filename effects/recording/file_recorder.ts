@@ -12,7 +12,7 @@ import type { Recorder } from "../runtime/node/contract/settings.ts";
 import { writeFormat } from "../wire/version.ts";
 import { Writer } from "../wire/writer.ts";
 import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
-import { PayloadStripper } from "./payload.ts";
+import { PayloadStripper } from "../wire/payload.ts";
 import { VERSION } from "../base/version.ts";
 import type { KeyframeCause } from "./record.ts";
 import { beginSteps, endSteps, writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";

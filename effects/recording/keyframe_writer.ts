@@ -2,7 +2,7 @@
 import type { EntryId } from "../../core/entry.ts";
 import type { Log } from "../../core/log.ts";
 import type { Writer } from "../wire/writer.ts";
-import type { PayloadStripper } from "./payload.ts";
+import type { PayloadStripper } from "../wire/payload.ts";
 import type { KeyframeRecord } from "./record.ts";
 import { writeEntriesRecord, writeFramed, writeKeyframe } from "./record_codec.ts";
 

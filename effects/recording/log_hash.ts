@@ -6,7 +6,7 @@ import type { Entry } from "../../core/entry.ts";
 import { Log } from "../../core/log.ts";
 import { EntryHasher } from "./entry_hash.ts";
 import type { Hasher } from "../wire/hash.ts";
-import type { Payloads } from "./payload.ts";
+import type { Payloads } from "../wire/payload.ts";
 
 const INITIAL_CAPACITY = 1024;
 

@@ -1,11 +1,8 @@
 // The format of the binary recordings of `startNode`, and their replay. Nothing here needs a file system, so it also
 // runs in browsers. `public.ts` has the recorder that writes the files, and FORMAT.md describes them.
-export { diskFiles } from "./disk_files.ts";
 export { exportLines } from "./export_jsonl.ts";
 export { message } from "./json_dialect.ts";
 export { Keyframe } from "./keyframe.ts";
-export { MessageKeys } from "./message_keys.ts";
-export { entriesWithHashes, type Payloads, PayloadStripper, withHashes, withPlaceholders } from "./payload.ts";
 export { HEADER_FIELD, readJsonLines } from "./read_jsonl.ts";
 export { readRecording, type RecordingFile } from "./reader.ts";
 export {
@@ -20,7 +17,6 @@ export {
   type OrderedPlace,
   type Place,
   type PlacedRecord,
-  RecordingError,
   type RecordingRecord,
   type Records,
   type SegmentRecord,
@@ -32,7 +28,5 @@ export { Replayer } from "./replayer.ts";
 export { type Input, type Reducer, type Run, RunCollector, runOf, type RunStep, stepsOf } from "./run.ts";
 export { SegmentDecoder } from "./segment_decoder.ts";
 export { SEGMENT_SUFFIX, sequenceOf } from "./segment_name.ts";
-export { stateHash } from "./state_hash.ts";
 export { type Hashes, StepChecks } from "./step_checks.ts";
-export { addSummary, countState, countStep, emptySummary, type RunSummary, summaryToJson } from "./summary.ts";
 export { linesOfRuns, recordsOf } from "./write_run.ts";

@@ -11,7 +11,7 @@ import { Writer } from "../wire/writer.ts";
 import { EntryHasher } from "./entry_hash.ts";
 import { Hasher, hashHeader, hashPosition, type UnhashedFlag } from "../wire/hash.ts";
 import type { LogHash } from "./log_hash.ts";
-import { type Payloads, PayloadStripper } from "./payload.ts";
+import { type Payloads, PayloadStripper } from "../wire/payload.ts";
 
 /** Tags for hashed effects and messages. `ENCODED` precedes the wire encoding of any other type. */
 const ENCODED = 0;

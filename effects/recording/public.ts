@@ -7,6 +7,7 @@
  * @module
  */
 export { fileRecorder } from "./file_recorder.ts";
-export type { Payloads } from "./payload.ts";
-export { type Place, RecordingError } from "./record.ts";
+export type { Payloads } from "../wire/payload.ts";
+export type { Place } from "./record.ts";
+export { RecordingError } from "../base/input/recording_error.ts";
 export type { FileRecorderOptions } from "./recorder_options.ts";

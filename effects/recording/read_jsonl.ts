@@ -17,7 +17,8 @@ import type { JsonCodec } from "../json/values.ts";
 import { isBlank } from "../base/input/text_lines.ts";
 import { parseJson } from "../base/parse_json.ts";
 import { FORMATS } from "../wire/version.ts";
-import { type Place, type PlacedRecord, RecordingError, type RecordingRecord } from "./record.ts";
+import type { Place, PlacedRecord, RecordingRecord } from "./record.ts";
+import { RecordingError } from "../base/input/recording_error.ts";
 
 /** The last field of a line, which holds the checksum of all text before it. */
 const CHECKSUM_FIELD = /,"text":"([0-9a-f]{8})"\}$/;

@@ -7,7 +7,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../core/entry.ts";
 import { Continuity } from "./continuity.ts";
-import { type Place, type PlacedRecord, RecordingError, type SegmentRecord } from "./record.ts";
+import type { Place, PlacedRecord, SegmentRecord } from "./record.ts";
+import { RecordingError } from "../base/input/recording_error.ts";
 import { SegmentDecoder } from "./segment_decoder.ts";
 import { sequenceOf } from "./segment_name.ts";
 

@@ -6,10 +6,11 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../core/entry.ts";
 import type { Message } from "../../core/message.ts";
 import type { Node } from "../../core/node.ts";
-import { describePlace, type Place, Problem, recognizeAcrossCopies } from "../base/problem.ts";
+import { describePlace, type Place, recognizeAcrossCopies } from "../base/problem.ts";
 import type { Version } from "../wire/version.ts";
-import type { Payloads } from "./payload.ts";
+import type { Payloads } from "../wire/payload.ts";
 import type { Hashes } from "./step_checks.ts";
+import { RecordingError } from "../base/input/recording_error.ts";
 
 export { describePlace, type Place };
 
@@ -139,23 +140,6 @@ export interface PlacedRecord {
 
 /** The records of one recording, in batches. */
 export type Records = AsyncIterable<readonly PlacedRecord[]> | Iterable<readonly PlacedRecord[]>;
-
-/** Thrown for an unreadable or corrupt recording. */
-export class RecordingError extends Problem {
-  /** The name of the error. */
-  override name = "RecordingError";
-  /** The position of the error. */
-  declare readonly place: Place;
-  /** The message without the position. */
-  readonly reason: string;
-
-  /** `reason` starts in lower case, because it follows the position. */
-  constructor(place: Place, reason: string) {
-    super(`${describePlace(place)}: ${reason}`, place);
-    this.reason = reason;
-  }
-}
-recognizeAcrossCopies(RecordingError, "RecordingError");
 
 /** Thrown when a replay diverges from the recording. */
 export class Disagreement extends RecordingError {

@@ -19,7 +19,7 @@ import type { Reader } from "../wire/reader.ts";
 import { FORMATS, type Version } from "../wire/version.ts";
 import type { Writer } from "../wire/writer.ts";
 import type { Hash } from "../wire/hash.ts";
-import { entriesWithPlaceholders, type Payloads, withPlaceholders } from "./payload.ts";
+import { entriesWithPlaceholders, type Payloads, withPlaceholders } from "../wire/payload.ts";
 import type {
   EndRecord,
   EntriesRecord,

@@ -3,7 +3,7 @@ import type { Clock } from "../base/clock/clock.ts";
 import type { Disk } from "../base/disk/disk.ts";
 import { type Logger, silentLogger } from "../base/logging/logger.ts";
 import { CLOCK, FUNCTION, implementing, LOGGER, NON_NEGATIVE, oneOf, required, STRING } from "../base/options/types.ts";
-import type { Payloads } from "./payload.ts";
+import type { Payloads } from "../wire/payload.ts";
 import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
 
 /** Options for `fileRecorder`. */

@@ -9,7 +9,7 @@ import { Keyframe } from "./keyframe.ts";
 import type { CutRecord, Place, PlacedRecord, SegmentRecord, StepsRecord } from "./record.ts";
 import { stateHash } from "./state_hash.ts";
 import { StepChecks } from "./step_checks.ts";
-import { countState, countStep, emptySummary, type RunSummary } from "./summary.ts";
+import { countState, countStep, emptySummary, type RunSummary } from "../describe/run_summary.ts";
 import type { CutEnd, Difference, Watch } from "./replayed.ts";
 
 /** Options for a replay. */

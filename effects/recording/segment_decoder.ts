@@ -4,7 +4,8 @@ import { type Bytes, NO_BYTES } from "../../core/entry.ts";
 import { FRAME_HEADER, frameAt } from "../wire/frame.ts";
 import { decode } from "../wire/reader.ts";
 import { FORMAT_HEADER, readFormat, type Version } from "../wire/version.ts";
-import { type Place, type PlacedRecord, RecordingError, type SegmentRecord, type WrittenRecord } from "./record.ts";
+import type { Place, PlacedRecord, SegmentRecord, WrittenRecord } from "./record.ts";
+import { RecordingError } from "../base/input/recording_error.ts";
 import { readRecord } from "./record_codec.ts";
 
 /** The maximum record size. The recorder drops anything larger. */

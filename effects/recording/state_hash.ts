@@ -5,7 +5,7 @@ import { writeNode } from "../wire/node.ts";
 import { Writer } from "../wire/writer.ts";
 import { type Hash, Hasher } from "../wire/hash.ts";
 import { LogHash } from "./log_hash.ts";
-import type { Payloads } from "./payload.ts";
+import type { Payloads } from "../wire/payload.ts";
 
 /** Hashes states using an incrementally maintained log hash. */
 export class StateHash {

@@ -7,7 +7,7 @@ import type { Outbox } from "../../core/outbox.ts";
 import { type Hash, Hasher } from "../wire/hash.ts";
 import { LogHash } from "./log_hash.ts";
 import { OutboxHash } from "./outbox_hash.ts";
-import type { Payloads } from "./payload.ts";
+import type { Payloads } from "../wire/payload.ts";
 import { StateDigest } from "./state_digest.ts";
 import { StateHash } from "./state_hash.ts";
 

@@ -12,7 +12,7 @@ import type { Payloads } from "../../effects/recording/public.ts";
 import type { PlacedRecord } from "../../effects/recording/record.ts";
 import { replayRecords } from "./records.ts";
 import { readJsonLines } from "../../effects/recording/read_jsonl.ts";
-import { addSummary, emptySummary } from "../../effects/recording/summary.ts";
+import { addSummary, emptySummary } from "../../effects/describe/run_summary.ts";
 import { encode, writeMessage, writeNode } from "../../effects/wire/mod.ts";
 import { writeOutbox } from "../wire/outbox_codec.ts";
 import { right } from "../support/either.ts";

@@ -9,7 +9,7 @@ import { exportLines } from "../../effects/recording/export_jsonl.ts";
 import type { PlacedRecord } from "../../effects/recording/record.ts";
 import { readJsonLines } from "../../effects/recording/read_jsonl.ts";
 import { readRecording, type RecordingFile } from "../../effects/recording/reader.ts";
-import { RecordingError } from "../../effects/recording/public.ts";
+import { RecordingError } from "../../effects/base/input/recording_error.ts";
 import type { Replayer } from "../../effects/recording/replayer.ts";
 import { replayRecords } from "./records.ts";
 import type { MemoryDisk } from "../../effects/base/disk/memory_disk.ts";

@@ -5,7 +5,7 @@ import { type Random, seededRandom } from "../../effects/base/random/random.ts";
 import type { PlacedRecord } from "../../effects/recording/record.ts";
 import { readJsonLines } from "../../effects/recording/read_jsonl.ts";
 import { readRecording } from "../../effects/recording/reader.ts";
-import { RecordingError } from "../../effects/recording/public.ts";
+import { RecordingError } from "../../effects/base/input/recording_error.ts";
 import { replayRecords } from "./records.ts";
 import { exportLines } from "../../effects/recording/export_jsonl.ts";
 import { beginFrame, endFrame, frameAt } from "../../effects/wire/frame.ts";

@@ -6,7 +6,7 @@ import { exportLines } from "../../effects/recording/export_jsonl.ts";
 import { message as messageCodec, node as nodeCodec } from "../../effects/recording/json_dialect.ts";
 import { anyNumber } from "../../effects/json/values.ts";
 import type { PlacedRecord } from "../../effects/recording/record.ts";
-import { RecordingError } from "../../effects/recording/public.ts";
+import { RecordingError } from "../../effects/base/input/recording_error.ts";
 import { readJsonLines } from "../../effects/recording/read_jsonl.ts";
 import { canonical } from "../core/properties/canonical.ts";
 import { nodesOfEachRole } from "../core/properties/pool.ts";

@@ -2,7 +2,7 @@ import { assertEquals, assertInstanceOf } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { type Message, type Proposal, proposal, proposeConfChange } from "../../core/mod.ts";
 import { hexadecimal } from "../../effects/wire/hash.ts";
-import { hasPayload, PayloadStripper, withPlaceholders } from "../../effects/recording/payload.ts";
+import { hasPayload, PayloadStripper, withPlaceholders } from "../../effects/wire/payload.ts";
 import { LeftOut, payloadHash } from "../../effects/wire/left_out.ts";
 import { encode, Reader, readMessage, writeMessage } from "../../effects/wire/mod.ts";
 import { canonical } from "../core/properties/canonical.ts";

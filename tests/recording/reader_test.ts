@@ -6,7 +6,7 @@ import { bootstrap, DEFAULT_OPTIONS, type Node, proposal } from "../../core/mod.
 import type { MemoryDisk } from "../../effects/base/disk/memory_disk.ts";
 import { describePlace, type PlacedRecord, type RecordingRecord } from "../../effects/recording/record.ts";
 import { readRecording, type RecordingFile } from "../../effects/recording/reader.ts";
-import { RecordingError } from "../../effects/recording/public.ts";
+import { RecordingError } from "../../effects/base/input/recording_error.ts";
 import { replayRecords } from "./records.ts";
 import {
   beginSteps,

@@ -5,7 +5,7 @@ import { type Message, type Node, type Outbox, type Step, step } from "../../cor
 import type { Difference } from "../../effects/recording/replayed.ts";
 import type { PlacedRecord, RecordingRecord } from "../../effects/recording/record.ts";
 import { replayRecords } from "./records.ts";
-import type { RunSummary } from "../../effects/recording/summary.ts";
+import type { RunSummary } from "../../effects/describe/run_summary.ts";
 import { type NodeRun, randomNodeRuns, record, recordsOn, replayed, singleNodeRun } from "./node_runs.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
 

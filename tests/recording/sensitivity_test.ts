@@ -5,7 +5,7 @@ import { type Effect, type Entry, Log, type Node, type Outbox } from "../../core
 import { Hasher, hexadecimal } from "../../effects/wire/hash.ts";
 import { LogHash } from "../../effects/recording/log_hash.ts";
 import { OutboxHash } from "../../effects/recording/outbox_hash.ts";
-import type { Payloads } from "../../effects/recording/payload.ts";
+import type { Payloads } from "../../effects/wire/payload.ts";
 import { StateDigest } from "../../effects/recording/state_digest.ts";
 import { stateHash } from "../../effects/recording/state_hash.ts";
 import { canonical } from "../core/properties/canonical.ts";

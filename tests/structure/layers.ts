@@ -32,10 +32,13 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   "effects/history/": [],
   "effects/recording/": [
     "public.ts", // the entry point `/recording`, which loads the file system but no reader
+    "disk_files.ts", // the simulator needs only these two
+    "state_hash.ts",
   ],
   "effects/checks/": [
     "invariants/mod.ts", // the entry points `/invariants` and `/explore` need no rules for logs
     "cluster/mod.ts", // nor does `/testing`
+    "entries.ts", // both kinds of checks compare entries
   ],
 };
 

@@ -13,9 +13,9 @@ import { plainMessage } from "../../effects/replay/message_log/formats/native/pl
 import { Hasher } from "../../effects/wire/hash.ts";
 import { RECORDING_CODECS } from "../../effects/recording/json_dialect.ts";
 import { LogHash } from "../../effects/recording/log_hash.ts";
-import { MessageKeys } from "../../effects/recording/message_keys.ts";
+import { MessageKeys } from "../../effects/wire/message_keys.ts";
 import { OutboxHash } from "../../effects/recording/outbox_hash.ts";
-import { PayloadStripper, withHashes, withPlaceholders } from "../../effects/recording/payload.ts";
+import { PayloadStripper, withHashes, withPlaceholders } from "../../effects/wire/payload.ts";
 import { isPeerType } from "../../effects/wire/message_table.ts";
 import { decode, encode, readMessage, writeMessage } from "../../effects/wire/mod.ts";
 import { canonical } from "../core/properties/canonical.ts";

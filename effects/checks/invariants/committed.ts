@@ -2,7 +2,7 @@
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Stepped } from "./check.ts";
-import { footprintOf } from "./entries.ts";
+import { footprintOf } from "../entries.ts";
 import { IndexWords } from "./index_words.ts";
 
 /** A read-only view of the committed entries. */

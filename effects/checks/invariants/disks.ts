@@ -9,7 +9,7 @@ import type { Persist } from "../../../core/outbox.ts";
 import { violated } from "./check.ts";
 import type { DurableState } from "../../host/pure_host.ts";
 import { ONE_VOTE } from "./elections.ts";
-import { position, quoteEntry } from "./entries.ts";
+import { position, quoteEntry } from "../entries.ts";
 import { holds } from "./logs.ts";
 import { NOTHING_GOES_BACK } from "./monotonic.ts";
 

@@ -8,7 +8,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState } from "../../../core/outbox.ts";
 import { type Check, violated } from "./check.ts";
 import { CommittedEntries } from "./committed.ts";
-import { position, quoteEntry } from "./entries.ts";
+import { position, quoteEntry } from "../entries.ts";
 import { holds } from "./logs.ts";
 
 /** A node's latest promises, which subsume its earlier ones. */

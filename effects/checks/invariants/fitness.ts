@@ -4,7 +4,7 @@ import type { EntryId } from "../../../core/entry.ts";
 import { leaseMs } from "../../../core/lease.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Check, violated } from "./check.ts";
-import { position } from "./entries.ts";
+import { position } from "../entries.ts";
 import { grantsVote } from "./voters.ts";
 
 /** The name of {@linkcode oneLeaseAtATime}. */

@@ -4,7 +4,7 @@ import type { Node } from "../../../core/node.ts";
 import { changesIn } from "../unapplied_changes.ts";
 import { type Check, violated } from "./check.ts";
 import { type Commits, CommittedEntries } from "./committed.ts";
-import { isSameEntry, position, quoteEntry } from "./entries.ts";
+import { isSameEntry, position, quoteEntry } from "../entries.ts";
 import { holds } from "./logs.ts";
 
 /** A leader neither overwrites nor deletes entries of its log; it only appends (§5.3). */

@@ -6,7 +6,7 @@ import { entryOf } from "../../base/collections/entry_of.ts";
 import { Hasher } from "../../wire/hash.ts";
 import { payloadHash } from "../../wire/left_out.ts";
 import { type Check, violated } from "./check.ts";
-import { footprintOf, isSameEntry, position, quoteEntry } from "./entries.ts";
+import { footprintOf, isSameEntry, position, quoteEntry } from "../entries.ts";
 import { IndexWords } from "./index_words.ts";
 
 /** An entry that was observed in some node's log. */

@@ -2,7 +2,7 @@
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
-import { entriesMatch, isSameEntry } from "./entries.ts";
+import { entriesMatch, isSameEntry } from "../entries.ts";
 
 /** Log Matching (§5.3): the first index at which two logs differ although their terms match there or later, or 0. */
 export function firstMismatch(a: Log, b: Log): number {

@@ -20,7 +20,6 @@ export {
 } from "./disks.ts";
 export { promisesAreKept } from "./durable_promises.ts";
 export { ELECTION_SAFETY, electionSafety, oneVotePerTerm } from "./elections.ts";
-export { entriesMatch, isSameEntry, position } from "./entries.ts";
 export { assertOneLease, lostEntriesAreProtected, ONE_LEASE, oneLeaseAtATime, unfitNodesNeverLead } from "./fitness.ts";
 export {
   assertHasCommittedEntries,

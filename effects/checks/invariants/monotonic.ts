@@ -3,7 +3,7 @@ import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, type HostView, violated } from "./check.ts";
 import { type Commits, CommittedEntries, type CommitTracker } from "./committed.ts";
-import { entriesMatch, position, quoteEntry } from "./entries.ts";
+import { entriesMatch, position, quoteEntry } from "../entries.ts";
 
 /** The name of {@linkcode nothingGoesBack}. */
 export const NOTHING_GOES_BACK = "Term, commit and applied never go back";

@@ -2,7 +2,7 @@
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type Check, type HostView, violated } from "./check.ts";
-import { isSameEntry, position, quoteEntry } from "./entries.ts";
+import { isSameEntry, position, quoteEntry } from "../entries.ts";
 
 /**
  * No two state machines apply different entries at the same index (§5.4.3), or restore snapshots of different

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, violated } from "./check.ts";
-import { isSameEntry, position, quoteEntry } from "./entries.ts";
+import { isSameEntry, position, quoteEntry } from "../entries.ts";
 import { firstMismatch, firstReplaced } from "./logs.ts";
 import { COMMITTED_STAYS } from "./monotonic.ts";
 

@@ -12,7 +12,7 @@ import {
   type NotableEvent,
 } from "../../replay/message_log/report/log_summary.ts";
 import { describeReport, describeSkippedRules, type LogReport } from "../../replay/message_log/report/report.ts";
-import { summaryToJson } from "../../recording/mod.ts";
+import { summaryToJson } from "../../describe/run_summary.ts";
 import { listInWords } from "../../base/words.ts";
 import { formatNumber } from "./replay_statistics.ts";
 

@@ -1,6 +1,6 @@
 // The table of statistics at the end of `replay`.
 import { inWords, many } from "../../describe/describe.ts";
-import type { RunSummary } from "../../recording/mod.ts";
+import type { RunSummary } from "../../describe/run_summary.ts";
 
 /** A label and its value. An empty label continues the previous row. */
 type Row = readonly [name: string, text: string];

@@ -3,7 +3,8 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
-import { type Payloads, type Reducer, type Run, type RunStep, StepChecks, stepsOf } from "../../recording/mod.ts";
+import type { Payloads } from "../../wire/payload.ts";
+import { type Reducer, type Run, type RunStep, StepChecks, stepsOf } from "../../recording/mod.ts";
 import {
   type Difference,
   differencesOf,

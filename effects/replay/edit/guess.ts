@@ -6,7 +6,8 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
-import { type Payloads, StepChecks } from "../../recording/mod.ts";
+import type { Payloads } from "../../wire/payload.ts";
+import { StepChecks } from "../../recording/mod.ts";
 
 /** A diverging step, with the history needed to recompute its checksum. */
 export interface UnknownOutcome {

@@ -11,15 +11,15 @@ import {
   type Difference as ReplayDifference,
   Keyframe,
   type KeyframeRecord,
-  type Payloads,
   type PlacedRecord,
   type RecordingRecord,
   type Records,
   type Reducer,
   type ReplayedStep,
   Replayer,
-  type RunSummary,
 } from "../../recording/mod.ts";
+import type { Payloads } from "../../wire/payload.ts";
+import type { RunSummary } from "../../describe/run_summary.ts";
 import {
   changesOf,
   describeChanged,

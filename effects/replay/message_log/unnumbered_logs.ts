@@ -3,7 +3,7 @@
 // Such lines state neither their origin nor their order. The names and the contents of the files must therefore show
 // which files continue each other after a rotation, and which belong to one cluster.
 import { BadInput } from "../../base/input/bad_input.ts";
-import { RecordingError } from "../../recording/mod.ts";
+import { RecordingError } from "../../base/input/recording_error.ts";
 import type { Note } from "./events/notes.ts";
 import { LogReader } from "./formats/native/log_reader.ts";
 import type { FileSet } from "./join/combine_files.ts";

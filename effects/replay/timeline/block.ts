@@ -5,7 +5,7 @@ import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Step } from "../../../core/step.ts";
-import { type Payloads, PayloadStripper, withPlaceholders } from "../../recording/mod.ts";
+import { type Payloads, PayloadStripper, withPlaceholders } from "../../wire/payload.ts";
 import { readMessage, writeMessage } from "../../wire/message.ts";
 import { Reader } from "../../wire/reader.ts";
 import { WireError } from "../../wire/wire_error.ts";

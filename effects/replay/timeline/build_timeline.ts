@@ -7,17 +7,10 @@ import { step as coreStep } from "../../../core/step.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, FUNCTION, NON_NEGATIVE, STRING } from "../../base/options/types.ts";
 import { markShell } from "../../json/shell_marks.ts";
-import {
-  type Difference,
-  Disagreement,
-  entriesWithHashes,
-  MessageKeys,
-  type PlacedRecord,
-  RecordingError,
-  Replayer,
-  type SegmentRecord,
-  withHashes,
-} from "../../recording/mod.ts";
+import { type Difference, Disagreement, type PlacedRecord, Replayer, type SegmentRecord } from "../../recording/mod.ts";
+import { entriesWithHashes, withHashes } from "../../wire/payload.ts";
+import { MessageKeys } from "../../wire/message_keys.ts";
+import { RecordingError } from "../../base/input/recording_error.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt } from "../../base/problem.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";

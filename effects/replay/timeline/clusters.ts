@@ -5,7 +5,7 @@
 // time, or a bootstrap after other nodes had committed entries.
 import { groupBy } from "../../base/group_by.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { RecordingError } from "../../recording/mod.ts";
+import { RecordingError } from "../../base/input/recording_error.ts";
 import type { Replacement } from "./timeline.ts";
 import type { Track, TrackRun } from "./track.ts";
 

@@ -2,7 +2,7 @@
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import type { LoggedDisruption, TimedDisruption } from "../../recorder/mod.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import type { MessageKeys } from "../../recording/mod.ts";
+import type { MessageKeys } from "../../wire/message_keys.ts";
 import type { DeliveryOutcomes } from "./sends.ts";
 import type { Fate } from "./timeline.ts";
 import type { Track } from "./track.ts";

@@ -9,7 +9,7 @@ import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import { equalReplies } from "../../machine/marks/comparable_reply.ts";
 import type { StateMachine } from "../../machine/state_machine.ts";
 import { seededRandom } from "../../base/random/random.ts";
-import { position } from "../../checks/invariants/mod.ts";
+import { position } from "../../checks/entries.ts";
 import type { App, MachineContext } from "../sim/app.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 

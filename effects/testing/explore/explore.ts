@@ -5,7 +5,6 @@
 // hashes, so n states collide with probability at most n²/2⁶⁵.
 import * as E from "fp-ts/lib/Either.js";
 import { type Proposal, proposal } from "../../../core/entry.ts";
-import { fileRecorder } from "../../recording/public.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import type { Disk } from "../../base/disk/disk.ts";
 import { seededRandom } from "../../base/random/random.ts";
@@ -130,6 +129,7 @@ export function failureOf({ counterexample, exhausted, states, goals }: Explorat
 
 /** Writes one recording per active node to `disk`, in directories named after the node IDs. */
 export async function recordTrace({ runs }: Trace, disk: Disk): Promise<void> {
+  const { fileRecorder } = await import("../../recording/public.ts"); // only a search that has failed needs it
   for (let i = 0; i < runs.length; i++) {
     const folder = `${i + 1}`;
     for (const { node, outbox, steps } of runs[i]) {

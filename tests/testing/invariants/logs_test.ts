@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { describeEntry, isSameEntry } from "../../../effects/checks/invariants/entries.ts";
+import { describeEntry, isSameEntry } from "../../../effects/checks/entries.ts";
 import { firstMismatch, firstMissing, firstReplaced, holds } from "../../../effects/checks/invariants/logs.ts";
 import { entry, follower, leader, logOf } from "./history.ts";
 

@@ -15,7 +15,7 @@ import { pushTo } from "../../../base/collections/push_to.ts";
 import { hasSameMembers } from "../../message_log/fold/host_contract/membership.ts";
 import { RecentSteps } from "../../message_log/fold/host_contract/recent_steps.ts";
 import { dataDigestOf } from "../../message_log/parse/process_log.ts";
-import { MessageKeys } from "../../../recording/mod.ts";
+import { MessageKeys } from "../../../wire/message_keys.ts";
 import type { ForkedNode, SentMessage, TakenStep, Write } from "../forked_node.ts";
 import { type Landmarks, type Mark, markOf } from "../mark.ts";
 import { type Origin, RecordedHosts } from "../recorded_hosts.ts";

@@ -4,7 +4,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Gap } from "../../../checks/mod.ts";
 import { many } from "../../../describe/describe.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
-import { RecordingError } from "../../../recording/mod.ts";
+import { RecordingError } from "../../../base/input/recording_error.ts";
 import { nodesOf } from "../events/event_nodes.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { type Events, messageOf } from "../events/log_event.ts";

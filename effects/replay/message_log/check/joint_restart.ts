@@ -3,7 +3,7 @@
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Node } from "../../../../core/node.ts";
-import { entriesMatch } from "../../../checks/invariants/mod.ts";
+import { entriesMatch } from "../../../checks/entries.ts";
 import { type LogEvent, peerMessageOf } from "../events/log_event.ts";
 
 export class JointRestart {

@@ -3,7 +3,7 @@
 // The network may deliver a message at any later time, so none is forgotten. Only 32 bits of its hash are stored. A
 // collision can hide that a message was never sent, but cannot blame one that was.
 import type { PeerMessage } from "../../../../core/message.ts";
-import { MessageKeys } from "../../../recording/mod.ts";
+import { MessageKeys } from "../../../wire/message_keys.ts";
 
 const MIN_SLOTS = 1 << 10;
 

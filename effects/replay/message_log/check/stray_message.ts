@@ -3,11 +3,11 @@
 // The check keeps only fingerprints of the sent messages, so this folds the sender's steps again to find the original.
 import type { Bytes, Entry } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { isSameEntry } from "../../../checks/invariants/mod.ts";
+import { isSameEntry } from "../../../checks/entries.ts";
 import { type Difference, differencesOf } from "../../../describe/difference.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
-import { MessageKeys } from "../../../recording/mod.ts";
+import { MessageKeys } from "../../../wire/message_keys.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import type { LogFold } from "../fold/log_fold.ts";
 import { dataDigestOf } from "../parse/process_log.ts";

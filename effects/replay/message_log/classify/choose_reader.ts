@@ -9,7 +9,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { BadInput } from "../../../base/input/bad_input.ts";
 import { ForeignReader } from "../formats/foreign/foreign_reader.ts";
-import { RecordingError } from "../../../recording/mod.ts";
+import { RecordingError } from "../../../base/input/recording_error.ts";
 import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
 import { statementOf } from "../events/statements.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";

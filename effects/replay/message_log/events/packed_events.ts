@@ -8,7 +8,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import { extraOf, type FlagName, flagsOf, type HasOnly, type HeaderName } from "../../../wire/message_table.ts";
-import { isSameEntry } from "../../../checks/invariants/mod.ts";
+import { isSameEntry } from "../../../checks/entries.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { PackedNumbers } from "../../../base/collections/packed_numbers.ts";
 import { LeftOut } from "../../../wire/left_out.ts";

@@ -5,7 +5,7 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Effect, Rejected } from "../../../../core/outbox.ts";
-import { countState, countStep, emptySummary, type RunSummary } from "../../../recording/mod.ts";
+import { countState, countStep, emptySummary, type RunSummary } from "../../../describe/run_summary.ts";
 import {
   addressed,
   describeMessage,

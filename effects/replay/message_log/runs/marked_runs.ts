@@ -9,7 +9,7 @@ import { groupBy } from "../../../base/group_by.ts";
 import { DisjointSets } from "../../../base/collections/disjoint_sets.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
-import { MessageKeys } from "../../../recording/mod.ts";
+import { MessageKeys } from "../../../wire/message_keys.ts";
 import { type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 import { isEqual } from "../fold/host_contract/recent_steps.ts";

@@ -7,7 +7,7 @@ import { groupBy } from "../../../base/group_by.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
-import { MessageKeys } from "../../../recording/mod.ts";
+import { MessageKeys } from "../../../wire/message_keys.ts";
 import { peerMessageOf } from "../events/log_event.ts";
 import { LogFold, type LogStep } from "../fold/log_fold.ts";
 import { confirmsWrite, dataDigestOf, EVENTS_PER_CALL, type JoinHooks, type ProcessLog } from "../parse/process_log.ts";

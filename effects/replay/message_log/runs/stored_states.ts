@@ -1,5 +1,5 @@
 // Compares the states in which the processes of a node start and end.
-import { entriesMatch } from "../../../checks/invariants/mod.ts";
+import { entriesMatch } from "../../../checks/entries.ts";
 import type { Life } from "./outline.ts";
 
 export function compareStarts(a: Life, b: Life): number {

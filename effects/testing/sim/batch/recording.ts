@@ -6,7 +6,7 @@ import type { Clock } from "../../../base/clock/clock.ts";
 import type { Disk } from "../../../base/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../base/disk/memory_disk.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
-import { diskFiles } from "../../../recording/mod.ts";
+import { diskFiles } from "../../../recording/disk_files.ts";
 import { fileRecorder } from "../../../recording/public.ts";
 import type { RunHooks, WorkloadMaker } from "../workload.ts";
 

@@ -5,7 +5,7 @@ import type { Node } from "../../../../core/node.ts";
 import type { Outbox } from "../../../../core/outbox.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import { Hasher, hexadecimal } from "../../../wire/hash.ts";
-import { stateHash } from "../../../recording/mod.ts";
+import { stateHash } from "../../../recording/state_hash.ts";
 import { writeMessage } from "../../../wire/message.ts";
 import { Writer } from "../../../wire/writer.ts";
 

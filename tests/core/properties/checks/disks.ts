@@ -11,7 +11,7 @@ import {
   DISK_INVARIANTS,
   type DiskLookup,
 } from "../../../../effects/checks/invariants/disks.ts";
-import { describeEntry, isSameEntry, position } from "../../../../effects/checks/invariants/entries.ts";
+import { describeEntry, isSameEntry, position } from "../../../../effects/checks/entries.ts";
 import { type Check, violated } from "../check.ts";
 import type { Host } from "../host.ts";
 

@@ -1,6 +1,6 @@
 // Checks the inputs and states of the simulated state machines.
 import * as O from "fp-ts/lib/Option.js";
-import { describeEntry } from "../../../../effects/checks/invariants/entries.ts";
+import { describeEntry } from "../../../../effects/checks/entries.ts";
 import { holds } from "../../../../effects/checks/invariants/logs.ts";
 import { type Check, violated } from "../check.ts";
 

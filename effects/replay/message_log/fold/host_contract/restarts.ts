@@ -9,7 +9,7 @@ import type { Message } from "../../../../../core/message.ts";
 import type { Node } from "../../../../../core/node.ts";
 import type { Persist } from "../../../../../core/outbox.ts";
 import { MESSAGE_TYPES } from "../../../../wire/message_table.ts";
-import { isSameEntry } from "../../../../checks/invariants/mod.ts";
+import { isSameEntry } from "../../../../checks/entries.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
 import { isSelfAddressed } from "../../../../../core/message_origin.ts";
 import { Hasher, hashHeader } from "../../../../wire/hash.ts";

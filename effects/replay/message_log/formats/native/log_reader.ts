@@ -10,7 +10,7 @@ import { parseJson } from "../../../../base/parse_json.ts";
 import { type LoggedDisruption, Message, type Node, optionsInVersion } from "../../../../recorder/mod.ts";
 import { decodeEvent } from "./event_line.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
-import { RecordingError } from "../../../../recording/mod.ts";
+import { RecordingError } from "../../../../base/input/recording_error.ts";
 import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts";
 import type { JsonCodec } from "../../../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../../events/statements.ts";

@@ -2,7 +2,7 @@
 // copies would take memory in proportion to the entries times the restarts.
 import type { Entry } from "../../../../../core/entry.ts";
 import { Log } from "../../../../../core/log.ts";
-import { isSameEntry } from "../../../../checks/invariants/mod.ts";
+import { isSameEntry } from "../../../../checks/entries.ts";
 import { LeftOut } from "../../../../wire/left_out.ts";
 
 /** The number of entries from which sharing them saves more than it costs. */

@@ -1,5 +1,5 @@
 // Decodes a line of `recordLog` without the lines before it, which may be found later or never.
-import { RecordingError } from "../../../../recording/mod.ts";
+import { RecordingError } from "../../../../base/input/recording_error.ts";
 import type { LogEvent } from "../../events/log_event.ts";
 import { LogReader, type LogReaderOptions } from "../../formats/native/log_reader.ts";
 import { plainLine } from "../../lines/saved_line.ts";

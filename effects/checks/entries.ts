@@ -1,9 +1,9 @@
 // Comparing and formatting log entries.
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes, Entry, EntryId } from "../../../core/entry.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import { hexadecimal, sameHash } from "../../wire/hash.ts";
-import { LeftOut, payloadHash } from "../../wire/left_out.ts";
+import type { Bytes, Entry, EntryId } from "../../core/entry.ts";
+import { equalBytes } from "../base/bytes.ts";
+import { hexadecimal, sameHash } from "../wire/hash.ts";
+import { LeftOut, payloadHash } from "../wire/left_out.ts";
 
 /** Whether two entries have the same index, term, type and data. */
 export function isSameEntry(a: Entry, b: Entry): boolean {
