@@ -1,9 +1,9 @@
 /** Traced steps: each wrong one next to the correct step from the same state. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { checkLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLog } from "../../effects/logs/public.ts";
 import { right } from "../support/either.ts";
-import { goTest, kv, type State, traced } from "../replay/message_log/tinykv_lines.ts";
+import { goTest, kv, type State, traced } from "../logs/tinykv_lines.ts";
 import { LANDING } from "../support/tiers.ts";
 
 /** What a step changes, and what it sends. */

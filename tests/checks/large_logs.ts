@@ -2,10 +2,10 @@
 // commands. Default logs show only elections, so there the leader changes all the time.
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type PeerMessage, proposal } from "../../core/mod.ts";
 import { forEachSent, isFromPeer } from "../../core/message_origin.ts";
-import type { LogStep } from "../../effects/replay/message_log/fold/log_fold.ts";
-import { recordLog } from "../../effects/replay/message_log/mod.ts";
+import type { LogStep } from "../../effects/logs/fold/log_fold.ts";
+import { recordLog } from "../../effects/logs/public.ts";
 import { right } from "../support/either.ts";
-import { etcdJson, etcdText } from "../replay/foreign/go_formats.ts";
+import { etcdJson, etcdText } from "../logs/foreign/go_formats.ts";
 import {
   etcdLogLines,
   hashicorpLogLines,
@@ -13,9 +13,9 @@ import {
   sentBy,
   traceLines,
   transcriptLine,
-} from "../replay/foreign/printed_runs.ts";
-import { ask, asMessages, send } from "../replay/message_log/rpc_lines.ts";
-import { kv } from "../replay/message_log/tinykv_lines.ts";
+} from "../logs/foreign/printed_runs.ts";
+import { ask, asMessages, send } from "../logs/rpc_lines.ts";
+import { kv } from "../logs/tinykv_lines.ts";
 
 type Printer = (step: LogStep) => readonly string[];
 

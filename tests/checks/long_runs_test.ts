@@ -11,8 +11,8 @@ import {
   NO_ENTRY_FACTS,
   withEntryFacts,
 } from "../../effects/checks/safety/entry_table.ts";
-import { checkLog, foldLog, Node, recordLog } from "../../effects/replay/message_log/mod.ts";
-import { SentMessages } from "../../effects/replay/message_log/check/sent_messages.ts";
+import { checkLog, foldLog, Node, recordLog } from "../../effects/logs/public.ts";
+import { SentMessages } from "../../effects/logs/check/sent_messages.ts";
 import { hexadecimal } from "../../effects/wire/hash.ts";
 import { payloadHash } from "../../effects/wire/left_out.ts";
 import { right } from "../support/either.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
 import { step } from "../../core/mod.ts";
-import { checkLog, type LogReport } from "../../effects/replay/message_log/mod.ts";
+import { checkLog, type LogReport } from "../../effects/logs/public.ts";
 import { LogWriter } from "../../effects/recorder/log_writer.ts";
 import { anySchedule } from "../core/properties/schedule.ts";
 import { PLAIN } from "../core/properties/setup.ts";

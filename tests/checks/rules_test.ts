@@ -2,7 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import fc from "fast-check";
-import { checkLog, checkMessage, initialEvidence } from "../../effects/replay/message_log/mod.ts";
+import { checkLog, checkMessage, initialEvidence } from "../../effects/logs/public.ts";
 import { descending, EMPTY_MAP, insert, type IntMap, lookup } from "../../effects/checks/safety/int_map.ts";
 import { right } from "../support/either.ts";
 

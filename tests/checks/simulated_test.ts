@@ -1,7 +1,7 @@
 /** Message logs of simulated clusters with the full runtime yield no violation. */
 import { assertEquals } from "@std/assert";
 import { LogWriter } from "../../effects/recorder/log_writer.ts";
-import { checkLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLog } from "../../effects/logs/public.ts";
 import { makePlan } from "../../effects/testing/sim/plan/make_plan.ts";
 import { PROFILES } from "../../effects/testing/sim/plan/profiles.ts";
 import { right } from "../support/either.ts";

@@ -1,9 +1,9 @@
 // Logs and directories that a release could replay are read as before, although later releases accept more.
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS, type Message, type Node, type NodeId } from "../../core/mod.ts";
-import { checkLog, type LogReport, recordLog } from "../../effects/replay/message_log/mod.ts";
-import { replayLogs } from "../../effects/replay/message_log/read_log.ts";
-import { translateLogs } from "../../effects/replay/message_log/translate.ts";
+import { checkLog, type LogReport, recordLog } from "../../effects/logs/public.ts";
+import { replayLogs } from "../../effects/logs/read_log.ts";
+import { translateLogs } from "../../effects/replay/open/translate_log.ts";
 import { findAll } from "../../effects/replay/open/find_recordings.ts";
 import { run } from "../cli/replay/command_line.ts";
 import { tempDirectory } from "../support/directory.ts";

@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { main } from "../../effects/cli.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
-import { foldLog } from "../../effects/replay/message_log/mod.ts";
+import { foldLog } from "../../effects/logs/public.ts";
 import { wait } from "../../effects/base/clock/clock.ts";
 import { startTieBreaker } from "../../effects/embedded/replicate/tie_breaker.ts";
 import {

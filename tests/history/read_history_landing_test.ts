@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import { cpSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { checkMachine } from "../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../effects/logs/public.ts";
 import * as raft from "../../mod.ts";
 import { withStored } from "../compat/archive.ts";
 import { ROOT } from "../examples/manual.ts";

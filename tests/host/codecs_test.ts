@@ -6,7 +6,7 @@ import * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { bootstrap, DEFAULT_OPTIONS, type PeerMessage } from "../../core/mod.ts";
 import { peerMessageFor, Persist } from "../../effects/host/mod.ts";
-import { Effect, Message, Node } from "../../effects/replay/message_log/mod.ts";
+import { Effect, Message, Node } from "../../effects/logs/public.ts";
 import { describeErrors } from "../../effects/json/errors.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../effects/wire/message_table.ts";
 import { EFFECTS, MESSAGES } from "../wire/samples.ts";

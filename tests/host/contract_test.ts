@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as raft from "../../core/mod.ts";
 import { foldPersists, peerMessageFor, type Persist } from "../../effects/host/mod.ts";
-import { Message, Node } from "../../effects/replay/message_log/mod.ts";
+import { Message, Node } from "../../effects/logs/public.ts";
 import { bootHost, drainHost, EMPTY_DISK, type Host, runEffects, tell } from "../../effects/host/pure_host.ts";
 import { right } from "../support/either.ts";
 

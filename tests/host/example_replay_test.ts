@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { openFileStorage } from "../../effects/host/file/mod.ts";
 import type { HostWrite } from "../../effects/host/mod.ts";
-import type { LogReport } from "../../effects/replay/message_log/mod.ts";
+import type { LogReport } from "../../effects/logs/public.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { releaseTest } from "../support/tiers.ts";
 import { freeAddresses } from "../support/ports.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater, assertMatch, assertNotMatch, asser
 import { describe, it } from "@std/testing/bdd";
 import { createNode } from "./handwritten/fuzz.ts";
 import { Host } from "./handwritten/logic.ts";
-import { checkLog, recordLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLog, recordLog } from "../../effects/logs/public.ts";
 import { FuzzFailure, fuzzRaft, type RaftHost } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";
 import { LANDING, landingTest, releaseTest } from "../support/tiers.ts";

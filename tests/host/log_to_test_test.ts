@@ -1,8 +1,8 @@
 /** A shrunk log gives a test that fails with the host's mistake, and passes without it. */
 import { assertEquals, assertGreater, assertRejects } from "@std/assert";
 import { FuzzFailure, fuzzRaft, type GiveInput, rerun, type StartHost } from "../../effects/testing/sim/mod.ts";
-import { MISTAKES, story } from "../replay/hints/host_story.ts";
-import { sharedFile } from "../replay/message_log/recorded_runs.ts";
+import { MISTAKES, story } from "../logs/hints/host_story.ts";
+import { sharedFile } from "../logs/recorded_runs.ts";
 import {
   EXAMPLE,
   EXAMPLE_MISTAKES,
@@ -12,7 +12,7 @@ import {
   sourceWith,
   storm,
   TimedCluster,
-} from "../replay/message_log/timed_runs.ts";
+} from "../logs/timed_runs.ts";
 import { assertOnlySentMessages, shrunk } from "../replay/shrink/shrunk_logs.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";

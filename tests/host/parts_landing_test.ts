@@ -1,7 +1,7 @@
 // The option `maxMessageBytes` on slow and faulty links. core/host/parts/protocol.ts has the rules that these tests cite.
 import { assert, assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { checkLog, recordLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLog, recordLog } from "../../effects/logs/public.ts";
 import { right } from "../support/either.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";

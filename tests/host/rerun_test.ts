@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertNotMatch, assertRejects } from "@std
 import * as O from "fp-ts/lib/Option.js";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import { DEFAULT_OPTIONS, type Persist, step } from "../../core/mod.ts";
-import { checkLog, recordLog, scanLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLog, recordLog, scanLog } from "../../effects/logs/public.ts";
 import { rerun, type StartHost, type Surroundings } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/
 import * as E from "fp-ts/lib/Either.js";
 import { main } from "../../effects/cli.ts";
 import type { HostFailure } from "../../effects/host/mod.ts";
-import { recordLog } from "../../effects/replay/message_log/mod.ts";
+import { recordLog } from "../../effects/logs/public.ts";
 import { checkLinearizable } from "../../effects/testing/history/linearizable.ts";
 import type { Operation } from "../../effects/testing/history/operation.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";

@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { setImmediate } from "node:timers/promises";
 import * as raft from "../../core/mod.ts";
 import { foldPersists } from "../../effects/host/mod.ts";
-import { recordLog } from "../../effects/replay/message_log/mod.ts";
+import { recordLog } from "../../effects/logs/public.ts";
 import { seededRandom } from "../../effects/base/random/random.ts";
 import type { GiveInput, StartHost } from "../../effects/testing/sim/mod.ts";
 import { right } from "../support/either.ts";

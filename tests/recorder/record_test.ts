@@ -1,7 +1,7 @@
 /** `recordLog` yields a log that folds to the program's states. */
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS as options, type Message, type Node, step } from "../../core/mod.ts";
-import { foldLog, Node as NodeCodec, recordLog } from "../../effects/replay/message_log/mod.ts";
+import { foldLog, Node as NodeCodec, recordLog } from "../../effects/logs/public.ts";
 import { right } from "../support/either.ts";
 import { singleNodeRun } from "../recording/node_runs.ts";
 

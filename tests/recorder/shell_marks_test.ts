@@ -1,8 +1,8 @@
 /** A log says whether one of our shells has written it, because a handwritten host may have the same options. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { checkLog } from "../../effects/replay/message_log/mod.ts";
+import { checkLog } from "../../effects/logs/public.ts";
 import { right } from "../support/either.ts";
-import { followerOf, record } from "../replay/planted/causes.ts";
+import { followerOf, record } from "../logs/planted/causes.ts";
 
 Deno.test("only a log that names its shell gets advice about the storage in place of the contract", async () => {
   const { lines } = await record(3, async (hosts) => {

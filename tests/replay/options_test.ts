@@ -1,7 +1,7 @@
 // The functions of /debugger and /log, and `createCluster`, refuse a misspelled or mistyped option.
 import { assertRejects } from "@std/assert";
 import { createCluster } from "../../effects/checks/cluster/test_cluster.ts";
-import { initialEvidence, recordLog } from "../../effects/replay/message_log/mod.ts";
+import { initialEvidence, recordLog } from "../../effects/logs/public.ts";
 import * as debug from "../../effects/replay/mod.ts";
 
 Deno.test("a function of the debugger or of message logs names an invalid option before it reads its input", async () => {

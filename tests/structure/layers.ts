@@ -17,6 +17,7 @@ const LAYERS = [
   "effects/describe/",
   "effects/recording/",
   "effects/checks/",
+  "effects/logs/",
   "effects/replay/",
   "effects/testing/",
   "effects/cli/",
@@ -39,6 +40,9 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
     "invariants/mod.ts", // the entry points `/invariants` and `/explore` need no rules for logs
     "cluster/mod.ts", // nor does `/testing`
     "entries.ts", // both kinds of checks compare entries
+  ],
+  "effects/logs/": [
+    "public.ts", // the entry point `/log`
   ],
 };
 
@@ -98,22 +102,27 @@ const RUNTIME_LAYERS = [
 /** The same rule inside `effects/embedded/`. */
 const EMBEDDED_LAYERS = ["replicate/", "jobs/", "mod.ts"];
 
+/** The same rule inside `effects/logs/`. A stage and its part for other Rafts' logs may import each other. */
+const LOGS_LAYERS = [
+  "events/",
+  "native/",
+  "foreign/formats/",
+  "foreign/test_output/",
+  "lines/",
+  "classify/",
+  "parse/",
+  "fold/",
+  "runs/",
+  ["join/", "foreign/join/"],
+  ["check/", "foreign/check/"],
+  "report/",
+  "prepare/",
+  "foreign/",
+  "", // the files that call the stages
+];
+
 /** The same rule inside `effects/replay/`. */
 const REPLAY_LAYERS = [
-  "message_log/events/",
-  "message_log/formats/native/",
-  "message_log/formats/foreign/",
-  "message_log/formats/test_output/",
-  "message_log/lines/",
-  "message_log/classify/",
-  "message_log/parse/",
-  "message_log/fold/",
-  "message_log/runs/",
-  "message_log/join/",
-  "message_log/check/",
-  "message_log/report/",
-  "message_log/prepare/",
-  "message_log/",
   "open/",
   "timeline/",
   "findings/",
@@ -138,6 +147,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
           whyForbidden(path, imported, "effects/base/", BASE_LAYERS) ??
           whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
           whyForbidden(path, imported, "effects/embedded/", EMBEDDED_LAYERS) ??
+          whyForbidden(path, imported, "effects/logs/", LOGS_LAYERS) ??
           whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
         if (why !== null) problems.push(`Cannot import ${imported} in ${path}: ${why}`);
       }
@@ -158,15 +168,21 @@ function whyPrivate(path: string, imported: string): string | null {
   return entries.includes(imported) ? null : `other layers import only ${entries.join(", ")}.`;
 }
 
+/** The paths that a layer's files start with. */
+type Layer = string | readonly string[];
+
 /** Null if `path` may import `imported`, or if one of them is outside `directory`. */
-function whyForbidden(path: string, imported: string, directory: string, layers: readonly string[]): string | null {
+function whyForbidden(path: string, imported: string, directory: string, layers: readonly Layer[]): string | null {
   if (!path.startsWith(directory) || !imported.startsWith(directory)) return null;
   const [from, to] = [path, imported].map((file) => layerOf(file.slice(directory.length), layers));
   if (from < 0) return "its directory is not listed in tests/structure/layers.ts.";
-  return to >= 0 && to <= from ? null : `${layers[from]} imports only ${layers.slice(0, from + 1).join(", ")}.`;
+  const allowed = layers.slice(0, from + 1).flat().join(", ");
+  return to >= 0 && to <= from ? null : `${layers[from]} imports only ${allowed}.`;
 }
 
-function layerOf(path: string, layers: readonly string[]): number {
-  const [longest] = layers.filter((layer) => path.startsWith(layer)).sort((a, b) => b.length - a.length);
-  return layers.indexOf(longest);
+/** The empty path stands for the files that are in no subdirectory. */
+function layerOf(path: string, layers: readonly Layer[]): number {
+  const matches = layers.flat().filter((start) => start === "" ? !path.includes("/") : path.startsWith(start));
+  const [longest] = matches.sort((a, b) => b.length - a.length);
+  return layers.findIndex((layer) => [layer].flat().includes(longest));
 }

@@ -33,6 +33,7 @@ const PURE = {
   "effects/embedded/mod.ts": "export {};",
   "effects/history/mod.ts": "export {};",
   "effects/recorder/mod.ts": "export {};",
+  "effects/logs/mod.ts": "export {};",
   "effects/checks/mod.ts": "export {};",
   "effects/recording/mod.ts": "export {};",
   "effects/describe/sentence.ts": "export {};",

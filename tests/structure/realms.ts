@@ -8,7 +8,7 @@ const BUILT_IN =
 /** The command and the viewer's page are programs, which no test runner loads. */
 const EXEMPT = /^(cli\/|replay\/viewer\/|base\/realm\.ts)/;
 /** These parsers get text, so they have created every map that they see. */
-const PARSERS = "replay/message_log/formats/foreign/";
+const PARSERS = "logs/foreign/formats/";
 
 const plugin: Deno.lint.Plugin = {
   name: "realms",

@@ -15,6 +15,7 @@ const SHARED_AREAS: Readonly<Record<string, Area>> = {
   describe: "replay",
   recording: "replay",
   checks: "replay",
+  logs: "replay",
   conformance: "replay",
 };
 

@@ -3,9 +3,7 @@
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { type LogSource, replayLogs } from "../../replay/message_log/read_log.ts";
-import type { ReadLogOptions } from "../../replay/message_log/stages.ts";
-import type { HooksFor, ReplayedLog } from "../../replay/message_log/replay_files.ts";
+import { type HooksFor, type LogSource, type ReadLogOptions, type ReplayedLog, replayLogs } from "../../logs/mod.ts";
 import { sizeOf } from "../../replay/open/open_recordings.ts";
 import { readLines } from "../../base/input/reader.ts";
 import { attempt, type Problem } from "../../base/problem.ts";

@@ -4,14 +4,16 @@ import type { Node } from "../../../core/node.ts";
 import { many } from "../../describe/describe.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
 import { describeNode } from "../../replay/explain/step.ts";
-import type { Joining } from "../../replay/message_log/check/checked_log.ts";
 import {
+  describeReport,
+  describeSkippedRules,
   type EventSample,
+  type Joining,
+  type LogReport,
   type LogSummary,
   MAX_FOLDED_LINES,
   type NotableEvent,
-} from "../../replay/message_log/report/log_summary.ts";
-import { describeReport, describeSkippedRules, type LogReport } from "../../replay/message_log/report/report.ts";
+} from "../../logs/mod.ts";
 import { summaryToJson } from "../../describe/run_summary.ts";
 import { listInWords } from "../../base/words.ts";
 import { formatNumber } from "./replay_statistics.ts";

@@ -24,10 +24,8 @@ import {
 } from "../../replay/explain/logged.ts";
 import { explainRange } from "../../replay/explain/time_range.ts";
 import { findingsOf } from "../../replay/findings/findings_of.ts";
-import type { CheckedGroup, LogStory } from "../../replay/message_log/check/checked_log.ts";
-import type { Hint } from "../../replay/message_log/events/log_event.ts";
-import { describeReport, type LogReport } from "../../replay/message_log/report/report.ts";
-import { findingsBehind } from "../../replay/message_log/translate.ts";
+import { type CheckedGroup, describeReport, type Hint, type LogReport, type LogStory } from "../../logs/mod.ts";
+import { findingsBehind } from "../../replay/open/translate_log.ts";
 import { classifyPath } from "../../replay/open/find_recordings.ts";
 import { findSkippedLogs } from "../../replay/open/log_files.ts";
 import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";

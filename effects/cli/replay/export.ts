@@ -5,7 +5,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { sequenceDiagram } from "../../replay/explain/mermaid.ts";
-import { withLoggedTimes } from "../../replay/message_log/translate.ts";
+import { withLoggedTimes } from "../../replay/open/translate_log.ts";
 import type { NodeRecording } from "../../replay/open/read_recordings.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../base/input/bad_input.ts";

@@ -12,7 +12,7 @@ import { EditError, forkRun } from "../../replay/edit/fork.ts";
 import { DEFAULT_MAX_STEPS } from "../../replay/edit/fork_simulation.ts";
 import { eventsOfFork, runsOfFork } from "../../replay/edit/fork_runs.ts";
 import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeline.ts";
-import { decodeAnyMessage } from "../../replay/message_log/formats/native/any_message.ts";
+import { decodeAnyMessage } from "../../logs/mod.ts";
 import { linesOfRuns, type Reducer, type Run } from "../../recording/mod.ts";
 import { many } from "../../describe/describe.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";

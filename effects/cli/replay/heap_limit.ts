@@ -5,7 +5,7 @@
 // collection changes process-wide state, so the library does not do it.
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { MAX_SAVED_LINE_CHARS } from "../../replay/message_log/lines/saved_log.ts";
+import { MAX_SAVED_LINE_CHARS } from "../../logs/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 
 const MIB = 2 ** 20;

@@ -4,9 +4,8 @@ import { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "..
 import type { RunEvent } from "../../replay/edit/run_events.ts";
 import { type LogStyle, writeLog } from "../../replay/edit/write_log.ts";
 import { linesOfWholeRun, type TimedDisruption, type WholeRunEvent } from "../../recorder/mod.ts";
-import type { Findings } from "../../replay/message_log/report/findings.ts";
-import { findingsIn } from "../../replay/message_log/read_log.ts";
-import { findingsBehind } from "../../replay/message_log/translate.ts";
+import { type Findings, findingsIn } from "../../logs/mod.ts";
+import { findingsBehind } from "../../replay/open/translate_log.ts";
 import type { NodeRecording } from "../../replay/open/read_recordings.ts";
 import { laterRun } from "../../replay/timeline/index/runs.ts";
 import type { Timeline } from "../../replay/timeline/timeline.ts";

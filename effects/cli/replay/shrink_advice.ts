@@ -1,9 +1,7 @@
 // The last line of `shrink`: which test can show that the mistake in a log is fixed.
 import { eventsOfLog } from "../../replay/edit/run_events.ts";
 import type { Target } from "../../replay/edit/target.ts";
-import type { Findings } from "../../replay/message_log/report/findings.ts";
-import { isFaultOfMachine } from "../../replay/message_log/report/machine_faults.ts";
-import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
+import { type Findings, isFaultOfMachine, type Observation } from "../../logs/mod.ts";
 import { isPeerType } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
 

@@ -1,7 +1,6 @@
 // The last line of `replay`, and the exit code that goes with it.
 import { many } from "../../describe/describe.ts";
-import type { Omission } from "../../replay/message_log/events/notes.ts";
-import type { LogReport, VerdictCause } from "../../replay/message_log/report/report.ts";
+import type { LogReport, Omission, VerdictCause } from "../../logs/mod.ts";
 import type { SkippedFile } from "../../replay/open/read_recordings.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { escapeControls } from "../../base/logging/writers.ts";

@@ -3,7 +3,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { linesOfSentences } from "../../describe/sentence.ts";
-import { describeReport } from "../../replay/message_log/report/report.ts";
+import { describeReport } from "../../logs/mod.ts";
 import { findRecordings } from "../../replay/open/find_recordings.ts";
 import type { OpenRecording } from "../../replay/open/open_recordings.ts";
 import { foreignLogOf, type FoundRecording, reportsOf } from "../../replay/open/read_recordings.ts";

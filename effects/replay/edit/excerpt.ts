@@ -5,18 +5,20 @@ import { groupBy } from "../../base/group_by.ts";
 import { attempt } from "../../base/problem.ts";
 import { describeViolation } from "../../checks/mod.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
-import { detached } from "../message_log/events/log_event.ts";
-import { RECORDED_HEADER } from "../message_log/formats/native/log_line.ts";
-import { replayLogs } from "../message_log/read_log.ts";
-import { asCollectedLine, asPlainLine } from "../message_log/lines/save_line.ts";
-import { plainLine, type SavedLine } from "../message_log/lines/saved_line.ts";
 import {
+  asCollectedLine,
+  asPlainLine,
+  detached,
   type LogSource,
   MAX_SAVED_LINE_CHARS,
   type Passes,
+  plainLine,
+  RECORDED_HEADER,
+  replayLogs,
   runPasses,
+  type SavedLine,
   type SavedLog,
-} from "../message_log/lines/saved_log.ts";
+} from "../../logs/mod.ts";
 import { partsOf, type Tries } from "../../base/collections/minimize.ts";
 import { eventsOfLog } from "./run_events.ts";
 import { scenarioOf, wasSent } from "./scenario/scenario.ts";

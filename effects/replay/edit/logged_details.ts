@@ -3,9 +3,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import type { Findings } from "../message_log/report/findings.ts";
-import { isJustStarted } from "../message_log/fold/host_contract/watcher.ts";
-import type { AppliedCommand } from "../message_log/events/log_event.ts";
+import { type AppliedCommand, type Findings, isJustStarted } from "../../logs/mod.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { nodeOf, type RunEvent } from "./run_events.ts";
 

@@ -13,7 +13,7 @@ import type { HardState, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { start } from "../../../core/start.ts";
 import { idsOf } from "../../host/pure_host.ts";
-import { hasSameMembers } from "../message_log/fold/host_contract/membership.ts";
+import { hasSameMembers } from "../../logs/mod.ts";
 import { indexAt, type Mark, markOf } from "./mark.ts";
 
 /** What a correct disk holds after some writes. It is never compacted, except by a received snapshot. */

@@ -3,9 +3,15 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Tick } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { AppliedCommand, Events } from "../message_log/events/log_event.ts";
-import { kindOfState, LogFold, type LogStep, type StateKind } from "../message_log/fold/log_fold.ts";
-import type { DiskMode } from "../message_log/formats/native/log_line.ts";
+import {
+  type AppliedCommand,
+  type DiskMode,
+  type Events,
+  kindOfState,
+  LogFold,
+  type LogStep,
+  type StateKind,
+} from "../../logs/mod.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import { jumpsOf } from "../timeline/packed_timeline.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";

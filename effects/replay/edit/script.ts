@@ -8,7 +8,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { differencesOf } from "../../describe/difference.ts";
-import { hasSameMembers } from "../message_log/fold/host_contract/membership.ts";
+import { hasSameMembers } from "../../logs/mod.ts";
 import { ForkedNode, messageKey, type Write } from "./forked_node.ts";
 import { type Origin, RecordedHosts, repeatState } from "./recorded_hosts.ts";
 import { FROM_DURABLE_DISK, recover } from "./recovery.ts";

@@ -1,7 +1,5 @@
 // What `shrink` keeps of a message log if it is given no property: the first findings of `replay`.
-import type { CheckedGroup } from "../message_log/check/checked_log.ts";
-import type { Findings, ReportedViolation } from "../message_log/report/findings.ts";
-import { type HostHint, isHostHint } from "../message_log/fold/host_contract/host_check.ts";
+import { type CheckedGroup, type Findings, type HostHint, isHostHint, type ReportedViolation } from "../../logs/mod.ts";
 
 /** It has a violation, a hint, or both. */
 export interface Target {

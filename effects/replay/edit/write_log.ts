@@ -5,8 +5,7 @@ import type { Node } from "../../../core/node.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import { isEmpty } from "../message_log/parse/process_log.ts";
-import { MAX_TICKS } from "../message_log/formats/native/log_reader.ts";
+import { isEmpty, MAX_TICKS } from "../../logs/mod.ts";
 import { type LogTraits, LogWriter, Message } from "../../recorder/mod.ts";
 import { nodeOf, type RunEvent, type StateEvent, type StepEvent } from "./run_events.ts";
 

@@ -1,7 +1,7 @@
 // Recognizes archives. They are never read, because their files would run into each other.
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { isGzip } from "../../base/input/gzip.ts";
-import { contentHead } from "../message_log/classify/file_kind.ts";
+import { contentHead } from "./file_kind.ts";
 
 const ARCHIVE_NAME = /\.(?:tar|tar\.\w+|t[gbx]z2?|zip|7z|rar)$/i;
 /** Where a tar archive has its magic. */

@@ -7,13 +7,22 @@ import type { NodeId } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { describeOtherCompression } from "../../base/input/gzip.ts";
 import type { TextLinesOptions } from "../../base/input/text_lines.ts";
-import { type Generation, isCurrent, patternOf, rotationsIn } from "../message_log/lines/file_names.ts";
-import { type Opening, openingOf, opensAsNative, opensWithMessages } from "../message_log/classify/opening.ts";
-import { runPasses, SavedLog } from "../message_log/lines/saved_log.ts";
-import { hasLogHeader, kindOfFile } from "../message_log/classify/file_kind.ts";
+import {
+  type Generation,
+  isCurrent,
+  isStandaloneLog,
+  type Opening,
+  openingOf,
+  opensAsNative,
+  opensWithMessages,
+  patternOf,
+  rotationsIn,
+  runPasses,
+  SavedLog,
+} from "../../logs/mod.ts";
+import { hasLogHeader, kindOfFile } from "./file_kind.ts";
 import { LINK_NOT_FOLLOWED, type LogNames, logNamesIn, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
-import { isStandaloneLog } from "../message_log/classify/handwritten.ts";
 
 export interface FolderLogs {
   readonly files: readonly string[];

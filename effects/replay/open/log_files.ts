@@ -6,8 +6,8 @@ import { describeFileError } from "../../base/input/file_error.ts";
 import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
 import { MixedEncodings } from "../../base/input/text_decoder.ts";
 import { firstLinesOf, TextLines, type TextLinesOptions } from "../../base/input/text_lines.ts";
-import { LineRestorer } from "../message_log/lines/restore_lines.ts";
-import { contentHead } from "../message_log/classify/file_kind.ts";
+import { LineRestorer } from "../../logs/mod.ts";
+import { contentHead } from "./file_kind.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;

@@ -1,10 +1,8 @@
 // Adds the files with numbered lines to the logs of a directory, whatever their names are.
 import { readdir } from "node:fs/promises";
 import { describeOtherCompression } from "../../base/input/gzip.ts";
-import { hasMarker } from "../message_log/parse/numbered/numbered_files.ts";
-import { patternOf } from "../message_log/lines/file_names.ts";
-import { type LogSource, runPasses } from "../message_log/lines/saved_log.ts";
-import { contentHead } from "../message_log/classify/file_kind.ts";
+import { hasMarker, type LogSource, patternOf, runPasses } from "../../logs/mod.ts";
+import { contentHead } from "./file_kind.ts";
 import type { FolderLogs } from "./folder_logs.ts";
 import { isBinary, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";

@@ -2,10 +2,8 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { TextLinesOptions } from "../../base/input/text_lines.ts";
-import type { LogStory } from "../message_log/check/checked_log.ts";
-import type { LineBatches, LogSource, OpenLines } from "../message_log/read_log.ts";
-import type { LogReport } from "../message_log/report/report.ts";
-import { translateLogs } from "../message_log/translate.ts";
+import type { LineBatches, LogReport, LogSource, LogStory, OpenLines } from "../../logs/mod.ts";
+import { translateLogs } from "./translate_log.ts";
 import { readJsonLines, readRecording, type RecordingFile, type Records } from "../../recording/mod.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
 

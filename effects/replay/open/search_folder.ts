@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { groupBy } from "../../base/group_by.ts";
 import { readRecording, sequenceOf } from "../../recording/mod.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
-import { hasLogHeader, kindOfFile } from "../message_log/classify/file_kind.ts";
+import { hasLogHeader, kindOfFile } from "./file_kind.ts";
 import type { FoundRecording } from "./read_recordings.ts";
 
 /** The subdirectory of a data directory that `start` records into. */

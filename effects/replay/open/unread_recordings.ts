@@ -7,7 +7,7 @@ import { equalBytes } from "../../base/bytes.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
 import { FORMATS, startsWithMagic } from "../../wire/version.ts";
-import { contentHead } from "../message_log/classify/file_kind.ts";
+import { contentHead } from "./file_kind.ts";
 import { SEGMENT_SUFFIX, sequenceOf } from "../../recording/mod.ts";
 import { ARCHIVE, isArchive } from "./archives.ts";
 import { LINK_NOT_FOLLOWED } from "./log_files.ts";

@@ -11,9 +11,14 @@ import type { Node } from "../../../core/node.ts";
 import type { RoleName } from "../../../core/outbox.ts";
 import { becomeCandidate, becomeLeader } from "../../../core/roles.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { follower } from "../message_log/formats/foreign/illustration.ts";
-import type { LogEvent, NodeStatus } from "../message_log/events/log_event.ts";
-import { type CheckedGroup, hasFailed, type LogStory } from "../message_log/check/checked_log.ts";
+import {
+  type CheckedGroup,
+  follower,
+  hasFailed,
+  type LogEvent,
+  type LogStory,
+  type NodeStatus,
+} from "../../logs/mod.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { isNewer, lastEntry, type TracedStep } from "../../checks/mod.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";

@@ -2,7 +2,7 @@
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings } from "../explain/findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";
-import type { LogReport } from "../message_log/report/report.ts";
+import type { LogReport } from "../../logs/mod.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 export interface Diagnosis {

@@ -11,9 +11,7 @@ import {
   type Transit,
   until,
 } from "../../checks/mod.ts";
-import { possible } from "../../replay/message_log/check/hints/bugs.ts";
-import { evidenceOf } from "../../replay/message_log/events/notes.ts";
-import type { Hint } from "../../replay/message_log/events/log_event.ts";
+import { evidenceOf, type Hint, possible } from "../../logs/mod.ts";
 import type { Thrown } from "./cluster.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";

@@ -1,7 +1,6 @@
 // Finds the fields of Figure 2 that a message has under unknown names, and writes the line of code that names them.
 import * as E from "fp-ts/lib/Either.js";
-import { normalizeName } from "../../replay/message_log/formats/foreign/fields.ts";
-import { LATER_NAMES, NAMES, type Names } from "../../replay/message_log/formats/foreign/rpc_fields.ts";
+import { LATER_NAMES, NAMES, type Names, normalizeName } from "../../logs/mod.ts";
 import { isObject } from "../../json/struct.ts";
 
 export type Language = "go" | "javascript" | "python" | "rust" | "other";

@@ -2,11 +2,16 @@
 // reducer, which the host's author did not write.
 import { type FoundViolation, isCampaign, isFromLeader, NO_DIAGNOSIS, type Transit } from "../../checks/mod.ts";
 import { isObject } from "../../json/struct.ts";
-import { evidenceOf } from "../../replay/message_log/events/notes.ts";
-import type { HintFacts } from "../../replay/message_log/check/hints/hint_facts.ts";
-import type { Mistake } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
-import { breachOf, describeMistake, diagnoseMistake } from "../../replay/message_log/fold/host_contract/mistakes.ts";
-import { ERROR_TYPES, hintKindOf } from "../../replay/message_log/fold/host_contract/rules.ts";
+import {
+  breachOf,
+  describeMistake,
+  diagnoseMistake,
+  ERROR_TYPES,
+  evidenceOf,
+  type HintFacts,
+  hintKindOf,
+  type Mistake,
+} from "../../logs/mod.ts";
 import { entryTermsIn, findHostMistake, hasOverwrite } from "./host_evidence.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";

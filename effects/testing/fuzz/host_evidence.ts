@@ -14,8 +14,7 @@ import {
   type Transit,
 } from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import type { Quote } from "../../replay/message_log/events/notes.ts";
-import type { Observation } from "../../replay/message_log/fold/host_contract/mistake_facts.ts";
+import type { Observation, Quote } from "../../logs/mod.ts";
 import { lineOf, type ObservedRun } from "./observed_run.ts";
 
 export interface FoundMistake {

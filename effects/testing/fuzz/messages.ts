@@ -2,10 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
-import { isOwnDelivery } from "../../replay/message_log/formats/foreign/own_delivery.ts";
-import { ForeignReader } from "../../replay/message_log/formats/foreign/foreign_reader.ts";
-import { type Happened, isUnreadable } from "../../replay/message_log/events/log_event.ts";
-import type { RpcResponse } from "../../replay/message_log/events/logged_rpc.ts";
+import { ForeignReader, type Happened, isOwnDelivery, isUnreadable, type RpcResponse } from "../../logs/mod.ts";
 import type { Moment } from "./schedule.ts";
 
 function messageOf(happened: Happened | undefined): Message | null {

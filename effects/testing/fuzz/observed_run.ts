@@ -15,9 +15,7 @@ import {
   type Transit,
 } from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import { COMMAND } from "../../replay/message_log/formats/test_output/driven_run.ts";
-import { majorityOf } from "../../replay/message_log/check/hints/hint.ts";
-import type { RpcResponse } from "../../replay/message_log/events/logged_rpc.ts";
+import { COMMAND, majorityOf, type RpcResponse } from "../../logs/mod.ts";
 import type { Cluster } from "./cluster.ts";
 import { readable } from "./readable.ts";
 import type { Envelope } from "./transcript.ts";

@@ -1,5 +1,5 @@
 // Rewrites the lines of a report for people. The saved log keeps the messages as the nodes have encoded them.
-import { typeNameOf } from "../../replay/message_log/formats/foreign/raftpb.ts";
+import { typeNameOf } from "../../logs/mod.ts";
 import type { Cluster } from "./cluster.ts";
 
 /** Go encodes bytes as Base64. These begin with "cmd" or "state", as do the commands and snapshots of a run. */

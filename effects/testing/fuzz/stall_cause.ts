@@ -3,9 +3,7 @@
 // The finders of `replay` detect the stalls that show in the messages alone. `stall/` adds the facts that need the whole
 // run, and the stalls that show only if losses, proposals or applied commands are known. `hints/kinds.ts` words them all.
 import { type Cause, diagnose, isFromLeader, possibleIf, type Transit } from "../../checks/mod.ts";
-import type { FoundHint } from "../../replay/message_log/check/hints/hint_facts.ts";
-import { HANDLER_HINTS, hintOf } from "../../replay/message_log/check/hints/kinds.ts";
-import type { Hint } from "../../replay/message_log/events/log_event.ts";
+import { type FoundHint, HANDLER_HINTS, type Hint, hintOf } from "../../logs/mod.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { nodesInWords } from "../../base/words.ts";
 import type { Cluster } from "./cluster.ts";

@@ -2,11 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { causeIds, causeLine, describeDiagnosis, type GapKind, type SafetyRule } from "../../checks/mod.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
-import { withCauses } from "../../replay/message_log/report/causes.ts";
-import { describeGap } from "../../replay/message_log/report/describe_gap.ts";
-import type { Findings } from "../../replay/message_log/report/findings.ts";
-import { findingsIn } from "../../replay/message_log/read_log.ts";
-import { describeFindings } from "../../replay/message_log/report/report.ts";
+import { describeFindings, describeGap, type Findings, findingsIn, withCauses } from "../../logs/mod.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
 import { nodesInWords } from "../../base/words.ts";

@@ -1,9 +1,7 @@
 // Chooses the part of a message log that `rerun` repeats, and refuses a log that cannot test a host.
 import type { Bytes } from "../../../core/entry.ts";
-import type { Findings } from "../../replay/message_log/report/findings.ts";
-import type { HostHint } from "../../replay/message_log/fold/host_contract/host_check.ts";
+import { type Findings, type HostHint, type ScannedStep, scanWithFindings } from "../../logs/mod.ts";
 import { isSameState } from "../../recorder/mod.ts";
-import { type ScannedStep, scanWithFindings } from "../../replay/message_log/scan_log.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { hostHintsIn, NodeRun, type Trial } from "./node_run.ts";

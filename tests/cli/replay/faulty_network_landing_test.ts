@@ -2,9 +2,9 @@
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { seededRandom, SimulatedClock } from "../../../effects/mod.ts";
 import { memoryHostStorage, type RunningHost, startHost } from "../../../effects/host/mod.ts";
-import { recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { recordLog } from "../../../effects/logs/public.ts";
 import { TEXT_MACHINE } from "../../host/host_cluster.ts";
-import { saved } from "../../replay/message_log/recorded_runs.ts";
+import { saved } from "../../logs/recorded_runs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { run } from "./command_line.ts";
 

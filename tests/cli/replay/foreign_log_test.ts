@@ -1,10 +1,10 @@
 /** `explain` and the viewer's timeline say only what another implementation's log shows. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { replayLogs } from "../../../effects/replay/message_log/read_log.ts";
+import { replayLogs } from "../../../effects/logs/read_log.ts";
 import { buildLoggedTimeline } from "../../../effects/replay/timeline/logged_timeline.ts";
 import { eventsOf } from "../../../effects/replay/viewer/events.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
-import { elect, goTest, kv, staleVote } from "../../replay/message_log/tinykv_lines.ts";
+import { elect, goTest, kv, staleVote } from "../../logs/tinykv_lines.ts";
 import { ROOT, run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";

@@ -5,8 +5,8 @@ import { testsThatNeed } from "../../support/permissions.ts";
 import { ROOT, run } from "./command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest } from "../../support/tiers.ts";
-import { doubleVote, Processes } from "../../replay/message_log/processes.ts";
-import { saved } from "../../replay/message_log/recorded_runs.ts";
+import { doubleVote, Processes } from "../../logs/processes.ts";
+import { saved } from "../../logs/recorded_runs.ts";
 
 const test = testsThatNeed("read", "write");
 

@@ -1,8 +1,8 @@
 /** What `shrink` writes and says for each kind of input. */
 import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } from "@std/assert";
 import { pathToFileURL } from "node:url";
-import { type Files, saved, sharedFile } from "../../replay/message_log/recorded_runs.ts";
-import { storm, TimedCluster } from "../../replay/message_log/timed_runs.ts";
+import { type Files, saved, sharedFile } from "../../logs/recorded_runs.ts";
+import { storm, TimedCluster } from "../../logs/timed_runs.ts";
 import { shrunk } from "../../replay/shrink/shrunk_logs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { pathToFileURL } from "node:url";
 import type { HostMachine } from "../../../effects/host/mod.ts";
-import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../../effects/logs/public.ts";
 import { assertExplored, explore } from "../../../effects/testing/explore/mod.ts";
 import { simulate } from "../../../effects/testing/sim/simulate.ts";
 import { type Random, stateMachineOf } from "../../../mod.ts";

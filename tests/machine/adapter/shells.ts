@@ -1,6 +1,6 @@
 // Three simulated nodes of either shell, behind one interface.
 import { type HostMachine, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
-import { recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { recordLog } from "../../../effects/logs/public.ts";
 import * as raft from "../../../mod.ts";
 import { right } from "../../support/either.ts";
 

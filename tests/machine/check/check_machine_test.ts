@@ -2,7 +2,7 @@
 import { assertEquals, assertLess, assertMatch, assertStringIncludes, assertThrows } from "@std/assert";
 import type { HostMachine } from "../../../effects/host/mod.ts";
 import { segmentOf } from "../../../effects/machine/check/segments.ts";
-import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../../effects/logs/public.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { captureWarnings } from "../../host/sole_host.ts";
 import {

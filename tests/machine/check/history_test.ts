@@ -1,6 +1,6 @@
 // `checkMachine` with the options `history`, `withTime` and `previous`.
 import { assertEquals, assertLess, assertMatch, assertThrows } from "@std/assert";
-import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../../effects/logs/public.ts";
 import { type NodeHistory, stateMachineOf } from "../../../mod.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { captureWarnings } from "../../host/sole_host.ts";

@@ -53,7 +53,7 @@ Deno.test("checkMachine does not blame the snapshot for a random choice that it 
 });
 
 Deno.test("checkMachine warns if a global is frozen", async () => {
-  const program = `import { checkMachine } from "./effects/replay/message_log/mod.ts";
+  const program = `import { checkMachine } from "./effects/logs/public.ts";
     Object.freeze(Math);
     checkMachine({ initial: 0, apply: (sum, n) => [sum + n, null] }, { commands: [1] });`;
   assertMatch((await runDeno(["eval", program], { cwd: ROOT })).stderr, /could not vary Math\.random/);

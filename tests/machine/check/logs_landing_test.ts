@@ -1,9 +1,9 @@
 // `checkMachine` with the logs of real hosts, and the advice that leads to it.
 import { assert, assertEquals, assertGreater, assertMatch, assertThrows } from "@std/assert";
 import type { HostMachine } from "../../../effects/host/mod.ts";
-import { checkLog, checkMachine, recordLog } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog, checkMachine, recordLog } from "../../../effects/logs/public.ts";
 import { run as runCommand } from "../../cli/replay/command_line.ts";
-import { saved } from "../../replay/message_log/recorded_runs.ts";
+import { saved } from "../../logs/recorded_runs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
 import { HostCluster, TEXT_MACHINE, type TextOptions } from "../../host/host_cluster.ts";

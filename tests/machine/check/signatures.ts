@@ -2,7 +2,7 @@
 import { flow, pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import type { HostMachine, RunningHost } from "../../../effects/host/mod.ts";
-import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../../effects/logs/public.ts";
 import { type Codec, jsonCodec, type NodeHistory, type StateMachine, stateMachineOf } from "../../../mod.ts";
 
 type Equal<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;

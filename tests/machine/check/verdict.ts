@@ -1,4 +1,4 @@
-import { checkMachine } from "../../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../../effects/logs/public.ts";
 import { captureWarnings } from "../../host/sole_host.ts";
 
 /** "passes", or "warns: " or "fails: " and the text, in one line. */

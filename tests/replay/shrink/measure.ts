@@ -2,8 +2,8 @@
 //
 //   deno run -A tests/replay/shrink/measure.ts [SEED]
 import { fileURLToPath } from "node:url";
-import { checkFiles } from "../message_log/recorded_runs.ts";
-import { EXAMPLE_MISTAKES, type ExampleMistake, hostThat, storm } from "../message_log/timed_runs.ts";
+import { checkFiles } from "../../logs/recorded_runs.ts";
+import { EXAMPLE_MISTAKES, type ExampleMistake, hostThat, storm } from "../../logs/timed_runs.ts";
 import { hostHintOf } from "./shrunk_logs.ts";
 
 const CLI = fileURLToPath(new URL("../../../effects/cli.ts", import.meta.url));

@@ -10,8 +10,8 @@ import {
   recordRun,
   sharedFile,
   withLostEndings,
-} from "../message_log/recorded_runs.ts";
-import { COLLECTORS } from "../saved/forms.ts";
+} from "../../logs/recorded_runs.ts";
+import { COLLECTORS } from "../../logs/saved/forms.ts";
 import { assertOnlySentMessages, shrunk } from "./shrunk_logs.ts";
 
 const MAX_LINES = 72;

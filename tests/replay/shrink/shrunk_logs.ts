@@ -1,11 +1,11 @@
 // Runs `shrink` without a property, and asserts what it promises about every result.
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
-import { type LogReport, Message, scanLog } from "../../../effects/replay/message_log/mod.ts";
+import { type LogReport, Message, scanLog } from "../../../effects/logs/public.ts";
 import { run } from "../../cli/replay/command_line.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { right } from "../../support/either.ts";
-import { type Files, saved } from "../message_log/recorded_runs.ts";
+import { type Files, saved } from "../../logs/recorded_runs.ts";
 
 export type Found = Pick<LogReport, "hints" | "violations">;
 

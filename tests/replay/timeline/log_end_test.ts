@@ -1,6 +1,6 @@
 /** The last messages of a message log are matched like any others. */
 import { assertEquals } from "@std/assert";
-import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/open/translate_log.ts";
 import { buildTimeline } from "../../../effects/replay/mod.ts";
 import { createCluster } from "../../../effects/testing/cluster/mod.ts";
 import { right } from "../../support/either.ts";

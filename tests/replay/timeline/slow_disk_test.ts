@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/open/translate_log.ts";
 import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
 
 describe("a slow fsync on a follower", () => {

@@ -1,6 +1,6 @@
 /** The viewer shows the Go tests of a log one at a time. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { translateLogs } from "../../../effects/replay/message_log/translate.ts";
+import { translateLogs } from "../../../effects/replay/open/translate_log.ts";
 import { buildLoggedTimeline, storiesByTest } from "../../../effects/replay/timeline/logged_timeline.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { inFolder } from "../../support/directory.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
-import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog } from "../../../effects/logs/public.ts";
 import { framesOf, PRESETS } from "../../../effects/replay/viewer/playground/presets.ts";
 import { nextFrame, toDenoTest } from "../../../effects/replay/viewer/playground/run.ts";
 import { createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";

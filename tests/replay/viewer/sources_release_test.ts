@@ -56,7 +56,7 @@ Deno.test(inBrowser(
 Deno.test(
   inBrowser("a message log is shown regardless of its name or compression", (page) =>
     inFolder(async (folder) => {
-      const path = fileURLToPath(new URL("../message_log/by_hand.jsonl", import.meta.url));
+      const path = fileURLToPath(new URL("../../logs/by_hand.jsonl", import.meta.url));
       const file = await Deno.open(path);
       await Deno.writeFile(`${folder}/log`, file.readable.pipeThrough(new CompressionStream("gzip")));
       const [what, nodes] = await pageSummary(page, [path]);

@@ -1,7 +1,7 @@
 /** A long list of incidents leaves room for the verdict. */
 import { assertLessOrEqual } from "@std/assert";
 import { inFolder } from "../../support/directory.ts";
-import { RecordedHosts } from "../planted/recorded_hosts.ts";
+import { RecordedHosts } from "../../logs/planted/recorded_hosts.ts";
 import { inBrowser, serving } from "./browser.ts";
 
 async function logWithCrashes(): Promise<string> {

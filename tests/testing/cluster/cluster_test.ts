@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { proposeConfChange, step } from "../../../core/mod.ts";
-import { foldLog, Node } from "../../../effects/replay/message_log/mod.ts";
+import { foldLog, Node } from "../../../effects/logs/public.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { ClusterViolation, createCluster, type TestCluster } from "../../../effects/testing/cluster/mod.ts";
 import { times } from "../../support/times.ts";

@@ -1,6 +1,6 @@
 /** `fuzzRaft` shrinks and repeats a failure, explains an adapter's mistakes, and says what it could not check. */
 import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
-import { checkLog } from "../../../effects/replay/message_log/mod.ts";
+import { checkLog } from "../../../effects/logs/public.ts";
 import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { type FuzzOptions, fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";

@@ -1,5 +1,5 @@
 // The mistakes of a host that `fuzzRaft` finds, each with a seed that shows it and the breach that its report must name.
-import type { Breach } from "../../../effects/replay/message_log/fold/host_contract/rules.ts";
+import type { Breach } from "../../../effects/logs/fold/host_contract/rules.ts";
 import { type HostHabits, type Mistake, ownHost } from "./own_host.ts";
 import type { PlantedRow } from "./planted.ts";
 

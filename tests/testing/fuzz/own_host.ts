@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as raft from "../../../core/mod.ts";
-import { Message } from "../../../effects/replay/message_log/mod.ts";
+import { Message } from "../../../effects/logs/public.ts";
 import type { CompactingNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 
 export type Mistake =

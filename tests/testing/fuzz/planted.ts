@@ -1,7 +1,7 @@
 // Tests that `fuzzRaft` finds a planted bug, names its cause first, and prints no cause that the bug refutes.
 import { assertEquals } from "@std/assert";
-import { checkLog } from "../../../effects/replay/message_log/mod.ts";
-import { findingsIn } from "../../../effects/replay/message_log/read_log.ts";
+import { checkLog } from "../../../effects/logs/public.ts";
+import { findingsIn } from "../../../effects/logs/read_log.ts";
 import { causeIds } from "../../../effects/checks/diagnosis.ts";
 import { CAUSE_IDS, FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzSubject, type StageOptions, WARNINGS } from "../../../effects/testing/fuzz/fuzz_raft.ts";

@@ -1,8 +1,8 @@
 /** The causes of a stall follow its facts, also where the small Raft has no bug that produces them. */
 import { assertEquals } from "@std/assert";
 import { causeIds } from "../../../effects/checks/diagnosis.ts";
-import type { HintFacts } from "../../../effects/replay/message_log/check/hints/hint_facts.ts";
-import { hintOf } from "../../../effects/replay/message_log/check/hints/kinds.ts";
+import type { HintFacts } from "../../../effects/logs/check/hints/hint_facts.ts";
+import { hintOf } from "../../../effects/logs/check/hints/kinds.ts";
 
 type Rejections = HintFacts<"appends-rejected">;
 

@@ -93,7 +93,7 @@ releaseTest("a message that is added in seven files is encoded, recorded, replay
 
 const TABLE = "effects/wire/message_table.ts";
 const WIRE = "effects/wire/message.ts";
-const PACKER = "effects/replay/message_log/events/packed_events.ts";
+const PACKER = "effects/logs/events/packed_events.ts";
 const HASHES = ["effects/wire/message_keys.ts", "effects/recording/outbox_hash.ts"];
 const REPRESENTATIONS_TEST = "tests/wire/representations_test.ts";
 

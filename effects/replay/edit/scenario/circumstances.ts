@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Effect } from "../../../../core/outbox.ts";
-import { lineOf } from "../../message_log/fold/host_contract/host_check.ts";
+import { lineOf } from "../../../logs/mod.ts";
 import { nodeOf, type RunEvent, type StepEvent } from "../run_events.ts";
 import type { Target } from "../target.ts";
 

@@ -5,8 +5,7 @@
 // So the hint must come from the same recorded line, and its node must have been through the same things.
 import * as E from "fp-ts/lib/Either.js";
 import { step } from "../../../../core/step.ts";
-import { lineOf } from "../../message_log/fold/host_contract/host_check.ts";
-import { findingsIn } from "../../message_log/read_log.ts";
+import { findingsIn, lineOf } from "../../../logs/mod.ts";
 import type { Reducer } from "../../../recording/mod.ts";
 import type { Tries } from "../../../base/collections/minimize.ts";
 import { EVENTS_PER_CHECK, eventsOfLog, type RunEvent } from "../run_events.ts";

@@ -2,7 +2,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import { isGzip } from "../../../base/input/gzip.ts";
 import { TextLines, type TextLinesOptions } from "../../../base/input/text_lines.ts";
-import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../message_log/classify/content_kind.ts";
+import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../open/content_kind.ts";
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";
 

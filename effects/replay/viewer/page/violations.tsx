@@ -1,6 +1,6 @@
 // The safety report of a message log. Each violation and each line of evidence links to its step.
 import type { JSX } from "preact";
-import type { LogViolation } from "../../message_log/report/report.ts";
+import type { LogViolation } from "../../../logs/mod.ts";
 import { many } from "../../../describe/describe.ts";
 import { StepLink } from "./step_panel.tsx";
 import { branch } from "./store.ts";

@@ -4,10 +4,7 @@ import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../edit/fork_timeline.ts";
 import { buildTimeline } from "../../timeline/build_timeline.ts";
 import { MARKS, type Timeline, type TimelineError } from "../../timeline/timeline.ts";
-import { NoMessages } from "../../message_log/classify/choose_reader.ts";
-import { decodeAnyMessage } from "../../message_log/formats/native/any_message.ts";
-import type { NodeNames } from "../../message_log/events/log_event.ts";
-import type { LogReport } from "../../message_log/report/report.ts";
+import { decodeAnyMessage, type LogReport, type NodeNames, NoMessages } from "../../../logs/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { foreignLogOf } from "../../open/read_recordings.ts";
 import {

@@ -4,7 +4,7 @@
 // request until it is answered. So these checks read only scripted situations, in which nothing is late, and
 // they give a node time to react.
 import { type Cause, causeLine, describeDiagnosis, diagnose, type Diagnosis } from "../../../checks/mod.ts";
-import { possible } from "../../../replay/message_log/check/hints/bugs.ts";
+import { possible } from "../../../logs/mod.ts";
 import { readable } from "../readable.ts";
 import type { Sent, Traffic } from "./traffic.ts";
 

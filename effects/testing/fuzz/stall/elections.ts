@@ -10,7 +10,7 @@ import {
   type Transit,
 } from "../../../checks/mod.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
-import type { FoundHint, HintFacts } from "../../../replay/message_log/check/hints/hint_facts.ts";
+import type { FoundHint, HintFacts } from "../../../logs/mod.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { findIn, firstTimeoutOf, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_period.ts";
 

@@ -2,9 +2,7 @@
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Transit } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
-import { findFacts } from "../../../replay/message_log/check/hints/find_hints.ts";
-import type { FoundHint, HintFacts, HintKind } from "../../../replay/message_log/check/hints/hint_facts.ts";
-import type { LogEvent } from "../../../replay/message_log/events/log_event.ts";
+import { findFacts, type FoundHint, type HintFacts, type HintKind, type LogEvent } from "../../../logs/mod.ts";
 import type { ObservedRun } from "../observed_run.ts";
 
 /** A pattern counts once it has repeated this often. */

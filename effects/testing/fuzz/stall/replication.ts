@@ -4,7 +4,7 @@
 // Implementations count the commit index and the applied index from other bases than `prevLogIndex`. So an index is
 // behind only by more than one, which the proposals of a whole period make it.
 import { acknowledgedBy, hasArrived, highest, isFromLeader, isReplication, type Transit } from "../../../checks/mod.ts";
-import type { FoundHint, HintFacts } from "../../../replay/message_log/check/hints/hint_facts.ts";
+import type { FoundHint, HintFacts } from "../../../logs/mod.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { findIn, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_period.ts";
 

@@ -2,7 +2,7 @@
 import { assertEquals, assertGreater, assertLessOrEqual, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import * as t from "io-ts";
 import * as raft from "../../../../effects/mod.ts";
-import { checkMachine } from "../../../../effects/replay/message_log/mod.ts";
+import { checkMachine } from "../../../../effects/logs/public.ts";
 import { tempDirectory } from "../../../support/directory.ts";
 import { right } from "../../../support/either.ts";
 import { whileAdvancing } from "../../../support/time.ts";

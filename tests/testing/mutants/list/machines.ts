@@ -111,7 +111,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "check-machine-takes-uncommitted-entries",
     description: "A log's uncommitted entries count as commands.",
-    file: "effects/replay/message_log/committed_histories.ts",
+    file: "effects/logs/committed_histories.ts",
     find: "Math.min(commit, log.lastIndex)",
     replace: "log.lastIndex",
     ...caughtInMachine("checkMachine skips an entry", "check/logs_landing_test.ts"),

@@ -4,7 +4,7 @@ import type { Mutant } from "../mutant.ts";
 function caughtBy(test: string, file = "planted_landing_test.ts"): Pick<Mutant, "area" | "detector" | "expected"> {
   return {
     area: "shell",
-    detector: { by: "tests", file: `tests/replay/planted/${file}`, filter: test },
+    detector: { by: "tests", file: `tests/logs/planted/${file}`, filter: test },
     expected: [test],
   };
 }
@@ -13,7 +13,7 @@ export const REPORTS: readonly Mutant[] = [
   {
     name: "report-claims-lost-steps",
     description: "A message that nobody sent is blamed on missing lines, although the numbers show no gap.",
-    file: "effects/replay/message_log/check/unsent_messages.ts",
+    file: "effects/logs/check/unsent_messages.ts",
     find: "!isNumbered || hasLostNumbers",
     replace: "isNumbered || hasLostNumbers",
     ...caughtBy("an altered message is named"),
@@ -21,7 +21,7 @@ export const REPORTS: readonly Mutant[] = [
   {
     name: "report-separates-one-test",
     description: "Two recorders of one test pass as two parallel tests, which hides a lost storage.",
-    file: "effects/replay/message_log/runs/parallel_tests.ts",
+    file: "effects/logs/runs/parallel_tests.ts",
     find: "countTestsUpTo(tests, one.place.first) > i && ",
     replace: "",
     ...caughtBy("parallel tests do not pass if", "examples_landing_test.ts"),

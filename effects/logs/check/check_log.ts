@@ -1,0 +1,55 @@
+// Checks each section of a log, which is a test or a run, and collects the results.
+import type { NodeId } from "../../../core/entry.ts";
+import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { FilledSection } from "../foreign/join/sections.ts";
+import { checkGroup, hasAnythingToCheck } from "./check_group.ts";
+import { type CheckedGroup, checkedGroupOf, type CheckedLog, type ParsedLog } from "./checked_log.ts";
+import { checkForeignSection, hasMixedTests } from "../foreign/check/foreign_section.ts";
+import type { ReplayHooks } from "./group_options.ts";
+import { hintsOf, withReportedCauses } from "./rank_hints.ts";
+import { STRAY_VOTERS, withoutStrayVoters } from "./voter_statements.ts";
+
+export function checkEvents(log: ParsedLog, hooks: ReplayHooks): CheckedLog {
+  const notes = new Set<string>();
+  const selected = new Set<LoggedTest | null>(hooks.test === undefined ? [null, ...log.tests] : log.tests);
+  const sections = log.sections.filter(({ test }) => selected.has(test));
+  const checkSection = log.native === null ? checkForeignSection : checkNativeSection;
+  const groups = sections.flatMap((section) => checkSection(log, section, hooks, notes));
+  const nodes = new Map(groups.flatMap(({ result }) => [...result.nodes]));
+  return {
+    groups,
+    hints: [
+      ...withReportedCauses(hintsOf(groups, log.tests), log),
+      ...groups.flatMap(({ result, test }) => result.hints.map((hint) => ({ ...hint, test }))),
+    ],
+    hasMixedTests: sections.some((section) => hasMixedTests(log, section)),
+    notes: [...new Set([...notes, ...groups.flatMap(({ result }) => result.notes)])],
+    nodes,
+  };
+}
+
+/** A native log has no tests, and its headers name its nodes, so each of its sections is one group. */
+function checkNativeSection(
+  log: ParsedLog,
+  section: FilledSection,
+  hooks: ReplayHooks,
+  notes: Set<string>,
+): readonly CheckedGroup[] {
+  const nodes = [...new Set(log.native?.nodes)].sort((a, b) => a - b);
+  const events = withoutStrayVoters(section.events, nodes, log);
+  if (events !== section.events && nodes.length > 0) notes.add(STRAY_VOTERS);
+  if (!hasAnythingToCheck(events, nodes)) return [];
+  hooks.onRun?.();
+  const played = new Set<NodeId>();
+  const result = checkGroup(events, {
+    ...log,
+    ...hooks,
+    native: log.native && section.isOneLog ? { ...log.native, isJoined: false } : log.native,
+    gap: log.gap ?? section.gap ?? null,
+    unfolded: section.unfolded,
+    numbered: section.numbered,
+    allowsOutsiders: false,
+    played,
+  });
+  return [checkedGroupOf(log, { test: null, events, nodes, played, isUnit: false, driven: undefined, result })];
+}

@@ -1,0 +1,80 @@
+// Derives leaders, campaigns and votes from events. Logs show each of them in several ways: as a message that is sent or
+// delivered, as a node's report of its role, or as a remark.
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import { type LogEvent, messageOf, type RefusalReason } from "../../events/log_event.ts";
+import { isFromLeader } from "../../../../core/message_origin.ts";
+
+/** A leader's term, with the first event that shows it. */
+export interface Reign extends Pick<LogEvent, "at" | "line"> {
+  readonly leader: NodeId;
+  /** 0 if the line does not give it. */
+  readonly term: number;
+}
+
+export function leaderOf(event: LogEvent): Reign | null {
+  const { at, happened, line, node } = event;
+  const message = messageOf(event);
+  if (message !== null) return isFromLeader(message) ? { leader: message.from, term: message.term, line, at } : null;
+  const { role, term = 0, leader = 0 } = happened.kind === "status" ? happened.status : {};
+  return leader === 0 && role !== "leader" ? null : { leader: leader || node, term, line, at };
+}
+
+/** Extends a list of the leaders in the order of their terms. A late message of an earlier leader begins no reign. */
+export function addReign(reigns: Reign[], event: LogEvent): void {
+  const reign = leaderOf(event);
+  if (reign !== null && reign.term > (reigns.at(-1)?.term ?? 0)) reigns.push(reign);
+}
+
+export interface Campaign {
+  readonly candidate: NodeId;
+  /** 0 unless the event shows a campaign for real votes. */
+  readonly term: number;
+  /** How the event shows the campaign. Each sign appears at most once per campaign. */
+  readonly sign: string;
+  readonly request?: { readonly to: NodeId; readonly last: EntryId; readonly isDelivered: boolean };
+}
+
+export function campaignOf(event: LogEvent): Campaign | null {
+  const { happened, node } = event;
+  const message = messageOf(event);
+  const isDelivered = happened.kind === "message";
+  if (message?.type === "RequestVote" || message?.type === "RequestPreVote") {
+    const { from: candidate, last, to, type } = message;
+    const term = type === "RequestVote" ? message.term : 0;
+    return { candidate, term, sign: `${type} ${to} ${isDelivered}`, request: { to, last, isDelivered } };
+  }
+  if (happened.kind === "message" && happened.message.type === "Campaign") {
+    return { candidate: node, term: 0, sign: "timeout" };
+  }
+  // In a recorded log, a node's vote for itself shows a campaign even if no request arrives anywhere.
+  if (happened.kind === "message" && "granted" in happened.message && happened.message.from === node) {
+    return { candidate: node, term: 0, sign: `own ${happened.message.type}` };
+  }
+  if (happened.kind === "remark" && happened.remark.type === "refusedVote") {
+    return { candidate: happened.remark.peer, term: 0, sign: `refused by ${node}` };
+  }
+  const { role, term = 0 } = happened.kind === "status" ? happened.status : {};
+  if (role !== "candidate" && role !== "preCandidate") return null;
+  return { candidate: node, term: role === "candidate" ? term : 0, sign: role };
+}
+
+export interface Vote {
+  readonly voter: NodeId;
+  readonly candidate: NodeId;
+  /** 0 for a pre-vote, and if the line does not give it. */
+  readonly term: number;
+  readonly verdict: "granted" | "refused" | RefusalReason;
+  readonly isDelivered: boolean;
+}
+
+export function voteOf(event: LogEvent): Vote | null {
+  const { happened, node } = event;
+  if (happened.kind === "remark" && happened.remark.type === "refusedVote") {
+    return { voter: node, candidate: happened.remark.peer, term: 0, verdict: happened.remark.why, isDelivered: false };
+  }
+  const message = messageOf(event);
+  if (message?.type !== "RequestVoteResponse" && message?.type !== "RequestPreVoteResponse") return null;
+  const { from: voter, granted, to: candidate, type } = message;
+  const term = type === "RequestVoteResponse" ? message.term : 0;
+  return { voter, candidate, term, verdict: granted ? "granted" : "refused", isDelivered: happened.kind === "message" };
+}

@@ -1,0 +1,350 @@
+// Checks a native log. The reducer repeats its steps, so the messages are also compared with the reducer's, and the host
+// with its contract.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
+import { hasObjection } from "../join/holes.ts";
+import {
+  castVote,
+  changesMembership,
+  COMPLETE_LOG_RULES,
+  ElectionReview,
+  type FoundViolation,
+} from "../../checks/mod.ts";
+import { HostCheck } from "../fold/host_contract/host_check.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
+import { type GroupLeader, type GroupOptions, type GroupViolation, MAX_VIOLATIONS } from "./group_options.ts";
+import { JointRestart } from "./joint_restart.ts";
+import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
+import type { SurveyedEvents } from "./survey_events.ts";
+import type { LoggedState } from "../fold/log_fold.ts";
+import { LostSteps } from "../fold/host_contract/lost_steps.ts";
+import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
+import { describeStray } from "./describe_stray.ts";
+import { UnsentMessages, withOriginal, withStrayAsReason } from "./unsent_messages.ts";
+
+type NativeOptions = GroupOptions & { readonly native: NonNullable<GroupOptions["native"]> };
+
+export class NativeCheck extends RuleCheck {
+  readonly jointRestart: JointRestart = new JointRestart();
+  readonly #native: NativeOptions["native"];
+  readonly #recordingEnds: SurveyedEvents["recordingEnds"];
+  readonly #reducerCheck: ReducerCheck;
+  readonly #hostCheck: HostCheck | null;
+  readonly #deployment: DeploymentCheck | null;
+  readonly #lostSteps: LostSteps | null;
+  readonly #unsent: UnsentMessages;
+  /** The leaders that the reducer elects, whether or not a message of theirs arrives. */
+  readonly #elected: GroupLeader[] = [];
+  readonly #stepped = new Set<NodeId>();
+  #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
+  /** In a joined run, the highest term in which the log of each node has lost steps. */
+  readonly #lostStepTerms = new Map<NodeId, number>();
+  /** The nodes whose lost steps the report already accounts for. */
+  readonly #explained = new Set<NodeId>();
+  /** The latest line with a message from such a step. */
+  #unconfirmedLine = 0;
+  readonly #electionReview = new ElectionReview();
+
+  constructor(events: Events, options: NativeOptions, surveyed: SurveyedEvents) {
+    super(events, options, surveyed);
+    const { describeLine, native } = options;
+    const { recordingEnds, survey } = surveyed;
+    this.#native = native;
+    this.#recordingEnds = recordingEnds;
+    this.#unsent = new UnsentMessages(events, options);
+    this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);
+    this.#hostCheck = native.isRecorded ? new HostCheck(native.isJoined, this.#lostSteps) : null;
+    this.#deployment = native.isRecorded ? new DeploymentCheck() : null;
+    this.#reducerCheck = new ReducerCheck({
+      ...native,
+      isComplete: () => this.evidence.assumptions.complete,
+      receivers: survey.receivers,
+      mayBeLost: (_, line) => line === this.#unconfirmedLine,
+      explain: ({ from }, line) => this.#explainDifference(from, line),
+      sends: this.sends,
+      report: (violation) => this.report(violation),
+      // The replayed states of a recorded log are exact, unless it lacks lines.
+      note: (text) => native.isRecorded ? this.omit(text) : this.notes.push(text),
+      describeLine,
+    });
+  }
+
+  protected checkEvent(event: LogEvent): void {
+    const { happened, line } = event;
+    if (this.#native.isRecorded) this.jointRestart.take(event, this.nodes.get(event.node));
+    if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
+    if (happened.kind === "message") {
+      this.#takeDelivery(happened.message, line);
+      this.#checkOwnVote(happened.message, line);
+    } else if (happened.kind === "state") {
+      this.#checkRestart(happened, line);
+      this.#reducerCheck.started(happened.state, line);
+    }
+    if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
+    if (happened.kind === "state") {
+      this.#hostCheck?.started(happened.state, line, happened.isRepeated);
+      this.#deployment?.started(happened.state, happened.isRepeated);
+    }
+    this.#apply(event);
+  }
+
+  protected override trustsStates(): boolean {
+    return !this.#native.isStartAssumed && !this.#reducerCheck.hasWrongStart;
+  }
+
+  protected override report(violation: GroupViolation): void {
+    if (violation.facts.kind === "unsent-message") this.#unsent.addProven(violation.line);
+    super.report(violation);
+  }
+
+  override finish(applied: readonly FoundViolation[]): void {
+    const { violations } = this;
+    if (this.#native.isJoined) this.#review();
+    if (this.options.unfolded !== undefined) this.#checkUnfolded(this.options.unfolded);
+    if (violations.length === 0) this.#reducerCheck.noteUnproven();
+    if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
+    if (!this.#reducerCheck.hasWrongStart) this.hostHints = this.#hostCheck?.finish() ?? [];
+    this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
+    if (this.#deployment !== null) this.#finishDeployment(this.#deployment);
+    for (const node of this.#lostSteps?.doubted ?? []) {
+      this.omit(
+        node === this.duplicateId?.node
+          ? `Two processes seem to have run as node ${node} at once, so its restarts were not checked.`
+          : `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
+            "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.",
+      );
+    }
+    super.finish(applied);
+    this.#reportUnexplained();
+    if (this.#native.isRecorded) this.#traceStray();
+  }
+
+  #finishDeployment(deployment: DeploymentCheck): void {
+    this.shell = deployment.shell;
+    // The order of the lines may prove that one process has followed the other.
+    const found = deployment.duplicateId();
+    const isOrdered = this.options.isNumbered && !this.options.numbered?.unordered.has(found?.node ?? 0);
+    if (found !== null && !isOrdered) {
+      this.duplicateId = found;
+      this.deploymentHints = [hintOfDuplicateId(found)];
+    } else if (!this.hasLostSteps && !this.#reducerCheck.hasDifference && this.hostHints.length === 0) {
+      this.deploymentHints = deployment.shellHints();
+    }
+  }
+
+  #reportUnexplained(): void {
+    if (this.#unexplained === null || this.#reducerCheck.hasWrongStart) return;
+    const { line, message } = this.#unexplained;
+    if (this.#reducerCheck.isUnsent(message)) this.report(unsentMessageViolation(message, line));
+    this.violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** Shows the first stray message with the violation that it has caused, or else in a note. */
+  #traceStray(): void {
+    const { options: { describeLine, hasLostNumbers, isNumbered }, skippedRules, violations } = this;
+    const proven = this.#unsent.strayBehind(violations);
+    const stray = this.stray = proven ?? this.#unsent.firstUnexplained();
+    if (stray === undefined) return;
+    if (proven === undefined) this.omit(describeStray(stray, describeLine));
+    else {
+      const i = violations.findIndex(({ line }) => line >= stray.line);
+      if (i >= 0) violations[i] = withOriginal(violations[i], stray, describeLine);
+    }
+    if (!isNumbered || hasLostNumbers) return;
+    skippedRules.forEach((one, i) => skippedRules[i] = withStrayAsReason(one, stray));
+  }
+
+  /** Returns whether the report has a better explanation for an unsent message than omitted inputs. */
+  #explainDifference(sender: NodeId, line: number): boolean {
+    if (this.#unsent.addIfUnexplained(sender, line)) return true;
+    const mayBeExported = this.#native.isRecorded && this.#recordingEnds.has(sender) && this.#stepped.has(sender);
+    if (!mayBeExported || !this.#unsent.hasEnded(sender, line)) return false;
+    this.nodesWithLostSteps.push(sender);
+    this.omit(
+      `The recording of node ${sender} ends before it sends the message at ${this.options.describeLine(line)}. ` +
+        "A node that crashes or is still running may not have written its last steps.",
+    );
+    return true;
+  }
+
+  /** The order of concurrent events in a joined run is arbitrary, so a proof may be complete only at its end. */
+  #review(): void {
+    const { violations } = this;
+    this.#reducerCheck.review(this.evidence);
+    for (const found of this.#electionReview.finish(this.evidence)) {
+      if (!violations.some(({ line, rule }) => line === found.line && rule === found.rule)) this.report(found);
+    }
+    violations.sort((a, b) => a.line - b.line);
+  }
+
+  /** The rules that argue from no missing message need neither states nor an order. */
+  #checkUnfolded(events: Events): void {
+    if (events.length === 0) return;
+    this.skip(FOLD_RULES, { kind: "unfolded", line: events.get(0).line });
+    this.assume({ complete: false });
+    for (const event of events) {
+      const message = peerMessageOf(event);
+      if (message === null || this.violations.length >= MAX_VIOLATIONS) continue;
+      this.checkMessage(withChangesAsCommands(message), event.line);
+    }
+  }
+
+  /** Adds the leaders that share a term with another, but have shown in no message. */
+  #listRivalLeaders(): void {
+    const byTerm = groupBy([...this.leaders, ...this.#elected], ({ term }) => term);
+    const listed = new Set(this.leaders.map(({ node, term }) => `${node} ${term}`));
+    for (const one of this.#elected) {
+      if (listed.has(`${one.node} ${one.term}`) || !byTerm.get(one.term)?.some(({ node }) => node !== one.node)) {
+        continue;
+      }
+      listed.add(`${one.node} ${one.term}`);
+      this.leaders.push(one);
+    }
+    this.leaders.sort((a, b) => a.line - b.line);
+  }
+
+  #apply(event: LogEvent): void {
+    const steps = this.fold.take(event);
+    for (const step of steps) {
+      this.sends.add(step);
+      if (!this.#stepped.has(event.node)) {
+        this.#stepped.add(event.node);
+        this.#unsent.addFirstState(step.before);
+      }
+      this.#reducerCheck.stepped(step);
+      // A message of unknown origin may contradict a node whose host has made no mistake.
+      if (this.#unsent.hasUnexplained && isFromPeer(step.message) && hasObjection(step)) this.#hostCheck?.stop();
+      this.#hostCheck?.stepped(step);
+      this.#deployment?.stepped(step);
+      const { configuration, id, role, term } = step.after;
+      if (role === "leader" && step.before.role !== "leader") {
+        this.#elected.push({ term, node: id, line: step.line });
+      }
+      if (configuration !== step.before.configuration) {
+        this.majorities.addConfiguration(configuration);
+      }
+    }
+    const isExact = !this.#reducerCheck.hasWrongStart;
+    this.hasObjection ||= isExact && steps.some(hasObjection);
+    this.options.onEvent?.(event, steps, isExact);
+  }
+
+  #takeDelivery(message: Message, line: number): void {
+    if (!this.isChecked(message)) return;
+    const { isJoined } = this.#native;
+    this.#checkMerge(message, line);
+    this.checkDelivery(message, line, () => {
+      this.checkMessage(isJoined ? withChangesAsCommands(message) : message, line);
+      if (isJoined) this.#electionReview.add(this.evidence, message, line === this.#unconfirmedLine);
+      this.#reducerCheck.delivered(message, this.nodes.get(message.from), line);
+    });
+  }
+
+  /** A node that restarts may forget a campaign, so its requests prove no vote. Its own log shows when one is stored. */
+  #checkOwnVote(message: Message, line: number): void {
+    if (message.type !== "RequestVoteResponse" || message.from !== message.to) return;
+    const { from, term } = message;
+    if (!this.#native.isJoined || !this.survey.restarted.has(from)) return;
+    this.check(from, term, line, (evidence) => castVote(evidence, from, from, term));
+  }
+
+  /**
+   * A log that was merged from per-node recordings is complete only until a message appears that its sender's reducer has
+   * not sent: the recording has ended, or clocks are inexact. Whether that message is ever sent is decided by {@linkcode finish}.
+   */
+  #checkMerge(message: PeerMessage, line: number): void {
+    const end = this.#recordingEnds.get(message.from);
+    if (!this.evidence.assumptions.complete || end === undefined) return;
+    // Snapshots are not compared with the reducer's, but they too need an election.
+    const { role, term = 0 } = this.nodes.get(message.from) ?? {};
+    const isUnelected = message.type === "InstallSnapshot" &&
+      (term < message.term || (term === message.term && role === "candidate"));
+    if (!isUnelected && !this.#reducerCheck.isUnsent(message)) return;
+    if (line <= end) this.#unexplained = { message, line };
+    this.#noteMissingInputs(message.from, line);
+  }
+
+  /** A node that restarts with more than the log has given it lost the end of its recording. */
+  #checkRestart({ isRepeated, state }: LoggedState, line: number): void {
+    const { configuration, id, term } = state;
+    this.majorities.addConfiguration(configuration);
+    const before = this.#stepped.has(id) ? this.nodes.get(id) : undefined;
+    if (this.#native.isJoined) {
+      // Nodes that start from stored states together are covered by what the survey lets them inherit.
+      const hasMore = before === undefined ? term > 0 && this.#stepped.size > 0 : hasMoreThan(state, before);
+      if (!hasMore && !isRepeated) return;
+      this.#allowForLostSteps(id, term, line);
+      this.#noteLostSteps(id, this.#unsent.explainByRestart(id) ?? line);
+    } else if (before !== undefined && this.#recordingEnds.has(id) && this.evidence.assumptions.complete) {
+      if (hasMoreThan(state, before)) this.#noteMissingInputs(id, line);
+    }
+  }
+
+  #allowForUnconfirmed(event: LogEvent): void {
+    const message = peerMessageOf(event);
+    this.#unconfirmedLine = event.line;
+    if (message !== null) this.#lostSteps?.addSign(message.from, event.line);
+    if (message === null || message.type.includes("PreVote")) return;
+    const { from, term } = message;
+    this.#allowForLostSteps(from, term, event.line);
+    if (this.#explained.has(from)) return;
+    if (this.#hostCheck?.hasOldState || !this.#unsent.addIfUnexplained(from, event.line)) {
+      this.#noteLostSteps(from, event.line);
+    }
+  }
+
+  /** The steps that a killed process did not log may have held any vote or acknowledgement up to `term`. */
+  #allowForLostSteps(node: NodeId, term: number, line: number): void {
+    this.#lostSteps?.addSign(node, line);
+    // A gap may hold entries that no remaining message shows, so no credit can be computed for it.
+    if (this.options.numbered?.hasLostLines && this.evidence.assumptions.complete) {
+      this.assume({ complete: false });
+      this.skip(COMPLETE_LOG_RULES, { kind: "lostSteps", nodes: [node], line });
+    }
+    const earlier = this.#lostStepTerms.get(node);
+    if (earlier !== undefined && term <= earlier) return;
+    this.#lostStepTerms.set(node, term);
+    if (this.gap === null) this.evidence = this.survey.creditLostMessages(this.evidence, earlier ?? 0, term, node);
+  }
+
+  #noteLostSteps(node: NodeId, line: number): void {
+    if (this.#explained.has(node)) return;
+    this.#explained.add(node);
+    // The report says where such steps are.
+    if (
+      this.options.hasLostNumbers ||
+      this.options.unfolded?.some((event) => event.node === node)
+    ) return;
+    // A host that steps old states forgets steps that its log has.
+    if (this.#hostCheck?.hasOldState) return;
+    this.nodesWithLostSteps.push(node);
+    this.omit(
+      `The log of node ${node} lacks some steps, as ${this.options.describeLine(line)} is the first to show. ` +
+        "They are assumed to be correct. To lose none when a process is killed, write each line before step returns. " +
+        "After a pod has restarted, put the output of kubectl logs --previous first.",
+    );
+  }
+
+  #noteMissingInputs(node: NodeId, line: number): void {
+    this.assume({ complete: false });
+    this.skip(COMPLETE_LOG_RULES, { kind: "missingInputs", nodes: [node], line });
+  }
+}
+
+/** The checker skips the data of membership changes, which other logs print in several ways. `recordLog` has one way. */
+function withChangesAsCommands(message: PeerMessage): PeerMessage {
+  if (message.type !== "Append" || !changesMembership(message)) return message;
+  return { ...message, entries: message.entries.map((entry) => ({ ...entry, type: "normal" })) };
+}
+
+/** Whether a restarted node has an entry or a commit index that it did not have `before`. */
+function hasMoreThan({ commit, log: { last } }: Node, before: Node): boolean {
+  // A crash may also bring back entries that an unfinished write had replaced.
+  const hadEntry = before.log.matches(last.index, last.term) || last.term < before.log.last.term ||
+    last.index <= before.commit;
+  return !hadEntry || commit > before.commit;
+}

@@ -1,0 +1,269 @@
+// Applies the safety rules to the messages of one group, and collects the violations. `native_check.ts` and
+// `foreign_check.ts` extend it with the events and the gaps of their kind of log.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { step as coreStep } from "../../../core/step.ts";
+import {
+  type CheckResult,
+  checkWithVoters,
+  COMPLETE_LOG_RULES,
+  describeViolation,
+  type Deviation,
+  type Evidence,
+  type FoundViolation,
+  type Gap,
+  MAJORITY_RULES,
+  nodeFacts,
+  type SafetyRule,
+  type SkippedRules,
+  type Survey,
+  withQuickCampaigns,
+} from "../../checks/mod.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
+import { addressed } from "../../describe/describe.ts";
+import { Majorities } from "./majorities.ts";
+import { isStatement } from "../events/statements.ts";
+import { FORMATS } from "../events/format_traits.ts";
+import type { Events, Hint, LogEvent } from "../events/log_event.ts";
+import { LogFold } from "../fold/log_fold.ts";
+import { LatestSends } from "./reducer_check.ts";
+import {
+  type GroupLeader,
+  type GroupOptions,
+  type GroupResult,
+  type GroupViolation,
+  MAX_VIOLATIONS,
+  withStatements,
+} from "./group_options.ts";
+import type { SurveyedEvents } from "./survey_events.ts";
+
+/** The rules that need to know exactly what each follower has acknowledged. */
+const FOLLOWER_RULES = COMPLETE_LOG_RULES.filter((rule) => !MAJORITY_RULES.includes(rule));
+
+/** The rules that cannot be checked where a log of `recordLog` has no header. */
+export const FOLD_RULES: readonly SafetyRule[] = [...COMPLETE_LOG_RULES, "contradicts-reducer", "invariant"];
+
+const STATE_THE_START = " If the nodes start empty, print the line `raftfold: voters A B C` before the first message.";
+
+export abstract class RuleCheck implements GroupResult {
+  readonly gap: Gap | null;
+  readonly violations: GroupViolation[] = [];
+  readonly deviations: Deviation[] = [];
+  readonly hints: Hint[] = [];
+  hostHints: readonly Hint[] = [];
+  deploymentHints: readonly Hint[] = [];
+  shell: GroupResult["shell"];
+  duplicateId: GroupResult["duplicateId"];
+  readonly leaders: GroupLeader[] = [];
+  readonly skippedRules: SkippedRules[] = [];
+  readonly notes: string[] = [];
+  readonly omissions: string[] = [];
+  hasObjection = false;
+  hasLostSteps: boolean;
+  readonly nodesWithLostSteps: NodeId[] = [];
+  stray: GroupResult["stray"];
+  protected readonly options: GroupOptions;
+  protected readonly survey: Survey;
+  protected readonly majorities: Majorities;
+  protected readonly fold: LogFold;
+  protected readonly sends = new LatestSends();
+  protected evidence: Evidence;
+  readonly #surveyed: SurveyedEvents;
+  /** The violations that fewer voters would explain, each with the number of violations before it. */
+  readonly #doubted: (readonly [FoundViolation, number])[] = [];
+  readonly #reported = new Set<string>();
+  readonly #playedLines = new Set<number>();
+  #hasCreditedStart = false;
+  /** The peer message that is being checked. */
+  #current: PeerMessage | null = null;
+
+  constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
+    const { driven, exactTerms, format, native } = options;
+    const { followerGap, gap, survey, voters } = this.#surveyed = surveyed;
+    this.options = options;
+    this.hasLostSteps = options.hasLostNumbers ?? false;
+    this.survey = survey;
+    this.gap = gap;
+    const header = native === null ? undefined : voters;
+    const majorities = this.majorities = new Majorities(withStatements(events, options), survey, {
+      ...options,
+      header,
+      isRecorded: native?.isRecorded ?? false,
+    });
+    // A log that only states what is applied has no messages for these rules to miss.
+    if (events.every(isStatement)) {
+      this.notes.push("Where no message is logged, only the applied commands are compared.");
+    } else if (this.gap !== null) {
+      const lacksStates = this.gap.kind === "noHeader" || this.gap.kind === "noStepAfterHeader";
+      this.skip(lacksStates ? FOLD_RULES : COMPLETE_LOG_RULES, this.gap, true);
+    } else if (majorities.gap !== null) this.skip(MAJORITY_RULES, majorities.gap);
+    const evidence = survey.evidence(this.gap === null, exactTerms, majorities.voters);
+    this.evidence = {
+      ...evidence,
+      votersFor: majorities.votersFor,
+      // The reducer sends entries before they are durable, and `fuzz` may crash a node in between.
+      trustsAppends: !FORMATS[format].hidesLostAppends && !(format === "raftfold" && driven !== undefined),
+      checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
+    };
+    if (gap === null && followerGap !== null) this.skip(FOLLOWER_RULES, followerGap, true);
+    this.fold = new LogFold(native?.disk ?? "instant", options.step ?? withQuickCampaigns(coreStep));
+  }
+
+  get nodes(): ReadonlyMap<NodeId, Node> {
+    return this.fold.nodes;
+  }
+
+  get voters(): readonly NodeId[] | null {
+    return this.majorities.lastVoters;
+  }
+
+  take(event: LogEvent, position: number): void {
+    this.majorities.beforeEvent(event);
+    if (!isStatement(event)) this.checkEvent(event, position);
+    this.majorities.afterEvent(event);
+  }
+
+  finish(applied: readonly FoundViolation[]): void {
+    const { violations } = this;
+    // No set of voters makes a run correct that has such a violation anyway.
+    if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
+      for (const [found, at] of this.#doubted.toReversed()) {
+        violations.splice(at, 0, this.majorities.withAssumption(found));
+      }
+    } else if (this.#doubted.length > 0) this.hints.push(this.majorities.hintFor(this.#doubted[0][0]));
+    violations.push(...applied);
+    if (applied.length > 0 && !this.options.isReordered) violations.sort((a, b) => a.line - b.line);
+  }
+
+  protected abstract checkEvent(event: LogEvent, position: number): void;
+
+  /** Whether the nodes' first states are known to be the real ones. */
+  protected trustsStates(): boolean {
+    return false;
+  }
+
+  /** Weakens the evidence if lost lines may explain the violations. Returns whether it did so now. */
+  protected allowForLostLines(_found: readonly FoundViolation[]): boolean {
+    return false;
+  }
+
+  /** Whether something that the log shows about `node` excuses the violation. */
+  protected isExcused(_found: FoundViolation, _node: NodeId): boolean {
+    return false;
+  }
+
+  /** Whether a delivery must be checked. */
+  protected isChecked(message: Message): message is PeerMessage {
+    return isFromPeer(message) && this.violations.length < MAX_VIOLATIONS;
+  }
+
+  /** Runs the checks of one delivery, whose violations then say what the reducer does in the sender's place. */
+  protected checkDelivery(message: PeerMessage, line: number, checks: () => void): void {
+    if (this.options.played.has(message.from)) this.#playedLines.add(line);
+    this.#current = message;
+    checks();
+    this.#current = null;
+  }
+
+  protected checkMessage(message: PeerMessage, line: number): void {
+    this.check(message.from, message.term, line, (evidence) => checkWithVoters(evidence, message));
+  }
+
+  /** Runs a check of what `node` did in `term`. */
+  protected check(node: NodeId, term: number, line: number, check: (evidence: Evidence) => CheckResult): void {
+    const before = this.evidence;
+    const [after, violations] = check({ ...before, line });
+    if (
+      violations.length > 0 && (this.#creditMissingStart(violations, line, check) || this.allowForLostLines(violations))
+    ) {
+      return this.check(node, term, line, check);
+    }
+    this.evidence = after;
+    if (nodeFacts(after, node, term).hasLed && !nodeFacts(before, node, term).hasLed) {
+      this.leaders.push({ term, node, line });
+    }
+    for (const found of violations) {
+      const isMadeUp = [found, ...found.evidence].some(({ line }) => this.#playedLines.has(line));
+      if (FOLLOWER_RULES.includes(found.rule) && this.#skipIfDoubtful(found)) continue;
+      if (isMadeUp || this.isExcused(found, node)) continue;
+      const isDoubted = MAJORITY_RULES.includes(found.rule) &&
+        !check({ ...before, line, votersFor: this.majorities.fewestVotersFor })[1].some(({ rule }) =>
+          rule === found.rule
+        );
+      if (!isDoubted) this.report(this.majorities.withAssumption(found));
+      else if (this.#doubted.length < MAX_VIOLATIONS) this.#doubted.push([found, this.violations.length]);
+    }
+  }
+
+  /** Weakens the evidence once a violation may be due to missing first lines. Returns whether it did so now. */
+  #creditMissingStart(
+    found: readonly FoundViolation[],
+    line: number,
+    check: (evidence: Evidence) => CheckResult,
+  ): boolean {
+    if (this.#hasCreditedStart || !found.some(({ rule }) => COMPLETE_LOG_RULES.includes(rule))) return false;
+    const { describeLine, native } = this.options;
+    if (!this.survey.mayLackStart(this.trustsStates())) return false;
+    this.#hasCreditedStart = true;
+    this.evidence = this.survey.creditMissingStart(this.evidence);
+    const [, remaining] = check({ ...this.evidence, line });
+    const excused = found.find(({ rule }) => !remaining.some((one) => one.rule === rule));
+    if (excused !== undefined && !this.#playedLines.has(line)) {
+      const remedy = native === null ? STATE_THE_START : "";
+      this.omit(
+        `The log may lack its first lines. Otherwise ${describeLine(line)} would break the rule ${excused.rule}: ` +
+          `${describeViolation(excused.facts)}.${remedy}`,
+      );
+    }
+    return true;
+  }
+
+  /** Returns whether the acknowledgements behind a violation prove nothing. If so, the rule is listed as skipped. */
+  #skipIfDoubtful(found: FoundViolation): boolean {
+    const { doubtfulAcks, followerGap } = this.#surveyed;
+    if (followerGap !== null) return true;
+    const gap = [found, ...found.evidence].map(({ line }) => doubtfulAcks.get(line)).find(Boolean);
+    if (gap === undefined) return false;
+    if (!this.skippedRules.some(({ rules }) => rules.includes(found.rule))) this.skip([found.rule], gap);
+    return true;
+  }
+
+  protected assume(change: Partial<Evidence["assumptions"]>): void {
+    this.evidence = { ...this.evidence, assumptions: { ...this.evidence.assumptions, ...change } };
+  }
+
+  protected omit(note: string): void {
+    this.notes.push(note);
+    this.omissions.push(note);
+  }
+
+  protected skip(rules: readonly SafetyRule[], gap: Gap, isPartial: boolean = false): void {
+    this.skippedRules.push({ rules, gap, isPartial });
+  }
+
+  protected report(violation: GroupViolation): void {
+    const { violations } = this;
+    const text = this.options.names.inText(describeViolation(violation.facts));
+    // Retransmissions repeat a violation, and a broken rule says more than the contradiction that comes with it.
+    // In a joined run, it is chance whether the two share a line, so both are reported.
+    const isRedundant = violation.rule === "contradicts-reducer" && !this.options.native?.isJoined &&
+      violations.at(-1)?.line === violation.line;
+    if (isRedundant || this.#reported.has(text) || violations.length >= MAX_VIOLATIONS) return;
+    this.#reported.add(text);
+    const reducer = this.#current === null ? null : this.#describeAlternative(this.#current);
+    violations.push({ ...violation, ...reducer !== null && { reducer } });
+  }
+
+  #describeAlternative(logged: PeerMessage): string | null {
+    const sender = this.nodes.get(logged.from);
+    if (sender === undefined || !this.survey.receivers.has(sender.id)) return null;
+    const sent = this.sends.counterpart(logged)?.message;
+    if (sent !== undefined && addressed(sent) === addressed(logged)) return null;
+    // An illustration's state is a guess, so only its answer to the same request is worth showing.
+    const isAnswer = logged.type.endsWith("Response") && sent?.term === logged.term;
+    return isAnswer || this.options.native !== null
+      ? this.sends.describe(logged, sender, this.options.describeLine)
+      : null;
+  }
+}

@@ -1,0 +1,145 @@
+// Traces a stray message: one that a node of a recorded run receives, but that its sender's reducer has not produced.
+//
+// The check keeps only fingerprints of the sent messages, so this folds the sender's steps again to find the original.
+import type { Bytes, Entry } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import { isSameEntry } from "../../checks/entries.ts";
+import { type Difference, differencesOf } from "../../describe/difference.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
+import { MessageKeys } from "../../wire/message_keys.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import type { LogFold } from "../fold/log_fold.ts";
+import { dataDigestOf } from "../parse/process_log.ts";
+
+/** @ignore */
+export interface StrayMessage {
+  readonly message: PeerMessage;
+  readonly line: number;
+  /** Whether its sender may have sent it after the last line of one of its processes. */
+  readonly mayBeLost: boolean;
+  /** The most similar message that was sent on that link, and that did not arrive. */
+  readonly original: Original | null;
+}
+
+/** @ignore */
+export interface Original {
+  readonly message: PeerMessage;
+  /** The input that made the reducer send it. */
+  readonly line: number;
+  /** The first field that differs. */
+  readonly difference: FieldDifference;
+  /** Whether no other field differs, and no equal message has arrived. Otherwise the similarity may be chance. */
+  readonly isLikely: boolean;
+}
+
+/** @ignore */
+export interface FieldDifference extends Difference {
+  /** Set if the field is the data of an entry. */
+  readonly data?: { readonly sent: Bytes; readonly received: Bytes };
+}
+
+/** The equal messages on one link. */
+interface Copies {
+  readonly message: PeerMessage;
+  readonly line: number;
+  missing: number;
+  hasArrived: boolean;
+}
+
+/** Returns null if the delivered message was sent. `fold` must be unused. */
+export function traceStray(delivery: LogEvent, events: Events, fold: LogFold): StrayMessage | null {
+  const message = peerMessageOf(delivery);
+  if (message === null) return null;
+  const missing = missingOnLink(message, delivery.line, events, fold);
+  if (missing === null) return null;
+  // A host may omit an empty append, so its absence says little.
+  const candidates = missing.filter((copies) => !isEmptyAppend(copies.message) || isEmptyAppend(message)).map((
+    copies,
+  ) => ({ ...copies, differences: fieldDifferences(copies.message, message) }));
+  const distanceOf = ({ line }: Copies): number => Math.abs(line - delivery.line);
+  const closest = candidates.filter(({ differences }) => differences.length > 0)
+    .sort((a, b) => a.differences.length - b.differences.length || distanceOf(a) - distanceOf(b)).at(0);
+  return {
+    message,
+    line: delivery.line,
+    mayBeLost: delivery.isUnconfirmed === true,
+    original: closest === undefined ? null : {
+      message: closest.message,
+      line: closest.line,
+      difference: closest.differences[0],
+      isLikely: closest.differences.length === 1 && !closest.hasArrived && !isEmptyAppend(closest.message),
+    },
+  };
+}
+
+function isEmptyAppend(message: PeerMessage): boolean {
+  return message.type === "Append" && message.entries.length === 0;
+}
+
+/** Bounds the memory for a link that loses many messages. */
+const MAX_MISSING = 10_000;
+
+/** In a joined run, the original may be placed after the stray message. The search continues for this many lines. */
+const LOOKAHEAD_LINES = 4_096;
+
+/** The messages of the same type and link that are sent and do not arrive. Null if `stray` itself is sent before `line`. */
+function missingOnLink(stray: PeerMessage, line: number, events: Events, fold: LogFold): readonly Copies[] | null {
+  const keys = new MessageKeys();
+  const keyOf = (message: PeerMessage): number => keys.hashOf(message, message.to) + dataDigestOf(message);
+  const isOnLink = ({ from, to, type }: PeerMessage): boolean =>
+    type === stray.type && from === stray.from && to === stray.to;
+  const strayKey = keyOf(stray);
+  const inFlight = new Map<number, Copies>();
+  let lastArrival: number | undefined;
+  let lastLine = 0;
+  for (const event of events) {
+    if (event.line > line + LOOKAHEAD_LINES) break;
+    if (event.node === stray.to) lastLine = event.line;
+    const received = peerMessageOf(event);
+    if (received !== null && isOnLink(received)) {
+      lastArrival = keyOf(received);
+      const copies = inFlight.get(lastArrival);
+      if (copies !== undefined) copies.hasArrived = true;
+      if (copies !== undefined && --copies.missing === 0) inFlight.delete(lastArrival);
+    }
+    if (event.node !== stray.from) continue;
+    for (const { outbox } of fold.take(event)) {
+      forEachSent(outbox, (message) => {
+        if (!isFromPeer(message) || !isOnLink(message)) return;
+        const key = keyOf(message);
+        const hasArrived = key === lastArrival;
+        entryOf(inFlight, key, () => ({ message, line: event.line, missing: 0, hasArrived })).missing++;
+      });
+    }
+    if (event.line < line && inFlight.has(strayKey)) return null;
+    if (inFlight.size > MAX_MISSING) {
+      [...inFlight.keys()].slice(0, MAX_MISSING / 2).forEach((key) => inFlight.delete(key));
+    }
+  }
+  // What is sent after the receiver's last step had no chance to arrive.
+  return [...inFlight.values()].filter((copies) => copies.line < lastLine);
+}
+
+/** The entries of an append count as one field. */
+function fieldDifferences(sent: PeerMessage, received: PeerMessage): readonly FieldDifference[] {
+  if (sent.type !== "Append" || received.type !== "Append") return differencesOf(sent, received);
+  return [
+    ...differencesOf({ ...sent, entries: [] }, { ...received, entries: [] }),
+    ...entryDifferences(sent.entries, received.entries).slice(0, 1),
+  ];
+}
+
+/** How the first unequal pair of entries differs. */
+function entryDifferences(sent: readonly Entry[], received: readonly Entry[]): readonly FieldDifference[] {
+  if (sent.length !== received.length) return differencesOf(sent.length, received.length, "entries.length");
+  const i = sent.findIndex((entry, i) => !isSameEntry(entry, received[i]) || entry.size !== received[i].size);
+  if (i < 0) return [];
+  const expected = sent[i];
+  const actual = received[i];
+  // The size follows from the data, so the data comes first.
+  if (!isSameEntry(expected, { ...expected, data: actual.data })) {
+    return [{ path: `entries[${i}].data`, expected, actual, data: { sent: expected.data, received: actual.data } }];
+  }
+  return differencesOf(expected, { ...actual, data: expected.data }, `entries[${i}]`);
+}

@@ -1,0 +1,241 @@
+// Tests a state machine on given commands, on those of a message log, or on a node's history. The runs that find a fault
+// are in `effects/machine/check/`; start at `check_history.ts`.
+import type { Bytes } from "../../core/entry.ts";
+import { copyData } from "../machine/values/copy.ts";
+import { checkHistory } from "../machine/check/check_history.ts";
+import type { Given } from "../machine/check/copy.ts";
+import type { History, LoggedCommand } from "../machine/check/history.ts";
+import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../machine/machine_types.ts";
+import { type Replica, replicaOf } from "../machine/replica.ts";
+import { MACHINE, requireMachine } from "../machine/machine_option.ts";
+import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
+import { FUNCTION } from "../base/options/types.ts";
+import type { NodeHistory } from "../history/mod.ts";
+import { reasonOf } from "../base/problem.ts";
+import { chainOf, hasVersion } from "../machine/versions/chain.ts";
+import { type CheckResult, checkVersions } from "./check_versions.ts";
+import { committedHistories } from "./committed_histories.ts";
+
+/**
+ * Tests that replicas of a machine would neither differ nor stop. It needs no cluster and no permission.
+ *
+ * It applies the `commands`, or the committed ones of a message `log`, to several copies of the machine: with other
+ * clocks and random numbers, and after restoring snapshots. It compares their replies and states, and also compares the
+ * state with each snapshot in the log, and continues from that snapshot. It warns on the console about what it could not
+ * check. `view` selects the part of a state that is compared. Default: all of it. `previous` is the deployed machine,
+ * whose replies and states must not change.
+ *
+ * For a machine of `stateMachineOf`, pass the `history` of a real node, which `readHistory` returns, and the node's
+ * `withTime`. A machine of `defineMachine` applies each command with the version that was in force, and tries each `migrate`
+ * on the real state. See `docs/guides/service.md#turn-an-alarm-into-a-test`.
+ *
+ * ```ts
+ * import { assertEquals, assertThrows } from "@std/assert";
+ * import type { HostMachine } from "@raftfold/raftfold/host";
+ * import { checkMachine } from "@raftfold/raftfold/log";
+ *
+ * const sum: HostMachine<number, number, null> = { initial: 0, apply: (total, n) => [total + n, null] };
+ * assertEquals(checkMachine(sum, { commands: [1, 2, 3] }).state, 6);
+ *
+ * const dice: typeof sum = { initial: 0, apply: (total, n) => [total + n * Math.random(), null] };
+ * assertThrows(() => checkMachine(dice, { commands: [1, 2, 3] }), Error, "Math.random()");
+ *
+ * const capped: typeof sum = { initial: 0, apply: (total, n) => [Math.min(total + n, 5), null] };
+ * assertThrows(() => checkMachine(capped, { commands: [1, 2, 3], previous: sum }), Error, "commands[2]");
+ * ```
+ *
+ * @returns The final `state`, and the numbers of `commands` applied, of `restores` tried, and of the log's `snapshots`
+ * that were compared with the result of commands.
+ * @throws An error with the first faulty command, the difference and its likely cause. Also if there is no command.
+ */
+export function checkMachine<State, Command, Reply, Decoded = Command>(
+  machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
+  options:
+    & (
+      | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
+      | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
+      // With `withTime`, the commands need not have the fields that it adds.
+      | {
+        readonly commands: Iterable<NotInferred<Proposed<Command, Decoded>>>;
+        readonly log?: undefined;
+        readonly withTime: unknown;
+      }
+      | (
+        & { readonly history: NodeHistory; readonly commands?: undefined; readonly log?: undefined }
+        & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
+      )
+    )
+    & {
+      /** What `readHistory` returns. Any `commands` follow it, and get its last log time. Default: none. */
+      readonly history?: NodeHistory;
+      /** The function that the node passes to `stateMachineOf`. Default: `apply` gets the decoded command. */
+      readonly withTime?: (command: NotInferred<Decoded>, time: number) => NotInferred<Command>;
+      /** The deployed machine, whose replies and states must not change. Default: none. */
+      readonly previous?: PreviousMachine;
+      /** Selects the part of a state that is compared. Default: all of it. */
+      readonly view?: (state: State) => unknown;
+    },
+): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number };
+export function checkMachine(
+  untyped: object,
+  options: object,
+): { readonly state: unknown; readonly commands: number; readonly restores: number; readonly snapshots: number } {
+  const machine = untyped as Given["machine"];
+  requireMachine(machine);
+  const checked = checkOptions(options);
+  if (!hasVersion(machine) || checked.log !== undefined) return checkOneVersion(machine, checked);
+  const { commands, history = { snapshot: null, commands: [] }, previous, view, withTime } = checked;
+  const deployed = previous === undefined ? [] : chainOf(previous);
+  return checkVersions(machine, history, ({ history, isNewest, link }) => {
+    if (history.commands.length === 0 && !(isNewest && commands !== undefined)) return null;
+    return checkOneVersion(link.machine, {
+      history,
+      previous: deployed.find(({ version }) => version === link.version)?.machine,
+      ...isNewest ? { commands, view, withTime } : { withTime: link.machine.withTime ?? withTime },
+    });
+  });
+}
+
+function checkOneVersion(machine: Given["machine"], options: Options): CheckResult {
+  const { commands, history: stored, log, previous, view, withTime } = options;
+  const replica = startReplica(machine);
+  const histories = log === undefined
+    ? [historyOf(stored, encodeCommands(commands ?? [], replica, machine.commandCodec !== undefined))]
+    : committedHistories(log);
+
+  const results = histories.map((history) => {
+    if (history.start !== null) requireReadable(history.start, startReplica(machine));
+    const prepare: Given["prepare"] = withTime &&
+      ((command, position) => withTime(command, history.commands[position - 1].time ?? 0));
+    return checkHistory({ machine, view, history, prepare }, previous);
+  });
+  // A snapshot that precedes all commands says nothing about `apply`.
+  const snapshots = sum(
+    histories.flatMap(({ snapshots }) => [...snapshots].map(([position, { length }]) => position > 0 ? length : 0)),
+  );
+  const warnings = new Set(results.flatMap(({ warnings }) => warnings));
+  if (!results.some(({ changesState }) => changesState)) {
+    warnings.add(
+      `No command changed ${view === undefined ? "the state" : "view(state)"}. Pass commands that do. ` +
+        "If these should, apply may keep its data outside the state, or update it after an await.",
+    );
+  }
+  if (log !== undefined && snapshots === 0 && previous === undefined) {
+    warnings.add(
+      "The log has no snapshot after a command, so a changed apply would pass too. Record with a small snapshotEvery.",
+    );
+  }
+  for (const warning of warnings) console.warn(`raftfold: checkMachine passes with a warning. ${warning}`);
+  return {
+    state: results[results.length - 1].state,
+    commands: sum(histories.map(({ commands }) => commands.length)),
+    restores: sum(results.map(({ restores }) => restores)),
+    snapshots,
+  };
+}
+
+interface Options {
+  readonly commands?: Iterable<unknown>;
+  readonly history?: NodeHistory;
+  readonly log?: string | Bytes | Iterable<string>;
+  readonly previous?: Given["machine"];
+  readonly view?: Given["view"];
+  readonly withTime?: (command: unknown, time: number) => unknown;
+}
+
+const OPTIONS: OptionTable<Options> = {
+  commands: { name: "an array or another iterable", is: (value) => typeof value !== "string" && isIterable(value) },
+  history: { name: "the result of readHistory", is: isHistory },
+  log: { name: "the text, the bytes or the lines of a message log", is: isIterable },
+  previous: MACHINE,
+  view: FUNCTION,
+  withTime: FUNCTION,
+};
+
+function checkOptions(given: Options): Options {
+  if (isHistory(given?.log)) throw new TypeError("Pass the result of readHistory as the option history.");
+  const options = decodeOrThrow(given, OPTIONS);
+  const { commands, history, log, withTime } = options;
+  if ((commands === undefined && history === undefined) === (log === undefined)) {
+    throw new TypeError("Pass either the option commands or log. The option history may replace or precede commands.");
+  }
+  if (withTime !== undefined && log !== undefined) {
+    throw new TypeError("A message log has no log time. Pass withTime together with the option history or commands.");
+  }
+  return options;
+}
+
+function isHistory(value: unknown): boolean {
+  const { commands, snapshot } = Object(value);
+  const hasData = (part: unknown): boolean => ArrayBuffer.isView(Object(part).data);
+  return Array.isArray(commands) && commands.every(hasData) && (snapshot === null || hasData(snapshot));
+}
+
+function startReplica(machine: Given["machine"]): Replica {
+  try {
+    return replicaOf(machine);
+  } catch (cause) {
+    throw new Error(`The machine fails in its initial state: ${reasonOf(cause)}`, { cause });
+  }
+}
+
+function requireReadable({ data, index, node }: NonNullable<History["start"]>, replica: Replica): void {
+  try {
+    replica.restore(data);
+  } catch (cause) {
+    const owner = node === undefined ? "the node" : `node ${node}`;
+    throw new Error(
+      `The machine cannot restore the snapshot that ${owner} had at entry ${index}: ${reasonOf(cause)}`,
+      { cause },
+    );
+  }
+}
+
+/** One of the test's own commands. `given` is a copy of it, unless plain JSON has encoded it. */
+interface OwnCommand {
+  readonly data: Bytes;
+  readonly given: readonly [command: unknown] | null;
+}
+
+function encodeCommands(commands: Iterable<unknown>, replica: Replica, hasCodec: boolean): readonly OwnCommand[] {
+  return Array.from(commands, (command, i) => {
+    const given = hasCodec ? [copyData(command)] as const : null; // `apply` may update it in place
+    try {
+      return { data: replica.encode(command), given };
+    } catch (cause) {
+      throw new Error(`A node would refuse commands[${i}]: ${reasonOf(cause)}`, { cause });
+    }
+  });
+}
+
+/** The test's `own` commands follow those of the node, if there is one. */
+function historyOf(node: NodeHistory | undefined, own: readonly OwnCommand[]): History {
+  const { commands: logged = [], snapshot = null } = node ?? {};
+  if (logged.length + own.length === 0) {
+    throw new TypeError(
+      node === undefined
+        ? "commands must have at least one command, got none."
+        : "The history has no command. It is a backup, or the node has received none since its last snapshot. " +
+          "Add the option commands, or use a copy of another node's directory.",
+    );
+  }
+  const last: Omit<LoggedCommand, "data"> = logged.at(-1) ?? snapshot ?? { index: 0 };
+  const recorded = logged.length;
+  return {
+    start: snapshot,
+    commands: [...logged, ...own.map(({ data }, i) => ({ data, index: last.index + i + 1, time: last.time }))],
+    recorded,
+    originals: new Map(own.flatMap(({ given }, i) => given === null ? [] : [[recorded + i + 1, given[0]]])),
+    snapshots: new Map(),
+    nameOf: (position) =>
+      position <= recorded ? `entry ${logged[position - 1].index}` : `commands[${position - recorded - 1}]`,
+  };
+}
+
+function isIterable(value: unknown): value is Iterable<unknown> {
+  return Symbol.iterator in Object(value);
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, one) => total + one, 0);
+}

@@ -1,0 +1,31 @@
+// Recognizes the files that are logs of their own, although their names look like parts of a rotated log.
+import * as O from "fp-ts/lib/Option.js";
+import type { LogEvent } from "../events/log_event.ts";
+import { LogReader } from "../native/log_reader.ts";
+import type { Passes, SavedLog } from "../lines/saved_log.ts";
+import { type Opening, opensWithMessages } from "./opening.ts";
+
+/** Whether a file is a whole native log that `recordLog` did not write. It has a header, or only a single node. */
+export function* isWholeHandwrittenLog(log: SavedLog): Passes<boolean> {
+  const reader = new LogReader(log.name);
+  let mayBe = true;
+  yield* log.read((line) => {
+    const events = O.toNullable(O.tryCatch(() => reader.take(line.text, line)));
+    return mayBe &&= events !== null && !reader.isRecorded && !reader.lacksHeader &&
+      (reader.headers.length > 0 || !events.some(isHostReport));
+  });
+  return mayBe && reader.messages > 0;
+}
+
+function isHostReport({ happened }: LogEvent): boolean {
+  return happened.kind === "message" && ["Persisted", "Applied"].includes(happened.message.type);
+}
+
+/**
+ * Whether a file without a header is a log of its own, because `recordLog` has written none of the files in its
+ * `rotation`. Unlike `isWholeHandwrittenLog`, it needs only their first lines, so it suits the search of a directory.
+ */
+export function isStandaloneLog(opening: Opening, rotation: readonly { readonly opening: Opening }[]): boolean {
+  return opensWithMessages(opening) && opening.kind !== "header" &&
+    !rotation.some(({ opening }) => opening.isProgramOutput);
+}

@@ -1,0 +1,143 @@
+// Names the rules of the contract that a host has broken, from a log with every input of its nodes.
+import type { Node } from "../../../../core/node.ts";
+import { describeDiagnosis, type Diagnosis } from "../../../checks/mod.ts";
+import type { Hint } from "../../events/log_event.ts";
+import { evidenceOf } from "../../events/notes.ts";
+import { Membership } from "./membership.ts";
+import { breachOf, describeMistake, diagnoseMistake } from "./mistakes.ts";
+import { OverdueReports } from "./overdue.ts";
+import { RecentSteps } from "./recent_steps.ts";
+import { Restarts } from "./restarts.ts";
+import { hintKindOf } from "./rules.ts";
+import { Ticks } from "./ticks.ts";
+import { type Finding, type HostStep, isJustStarted, type Watcher } from "./watcher.ts";
+import { WrongReports } from "./wrong_reports.ts";
+import type { LostSteps } from "./lost_steps.ts";
+
+const MIN_LOST_STEPS = 10;
+/** The later mistakes usually follow from the first. */
+const MAX_HINTS = 3;
+
+/** A hint about the host, with the facts behind its words. */
+export interface HostHint extends Hint {
+  readonly finding: Finding;
+}
+
+export function isHostHint<A extends Hint>(hint: A): hint is A & HostHint {
+  return "finding" in hint;
+}
+
+export class HostCheck {
+  readonly #watchers: readonly Watcher[];
+  readonly #recent = new RecentSteps();
+  /** After this finding, the steps of the log no longer form one history. */
+  #oldState: Finding | null = null;
+  #isStopped = false;
+
+  /** `isJoined` means that the order of the steps was reconstructed from the logs of several processes. */
+  constructor(isJoined: boolean, readonly lostSteps: LostSteps | null = null) {
+    this.#watchers = [
+      new Restarts(isJoined, lostSteps),
+      new Membership(),
+      new WrongReports(),
+      new OverdueReports(),
+      new Ticks(),
+    ];
+  }
+
+  /** Whether the host has stepped an old state. Its later changes of state then do not show that lines are missing. */
+  get hasOldState(): boolean {
+    return this.#oldState !== null;
+  }
+
+  started(node: Node, line: number, isRepeated: boolean = false): void {
+    if (this.#isStopped) return;
+    const isResumed = isRepeated || !isJustStarted(node);
+    // An idle node returns to its earlier states, so one that follows a gap may look old.
+    if (!isRepeated && (isResumed || this.#isNeverKept(node))) this.#oldState = this.#findOldState(node, line);
+    if (this.#oldState !== null) return this.stop();
+    for (const watcher of this.#watchers) watcher.started(node, line, isResumed);
+  }
+
+  stepped(step: HostStep): void {
+    if (this.#isStopped) return;
+    this.#recent.add(step);
+    for (const watcher of this.#watchers) watcher.stepped(step);
+  }
+
+  /** Ignores the rest of the log, because the replayed states may no longer be the real ones. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** One hint for each mistake, in the order in which they began. */
+  finish(): readonly HostHint[] {
+    const findings = this.#oldState === null ? this.#watchers.flatMap((one) => one.finish()) : [this.#oldState];
+    const ordered = findings.filter((one) => !this.lostSteps?.explains(one)).sort((a, b) => lineOf(a) - lineOf(b));
+    const breaches = ordered.map(({ mistake }) => breachOf(mistake));
+    return ordered.flatMap((finding, i): readonly HostHint[] => {
+      const { mistake, quotes } = finding;
+      const breach = breaches[i];
+      if (breach === null || breaches.indexOf(breach) < i) return [];
+      const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseSubsequent(finding, ordered);
+      return [{
+        kind: hintKindOf(breach),
+        message: describeMistake(mistake),
+        evidence: evidenceOf(quotes),
+        cause: describeDiagnosis(diagnosis),
+        diagnosis,
+        finding,
+      }];
+    }).slice(0, MAX_HINTS);
+  }
+
+  /** If nothing else is wrong with a node that objects to a message, and the sender has no log, either may be at fault. */
+  #diagnoseFirst(mistake: Finding["mistake"]): Diagnosis {
+    const diagnosis = diagnoseMistake(mistake);
+    const peer = mistake.kind === "objection" ? mistake.peer : undefined;
+    if (peer === undefined || diagnosis.isProven || this.#recent.of(peer).length > 0) return diagnosis;
+    const text = `Without the log of node ${peer}, this check cannot tell whether the message was altered, or came ` +
+      "from a second cluster with the same ids.";
+    return { ...diagnosis, causes: [{ id: "origin-unknown", text }, ...diagnosis.causes] };
+  }
+
+  /** A host that ignores the node that `step` returns seems to restart after every step. */
+  #isNeverKept({ id }: Node): boolean {
+    const recent = this.#recent.of(id).slice(-MIN_LOST_STEPS);
+    return recent.length === MIN_LOST_STEPS &&
+      recent.every(({ before }, i) => isJustStarted(before) && before !== recent[i - 1]?.after);
+  }
+
+  #findOldState(node: Node, line: number): Finding | null {
+    const found = this.#recent.find(node);
+    if (found === null) return null;
+    const recent = this.#recent.of(node.id);
+    const lost = found.side === "before" ? found.step : recent.at(recent.indexOf(found.step) + 1);
+    if (lost === undefined) return null;
+    return {
+      mistake: { kind: "old-state", node: node.id, lostInput: lost.message.type },
+      quotes: [[lost.line, "the step that is lost"], [line, "the old state"]],
+    };
+  }
+}
+
+function diagnoseSubsequent(finding: Finding, all: readonly Finding[]): Diagnosis {
+  const diagnosis = diagnoseMistake(finding.mistake);
+  if (!followsFromEmptyRestart(finding, all)) return diagnosis;
+  const pointer = { id: "earlier-hint", text: "It probably follows from the empty restart. Fix that first." };
+  return { ...diagnosis, causes: [pointer, ...diagnosis.causes] };
+}
+
+/** A node that has restarted empty contradicts its leader's commit index, even if its host stores every entry. */
+function followsFromEmptyRestart(finding: Finding, all: readonly Finding[]): boolean {
+  const { mistake } = finding;
+  return mistake.kind === "objection" && mistake.type === "CommitBeyondLog" &&
+    all.some((one) =>
+      one.mistake.kind === "restarts-empty" && one.mistake.node === mistake.node && lineOf(one) < lineOf(finding)
+    );
+}
+
+/** The line at which a mistake begins to matter: the unanswered effect, or else the line that shows it. */
+export function lineOf({ quotes, since }: Finding): number {
+  return since ?? quotes[quotes.length - 1][0];
+}

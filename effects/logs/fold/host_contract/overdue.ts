@@ -1,0 +1,184 @@
+// Finds effects that a host never answers (rules 2 to 5 and 7).
+//
+// A slow disk looks like a forgotten report until the report arrives. So an effect counts only if it is still
+// unanswered at the end of the log, or if the node restarts and never gets a report of that kind at all.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import { listsMember } from "../../../../core/install_snapshot.ts";
+import type { Message, PeerMessage } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
+import type { Effect } from "../../../../core/outbox.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import type { Report } from "./mistake_facts.ts";
+import { REPORTS } from "./mistakes.ts";
+import { type Finding, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+
+/** These concern one peer of a leader, and end with its leadership. */
+const LEADER_REPORTS: readonly Report[] = ["newSnapshot", "snapshotStatus"];
+
+/** Only the oldest unanswered request is reported, so a host that never answers need not fill the memory. */
+const MAX_OPEN_REQUESTS = 1_000;
+
+interface Request {
+  readonly term: number;
+  /** The index that the report must reach, or the peer that it must name. */
+  readonly subject: number;
+  readonly line: number;
+  readonly tick: number;
+}
+
+/** One node between two starts. */
+interface Life {
+  node: Node;
+  ticks: number;
+  tickLine: number;
+  /** The unanswered requests, oldest first. */
+  readonly open: Map<Report, Request[]>;
+  /** The kinds of report that the node has had in any of its lives. */
+  readonly given: Set<Report>;
+}
+
+interface Overdue extends Pick<Life, "given"> {
+  readonly report: Report;
+  readonly finding: Finding;
+}
+
+export class OverdueReports implements Watcher {
+  readonly #lives = new Map<NodeId, Life>();
+  readonly #beforeRestarts: Overdue[] = [];
+
+  started(node: Node, line: number, isResumed: boolean): void {
+    const previous = this.#lives.get(node.id);
+    if (previous !== undefined) this.#beforeRestarts.push(...overdueIn(previous));
+    const life: Life = { node, ticks: 0, tickLine: 0, open: new Map(), given: previous?.given ?? new Set() };
+    this.#lives.set(node.id, life);
+    if (!isResumed && node.applied < node.commit) open(life, "applied", 0, node.commit, line);
+  }
+
+  stepped({ after, before, line, message, outbox }: HostStep): void {
+    const life = this.#lives.get(after.id);
+    if (life === undefined) return;
+    life.node = after;
+    if (message.type === "Tick") {
+      life.ticks = life.ticks + 1;
+      life.tickLine = line;
+    }
+    takeReport(life, message);
+    if (before.role === "leader" && after.role !== "leader") {
+      // A request that is already overdue shows the mistake, whatever follows.
+      this.#beforeRestarts.push(...overdueIn(life, LEADER_REPORTS));
+      for (const report of LEADER_REPORTS) life.open.delete(report);
+    }
+    for (const effect of outbox) takeEffect(life, effect, line);
+  }
+
+  finish(): readonly Finding[] {
+    const earlier = this.#beforeRestarts.filter(({ given, report }) => !given.has(report));
+    return [...earlier, ...[...this.#lives.values()].flatMap((life) => overdueIn(life))].map(({ finding }) => finding);
+  }
+}
+
+function takeReport(life: Life, message: Message): void {
+  switch (message.type) {
+    case "Persisted":
+      return closeUpTo(life, "persisted", message.term, message.last.index);
+    case "Applied":
+      return closeUpTo(life, "applied", 0, message.index);
+    case "SnapshotAvailable":
+      close(life, "newSnapshot", ({ subject }) => listsMember(message, subject));
+      return closeUpTo(life, "restored", 0, message.index);
+    case "SnapshotUnavailable":
+      return close(life, "restored", () => true);
+    case "SnapshotStatus":
+      return close(life, "snapshotStatus", ({ subject }) => subject === message.peer);
+    default: {
+      const report = "from" in message && message.from === message.to ? ownReportOf(message) : null;
+      if (report !== null && "from" in message) closeUpTo(life, report, message.term, indexOf(message));
+    }
+  }
+}
+
+function close(life: Life, report: Report, isAnswered: (request: Request) => boolean): void {
+  life.given.add(report);
+  const requests = life.open.get(report) ?? [];
+  if (LEADER_REPORTS.includes(report)) life.open.set(report, requests.filter((one) => !isAnswered(one)));
+  else while (requests.length > 0 && isAnswered(requests[0])) requests.shift();
+}
+
+/** A host may merge reports, so each one also answers the earlier requests. */
+function closeUpTo(life: Life, report: Report, term: number, index: number): void {
+  close(life, report, (one) => one.term < term || (one.term === term && one.subject <= index));
+}
+
+function takeEffect(life: Life, effect: Effect, line: number): void {
+  const openOnce = (report: Report, peer: NodeId): void => {
+    if (!life.open.get(report)?.some(({ subject }) => subject === peer)) open(life, report, 0, peer, line);
+  };
+  switch (effect.type) {
+    case "Persist":
+      if (O.isSome(effect.snapshot)) {
+        life.open.delete("applied");
+        life.open.delete("restored");
+      }
+      for (const message of effect.then) {
+        if (message.type === "Persisted") open(life, "persisted", message.term, message.last.index, line);
+        else if (message.to === message.from) {
+          const report = ownReportOf(message);
+          if (report !== null) open(life, report, message.term, indexOf(message), line);
+        }
+      }
+      return;
+    case "Apply":
+      return open(life, "applied", 0, effect.entries.at(-1)?.index ?? 0, line);
+    case "RestoreSnapshot":
+      return open(life, "restored", 0, effect.snapshot.index, line);
+    case "SnapshotWanted":
+      return openOnce("newSnapshot", effect.to);
+    case "Send":
+      if (effect.message.type === "InstallSnapshot") openOnce("snapshotStatus", effect.message.to);
+  }
+}
+
+function open(life: Life, report: Report, term: number, subject: number, line: number): void {
+  const requests = entryOf(life.open, report, (): Request[] => []);
+  let request = { term, subject, line, tick: life.ticks };
+  // The new request stands for those of the same tick, which bounds the list, and for those whose entries it replaces.
+  for (let last = requests.at(-1); last?.term === term && !LEADER_REPORTS.includes(report); last = requests.at(-1)) {
+    if (last.tick !== life.ticks && last.subject <= subject) break;
+    request = { ...last, subject };
+    requests.pop();
+  }
+  if (requests.length === MAX_OPEN_REQUESTS) requests.pop();
+  requests.push(request);
+}
+
+function ownReportOf({ type }: PeerMessage): Report | null {
+  if (type === "AppendResponse") return "ownAcknowledgement";
+  return type === "RequestVoteResponse" ? "ownVote" : type === "RequestPreVoteResponse" ? "ownPreVote" : null;
+}
+
+function indexOf(message: PeerMessage): number {
+  return message.type === "AppendResponse" ? message.index : 0;
+}
+
+function overdueIn(
+  { given, node, open, tickLine, ticks }: Life,
+  among: readonly Report[] = [...open.keys()],
+): readonly Overdue[] {
+  // Such a host knows that it is late, and has told the node.
+  if (node.election.status.stalled || node.election.status.corrupt) return [];
+  return among.flatMap((report) => {
+    const oldest = open.get(report)?.at(0);
+    if (oldest === undefined || ticks - oldest.tick <= toleratedTicks(node)) return [];
+    const peer = LEADER_REPORTS.includes(report) ? oldest.subject : null;
+    const finding: Finding = {
+      mistake: { kind: "report-missing", node: node.id, report, ticks: ticks - oldest.tick, peer },
+      quotes: [[oldest.line, `the outbox of this line has ${REPORTS[report].effect}`], [
+        tickLine,
+        "the node still waits",
+      ]],
+      since: oldest.line,
+    };
+    return [{ given, report, finding }];
+  });
+}

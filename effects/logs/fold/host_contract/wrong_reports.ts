@@ -1,0 +1,165 @@
+// Finds inputs that contradict what the node has asked of its host, or that the reducer objects to.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Applied, Persisted, ReadIndex, SnapshotAvailable } from "../../../../core/message.ts";
+import type { Node } from "../../../../core/node.ts";
+import type { Fault, Refused } from "../../../../core/outbox.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+
+/** For at least this many lines after a write, a late `Persisted` is distinguished from an invented one. */
+const REMEMBERED_LINES = 10_000;
+
+/**
+ * A node's first reads are remembered, because a counter begins again after a restart, and so are its latest ones. This
+ * is the number of each.
+ */
+const REMEMBERED_READS = 5_000;
+
+interface Read {
+  /** The line of the start that precedes it. */
+  readonly startLine: number;
+  readonly ticket: number;
+  readonly line: number;
+}
+
+/** One node between two starts. */
+interface Life {
+  readonly startLine: number;
+  readonly isResumed: boolean;
+  /** The line that asks for each `Persisted`, oldest first. */
+  readonly writes: Map<string, number>;
+  forgottenUpTo: number;
+  /** The latest of those lines whose `Persisted` has arrived, and the line on which it did. */
+  persisted: { readonly request: number; readonly line: number };
+  /** The highest index that the state machine was given. */
+  offered: number;
+  applied: { readonly index: number; readonly line: number };
+  fault: { readonly line: number; ticks: number } | null;
+}
+
+export class WrongReports implements Watcher {
+  readonly #findings = new Findings();
+  readonly #lives = new Map<NodeId, Life>();
+  /** For each node, its forwarded reads by their context. */
+  readonly #reads = new Map<NodeId, Map<string, Read>>();
+
+  started({ commit, id }: Node, startLine: number, isResumed: boolean): void {
+    const persisted = { request: 0, line: 0 };
+    const applied = { index: 0, line: 0 };
+    this.#lives.set(id, {
+      startLine,
+      isResumed,
+      writes: new Map(),
+      forgottenUpTo: 0,
+      persisted,
+      offered: commit,
+      applied,
+      fault: null,
+    });
+  }
+
+  stepped(step: HostStep): void {
+    const { after, before, line, message, outbox } = step;
+    const life = this.#lives.get(after.id);
+    if (life === undefined) return;
+    const [head] = outbox;
+    if (head?.type === "Refused" || head?.type === "Fault") return this.#takeObjection(life, head, step);
+    if (message.type === "Persisted") this.#takePersisted(life, after.id, message, line);
+    if (message.type === "Applied") this.#takeApplied(life, before, message, line);
+    if (message.type === "SnapshotAvailable") this.#takeSnapshot(life, before, message, line);
+    if (message.type === "Tick" && life.fault !== null && ++life.fault.ticks > toleratedTicks(after)) {
+      this.#findings.add({ kind: "runs-after-fault", node: after.id }, [life.fault.line, "the Fault"], [
+        line,
+        "the node still gets ticks",
+      ]);
+    }
+    for (const effect of outbox) {
+      if (effect.type === "Apply") life.offered = Math.max(life.offered, effect.entries.at(-1)?.index ?? 0);
+      if (effect.type === "Persist" && O.isSome(effect.snapshot)) life.offered = effect.snapshot.value.index;
+      const asked = effect.type === "Persist" ? effect.then.at(-1) : undefined;
+      if (asked?.type === "Persisted") entryOf(life.writes, keyOf(asked), () => line);
+      if (message.type === "ReadIndex" && effect.type === "Send" && effect.message.type === "ForwardedReadIndex") {
+        this.#takeForwardedRead(life, after.id, message, line);
+      }
+    }
+  }
+
+  finish(): readonly Finding[] {
+    return this.#findings.all;
+  }
+
+  #takeObjection(life: Life, { reason, type }: Fault | Refused, { before, line, message }: HostStep): void {
+    if (type === "Fault") life.fault ??= { line, ticks: 0 };
+    const lacksApplied = reason.type === "CompactBeyondApplied" && life.applied.line === 0;
+    // The other watchers report what restarts and snapshots have done, and their hints come first.
+    const past = { isAtStart: false, mayHaveRestarted: true, mayHaveOverwritten: false, mayHaveSnapshot: false };
+    const peer = isFromPeer(message) ? message.from : undefined;
+    const facts = { node: before.id, input: message.type, effect: type, reason, type: reason.type, lacksApplied };
+    this.#findings.add({ kind: "objection", ...facts, ...past, peer }, [line, "the input"]);
+  }
+
+  #takePersisted(life: Life, id: NodeId, message: Persisted, line: number): void {
+    const { persisted, writes } = life;
+    const request = writes.get(keyOf(message));
+    if (request === undefined) {
+      if (!life.isResumed) this.#findings.add({ kind: "persisted-made-up", node: id }, [line, "the report"]);
+    } else if (request < persisted.request) {
+      this.#findings.add(
+        { kind: "persisted-out-of-order", node: id },
+        [request, "the earlier write"],
+        [persisted.request, "the later write"],
+        [persisted.line, "the later write is reported first"],
+        [line, "the earlier write is reported"],
+      );
+    } else {
+      life.persisted = { request, line };
+      if (request < life.forgottenUpTo + 2 * REMEMBERED_LINES) return;
+      life.forgottenUpTo = request - REMEMBERED_LINES;
+      for (const [key, asked] of writes) {
+        if (asked > life.forgottenUpTo) break;
+        writes.delete(key);
+      }
+    }
+  }
+
+  #takeApplied(life: Life, { id }: Node, { index }: Applied, line: number): void {
+    const { applied, offered } = life;
+    if (index > offered) {
+      this.#findings.add({ kind: "applied-too-far", node: id, index, offered }, [line, "the report"]);
+    } else if (index < applied.index) {
+      this.#findings.add({ kind: "applied-out-of-order", node: id, index, previous: applied.index }, [
+        applied.line,
+        "the later entry",
+      ], [line, "the earlier entry"]);
+    } else life.applied = { index, line };
+  }
+
+  #takeSnapshot({ offered }: Life, { id, log }: Node, { index, term }: SnapshotAvailable, line: number): void {
+    const facts = { node: id, snapshot: { index, term } };
+    if (index > offered) {
+      this.#findings.add({ kind: "snapshot-too-far", ...facts, offered }, [line, "the snapshot"]);
+    } else if (log.knows(index) && log.termAt(index) !== term) {
+      const entryTerm = log.termAt(index);
+      this.#findings.add({ kind: "snapshot-of-wrong-term", ...facts, entryTerm }, [line, "the snapshot"]);
+    }
+  }
+
+  #takeForwardedRead(life: Life, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
+    const { isResumed, startLine } = life;
+    const reads = entryOf(this.#reads, id, () => new Map<string, Read>());
+    if (reads.size === 3 * REMEMBERED_READS) {
+      for (const key of [...reads.keys()].slice(REMEMBERED_READS, -REMEMBERED_READS)) reads.delete(key);
+    }
+    const first = entryOf(reads, context.join(), () => ({ startLine, ticket, line }));
+    // With the same ticket, it may be a retry. Tickets begin again after a restart, which no request survives.
+    if (first.ticket === ticket && (first.startLine === startLine || isResumed)) return;
+    const mistake = { kind: "read-context-reused", node: id } as const;
+    this.#findings.add(mistake, [first.line, "the first read"], [line, "the second read"]);
+  }
+}
+
+function keyOf({ last, term }: Persisted): string {
+  return `${term} ${last.index} ${last.term}`;
+}

@@ -1,0 +1,112 @@
+// Runs every message of a log through its receiver's reducer.
+import type { Entry, NodeId } from "../../../core/entry.ts";
+import type { Log } from "../../../core/log.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Outbox } from "../../../core/outbox.ts";
+import { step as coreStep } from "../../../core/step.ts";
+import { isSelfAddressed } from "../../../core/message_origin.ts";
+import type { Reducer } from "../../recording/mod.ts";
+import { isEqual } from "./host_contract/recent_steps.ts";
+import { isJustStarted } from "./host_contract/watcher.ts";
+import type { DiskMode } from "../native/log_line.ts";
+import type { Happened, LogEvent } from "../events/log_event.ts";
+import type { Message } from "../../recorder/mod.ts";
+import { isCopy, MIN_SHARED_ENTRIES } from "../native/stated_logs.ts";
+
+/** One reducer call caused by a log line. */
+export interface LogStep {
+  readonly before: Node;
+  readonly message: Message;
+  readonly after: Node;
+  readonly outbox: Outbox;
+  /** The time in milliseconds, if logged. */
+  readonly at: number | null;
+  /** The line of the message, or of its cause if the message was added for an instant disk. */
+  readonly line: number;
+}
+
+/**
+ * What it means that a log states a node's state:
+ *
+ * - "start": it is the node's first.
+ * - "same": the node already has that state, as at the top of a new log file.
+ * - "restart": `start` may have returned it, or the log is handwritten.
+ * - "jump": it is neither. The host has stepped an old state or changed it, or the log lacks some steps.
+ */
+export type StateKind = "start" | "same" | "restart" | "jump";
+
+export type LoggedState = Extract<Happened, { readonly kind: "state" }>;
+
+/** `previous` is the result of the node's latest step, if it has taken one. */
+export function kindOfState(previous: Node | undefined, logged: LoggedState): StateKind {
+  const { followsStop, isHandwritten, isRepeated, state } = logged;
+  if (previous === undefined) return "start";
+  if (isHandwritten || followsStop) return "restart";
+  if (isRepeated) return "jump";
+  if (isEqual(previous, state)) return "same";
+  return isJustStarted(state) ? "restart" : "jump";
+}
+
+/** The states of a log's nodes after the events so far. */
+export class LogFold {
+  readonly #nodes = new Map<NodeId, Node>();
+  readonly #disk: DiskMode;
+  readonly #step: Reducer;
+
+  constructor(disk: DiskMode, step: Reducer = coreStep) {
+    this.#disk = disk;
+    this.#step = step;
+  }
+
+  get nodes(): ReadonlyMap<NodeId, Node> {
+    return this.#nodes;
+  }
+
+  /** Applies an event and returns the resulting steps. A state event has none. */
+  take({ at, happened, line, node: id }: LogEvent): readonly LogStep[] {
+    if (happened.kind === "state") {
+      this.#nodes.set(id, happened.state);
+      return [];
+    }
+    if (happened.kind !== "message") return [];
+    const steps: LogStep[] = [];
+    const inbox: Message[] = [this.#withSharedEntries(happened.message)];
+    let node = this.#nodes.get(id);
+    for (const message of inbox) {
+      if (node === undefined) break; // unreachable: readers emit a node's state before its messages
+      const [after, outbox] = this.#step(node, message);
+      steps.push({ before: node, message, after, outbox, at, line });
+      if (this.#disk === "instant") {
+        for (const effect of outbox) {
+          if (effect.type === "Persist") inbox.push(...effect.then.filter(isSelfAddressed));
+        }
+      }
+      node = after;
+    }
+    if (node !== undefined) this.#nodes.set(id, node);
+    return steps;
+  }
+
+  /** Each line decodes its own copy of an entry. If the host never compacts, those copies would fill the memory. */
+  #withSharedEntries(message: Message): Message {
+    if (message.type !== "Append" || message.entries.length === 0) return message;
+    const log = this.#nodes.get(message.from)?.log;
+    if (log === undefined || log.length < MIN_SHARED_ENTRIES) return message;
+    return { ...message, entries: message.entries.map((entry) => sharedWith(log, entry)) };
+  }
+}
+
+/** The copy of `entry` in `log`, or `entry` itself if there is none. */
+function sharedWith(log: Log, entry: Entry): Entry {
+  const known = entry.index >= log.first && entry.index <= log.lastIndex ? log.at(entry.index) : entry;
+  return isCopy(known, entry) ? known : entry;
+}
+
+/** A host may rewrite or create the other message types, such as snapshots. */
+export const COMPARED_TYPES: ReadonlySet<string> = new Set([
+  "RequestVote",
+  "RequestVoteResponse",
+  "Append",
+  "AppendResponse",
+  "Heartbeat",
+]);

@@ -1,0 +1,224 @@
+// Checks the log of another Raft implementation. Only its lines are evidence, and the reducer merely illustrates them.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../../core/message.ts";
+import {
+  castVote,
+  checkLeader,
+  COMPLETE_LOG_RULES,
+  creditVote,
+  describeViolation,
+  type FoundViolation,
+  type Gap,
+  type SafetyRule,
+  StepChecker,
+  termsOfLostMessages,
+  type TracedStep,
+} from "../../../checks/mod.ts";
+import { initialStates, inputsFor } from "../formats/illustration.ts";
+import { LazyList } from "../../../base/collections/lazy_list.ts";
+import { FORMATS } from "../../events/format_traits.ts";
+import { type Events, isUnreadable, type LogEvent, type NodeStatus, peerMessageOf } from "../../events/log_event.ts";
+import type { GroupOptions } from "../../check/group_options.ts";
+import { RuleCheck } from "../../check/rule_check.ts";
+import type { SurveyedEvents } from "../../check/survey_events.ts";
+
+/** The rules that rely on a node to keep its state. */
+const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-log", "acked-entry-lost"];
+
+const MAX_DEVIATIONS_PER_KIND = 100;
+
+/** A lost request or acknowledgement is missed within a few rounds of messages. */
+const SEAM_DELIVERIES = 50;
+
+export class ForeignCheck extends RuleCheck {
+  #steps = new StepChecker();
+  readonly #isTraced: boolean;
+  readonly #deviationCounts = new Map<string, number>();
+  /** The peers that TinyKV has destroyed. It may create them again, empty, under the same id. */
+  readonly #removed = new Set<NodeId>();
+  #isInDoubt = false;
+  /**
+   * For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to.
+   */
+  readonly #lostTerms = new Map<number, { readonly line: number; readonly term: number }>();
+  /** The highest term whose rules were relaxed for such a line. */
+  #lostTerm = 0;
+  /** The places so far at which lines may be lost, each with the number of deliveries before it. */
+  readonly #seams: { readonly line: number; readonly deliveries: number }[] = [];
+  #deliveries = 0;
+
+  constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
+    super(events, options, surveyed);
+    this.#isTraced = events.some(({ happened }) => happened.kind === "step");
+    if (FORMATS[options.format].hasWholeCalls) this.#findLostTerms(events);
+    if (this.gap === null) this.#allowForLostTerms();
+  }
+
+  protected checkEvent(event: LogEvent, position: number): void {
+    const { at, happened, line, node } = event;
+    if (this.nodes.size === 0) {
+      for (const state of initialStates(this.survey)) {
+        this.#apply({ node: state.id, at, line: line - 1, happened: { kind: "state", state } });
+      }
+    }
+    switch (happened.kind) {
+      case "message":
+        for (const input of inputsFor(this.nodes, node, happened.message, this.survey.usesPreVote)) {
+          this.#apply({ node: input.node, at, line, happened: input.happened });
+        }
+        return this.#takeDelivery(happened.message, line);
+      case "sent":
+        return this.#checkSend(happened.sent, line);
+      case "status":
+        return this.#checkStatus(node, happened.status, line);
+      case "step":
+        return this.#checkStep(happened.step);
+      case "possibleVote":
+        this.evidence = creditVote({ ...this.evidence, line }, happened.possibleVote);
+        return;
+      case "doubt":
+        return this.#doubt(happened.doubt, line);
+      case "seam":
+        this.#seams.push({ line, deliveries: this.#deliveries });
+        return;
+      case "violation":
+        this.report(happened.violation);
+        return;
+      case "marker":
+        if (!isUnreadable(event)) return;
+        // The line may have held a step, such as a vote, that later steps depend on.
+        this.#steps = new StepChecker();
+        return this.#creditLost(this.#lostTerms.get(position)?.term ?? 0);
+      case "applied":
+      case "gap":
+      case "possibleChange":
+      case "remark":
+      case "rpc":
+      case "state":
+      case "voters":
+        return;
+      default:
+        happened satisfies never;
+    }
+  }
+
+  protected override isExcused({ rule }: FoundViolation, node: NodeId): boolean {
+    // Unless terms are exact, only the order shows which request a vote answers.
+    if (rule === "two-votes" && this.#isInDoubt && !this.options.exactTerms) return true;
+    return this.#removed.has(node) && DURABILITY_RULES.includes(rule);
+  }
+
+  /** Turns off the rules for complete logs if lines that were lost in a rotation may explain a violation. */
+  protected override allowForLostLines(found: readonly FoundViolation[]): boolean {
+    const seam = this.#seams.at(-1);
+    if (seam === undefined || !this.evidence.assumptions.complete) return false;
+    const isNear = this.#deliveries - seam.deliveries <= SEAM_DELIVERIES;
+    // An append that replaces an entry may be lost long before the node shows its log.
+    const isExplained = ({ evidence, rule }: FoundViolation): boolean =>
+      COMPLETE_LOG_RULES.includes(rule) &&
+      (isNear || (DURABILITY_RULES.includes(rule) && evidence.some(({ line }) => line < seam.line)));
+    if (!found.every(isExplained)) return false;
+    const [excused] = found;
+    const { describeLine } = this.options;
+    this.omit(
+      `Lines may be lost before ${describeLine(seam.line)}, as copytruncate can cause. Otherwise ` +
+        `${describeLine(excused.line)} would break the rule ${excused.rule}: ${describeViolation(excused.facts)}. ` +
+        "If none is lost, concatenate the files.",
+    );
+    this.skip(COMPLETE_LOG_RULES, { kind: "rotated", line: seam.line, isOnset: true });
+    this.assume({ complete: false });
+    return true;
+  }
+
+  #findLostTerms(events: Events): void {
+    // An unreadable last line is only a truncated file.
+    const end = this.options.isReordered
+      ? events.length
+      : events.findLastIndex((event) => peerMessageOf(event) !== null) + 1;
+    const lost = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
+    if (lost.length === 0) return;
+    const relevant = events.slice(0, end).filter((event) => isUnreadable(event) || peerMessageOf(event) !== null);
+    termsOfLostMessages(relevant.map(peerMessageOf)).forEach((term, i) =>
+      this.#lostTerms.set(lost.get(i), { line: events.get(lost.get(i)).line, term })
+    );
+  }
+
+  /** Lists the rules that unreadable lines turn off for a part of the log. */
+  #allowForLostTerms(): void {
+    const [first] = this.#lostTerms.values();
+    if (first === undefined) return;
+    const term = [...this.#lostTerms.values()].reduce((max, { term }) => Math.max(max, term), 0);
+    this.skip(COMPLETE_LOG_RULES, { kind: "unreadableUpToTerm", line: first.line, term });
+    // In a merged log, the line may belong earlier than it was placed.
+    if (this.options.isReordered) this.#creditLost(term);
+  }
+
+  #creditLost(term: number): void {
+    if (term <= this.#lostTerm || this.gap !== null) return;
+    this.evidence = this.survey.creditLostMessages(this.evidence, this.#lostTerm, term);
+    this.#lostTerm = term;
+  }
+
+  #apply(event: LogEvent): void {
+    const steps = this.fold.take(event);
+    for (const step of steps) this.sends.add(step);
+    this.options.onEvent?.(event, steps, false);
+  }
+
+  #takeDelivery(message: Message, line: number): void {
+    if (FORMATS[this.options.format].reusesRemovedIds) {
+      for (const id of removedPeers(message)) this.#removed.add(id);
+    }
+    if (!this.isChecked(message)) return;
+    this.#deliveries++;
+    this.checkDelivery(message, line, () => this.checkMessage(message, line));
+  }
+
+  /** In a complete log, a send must not count as a delivery. A traced send is checked with its step. */
+  #checkSend(message: PeerMessage, line: number): void {
+    // A send is logged before the fsync that the message waits for, so a crash may have cancelled it.
+    if (this.gap === null || this.#isTraced || this.survey.restarted.has(message.from)) return;
+    this.checkMessage(message, line);
+  }
+
+  #checkStatus(node: NodeId, { role, term = 0, vote = 0 }: NodeStatus, line: number): void {
+    if (term === 0) return;
+    if (role === "leader") {
+      return this.check(node, term, line, (evidence) => checkLeader(evidence, { from: node, term }));
+    }
+    const candidate = role === "candidate" ? node : vote;
+    if (candidate === 0 || this.survey.restarted.has(node)) return;
+    this.check(node, term, line, (evidence) => castVote(evidence, node, candidate, term));
+  }
+
+  #doubt(gap: Gap, line: number): void {
+    this.#isInDoubt = true;
+    if (this.gap === null) this.skip(COMPLETE_LOG_RULES, { ...gap, line, isOnset: true });
+    this.assume({ complete: false });
+  }
+
+  #checkStep(step: TracedStep): void {
+    const { deviations, violations } = this.#steps.check(step);
+    const countOf = (kind: string): number => {
+      const count = (this.#deviationCounts.get(kind) ?? 0) + 1;
+      this.#deviationCounts.set(kind, count);
+      return count;
+    };
+    this.deviations.push(...deviations.filter(({ kind }) => countOf(kind) <= MAX_DEVIATIONS_PER_KIND));
+    for (const found of violations) {
+      if ("mistake" in found.facts && countOf(found.facts.mistake) === 1) this.report(found);
+    }
+  }
+}
+
+/** Decodes eraftpb's `ConfChange`: field 1 is 1 for a removal, and field 2 is the peer as a varint. */
+function removedPeers(message: Message): readonly NodeId[] {
+  return (message.type === "Append" ? message.entries : []).flatMap(({ data, type }) => {
+    if (type === "normal" || data[0] !== 0x08 || data[1] !== 1 || data[2] !== 0x10) return [];
+    const varint = [...data.subarray(3, 7)];
+    return varint.slice(0, varint.findIndex((byte) => byte < 128) + 1).reduceRight(
+      (id, byte) => id * 128 + byte % 128,
+      0,
+    );
+  });
+}

@@ -1,0 +1,269 @@
+// Reads what etcd-io/raft and its port raft-rs log by default: starts, campaigns, votes and leaders, but no appends.
+//
+// etcd starts a line with the node's id in hexadecimal. raft-rs uses decimal ids, and appends the node as `raft_id`.
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
+import type { NodeStatus, RefusalReason } from "../../events/log_event.ts";
+import { isNewer, violation } from "../../../checks/mod.ts";
+import { MALFORMED, type Reading } from "./fields.ts";
+
+const ID = String.raw`([\da-f]{1,20})`;
+const NUMBER = String.raw`(\d{1,15})`;
+const POSITION = String.raw`\[log_?term: ${NUMBER}, index: ${NUMBER}(?:, vote: [\da-f]{1,20})?\]`;
+const VOTE = String.raw`(?:vote|Msg\w{0,10}Vote)`;
+
+/** Every line that is read has one of these words. The test keeps unrelated lines cheap. */
+const KEYWORDS =
+  /became |newRaft|ote|leader|quorum|configuration|out of range|TimeoutNow|sync|tick missed|mismatch|removed|x509|tls: /;
+/** The warnings of the server around the library. They do not name the node that logs them. */
+const WARNINGS = [
+  [/send out heartbeat on time|slow fdatasync|sync duration of|A tick missed to fire/, "slow"],
+  [/cluster ID mismatch/i, "otherCluster"],
+  [/^(?=.*(?:rafthttp|peer)).*(?:x509: |tls: )/, "badCertificate"],
+  [/member has been permanently removed/, "removed"],
+] as const;
+const LOST_ENTRIES =
+  /tocommit\((\d{1,15})\) is out of range \[lastIndex\((\d{1,15})\)|to_commit (\d{1,15}) is out of range \[last_index (\d{1,15})/;
+/** A process with many groups may use the same ids in each. TiKV's ids are unique, so its `region_id` is not needed. */
+const GROUP = /\br(\d{1,15})\/\d|\b(?:group|shard|partition)(?:[_-]?id)?"?(?:=|: ?| (?=\d+\]))"?(\w{1,40})/i;
+
+const ROLES: Readonly<Record<string, NodeStatus["role"]>> = {
+  "follower": "follower",
+  "pre-candidate": "preCandidate",
+  "candidate": "candidate",
+  "leader": "leader",
+};
+
+/** One recognized line. */
+interface Line {
+  readonly text: string;
+  readonly number: number;
+  readonly node: NodeId;
+  readonly idOf: (text: string) => NodeId;
+}
+
+type Rule = readonly [pattern: RegExp, read: (line: Line, groups: readonly string[]) => readonly Reading[]];
+
+export interface EtcdLogNames {
+  readonly idOf: (name: string) => NodeId;
+  readonly nameOf: (id: NodeId) => string;
+  /** The name of the node with this hexadecimal id. */
+  readonly fromHex: (text: string) => string;
+}
+
+export class EtcdLogReader {
+  /** Whether a line had raft-rs's form. */
+  isRaftRs = false;
+  /** The role and term that each node reported last. */
+  readonly roles = new Map<NodeId, NodeStatus>();
+  readonly #names: EtcdLogNames;
+  /** The last index and the line of each node's latest start. */
+  readonly #starts = new Map<NodeId, { readonly index: number; readonly line: number }>();
+  readonly #lost = new Set<NodeId>();
+  /** The node of the latest line. A panic or a warning names none. */
+  #latest: NodeId = 0;
+
+  constructor(names: EtcdLogNames) {
+    this.#names = names;
+  }
+
+  readonly #rules: readonly Rule[] = [
+    [rule`became (follower|pre-candidate|candidate|leader) at term ${NUMBER}`, ({ node }, [role, term]) => {
+      const status = { role: ROLES[role], term: Number(term) };
+      this.roles.set(node, status);
+      return [{ node, happened: { kind: "status", status } }];
+    }],
+    [
+      rule`(?:elected leader|changed leader from [\da-f]{1,20} to) ${ID} at term ${NUMBER}`,
+      (
+        { idOf, node },
+        [leader, term],
+      ) => [{ node, happened: { kind: "status", status: { leader: idOf(leader), term: Number(term) } } }],
+    ],
+    [
+      rule`${POSITION} sent ${VOTE} request to ${ID} at term ${NUMBER}`,
+      (line, [logTerm, index, to, term]) => [sentRequest(line, to, Number(term), position(logTerm, index))],
+    ],
+    [rule`broadcasting vote request`, (line) => {
+      const last = position(attribute(line.text, "log_term"), attribute(line.text, "log_index"));
+      const term = Number(attribute(line.text, "term"));
+      const peers = /\bto"?(?:=|: ?)"?\[([\d, ]{1,999})\]/.exec(line.text)?.[1].match(/\d{1,20}/g) ?? [];
+      return Number.isNaN(term + last.index + last.term) ? [] : peers.map((to) => sentRequest(line, to, term, last));
+    }],
+    [
+      rule`received ${VOTE}(?:Resp(?:onse)?)? (rejection )?from ${ID} at term ${NUMBER}`,
+      (line, [rejection, from, term]) => receivedVote(line, from, Number(term), rejection === undefined),
+    ],
+    [rule`received votes response`, (line) => {
+      const [from, term, vote] = ["from", "term", "vote"].map((name) => attribute(line.text, name));
+      return from && term && vote ? receivedVote(line, from, Number(term), vote === "true") : [];
+    }],
+    [
+      rule`${POSITION} (cast ${VOTE} for|voted for|rejected ${VOTE} from) ${ID} ${POSITION} at term ${NUMBER}`,
+      (line, [ownTerm, ownIndex, verb, candidate, logTerm, index, term]) =>
+        this.#readVote(line, position(ownTerm, ownIndex), !verb.startsWith("rejected"), {
+          from: line.idOf(candidate),
+          term: Number(term),
+          last: position(logTerm, index),
+        }),
+    ],
+    [
+      rule`${POSITION} ignored ${VOTE} from ${ID} .{0,99}lease is not expired`,
+      ({ idOf, node }, [, , candidate]) => [refusal(node, idOf(candidate), "leader")],
+    ],
+    [rule`stepped down to follower since quorum is not active`, ({ node }) => [
+      { node, happened: { kind: "remark", remark: { type: "lostQuorum" } } },
+      { node, happened: { kind: "status", status: { role: "follower", reason: "its quorum is not active" } } },
+    ]],
+    [
+      rule`\[term ${NUMBER}\] received MsgTimeoutNow from ${ID}`,
+      ({ idOf, node }, [term, from]) => [{
+        node,
+        happened: { kind: "message", message: { type: "TimeoutNow", from: idOf(from), to: node, term: Number(term) } },
+      }],
+    ],
+    [rule`switched to configuration voters=\(([\da-f ]{1,999})\)`, ({ idOf, node }, [list]) => {
+      // etcd 3.6 and older print this list in decimal.
+      const isDecimal = (id: string): boolean => !/[a-f]/.test(list) && id.length > 6;
+      const ids = list.match(/[\da-f]{1,20}/g) ?? [];
+      const voters = ids.map((id) => idOf(isDecimal(id) ? BigInt(id).toString(16) : id));
+      return [{ node, happened: { kind: "status", status: { voters } } }];
+    }],
+  ];
+
+  /** Returns null for an unrelated line. */
+  read(text: string, number: number): readonly Reading[] | null {
+    if (!KEYWORDS.test(text)) return null;
+    const [, type] = WARNINGS.find(([pattern]) => pattern.test(text)) ?? [];
+    if (type !== undefined) {
+      return this.#latest === 0 ? null : [{ node: this.#latest, happened: { kind: "remark", remark: { type } } }];
+    }
+    const raftId = text.includes("raft_id") ? attribute(text, "raft_id") : undefined;
+    const lineOf = (self: string | undefined): Line | null => {
+      const name = raftId ?? self;
+      if (name === undefined) return null;
+      const [, range, named] = GROUP.exec(text) ?? [];
+      const group = range ?? named;
+      const idOf = (id: string): NodeId =>
+        this.#names.idOf(`${group === undefined ? "" : `${group}/`}${raftId ? id : this.#names.fromHex(id)}`);
+      this.isRaftRs ||= raftId !== undefined;
+      return { text, number, node: this.#latest = idOf(name), idOf };
+    };
+    const lost = LOST_ENTRIES.exec(text);
+    if (lost !== null) {
+      return this.#readLostEntries(lineOf(undefined)?.node, number, lost[1] ?? lost[3], Number(lost[2] ?? lost[4]));
+    }
+    const start = /\bnewRaft(?: ([\da-f]{1,16}) \[)?/.exec(text);
+    const starting = start === null ? null : lineOf(start[1]);
+    if (starting !== null) return this.#readStart(starting);
+    for (const [pattern, read] of this.#rules) {
+      const [whole, self, ...groups] = pattern.exec(text) ?? [];
+      const line = whole === undefined ? null : lineOf(self);
+      if (line !== null) return read(line, groups);
+    }
+    return null;
+  }
+
+  #readStart({ node, number, text }: Line): readonly Reading[] | null {
+    const [term, commit, index, lastTerm] = ["term", "commit", "last ?index", "last ?term"].map((name) =>
+      Number(attribute(text, name))
+    );
+    if (Number.isNaN(term)) return null;
+    this.#starts.delete(node);
+    this.#starts.set(node, { index, line: number });
+    this.#lost.delete(node);
+    const log = Number.isNaN(commit + index + lastTerm) ? {} : { commit, last: { index, term: lastTerm } };
+    return [{ node, happened: { kind: "status", status: { isStart: true, term, ...log } } }];
+  }
+
+  #readVote(
+    { node, number, text }: Line,
+    own: EntryId,
+    granted: boolean,
+    { from, last, term }: { readonly from: NodeId; readonly term: number; readonly last: EntryId },
+  ): readonly Reading[] {
+    const isPreVote = saysPreVote(text);
+    const request = voteRequest(isPreVote, from, node, term, last);
+    const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
+    const readings: Reading[] = [
+      { node, happened: { kind: "message", message: request } },
+      {
+        node,
+        happened: { kind: "sent", sent: { type, from: node, to: from, term: granted ? request.term : term, granted } },
+      },
+    ];
+    const isStale = isNewer(own, last);
+    if (!granted && (isStale || !isPreVote)) readings.push(refusal(node, from, isStale ? "log" : "voted"));
+    if (granted && isStale && !isPreVote) {
+      const facts = { kind: "stale-vote", node, term, candidate: from, held: own, last } as const;
+      readings.push({ node, happened: { kind: "violation", violation: violation(number, facts) } });
+    }
+    return readings;
+  }
+
+  /** A heartbeat's commit index is at most the index that its receiver acknowledged, so this panic proves a loss. */
+  #readLostEntries(named: NodeId | undefined, line: number, commit: string, last: number): readonly Reading[] {
+    const started = [...this.#starts].slice(-100).findLast(([, { index }]) => index === last);
+    const node = named ?? started?.[0] ?? (this.#latest || this.#names.idOf("(unnamed)"));
+    if (this.#lost.has(node)) return [];
+    this.#lost.add(node);
+    const facts = { kind: "loss-reported", node, acked: commit, lastIndex: last } as const;
+    const start = { line: this.#starts.get(node)?.line ?? 0, note: "the node starts" };
+    return [
+      { node, happened: { kind: "remark", remark: { type: "lostEntries" } } },
+      { node, happened: { kind: "violation", violation: violation(line, facts, [start]) } },
+    ];
+  }
+}
+
+/** A pattern whose first group is the id before it, if there is one. */
+function rule(parts: TemplateStringsArray, ...values: readonly string[]): RegExp {
+  return new RegExp(String.raw`(?:(?<![\w.:…-])([\da-f]{1,16}) )?${String.raw(parts, ...values)}`);
+}
+
+const ATTRIBUTES = new Map<string, RegExp>();
+
+/** The number or boolean that a logger appends as `name: 1`, `[name=1]` or `"name":1`. */
+function attribute(text: string, name: string): string | undefined {
+  const pattern = ATTRIBUTES.get(name) ??
+    new RegExp(
+      String.raw`(?:[[,{"] ?|(?<=\d) )${name}"?(?:=|: ?)"?(\d{1,${
+        name === "raft_id" || name === "from" ? 20 : 15
+      }}\b|true|false)`,
+    );
+  ATTRIBUTES.set(name, pattern);
+  return pattern.exec(text)?.[1];
+}
+
+function position(term: string | undefined, index: string | undefined): EntryId {
+  return { index: Number(index), term: Number(term) };
+}
+
+/** raft-rs says "vote" for both kinds, and appends the message type, which a line that is cut short has lost. */
+function saysPreVote(text: string): boolean {
+  if (text.includes("raft_id") && !/Msg\w{0,10}Vote/.test(text)) throw MALFORMED;
+  return text.includes("PreVote");
+}
+
+/** A line gives the node's current term, and a pre-vote asks for the next one. */
+function voteRequest(isPreVote: boolean, from: NodeId, to: NodeId, term: number, last: EntryId): PeerMessage {
+  return isPreVote
+    ? { type: "RequestPreVote", from, to, term: term + 1, last, transfer: false }
+    : { type: "RequestVote", from, to, term, last, transfer: false };
+}
+
+function sentRequest({ idOf, node, text }: Line, to: string, term: number, last: EntryId): Reading {
+  return { node, happened: { kind: "sent", sent: voteRequest(saysPreVote(text), node, idOf(to), term, last) } };
+}
+
+function receivedVote({ idOf, node, text }: Line, voter: string, term: number, granted: boolean): readonly Reading[] {
+  const from = idOf(voter);
+  const message: PeerMessage = saysPreVote(text)
+    ? { type: "RequestPreVoteResponse", from, to: node, term: granted ? term + 1 : term, granted }
+    : { type: "RequestVoteResponse", from, to: node, term, granted };
+  return from === node ? [] : [{ node, happened: { kind: "message", message } }];
+}
+
+function refusal(node: NodeId, peer: NodeId, why: RefusalReason): Reading {
+  return { node, happened: { kind: "remark", remark: { type: "refusedVote", peer, why } } };
+}

@@ -1,0 +1,126 @@
+// Reads etcd-io/raft's `DescribeMessage` form, as in the transcripts of its data-driven tests:
+// `1->2 MsgApp Term:1 Log:1/10 Commit:10 Entries:[1/11 EntryNormal ""]`. Positions are term/index.
+//
+// A transcript lists a message when it is sent, and again when it is delivered or dropped.
+import type { NodeId } from "../../../../core/entry.ts";
+import type { Gap } from "../../../checks/mod.ts";
+import { isFromPeer } from "../../../../core/message_origin.ts";
+import { type Fields, type FieldValue, MALFORMED, type Reading, saysSent } from "./fields.ts";
+import { translateMessage } from "./raftpb.ts";
+import { unescape } from "./struct_text.ts";
+
+const MESSAGE = /\b(\w{1,16})->(\w{1,16}) (Msg\w{1,40}) Term:(\d+) Log:(\d+)\/(\d+)/;
+const DETAILS = /^(?: Rejected(?: \(Hint: (\d+)\))?)?(?: Commit:(\d+))?(?: Vote:\d+)?/;
+const ENTRY = /\b(\d{1,15})\/(\d{1,15}) (Entry\w{1,20})(?: "([^"\\]*(?:\\.[^"\\]*){0,100000})")?/g;
+const SNAPSHOT = /^\s*Snapshot: Index:(\d+) Term:(\d+)/;
+/** A Ready lists the snapshot that its node must store. That line is no message. */
+const STORED_SNAPSHOT = /^\s*Snapshot Index:\d+ Term:\d+ ConfState:/;
+
+/** A message whose entries or snapshot continue on the next lines. */
+interface OpenMessage {
+  readonly fields: Fields;
+  readonly fate: "sent" | "dropped" | "delivered";
+  readonly line: number;
+  readonly awaits: "entries" | "snapshot" | null;
+}
+
+export class TranscriptReader {
+  gap: Gap | null = null;
+  readonly #idOfHex: (text: string) => NodeId;
+  #isListingSends = false;
+  /** Whether the lines are the responses that a storage message releases later. */
+  #isInResponses = false;
+  #open: OpenMessage | null = null;
+
+  constructor(idOfHex: (text: string) => NodeId) {
+    this.#idOfHex = idOfHex;
+  }
+
+  /** Whether the previous line left a message unfinished. */
+  get isOpen(): boolean {
+    return this.#open !== null;
+  }
+
+  /** Returns null if the line is no part of a message. A reading names the message's first line. */
+  read(text: string, line: number): readonly (Reading & { readonly line: number })[] | null {
+    if (this.#open !== null) return this.#continue(this.#open, text);
+    const match = text.includes("->") ? MESSAGE.exec(text) : null;
+    const isNested = this.#isInResponses;
+    if (text.trimEnd().endsWith("Responses:[")) this.#isInResponses = true;
+    else if (match === null) this.#followScript(text, line);
+    if (match === null && /\w->\w+ Msg[A-Z].{0,60}\b(?:Term|Log):\d/.test(text)) throw MALFORMED;
+    if (match === null) return STORED_SNAPSHOT.test(text) ? [] : null;
+    const [whole, from, to, type, term, logterm, index] = match;
+    if (isNested || type.startsWith("MsgStorage")) return [];
+    const prefix = text.slice(0, match.index);
+    const suffix = text.slice(match.index + whole.length);
+    if (MESSAGE.test(suffix) && !suffix.includes("Responses:[")) throw MALFORMED;
+    const [details = "", rejecthint = "0", commit = "0"] = DETAILS.exec(suffix) ?? [];
+    const reject = String(details.includes("Rejected"));
+    const values = { type, from, to, term, logterm, index, commit, reject, rejecthint };
+    const fields: Fields = new Map(Object.entries(values).map(([name, value]) => [name, [value]]));
+    const fate = /\bdrop/.test(prefix) ? "dropped" : this.#isListingSends || saysSent(prefix) ? "sent" : "delivered";
+    const rest = suffix.slice(details.length).trim();
+    if (type === "MsgSnap") {
+      this.#open = { fields, fate, line, awaits: "snapshot" };
+      return rest === "" ? [] : this.#continue(this.#open, rest);
+    }
+    if (!rest.startsWith("Entries:[")) {
+      if (/^[A-Z]\w*:?/.test(rest)) throw MALFORMED;
+      return this.#finish({ fields, fate, line, awaits: null });
+    }
+    fields.set("entries", entriesIn(rest));
+    if (rest !== "Entries:[" && !rest.includes("]")) throw MALFORMED;
+    this.#open = { fields, fate, line, awaits: "entries" };
+    return rest === "Entries:[" ? [] : this.#finish(this.#open);
+  }
+
+  #followScript(text: string, line: number): void {
+    const trimmed = text.trim();
+    if (trimmed === "]") this.#isInResponses = false;
+    else if (trimmed === "Messages:" || trimmed === "Responses:") this.#isListingSends = true;
+    else if (/^> \w+ receiving|^deliver-msgs\b/.test(text)) this.#isListingSends = this.#isInResponses = false;
+    else if (text.startsWith("send-snapshot ")) this.#isListingSends = true;
+    else if (/^log-level none/i.test(text)) this.gap ??= { kind: "outputOff", line };
+  }
+
+  #continue(open: OpenMessage, text: string): readonly (Reading & { readonly line: number })[] {
+    this.#open = null;
+    if (open.awaits === "snapshot") {
+      const [, index, term] = SNAPSHOT.exec(text) ?? [];
+      if (index === undefined) throw MALFORMED;
+      open.fields.set("metadata", [new Map([["index", [index]], ["term", [term]]])]);
+      return this.#finish(open);
+    }
+    if (text.trim().startsWith("]")) return this.#finish(open);
+    const entries = entriesIn(text);
+    if (entries.length !== 1) throw MALFORMED;
+    open.fields.get("entries")?.push(entries[0]);
+    this.#open = open;
+    return [];
+  }
+
+  #finish({ fate, fields, line }: OpenMessage): readonly (Reading & { readonly line: number })[] {
+    this.#open = null;
+    const found = translateMessage(fields, (text) => text === "None" ? 0 : this.#idOfHex(text));
+    if (found === null) return [];
+    const { message, node } = found;
+    if (fate === "delivered") return [{ node, line, happened: { kind: "message", message } }];
+    if (!isFromPeer(message)) return [];
+    return [{
+      node: message.from,
+      line,
+      happened: { kind: "sent", sent: message, ...fate === "dropped" && { isDropped: true } },
+    }];
+  }
+}
+
+function entriesIn(text: string): FieldValue[] {
+  return Array.from(
+    text.matchAll(ENTRY),
+    ([, term, index, type, data = ""]): Fields =>
+      new Map<string, FieldValue[]>([["term", [term]], ["index", [index]], ["type", [type]], ["data", [
+        unescape(data),
+      ]]]),
+  );
+}

@@ -1,0 +1,209 @@
+// Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages.
+import * as O from "fp-ts/lib/Option.js";
+import { NO_MEMBERS } from "../../../../core/configuration.ts";
+import {
+  type Bytes,
+  type Entry,
+  entryAt,
+  NO_BYTES,
+  NO_ENTRIES,
+  type NodeId,
+  proposal,
+} from "../../../../core/entry.ts";
+import type { Message, MessageType } from "../../../../core/message.ts";
+import { isInstance } from "../../../base/realm.ts";
+import { type Fields, type FieldValue, integerField, MALFORMED, structField, textField } from "./fields.ts";
+
+type TypeTable = readonly (readonly [number: number, name: string, type: MessageType])[];
+
+const RAFTPB: TypeTable = [
+  [0, "MsgHup", "Campaign"],
+  [1, "MsgBeat", "Beat"],
+  [2, "MsgProp", "Propose"],
+  [3, "MsgApp", "Append"],
+  [4, "MsgAppResp", "AppendResponse"],
+  [5, "MsgVote", "RequestVote"],
+  [6, "MsgVoteResp", "RequestVoteResponse"],
+  [7, "MsgSnap", "InstallSnapshot"],
+  [8, "MsgHeartbeat", "Heartbeat"],
+  [9, "MsgHeartbeatResp", "HeartbeatResponse"],
+  [14, "MsgTimeoutNow", "TimeoutNow"],
+  [17, "MsgPreVote", "RequestPreVote"],
+  [18, "MsgPreVoteResp", "RequestPreVoteResponse"],
+];
+
+const ERAFTPB: TypeTable = [
+  [0, "MsgHup", "Campaign"],
+  [1, "MsgBeat", "Beat"],
+  [2, "MsgPropose", "Propose"],
+  [3, "MsgAppend", "Append"],
+  [4, "MsgAppendResponse", "AppendResponse"],
+  [5, "MsgRequestVote", "RequestVote"],
+  [6, "MsgRequestVoteResponse", "RequestVoteResponse"],
+  [7, "MsgSnapshot", "InstallSnapshot"],
+  [8, "MsgHeartbeat", "Heartbeat"],
+  [9, "MsgHeartbeatResponse", "HeartbeatResponse"],
+  [12, "MsgTimeoutNow", "TimeoutNow"],
+  [17, "MsgRequestPreVote", "RequestPreVote"],
+  [18, "MsgRequestPreVoteResponse", "RequestPreVoteResponse"],
+];
+
+/** Names are unambiguous, but numbers above 9 depend on the dialect. */
+function typeTableOf(table: TypeTable): ReadonlyMap<string, MessageType> {
+  return new Map([
+    ...[...RAFTPB, ...ERAFTPB].map(([, name, type]) => [name, type] as const),
+    ...table.map(([number, , type]) => [String(number), type] as const),
+  ]);
+}
+
+const TYPES = { etcd: typeTableOf(RAFTPB), tinykv: typeTableOf(ERAFTPB) };
+
+/** The name that a dialect gives to the type with this number. */
+export function typeNameOf(dialect: "etcd" | "tinykv", number: number): string | undefined {
+  return (dialect === "etcd" ? RAFTPB : ERAFTPB).find(([own]) => own === number)?.[1];
+}
+
+/** The named types that have no bearing on safety. Any other unknown name may be a damaged one. */
+const IGNORED_TYPES =
+  /^(?:\d+|Msg(?:Unreachable|SnapStatus|CheckQuorum|TransferLeader|ForgetLeader|(?:ReadIndex|Storage|(?:De)?Fortify)\w*))$/;
+
+/** The fields of messages and entries in any dialect, and the numbers that loggers add beside them. */
+const KNOWN_FIELDS =
+  /^(?:(?:msg|entry)?type|to|from|(?:log|commit)?term|index|entries|commit|snapshot|metadata|data|reject(?:hint)?|context|vote|responses|requestsnapshot|\w*priority|synclog|xxx\w+|node|at|ts|time\w*|\w*id)$/;
+
+/** A message with this many fields, some of them zero, comes from a printer that omits none. */
+const MIN_FULL_FIELDS = 9;
+
+/** The dialect of a message, or null if `fields` is not a message. */
+export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {
+  const from = textField(fields, "from");
+  const to = textField(fields, "to");
+  if (!/^\d+$/.test(to ?? from ?? "")) return null;
+  const type = textField(fields, "msgtype") ?? textField(fields, "type");
+  if (type === undefined) return from === to && fields.size === 2 ? "tinykv" : null;
+  return !/^(?:Msg\w+|\d\d?)$/.test(type) ? null : fields.has("msgtype") ? "tinykv" : "etcd";
+}
+
+/**
+ * Returns a message and its receiver, or null for a type that has no bearing on safety. `idOf` converts a logged node
+ * id. Throws {@linkcode MALFORMED}.
+ */
+export function translateMessage(
+  fields: Fields,
+  idOf: (text: string) => NodeId,
+): { readonly node: NodeId; readonly message: Message } | null {
+  const [name = "0", second] = fields.get("msgtype") ?? fields.get("type") ?? [];
+  const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(String(name));
+  // A second type belongs to a second message on the line.
+  if (/^Msg/.test(String(second)) || (type === undefined && !IGNORED_TYPES.test(String(name)))) throw MALFORMED;
+  if (type === undefined) return null;
+  const from = idOf(textField(fields, "from") ?? "0");
+  const to = idOf(textField(fields, "to") ?? "0");
+  const node = to || from;
+  if (type === "Campaign" || type === "Beat") return node === 0 ? null : { node, message: { type } };
+  if (type === "Propose") {
+    const entries = entriesOf(fields).map(({ data, type }) => proposal(data, type));
+    return node === 0 ? null : { node, message: { type, ticket: 0, entries } };
+  }
+  if (from === 0 || to === 0) throw MALFORMED;
+  return { node, message: peerMessage(type, from, to, fields) };
+}
+
+function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields): Message {
+  const number = (name: string): number => {
+    // A printer may write null for a field that is not set. That means 0 only for the commit index and an empty log.
+    const isNull = (field: string): boolean => fields.get(field)?.length === 0;
+    const mayBeZero = name === "commit" ||
+      (name !== "term" && isNull("index") && isNull("logterm") && type !== "AppendResponse");
+    if (isNull(name) && !mayBeZero) throw MALFORMED;
+    return integerField(checked(fields, name), name);
+  };
+  const term = number("term");
+  const hasVerdict = type === "AppendResponse" || type.endsWith("VoteResponse");
+  const reject = textField(hasVerdict ? checked(fields, "reject") : fields, "reject") ?? "false";
+  if (reject !== "true" && reject !== "false") throw MALFORMED;
+  switch (type) {
+    case "Append":
+      return {
+        type,
+        from,
+        to,
+        term,
+        prev: { index: number("index"), term: number("logterm") },
+        entries: entriesOf(checked(fields, "entries")),
+        commit: number("commit"),
+      };
+    case "AppendResponse":
+      // The other fields of a rejection mean something different in each implementation, and may have underflowed.
+      return reject === "true"
+        ? {
+          type,
+          from,
+          to,
+          term,
+          index: hintField(fields, "index"),
+          hint: O.some({ index: hintField(fields, "rejecthint"), term: hintField(fields, "logterm") }),
+        }
+        : { type, from, to, term, index: number("index"), hint: O.none };
+    case "RequestVote":
+    case "RequestPreVote":
+      return { type, from, to, term, last: { index: number("index"), term: number("logterm") }, transfer: false };
+    case "RequestVoteResponse":
+    case "RequestPreVoteResponse":
+      return { type, from, to, term, granted: reject === "false" };
+    case "Heartbeat":
+      return { type, from, to, term, commit: number("commit"), read: O.none };
+    case "HeartbeatResponse":
+      return { type, from, to, term, read: O.none };
+    case "InstallSnapshot": {
+      const metadata = structField(structField(fields, "snapshot") ?? fields, "metadata");
+      if (metadata === undefined) throw MALFORMED;
+      const last = { index: integerField(metadata, "index"), term: integerField(metadata, "term") };
+      return { type, from, to, term, snapshot: { ...last, configuration: NO_MEMBERS, data: NO_BYTES } };
+    }
+    default:
+      return { type: "TimeoutNow", from, to, term };
+  }
+}
+
+/**
+ * Returns `fields`, unless the field `name` is missing and that may not mean zero: the printer omits no zeros, or an
+ * unknown field could be this one under another name.
+ */
+function checked(fields: Fields, name: string): Fields {
+  if (fields.has(name)) return fields;
+  const couldBe = (value: FieldValue | undefined): boolean =>
+    name === "data" ||
+    (name === "entries" ? value instanceof Map : (name === "reject" ? /^true$/ : /^[1-9]\d*$/).test(String(value)));
+  for (const [other, [value]] of fields) {
+    // Some printers omit an empty list but not a zero.
+    const isZero = name === "entries" ? value === undefined : value === "0" || value === "false";
+    if (fields.size >= MIN_FULL_FIELDS && isZero) throw MALFORMED;
+    if (!KNOWN_FIELDS.test(other) && couldBe(value)) throw MALFORMED;
+  }
+  return fields;
+}
+
+function hintField(fields: Fields, name: string): number {
+  return /^\d{1,15}$/.test(textField(fields, name) ?? "") ? integerField(fields, name) : 0;
+}
+
+function entriesOf(fields: Fields): readonly Entry[] {
+  const entries = fields.get("entries") ?? [];
+  if (entries.length === 0) return NO_ENTRIES;
+  return entries.map((entry) => {
+    if (!(entry instanceof Map)) throw MALFORMED;
+    const type = textField(entry, "entrytype") ?? textField(entry, "type") ?? "";
+    const content = proposal(
+      bytesOf(checked(entry, "data").get("data") ?? []),
+      /^[12]$|ConfChange/.test(type) ? "confChange" : "normal",
+    );
+    return entryAt(content, integerField(entry, "index"), integerField(entry, "term"));
+  });
+}
+
+/** `%+v` prints bytes as a list of numbers. */
+function bytesOf(values: readonly FieldValue[]): Bytes {
+  const [first = NO_BYTES] = values;
+  return isInstance(first, Uint8Array) ? first : new Uint8Array(values.map(Number));
+}

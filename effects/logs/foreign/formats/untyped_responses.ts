@@ -1,0 +1,61 @@
+// Keeps a response that says only `success` from counting as a vote, where it may answer an unrecognized append.
+import { entryOf } from "../../../base/collections/entry_of.ts";
+import type { LazyList } from "../../../base/collections/lazy_list.ts";
+import type { LoggedRpc, RpcResponse } from "../../events/logged_rpc.ts";
+
+/** The requests on one link. */
+interface Link {
+  /** The number of requests, minus that of responses. */
+  unanswered: number;
+  /** The term and position of the latest vote request. */
+  vote: { readonly term: number; readonly at: number } | null;
+}
+
+/** `followsUnreadable` returns the positions of the RPCs that come directly after an unreadable line. */
+export function withUntypedMarked(
+  rpcs: LazyList<LoggedRpc>,
+  isOrdered: boolean,
+  followsUnreadable: () => ReadonlySet<number>,
+): LazyList<LoggedRpc> {
+  if (!rpcs.some(isUntypedSuccess)) return rpcs;
+  if (rpcs.some(({ response }) => response?.answers === "vote")) {
+    return rpcs.map((rpc) => isUntypedSuccess(rpc) ? marked(rpc, { answers: "append" }) : rpc);
+  }
+  const doubtful = isOrdered ? doubtfulVotes(rpcs, followsUnreadable()) : new Map<number, number>();
+  return rpcs.map((rpc, at) => {
+    const term = doubtful.get(at);
+    // Like a possible pre-vote, it helps the candidate to a majority and does not bind the voter.
+    return term === undefined ? rpc : marked(rpc, { answers: "preVote", mayVoteIn: [term] });
+  });
+}
+
+function isUntypedSuccess({ request, response }: LoggedRpc): boolean {
+  return request === null && response?.answers === null && response.verdict !== false;
+}
+
+function marked(rpc: LoggedRpc, mark: Partial<RpcResponse>): LoggedRpc {
+  return { ...rpc, response: rpc.response && { ...rpc.response, ...mark } };
+}
+
+/** By position, the terms of the responses whose vote request is already answered, or precedes an unreadable line. */
+function doubtfulVotes(rpcs: LazyList<LoggedRpc>, followsUnreadable: ReadonlySet<number>): ReadonlyMap<number, number> {
+  const doubtful = new Map<number, number>();
+  const links = new Map<string, Link>();
+  const appended = new Set<string>();
+  let unreadableAt = -1;
+  rpcs.forEach((rpc, at) => {
+    const { from, id, request, response, stage, to } = rpc;
+    if (followsUnreadable.has(at)) unreadableAt = at;
+    if (stage !== "delivered") return;
+    const key = request === null ? `${to} ${from}` : `${from} ${to}`;
+    const link = entryOf(links, key, () => ({ unanswered: 0, vote: null }));
+    link.unanswered += Number(request !== null) - Number(response !== null);
+    if (request !== null && !("last" in request)) appended.add(`${key} ${request.term}`);
+    if (request?.type === "RequestVote") link.vote = { term: request.term, at };
+    const { unanswered, vote } = link;
+    link.unanswered = Math.max(0, unanswered);
+    if (!isUntypedSuccess(rpc) || id !== undefined || vote === null || vote.term !== response?.term) return;
+    if (!appended.has(`${key} ${vote.term}`) && (unanswered < 0 || unreadableAt > vote.at)) doubtful.set(at, vote.term);
+  });
+  return doubtful;
+}

@@ -1,0 +1,161 @@
+// Finds the errors that a program prints itself, and the place in its own code that each one comes from.
+import { many } from "../../../describe/describe.ts";
+import type { Hint } from "../../events/log_event.ts";
+
+/** An error message. It starts with the place in the source code once a stack frame has shown that. */
+export interface ProgramError {
+  readonly line: number;
+  text: string;
+}
+
+const MAX_ERROR_CHARS = 400;
+/** How many lines may lie between an error and its first frame. Assertions print their values there. */
+const MAX_LINES_TO_FRAME = 60;
+
+/** The first line of an error in JavaScript, Python, Java, pytest, Jest and TAP. */
+const ERROR =
+  /^\s{0,40}(?:error: )?(?:Uncaught (?:\(in promise\) )?|Exception in thread "[^"]{0,99}" )?((?:[\w$]{1,99}\.){0,20}\w{0,99}(?:Error|Exception)\b(?: \[\w{1,99}\])?(?:: .*| at \S+)?)$|^E {3,80}(\S.*)|^ {4}(expect\(.*|thrown: .*)|^ {2,40}error: ['"](.*)['"]$/;
+const HAS_PLACE = /^\S+:\d+: /;
+const VALUES = /^\s{1,40}(?:Expected|Received|left|right)\b.{0,20}: /;
+const RUST_PANIC = /thread '.{0,300}'(?: \(\d+\))? panicked at (?:'(.*)', )?(\S{1,500}?:\d+):\d+:?$/;
+const RUBY_ERROR = /^(\S{1,500}\.rb:\d+):in .{1,200}?': (.* \(\w[\w:]*\))$/;
+const PYTHON_FRAME = /^\s{1,40}File "(.{1,500})", line (\d+)/;
+const FRAME =
+  /^\s.{0,300}?([^\s(]{1,500}\.(?:[cm]?[jt]sx?|java|kt|rs):\d+)(?::\d+)?\)?(?: \{)?$|^(\S{1,500}\.py:\d+): \w+$/;
+/** Code that the user did not write. */
+const LIBRARY =
+  /node_modules|\b(?:node|ext|jsr|npm|https?):|\/rustc\/|\.cargo\/|\blibrary\/(?:core|std|alloc)|site-packages|\/lib\/python|\\Lib\\|<frozen|\bat (?:java|jdk|sun|org\.(?:junit|opentest4j|gradle))\./;
+/** Tests stop nodes and cut links on purpose. */
+const NETWORK =
+  /ECONN|EPIPE|Connect\w{0,20}(?:Error|Exception)|BrokenPipe|[Cc]onnection (?:refused|reset)|fetch failed/;
+
+export class ErrorReader {
+  /** The latest error, while values or its frame may follow. */
+  #open: ProgramError | null = null;
+  /** The innermost frame so far of a Python traceback, or the place of a Rust panic. Their message follows. */
+  #place: { readonly text: string; readonly isPanic: boolean } | null = null;
+
+  /** Returns an error that starts on this line. Its text grows while the following lines are taken. */
+  take(text: string, line: number): ProgramError | null {
+    if (text.length > 10 * MAX_ERROR_CHARS) return null;
+    if (this.#place?.isPanic) return this.#begin(text, line);
+    const [, file, number] = PYTHON_FRAME.exec(text) ?? [];
+    if (file !== undefined && !LIBRARY.test(file)) this.#place = { text: `${file}:${number}`, isPanic: false };
+    const [, message, place] = text.includes("panicked") ? RUST_PANIC.exec(text) ?? [] : [];
+    if (place !== undefined) {
+      this.#place = { text: LIBRARY.test(place) ? "" : place, isPanic: true };
+      return message === undefined ? null : this.#begin(message, line);
+    }
+    const ruby = RUBY_ERROR.exec(text);
+    if (ruby !== null) this.#place = { text: ruby[1], isPanic: false };
+    const open = this.#open !== null && line - this.#open.line < MAX_LINES_TO_FRAME ? this.#open : null;
+    // pytest marks every line of one error.
+    const error = ruby?.[2] ??
+      (open !== null && text.startsWith("E  ") ? undefined : ERROR.exec(text)?.findLast(Boolean));
+    if (error !== undefined) return this.#begin(error, line);
+    if (open === null) return null;
+    if (VALUES.test(text)) open.text = `${open.text} ${text.trim()}`.slice(0, MAX_ERROR_CHARS);
+    const frame = LIBRARY.test(text) || /^\s*location:/.test(text) ? undefined : FRAME.exec(text)?.findLast(Boolean);
+    if (frame === undefined) return null;
+    if (!HAS_PLACE.test(open.text)) open.text = `${shortPath(frame)}: ${open.text}`;
+    this.#open = null;
+    return null;
+  }
+
+  #begin(text: string, line: number): ProgramError | null {
+    const place = this.#place?.text ? `${shortPath(this.#place.text)}: ` : "";
+    const error = { line, text: place + text.trim().slice(0, MAX_ERROR_CHARS) };
+    this.#open = error;
+    this.#place = null;
+    return NETWORK.test(text) || text.endsWith("Test failed") ? null : error;
+  }
+}
+
+function shortPath(place: string): string {
+  return place.split(/[\\/]/).slice(-2).join("/");
+}
+
+/** The hint for an error outside of any test. Without a frame, the line may be a mere remark. */
+export function errorHint({ line, text }: ProgramError): readonly Hint[] {
+  if (!HAS_PLACE.test(text)) return [];
+  const cause = "A node that throws stops answering, or leaves its state half changed. Fix this first.";
+  return [{
+    kind: "program-error",
+    message: `the program fails at ${text}`,
+    evidence: [{ line, note: "the error" }],
+    cause,
+  }];
+}
+
+// ---- Go ----
+
+const GO_FRAME = /^\t(?:\S{0,500}\/)?([\w.-]{1,100}\/[\w.-]{1,100}\.go:\d{1,9})/;
+const GO_LIBRARY = /^(?:runtime|testing|log|time|sync|atomic|reflect|poll|net|os|syscall|sort|slices|fmt|gob|json)\//;
+
+/** The place that a line of a Go stack names, unless it is in the standard library. */
+export function goFrameOf(text: string): string | null {
+  const [, frame] = GO_FRAME.exec(text) ?? [];
+  return frame === undefined || GO_LIBRARY.test(frame) ? null : frame;
+}
+
+/** labgob reports each field once, but every later test suffers from it. */
+export function labgobHint(text: string, line: number): readonly Hint[] {
+  const [error] = /labgob error: .{0,300}/.exec(text) ?? [];
+  if (error === undefined) return [];
+  const cause = "Go encodes only fields whose names start with a capital letter. The others arrive as zero values.";
+  return [{ kind: "program-error", message: error, evidence: [{ line, note: "labgob says so" }], cause }];
+}
+
+interface Goroutine {
+  readonly state: string;
+  /** Its innermost frame outside the standard library, and the receiver of that method. */
+  readonly frame: string;
+  readonly receiver: string | undefined;
+  readonly line: number;
+}
+
+const MAX_GOROUTINES = 10_000;
+
+/** The stacks that Go prints after a timeout. */
+export class GoroutineDump {
+  readonly #goroutines: Goroutine[] = [];
+  #state: string | null = null;
+  #previous = "";
+
+  take(text: string, line: number): void {
+    this.#state = /^goroutine \d+ .{0,99}?\[([^\],]{1,99})/.exec(text)?.[1] ?? this.#state;
+    const frame = this.#state === null || this.#previous.startsWith("created by") ? null : goFrameOf(text);
+    if (this.#state !== null && frame !== null && this.#goroutines.length < MAX_GOROUTINES) {
+      const receiver = /\)\.\w+\((0x[\da-f]+)/.exec(this.#previous)?.[1];
+      this.#goroutines.push({ state: this.#state, frame, receiver, line });
+      this.#state = null;
+    }
+    this.#previous = text;
+  }
+
+  /** A hint if goroutines wait for a lock. A stack does not show who holds it, but one that blocks on a channel may. */
+  deadlock(): readonly Hint[] {
+    const waiting = this.#goroutines.filter(({ state }) => /Mutex|semacquire/.test(state));
+    if (waiting.length === 0) return [];
+    const holder = this.#goroutines.find(({ receiver, state }) =>
+      state.startsWith("chan send") && waiting.some((one) => one.receiver === receiver)
+    );
+    const places = [...new Map(waiting.map((one) => [one.frame, one])).values()].slice(0, 3);
+    const blocked = holder === undefined
+      ? ""
+      : `, while another one of the same object is blocked in a channel send at ${holder.frame}`;
+    return [{
+      kind: "deadlock",
+      message: `the test hangs with ${many(waiting.length, "goroutine")} waiting for a lock at ${
+        places.map(({ frame }) => frame).join(", ")
+      }${blocked}`,
+      evidence: [
+        ...places.map(({ line }) => ({ line, note: "waits for the lock" })),
+        ...holder === undefined ? [] : [{ line: holder.line, note: "waits for a receiver" }],
+      ].sort((a, b) => a.line - b.line),
+      cause: holder === undefined
+        ? "A path returns without unlocking, locks twice, or holds the lock during an RPC."
+        : "The lock is probably held during that send, and the receiver needs it. Unlock before sending, as on applyCh.",
+    }];
+  }
+}

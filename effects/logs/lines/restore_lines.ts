@@ -1,0 +1,254 @@
+// Turns the lines of a saved log into the lines that its program wrote.
+//
+// A line passes these steps, each of which does nothing to a clean log:
+//
+//   1. An array becomes its elements.
+//   2. Colors, and the prefixes and records of collectors, are removed. They may be nested.
+//   3. The parts of a line that a collector has split are joined.
+//   4. Any other prefix is removed, if the header of `recordLog` has one.
+//   5. Wrapped lines of `recordLog` are joined.
+//   6. The bytes of a character that was split are decoded.
+//
+// Where a step finds that something is missing, it passes on an interruption instead.
+import * as O from "fp-ts/lib/Option.js";
+import { withoutEscapes } from "../../base/input/escaped_bytes.ts";
+import { splitLines } from "../../base/input/text_lines.ts";
+import { timeOf, TIMESTAMP } from "../foreign/formats/timestamp.ts";
+import { valueEnd } from "../native/json_objects.ts";
+import { endsLikeRecordedHeader, isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../native/log_line.ts";
+import { type Collected, RECORD_START, RecordReader, withoutPrefix } from "./collectors.ts";
+import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
+import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
+import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
+import { EXACT_MARKER } from "../../recorder/mod.ts";
+
+/** Compose may show the times of a container whose program writes records. */
+const MAX_COLLECTORS = 4;
+
+// This file also runs in browsers, which lack `stripVTControlCharacters`.
+// deno-lint-ignore no-control-regex
+const COLOR = /\x1b\[[\d;]{0,40}[mK]/g;
+
+/** Concatenated files have their byte order marks, and their zero bytes, at the start of a line. */
+const LEADING_MARKS = /^[\0\ufeff]+/;
+
+const ARRAY_OF_OBJECTS = /^\s*\[\s*\{\s*"/;
+/** A file that begins like this is an array of lines. */
+const ARRAY_OF_STRINGS = /^\s*\[\s*(?:$|"(?:[^"\\]|\\.){20})/;
+/** After such a line, an array is a part of a larger value. */
+const UNFINISHED = /[:=,{[(]\s*$/;
+
+/** A longer array is not parsed to learn whether it holds lines. */
+const MAX_LIST_CHARS = 2 ** 16;
+
+const SUPPRESSION = /\bSuppressed \d+ messages\b/;
+
+/** Comments, and what the native reader takes for the text between two objects. */
+const NO_PREFIX = /^\s*(?:#|\/[/*]|\{|[\s,[]*$)/;
+/** The parts of a prefix that change from line to line: a line number, and a time in seconds or finer units. */
+const COUNTER = /^\s*\d+[:\t]|\d{10,}(?:\.\d+)?|\d+\.\d{3,}\b(?!\.)/g;
+
+/** The parts of a line so far. */
+interface SplitLine {
+  readonly first: SavedLine;
+  readonly parts: string[];
+  chars: number;
+  isStripped?: boolean | undefined;
+  /** "open" if a rotation follows the latest part, and "torn" if a rotation seems to have lost parts. */
+  seam?: "open" | "torn" | undefined;
+}
+
+export class LineRestorer {
+  /** The number of the latest line. */
+  line = 0;
+  readonly #maxChars: number;
+  readonly #records = new RecordReader();
+  readonly #wrapped: WrappedLines;
+  /** By source and stream. */
+  readonly #split = new Map<string, SplitLine>();
+  /** The latest line of the current file that is not blank. */
+  #previous = "";
+  #isInArray = false;
+  /** Whether the lines of `recordLog` have a prefix that no collector is known to write. Null before the first. */
+  #hasOwnPrefix: boolean | null = null;
+  #isAtSeam = false;
+
+  /** A line of `maxChars` characters may have been truncated. */
+  constructor(take: (line: SavedLine) => void, maxChars: number) {
+    this.#wrapped = new WrappedLines((line) => take(this.#decoded(line)));
+    this.#maxChars = maxChars;
+  }
+
+  /** Whether `recordLog` has written some of the lines so far. */
+  get isRecorded(): boolean {
+    return this.#hasOwnPrefix !== null;
+  }
+
+  /** Call before each file but the first. */
+  continueIn(cause: string, isLoss: boolean): void {
+    // The parts on both sides of a missing file belong to different lines.
+    if (isLoss) this.#split.clear();
+    for (const split of this.#split.values()) split.seam ??= "open";
+    this.#wrapped.push((isLoss ? lossAt : seamAt)(plainLine("", this.line + 1), cause));
+    this.#previous = "";
+    this.#isInArray = false;
+    this.#isAtSeam = true;
+  }
+
+  push(raw: string): void {
+    const line = plainLine(raw, ++this.line);
+    if (raw.length >= this.#maxChars) return this.#wrapped.push(this.#tooLong(line));
+    // Nearly all lines of a long log are clean steps.
+    if (this.#hasOwnPrefix === false && !this.#isAtSeam && raw.startsWith('{"node":') && raw.endsWith("}}")) {
+      this.#previous = raw;
+      return this.#wrapped.pushStep(line);
+    }
+    if (EXACT_MARKER.test(raw) && raw.endsWith("}}") && !raw.includes("\x1b")) {
+      this.#previous = raw;
+      return this.#wrapped.pushWhole(line);
+    }
+    const text = raw.replace(LEADING_MARKS, "");
+    if (raw.startsWith("\0") && this.line > 1) this.#wrapped.push(seamAt(line, "the file has zero bytes"));
+    this.#takeElements({ ...line, text });
+    if (text.trim() !== "") this.#previous = text;
+  }
+
+  /** Call after the last line. */
+  finish(): void {
+    for (const { first, parts } of this.#split.values()) this.#takeWhole({ ...first, text: parts.join("") });
+    this.#wrapped.flush();
+  }
+
+  #decoded(line: SavedLine): SavedLine {
+    const prefix = withoutEscapes(line.prefix);
+    const text = withoutEscapes(line.text);
+    return text === line.text && prefix === line.prefix ? line : { ...line, prefix, text };
+  }
+
+  #tooLong(origin: SavedLine): SavedLine {
+    const cause = `a line has more than ${Math.floor(this.#maxChars / 1e6)} million characters`;
+    return { ...lossAt(origin, cause), isTooLong: true };
+  }
+
+  #takeElements(line: SavedLine): void {
+    const { text } = line;
+    if (this.#previous === "") this.#isInArray = ARRAY_OF_STRINGS.test(text) && !isPrintedList(text);
+    const isArray = ARRAY_OF_OBJECTS.test(text) && !UNFINISHED.test(this.#previous.slice(-80));
+    if (!isArray && !this.#isInArray) return this.#unwrap(line, 0);
+    const next = /[\s,[]*(?=["{])/y;
+    let end = 0;
+    let numbered = 0;
+    while (next.test(text)) {
+      const start = next.lastIndex;
+      const elementEnd = valueEnd(text, start);
+      if (elementEnd === null) break;
+      const element = text.slice(start, next.lastIndex = end = elementEnd);
+      const string = element.startsWith('"') ? O.toNullable(O.tryCatch((): string => JSON.parse(element))) : null;
+      // The checks of tests and of hosts compare line numbers, so each of their lines gets its own.
+      if ((string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) && numbered++ > 0) this.line++;
+      this.#unwrap(plainLine(string ?? element, this.line), 0);
+    }
+    const rest = text.slice(end);
+    if (/^[\s,[\]]*$/.test(rest)) return;
+    // The elements span several lines, so the readers must join them.
+    this.#isInArray &&= !rest.includes("{");
+    this.#unwrap({ ...line, text: rest }, 0);
+  }
+
+  #unwrap(line: SavedLine, depth: number): void {
+    const text = withoutColors(line.text);
+    const collected = depth < MAX_COLLECTORS ? this.#records.read(text) ?? withoutPrefix(text) : null;
+    if (collected !== null) return this.#takeCollected(line, collected, depth);
+    if (RECORD_START.test(text) && !text.trimEnd().endsWith("}")) {
+      return this.#wrapped.push(lossAt(line, "a record of the log driver is truncated"));
+    }
+    this.#takeWhole(text === line.text ? line : { ...line, text });
+  }
+
+  #takeCollected(outer: SavedLine, collected: Collected, depth: number): void {
+    const { at, isPartial, isRelayed = false, parts: added, prefix, source, stream } = collected;
+    const line: SavedLine = {
+      text: "",
+      line: outer.line,
+      prefix: outer.prefix + prefix,
+      source: (outer.source ?? "") + source,
+      certainSource: (outer.certainSource ?? "") + (collected.mayBeOwn ? "" : source),
+      at: outer.at ?? at,
+      isRelayed: outer.isRelayed || isRelayed,
+    };
+    if (added === null) return this.#wrapped.push(lossAt(line, "journalctl has left out a line, which --all shows"));
+    const key = `${depth} ${stream} ${line.source}`;
+    const split = this.#split.get(key) ?? { first: line, parts: [], chars: 0 };
+    // The parts of a line are written within a millisecond, so a later one may belong to another line.
+    if (split.seam === "open") split.seam = collectedAt(line) - collectedAt(split.first) < 1 ? undefined : "torn";
+    for (const part of added) {
+      if (split.chars < this.#maxChars) split.parts.push(part);
+      split.chars += part.length;
+    }
+    split.isStripped ||= collected.isStripped;
+    if (isPartial) return void this.#split.set(key, split);
+    this.#split.delete(key);
+    const { chars, first, parts } = split;
+    if (chars >= this.#maxChars) return this.#wrapped.push(this.#tooLong(first));
+    if (split.seam === "torn") return this.#wrapped.push(lossAt(first, "the log was rotated within a long line"));
+    if (splitsCharacter(parts)) {
+      return this.#wrapped.push(lossAt(first, "the log driver has split a long line within a character"));
+    }
+    const text = split.isStripped ? joinJournalParts(parts) : parts.join("");
+    if (text === null) return this.#wrapped.push(lossAt(first, STRIPPED_SPACES));
+    // A terminal adds a carriage return, and journald keeps a message of several lines in one record.
+    for (const one of splitLines(text.replace(/\r+$/, ""))) this.#unwrap({ ...first, text: one }, depth + 1);
+  }
+
+  #takeWhole(whole: SavedLine): void {
+    const line = this.#withoutOwnPrefix(whole);
+    const { source, text } = line;
+    const isAtSeam = this.#isAtSeam;
+    this.#isAtSeam &&= text === "";
+    if (isRecordedLine(text)) this.#hasOwnPrefix ??= false;
+    else if (source !== null && SUPPRESSION.test(text)) {
+      this.#wrapped.push(lossAt({ ...line, source: null }, "journald has suppressed lines, because of its rate limit"));
+    } else if (this.#hasOwnPrefix !== null && !this.#wrapped.isWithinLine) {
+      if (isAtSeam && isEndOfObject(text)) return this.#wrapped.push(lossAt(line, "the file begins within a line"));
+      // It is usually an echo of another line.
+      if (RECORDED_STEP.test(text)) this.#wrapped.push(seamAt(line, "other text precedes a step"));
+    }
+    this.#wrapped.push(line);
+  }
+
+  #withoutOwnPrefix(line: SavedLine): SavedLine {
+    if (this.#hasOwnPrefix === false) return line;
+    const { source, text } = line;
+    const header = this.#hasOwnPrefix || endsLikeRecordedHeader(text) ? text.search(RECORDED_HEADER) : -1;
+    const step = this.#hasOwnPrefix ? text.search(RECORDED_STEP) : -1;
+    const prefix = text.slice(0, Math.max(0, step < 0 ? header : step));
+    if (NO_PREFIX.test(prefix)) return line;
+    this.#hasOwnPrefix = true;
+    return {
+      ...line,
+      text: text.slice(prefix.length),
+      prefix: line.prefix + prefix,
+      isRelayed: true,
+      source: (source ?? "") + prefix.replace(TIMESTAMP, "").replace(COUNTER, "").replace(/\s+/g, " "),
+    };
+  }
+}
+
+export function withoutColors(text: string): string {
+  return text.includes("\x1b") ? text.replace(COLOR, "") : text;
+}
+
+/** Whether a line is an array that the program itself has printed, such as its arguments, or a time and a message. */
+function isPrintedList(text: string): boolean {
+  const list = text.length > MAX_LIST_CHARS ? null : O.toNullable(O.tryCatch((): unknown[] => JSON.parse(text)));
+  return list !== null && (list.some((one) => typeof one !== "string") || !/[ {]/.test(list.join()));
+}
+
+function collectedAt({ at, prefix }: SavedLine): number {
+  return at ?? timeOf(prefix) ?? 0;
+}
+
+/** Whether a line closes a JSON object that it has not opened, as the second half of a line of `recordLog` does. */
+export function isEndOfObject(text: string): boolean {
+  return text.endsWith("}") && text.split("}").length > text.split("{").length;
+}

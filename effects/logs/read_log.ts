@@ -1,0 +1,112 @@
+// Reads, checks and replays whole message logs in any supported format.
+//
+// Each line is parsed once, into events that are kept in memory in a packed form. The text is not kept: a last pass
+// fetches the lines that the report quotes.
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes, NodeId } from "../../core/entry.ts";
+import { BadInput } from "../base/input/bad_input.ts";
+import { describeOtherCompression, gunzipped } from "../base/input/gzip.ts";
+import { MixedEncodings } from "../base/input/text_decoder.ts";
+import { decodeLines, splitLines } from "../base/input/text_lines.ts";
+import { attemptNow, type Problem, reasonOf } from "../base/problem.ts";
+import { isInstance } from "../base/realm.ts";
+import type { Findings } from "./report/findings.ts";
+import type { Node } from "../recorder/mod.ts";
+import type { HooksFor, ReplayedLog } from "./replay_files.ts";
+import type { LogReport } from "./report/report.ts";
+import { type FilePass, type LogSource, runPasses } from "./lines/saved_log.ts";
+import { passesOver, type ReadLogOptions, requireMessages } from "./stages.ts";
+
+export type { LineBatches, LogSource, OpenLines } from "./lines/saved_log.ts";
+
+/** A report compares commands but rarely shows one, so it needs only the hashes of the later ones. */
+export const MAX_PAYLOAD_BYTES: number = 2 ** 20;
+
+/**
+ * Runs every message of a log through the reducer and returns the final states. The log may be a string, the bytes of a
+ * file, or lines. A `Left` names the first invalid line.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { foldLog } from "@raftfold/raftfold/log";
+ *
+ * const nodes = foldLog(`{"nodes":[1]}
+ * {"type":"Campaign"}
+ * {"type":"Propose","entries":["a","b"]}`);
+ * assertEquals(E.isRight(nodes) && nodes.right.get(1)?.commit, 3); // including the leader's no-op entry
+ * ```
+ */
+export function foldLog(log: string | Bytes | Iterable<string>): Either<Problem, ReadonlyMap<NodeId, Node>> {
+  return attemptNow(() => replayText(log).nodes);
+}
+
+/**
+ * Checks a message log of any supported format for violations of Raft's safety rules. The log may be a string, the
+ * bytes of a file, or lines. Returns a `Left` if it is unreadable or has no messages.
+ *
+ * ```ts
+ * import { assertEquals } from "@std/assert";
+ * import * as E from "fp-ts/lib/Either.js";
+ * import { checkLog } from "@raftfold/raftfold/log";
+ *
+ * const report = checkLog(`msg_type:MsgHeartbeat to:2 from:1 term:4
+ * msg_type:MsgHeartbeat to:2 from:3 term:4`);
+ * assertEquals(E.isRight(report) && report.right.violations[0].rule, "two-leaders");
+ * ```
+ */
+export function checkLog(log: string | Bytes | Iterable<string>): Either<Problem, LogReport> {
+  return attemptNow(() => requireMessages(replayText(log, { maxPayloadBytes: MAX_PAYLOAD_BYTES })).report);
+}
+
+/** Like {@linkcode checkLog}, but returns the findings as data, and without the causes of violations. */
+export function findingsIn(lines: readonly string[]): Either<Problem, Findings> {
+  return attemptNow(() =>
+    requireMessages(replayText(lines, { maxPayloadBytes: MAX_PAYLOAD_BYTES }, () => ({ defersCauses: true }))).findings
+  );
+}
+
+/**
+ * Checks and replays files. The logs of one cluster's nodes are merged into one, and any other file is a log of its own.
+ * `hooksFor` is called once for each resulting log. Throws a `RecordingError`.
+ */
+export async function replayLogs(
+  sources: readonly LogSource[],
+  hooksFor: HooksFor = () => ({}),
+  options: ReadLogOptions = {},
+): Promise<readonly ReplayedLog[]> {
+  const passes = passesOver(sources.map(({ name }) => name), hooksFor, options, sources.at(0)?.maxLineChars);
+  return (await runPasses(passes, sources, () => options.onProgress?.(0))).map(requireMessages);
+}
+
+export function replayText(
+  log: string | Bytes | Iterable<string>,
+  options: ReadLogOptions = {},
+  hooksFor: HooksFor = () => ({}),
+): ReplayedLog {
+  const source = typeof log === "string" ? splitLines(log) : isInstance(log, Uint8Array) ? decompressed(log) : [...log];
+  const passes = passesOver(["log"], hooksFor, options);
+  for (let next = passes.next();; next = passes.next()) {
+    if (next.done) return next.value[0];
+    (Array.isArray(source) ? source : linesOf(source, next.value)).every(next.value.take);
+  }
+}
+
+function decompressed(bytes: Bytes): Bytes {
+  try {
+    const reason = describeOtherCompression(bytes);
+    if (reason !== null) throw new Error(reason);
+    return gunzipped(bytes);
+  } catch (error) {
+    throw new BadInput(`log: the bytes cannot be decompressed: ${reasonOf(error)}.`);
+  }
+}
+
+function linesOf(bytes: Bytes, { decoding }: FilePass): readonly string[] {
+  try {
+    return decodeLines(bytes, decoding);
+  } catch (error) {
+    if (error instanceof MixedEncodings) throw new BadInput(`log: ${error.message}.`);
+    throw new BadInput("log: the bytes are not valid text. Save the file as UTF-8.");
+  }
+}

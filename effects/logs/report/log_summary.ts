@@ -1,0 +1,300 @@
+// Summarizes a replayed log: elections, commits, ignored or refused messages, and what the reducer did on each of the
+// first lines. Memory use is bounded.
+import * as O from "fp-ts/lib/Option.js";
+import type { NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { Effect, Rejected } from "../../../core/outbox.ts";
+import { countState, countStep, emptySummary, type RunSummary } from "../../describe/run_summary.ts";
+import {
+  addressed,
+  describeMessage,
+  describeObjection,
+  describeRejection,
+  describeRoleChange,
+  position,
+  roleInWords,
+} from "../../describe/describe.ts";
+import { describeVote, isVoteRequest, reasonForVote } from "../../describe/describe_vote.ts";
+import { describeLinks, type LoggedDisruption, type Message } from "../../recorder/mod.ts";
+import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
+import { firstReplaced } from "../../checks/invariants/mod.ts";
+import { describeTextCommand } from "../../describe/quoted.ts";
+import type { LogLines } from "../check/checked_log.ts";
+import { kindOfState, type LogStep } from "../fold/log_fold.ts";
+import type { LogEvent } from "../events/log_event.ts";
+
+export interface NotableEvent {
+  /** Set if several files were joined. */
+  readonly file?: string;
+  readonly line: number;
+  /** 0 for an event of the network. */
+  readonly node: NodeId;
+  /** A verb phrase: `becomes leader in term 1, …`. For the network, it is a whole clause. */
+  readonly text: string;
+}
+
+/** The beginning and end of a list of events, and its full length. */
+export interface EventSample {
+  readonly first: readonly NotableEvent[];
+  readonly last: readonly NotableEvent[];
+  readonly count: number;
+}
+
+/** What the reducer does with the input on one line. */
+export interface FoldedLine {
+  readonly line: number;
+  readonly node: NodeId;
+  /** The type of the message. */
+  readonly input: string;
+  /** The messages to other nodes. */
+  readonly sent: readonly string[];
+  /** The changes of state, such as `term 1 → 2`. */
+  readonly changes: readonly string[];
+}
+
+/** The number of lines whose steps are kept. */
+export const MAX_FOLDED_LINES = 50;
+
+const STATE_FIELDS: Readonly<Record<string, (node: Node) => string | number>> = {
+  "role": ({ role }) => roleInWords(role),
+  "term": ({ term }) => term,
+  "vote": ({ vote }) => O.toNullable(vote) ?? "none",
+  "leader": ({ lead }) => O.toNullable(lead) ?? "none",
+  "last entry": ({ log }) => position(log.last),
+  "commit": ({ commit }) => commit,
+};
+
+/** The number of events kept at each end of a list. */
+const MAX_EVENTS_PER_END = 25;
+
+export class LogSummary {
+  readonly summary: RunSummary = emptySummary();
+  /** How often each kind of note occurs that `summary` does not count. `ignored` counts by the type of the message. */
+  readonly counts = { restarts: 0, jumps: 0, ignored: new Map<string, number>() };
+  readonly #stepped = new Map<NodeId, Node>();
+  readonly #joined: LogLines | null;
+  readonly #events = new EventSampler();
+  readonly #objections = new EventSampler();
+  readonly #ignored = new EventSampler();
+  #latestElection: readonly NotableEvent[] = [];
+  /** Each node's commits since the last reported event, merged into one range of indexes and lines. */
+  readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
+
+  /** The steps of each of the first lines. A line may repeat a tick, and an instant disk adds steps of its own. */
+  readonly #lines: LogStep[][] = [];
+
+  /** The disruptions that are not listed yet, the earliest last. Null unless the log has a whole run of a test cluster. */
+  readonly #disruptions: LoggedDisruption[] | null;
+  readonly #nodes = new Set<NodeId>();
+
+  /** `lines` is needed only for joined or rotated logs, whose events do not have the lines of their files, and for disruptions. */
+  constructor(lines?: LogLines) {
+    this.#joined = lines?.isRenumbered ? lines : null;
+    this.#disruptions = lines?.disruptions?.toReversed() ?? null;
+  }
+
+  get fold(): readonly FoldedLine[] {
+    return this.#lines.slice(0, MAX_FOLDED_LINES).map(foldLine).map(this.#located);
+  }
+
+  /** Elections and commits, in order. */
+  get events(): EventSample {
+    this.#noteDisruptions(Infinity);
+    this.#flushCommits();
+    return this.#sampleOf(this.#events);
+  }
+
+  /** The last of those events in which a node becomes leader, if any. */
+  get latestElection(): EventSample {
+    return this.#sampleOf({ first: this.#latestElection, last: [], count: this.#latestElection.length });
+  }
+
+  /** The `Refused` and `Fault` effects. */
+  get objections(): EventSample {
+    return this.#sampleOf(this.#objections);
+  }
+
+  /** Messages that had no effect, with the reason. */
+  get ignored(): EventSample {
+    return this.#sampleOf(this.#ignored);
+  }
+
+  #sampleOf({ count, first, last }: EventSample): EventSample {
+    return { first: first.map(this.#located), last: last.map(this.#located), count };
+  }
+
+  readonly #located = <A extends { readonly line: number }>(one: A): A => ({
+    ...one,
+    ...this.#joined?.locate(one.line),
+  });
+
+  /** Counts a node start. */
+  begin({ happened, line, node }: LogEvent): void {
+    this.#noteDisruptions(line);
+    if (happened.kind !== "state" || happened.isInferred) return;
+    this.#nodes.add(node);
+    const kind = happened.followsStop ? "restart" : kindOfState(this.#stepped.get(node), happened);
+    if (kind === "restart" || kind === "jump") {
+      this.counts[kind === "restart" ? "restarts" : "jumps"]++;
+      const verb = kind === "restart" ? "restarts" : "continues in another state,";
+      const text = `${verb} as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;
+      this.#note(line, node, text);
+    }
+    if (kind === "start" || kind === "restart") this.summary.runs++;
+    countState(this.summary, happened.state);
+  }
+
+  /** The first start of a node in another run, such as the next test, is not a restart. */
+  beginRun(): void {
+    this.#flushCommits();
+    this.#stepped.clear();
+  }
+
+  take(step: LogStep, isExact: boolean): void {
+    const { after, before, line, message, outbox } = step;
+    if (isExact && this.#lines.length <= MAX_FOLDED_LINES) {
+      const latest = this.#lines.at(-1);
+      if (latest?.[0].line === line && latest[0].after.id === after.id) latest.push(step);
+      else this.#lines.push([step]);
+    }
+    if (isExact) this.#stepped.set(after.id, after);
+    countStep(this.summary, before, message, after, outbox);
+    for (const effect of outbox) {
+      // In an illustration, an objection only shows that the inferred state is wrong.
+      if (isExact || effect.type === "RoleChanged") this.#noteEffect(effect, message, { line, node: after.id });
+    }
+    if (this.#disruptions !== null) this.#noteDetails(step);
+    const why = isExact && outbox.length === 0 ? whyIgnored(before, message, after) : null;
+    if (why !== null) {
+      this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
+      this.counts.ignored.set(message.type, (this.counts.ignored.get(message.type) ?? 0) + 1);
+    }
+    if (after.commit === before.commit) return;
+    const commit = this.#commits.get(after.id);
+    const first = before.commit + 1;
+    const last = after.commit;
+    if (commit === undefined) this.#commits.set(after.id, { line, first, last, until: line });
+    else Object.assign(commit, { last, until: line });
+  }
+
+  #noteDisruptions(before: number): void {
+    while ((this.#disruptions?.at(-1)?.line ?? Infinity) < before) {
+      const one = this.#disruptions?.pop();
+      if (one?.type === "stop") this.#note(one.line, one.node, "stops");
+      if (one?.type === "links") this.#note(one.line, 0, describeLinks(one.blocked, [...this.#nodes]));
+    }
+  }
+
+  /** The run of a test cluster is short, and its reader is often learning Raft, so it lists votes and entries too. */
+  #noteDetails({ after, before, line, message, outbox }: LogStep): void {
+    const note = (text: string): void => this.#note(line, after.id, text);
+    if (isVoteRequest(message) && outbox.length > 0) note(describeVote(before, message, outbox));
+    const replaced = message.type === "Append" ? firstReplaced(before.log, after.log) : 0;
+    if (replaced > 0) note(`overwrites its entry ${position(before.log.idAt(replaced))}`);
+    if (message.type !== "Propose" && message.type !== "ForwardedPropose") return;
+    for (const entry of after.log.slice(before.log.lastIndex + 1, after.log.lastIndex)) {
+      note(`appends ${describeTextCommand(entry.data) ?? "an entry"} at ${position(entry)}`);
+    }
+  }
+
+  #note(line: number, node: NodeId, text: string): void {
+    this.#flushCommits();
+    this.#events.add({ line, node, text });
+  }
+
+  #noteEffect(effect: Effect, message: Message, where: Omit<NotableEvent, "text">): void {
+    switch (effect.type) {
+      case "RoleChanged":
+        if (effect.to === "leader") this.#latestElection = [{ ...where, text: describeRoleChange(effect) }];
+        this.#flushCommits();
+        return this.#events.add({ ...where, text: describeRoleChange(effect) });
+      case "RestoreSnapshot":
+        this.#flushCommits();
+        return this.#events.add({ ...where, text: `installs a snapshot at index ${effect.snapshot.index}` });
+      case "Rejected":
+        this.#flushCommits();
+        return this.#events.add({ ...where, text: describeRejected(effect, message) });
+      case "Refused": {
+        const text = `refuses ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
+        return this.#objections.add({ ...where, text });
+      }
+      case "Fault": {
+        const text = `stops with a fault on ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
+        return this.#objections.add({ ...where, text });
+      }
+    }
+  }
+
+  #flushCommits(): void {
+    for (const [node, { first, last, line, until }] of this.#commits) {
+      const text = first === last ? `commits index ${first}` : `commits indexes ${first} to ${last}`;
+      const end = this.#joined?.describeLine(until) ?? `line ${until}`;
+      this.#events.add({ line, node, text: until === line ? text : `${text}, the last one in ${end}` });
+    }
+    this.#commits.clear();
+  }
+}
+
+/** A step may also fail an earlier request, as when a leader steps down while a read is pending. */
+function describeRejected({ reason, ticket }: Rejected, message: Message): string {
+  const isEarlier = O.isSome(ticket) && !("ticket" in message && message.ticket === ticket.value);
+  const what = isEarlier ? `fails its request with ticket ${ticket.value}` : `rejects ${message.type}`;
+  return `${what}: ${describeRejection(reason)}`;
+}
+
+export function foldLine(steps: readonly LogStep[]): FoldedLine {
+  const { before, line, message } = steps[0];
+  const { after } = steps[steps.length - 1];
+  const sent = new Set<string>();
+  for (const { outbox } of steps) {
+    forEachSent(outbox, (one) => {
+      if (!isFromPeer(one) || one.to === before.id) return;
+      const why = whyAnswered(before, message, one);
+      sent.add(why === null ? addressed(one) : `${addressed(one)}: ${why}`);
+    });
+  }
+  const changes = Object.entries(STATE_FIELDS).flatMap(([name, of]) =>
+    of(before) === of(after) ? [] : [`${name} ${of(before)} → ${of(after)}`]
+  );
+  return { line, node: before.id, input: message.type, sent: [...sent], changes };
+}
+
+/** Why `response` grants or refuses a vote, or rejects entries. Null for any other response. */
+function whyAnswered(before: Node, request: Message, response: PeerMessage): string | null {
+  if (isVoteRequest(request)) return "granted" in response ? reasonForVote(before, request) : null;
+  if (response.type !== "AppendResponse" || !("from" in request)) return null;
+  if (request.term > 0 && request.term < before.term) return `it is already in term ${before.term}`;
+  if (request.type !== "Append" || O.isNone(response.hint)) return null;
+  const { log } = before;
+  const { index, term } = request.prev;
+  return index > log.lastIndex
+    ? `prevLogIndex is ${index}, but its log ends at index ${log.lastIndex}`
+    : `prevLogTerm is ${term}, but its entry ${index} has term ${log.termAt(index)}`;
+}
+
+/** Why a message without effects was ignored. Null if it was used, or is routine like a vote after the election is won. */
+function whyIgnored(before: Node, message: Message, after: Node): string | null {
+  const { configuration, role, term } = before;
+  if ("from" in message && message.from === message.to) return null;
+  if (isVoteRequest(message)) return reasonForVote(before, message);
+  if ("from" in message && message.term > 0 && message.term < term) return `it is already in term ${term}`;
+  if ("from" in message && !configuration.members.includes(message.from)) return `node ${message.from} is not a member`;
+  const isRoutine = "from" in message
+    ? role === "leader"
+      ? message.type.endsWith("Response")
+      : role === "candidate" && message.type === "RequestPreVoteResponse"
+    : message.type !== "Campaign" && message.type !== "Beat";
+  return isRoutine || before !== after ? null : `it is a ${roleInWords(role)} in term ${term}`;
+}
+
+class EventSampler implements EventSample {
+  readonly first: NotableEvent[] = [];
+  readonly last: NotableEvent[] = [];
+  count = 0;
+
+  add(one: NotableEvent): void {
+    if (++this.count <= MAX_EVENTS_PER_END) this.first.push(one);
+    else if (this.last.push(one) > MAX_EVENTS_PER_END) this.last.shift();
+  }
+}

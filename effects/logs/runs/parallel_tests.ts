@@ -1,0 +1,131 @@
+// Notices tests that have run in parallel and share an output. Their lines `raftfold: test NAME` then do not separate
+// them, but the ids of their recorders may. `separate_recorders.ts` does that.
+//
+// Checking recorders alone would hide a violation between the processes of one test. So that counts as a complete check
+// only if no message passes between them, and each follows a test's line of its own.
+import type { NodeId } from "../../../core/entry.ts";
+import { groupBy } from "../../base/group_by.ts";
+import { countUpTo } from "../../base/collections/binary_search.ts";
+import { peerMessageOf } from "../events/log_event.ts";
+import { isStatement } from "../events/statements.ts";
+import type { TestLine, TestSpans } from "../parse/numbered/test_spans.ts";
+import { isEmpty, type ProcessLog, type Recorder } from "../parse/process_log.ts";
+import type { MarkedRuns } from "./marked_runs.ts";
+
+export interface ParallelTests {
+  /** The first line that suggests a second test. */
+  readonly line: number;
+  /** All recorders and all tests' lines in the affected outputs, in the order of their lines. */
+  readonly recorders: readonly RecorderLogs[];
+  readonly tests: readonly TestLine[];
+  /** Whether no test has several recorders, and no recorder has several tests at once. */
+  readonly areSeparable: boolean;
+  /** Whether they state applied commands. Such a line names no recorder, so it may be attributed to the wrong test. */
+  readonly hasStatements: boolean;
+}
+
+/** What one recorder has written. It has several logs if it has lost lines. */
+export interface RecorderLogs {
+  readonly logs: readonly ProcessLog[];
+  readonly place: NonNullable<Recorder["place"]>;
+  readonly group: number;
+  readonly nodes: readonly NodeId[];
+  readonly voters: readonly NodeId[];
+}
+
+/** `marked` are the runs of `logs` if their tests ran one after the other. Returns null if nothing contradicts that. */
+export function findParallelTests(
+  logs: readonly ProcessLog[],
+  marked: MarkedRuns,
+  spans: TestSpans,
+): ParallelTests | null {
+  const allTests = spans.all.flatMap(({ line, name }) => name === null ? [] : { line, name });
+  if (allTests.length < 2) return null;
+  const all = recordersOf(logs);
+  const overlapping = overlappingClusters(all);
+  const shared = all.filter(({ logs }) => logs.some((log) => marked.interleaved.has(log)));
+  const suspects = [...overlapping, ...shared, ...lateClusters(all, marked, spans)];
+  if (suspects.length === 0) return null;
+
+  const groups = new Set(suspects.map(({ group }) => group));
+  const recorders = all.filter(({ group }) => groups.has(group));
+  const outputs = new Set(recorders.map(({ place }) => spans.at(place.first).output));
+  const isInOutputs = (line: number): boolean => outputs.has(spans.at(line).output);
+  const tests = allTests.filter(({ line }) => isInOutputs(line));
+  // If some tests have no recorder, one that starts from stored states may continue another, instead of using a fixture.
+  const mayHaveRestarts = tests.length > recorders.length && !recorders.every(startsEmpty);
+  const areSeparable = overlapping.length > 0 && shared.length === 0 && !mayHaveRestarts &&
+    recorders.every((one, i) => countTestsUpTo(tests, one.place.first) > i && isClosed(one));
+  // One test may also start its nodes twice. Only the line of a further test suggests that there were two.
+  const line = areSeparable ? overlapping[0].place.first : marked.spareLines.find(isInOutputs);
+  if (line === undefined) return null;
+  const hasStatements = recorders.some(({ logs }) => logs.some(({ events }) => events.some(isStatement)));
+  return { line, recorders, tests, areSeparable, hasStatements };
+}
+
+export function countTestsUpTo(tests: readonly TestLine[], line: number): number {
+  return countUpTo(tests.length, (i) => tests[i].line, line);
+}
+
+function recordersOf(all: readonly ProcessLog[]): readonly RecorderLogs[] {
+  return [...groupBy(all, ({ recorder }) => recorder)].flatMap(([recorder, logs]) => {
+    if (!recorder?.place) return [];
+    const starts = logs.flatMap(({ starts }) => [...starts.values()]);
+    const nodes = [...new Set(starts.map(({ id }) => id))];
+    return { logs, place: recorder.place, group: recorder.group, nodes, voters: starts[0].configuration.voters };
+  }).sort((a, b) => a.place.first - b.place.first);
+}
+
+/** The recorders that run beside those of another cluster. One node that runs twice may only be slow to stop. */
+function overlappingClusters(recorders: readonly RecorderLogs[]): readonly RecorderLogs[] {
+  const rivals = new Set<RecorderLogs>();
+  let running: readonly RecorderLogs[] = [];
+  for (const next of recorders) {
+    running = running.filter(({ place }) => place.files.precedes(next.place.first, place.last));
+    for (const other of running) {
+      if (other.place.files.precedes(other.place.first, next.place.last) && areRivals(other, next)) {
+        rivals.add(next).add(other);
+      }
+    }
+    running = [...running, next];
+  }
+  const nodes = new Set([...rivals].flatMap(({ nodes }) => nodes));
+  return [...rivals].filter(({ voters }) => 2 * voters.filter((id) => nodes.has(id)).length > voters.length);
+}
+
+/** Whether two recorders that run at the same time have the same node, or each begin a cluster without common voters. */
+function areRivals(a: RecorderLogs, b: RecorderLogs): boolean {
+  if (a.nodes.some((id) => b.nodes.includes(id))) return true;
+  return beginsCluster(a) && beginsCluster(b) && !a.voters.some((id) => b.voters.includes(id));
+}
+
+function beginsCluster(recorder: RecorderLogs): boolean {
+  return recorder.voters.includes(recorder.nodes[0]) && startsEmpty(recorder);
+}
+
+function startsEmpty({ logs: [{ starts }] }: RecorderLogs): boolean {
+  return [...starts.values()].every(isEmpty);
+}
+
+/**
+ * The recorders that begin a whole cluster in the run of an earlier one, after a test's line that began no run. That
+ * test may have started its nodes only after the other test had ended.
+ */
+function lateClusters(
+  recorders: readonly RecorderLogs[],
+  marked: MarkedRuns,
+  spans: TestSpans,
+): readonly RecorderLogs[] {
+  const spareLines = new Set(marked.spareLines);
+  return recorders.filter((one, i) => {
+    const { line, previous } = spans.at(one.place.first);
+    const followsSpareLine = spareLines.has(line) || spareLines.has(previous?.line ?? 0);
+    return followsSpareLine && i > 0 && recorders[i - 1].place.last > line && beginsCluster(one) &&
+      one.voters.every((id) => one.nodes.includes(id));
+  });
+}
+
+/** Whether its nodes receive messages only from each other. */
+function isClosed({ logs, nodes }: RecorderLogs): boolean {
+  return logs.every(({ events }) => events.every((event) => nodes.includes(peerMessageOf(event)?.from ?? nodes[0])));
+}
