@@ -6,7 +6,7 @@ import { posix } from "node:path";
 import process from "node:process";
 import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
-import { withPlainImports } from "../effects/replay/viewer/bundle.ts";
+import { withPlainImports } from "../effects/debugger/viewer/bundle.ts";
 import manifest from "../package.json" with { type: "json" };
 import { licenseNotices } from "./notices.ts";
 
@@ -15,7 +15,7 @@ const SOURCES = ["core", "effects", "npm", "deno.json", "deno.lock", "import_map
 const MODULES = "dist/package";
 const COMMAND = "npm/command.ts";
 /** The command contains the viewer's page, which is a bundle with packages of its own. */
-const BUNDLED = [COMMAND, "effects/replay/viewer/page/main.tsx"];
+const BUNDLED = [COMMAND, "effects/debugger/viewer/page/main.tsx"];
 const LOCKED = ["--lock", "--frozen", "--quiet"];
 /** A pinned command, and not an import, which would add its binaries for all platforms to the lock file. */
 const ROLLDOWN = ["run", "--quiet", "--allow-all", "--no-config", "npm:rolldown@1.5.1"];

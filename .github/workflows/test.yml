@@ -153,7 +153,7 @@ jobs:
           apt-get install -y -qq python3-venv
       # Between releases, the committed build may be stale. A tag gets no such help.
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: npx -y deno@2.9.6 run --lock --frozen -A effects/replay/viewer/build.ts
+        run: npx -y deno@2.9.6 run --lock --frozen -A effects/debugger/viewer/build.ts
       - run: >-
           bash .ci/run ${{ matrix.step }}
           ${{ env.IS_CHANGE != 'true' && '--all' || '' }}

@@ -8,6 +8,7 @@ import type { IgnoreReason, Message, MessageIgnored, OwnStatus } from "../../cor
 import type { Effect, Persist, RejectReason, RoleChanged, RoleChangeReason, RoleName } from "../../core/outbox.ts";
 import { listInWords } from "../base/words.ts";
 import { quoteReason } from "../runtime/findings/move_reasons.ts";
+import type { Node } from "../../core/node.ts";
 
 /** A position as index and term: `5/2`. */
 export function position({ index, term }: EntryId): string {
@@ -176,6 +177,15 @@ export function describeConfiguration(
   if (learners.length > 0) words.push(`learners ${listInWords(learners)}`);
   if (learnersNext.length > 0) words.push(`${listInWords(learnersNext)} to become learners`);
   return words.join(", ");
+}
+
+/** Describes a node's role, term, vote, log and configuration in one line. */
+export function describeNode({ role, term, lead, vote, log, commit, applied, stable, configuration }: Node): string {
+  const voted = O.isSome(vote) ? `voted for ${vote.value}` : "no vote";
+  const writing = stable < log.last.index ? `, durable to ${stable}` : "";
+  return `${roleInWords(role)} in term ${term}, ${leaderInWords(lead)}, ${voted}, ` +
+    `last entry ${position(log.last)}${writing}, commit ${commit}, applied ${applied}; ` +
+    describeConfiguration(configuration);
 }
 
 /** Describes an effect in one line. */

@@ -56,6 +56,7 @@ export {
 export { decodeAnyMessage } from "./native/any_message.ts";
 export { type DiskMode, isHeaderLine, RECORDED_HEADER, recordedHeaderStart } from "./native/log_line.ts";
 export { MAX_TICKS } from "./native/log_reader.ts";
+export { PATIENT_TICK } from "./native/patient_tick.ts";
 export { isCopy } from "./native/stated_logs.ts";
 export { hasMarker } from "./parse/numbered/numbered_files.ts";
 export { dataDigestOf, isEmpty } from "./parse/process_log.ts";

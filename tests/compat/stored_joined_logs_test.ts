@@ -3,7 +3,7 @@ import { assertEquals } from "@std/assert";
 import { basename } from "node:path";
 import { main } from "../../effects/cli.ts";
 import { scanLog, type ScannedStep } from "../../effects/logs/public.ts";
-import { openTimeline } from "../../effects/replay/mod.ts";
+import { openTimeline } from "../../effects/debugger/public.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { right } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";

@@ -1,9 +1,9 @@
 // `startHost` and `checkStorage` run in browser tabs, with the example's storage in IndexedDB.
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import type { Page } from "playwright-core";
-import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../effects/debugger/viewer/bundle.ts";
 import { bundleSource, codeBlocksOf } from "./manual_programs.ts";
-import { inBrowser } from "../replay/viewer/browser.ts";
+import { inBrowser } from "../debugger/viewer/browser.ts";
 import { waitFor } from "../support/wait.ts";
 import { RELEASE } from "../support/tiers.ts";
 

@@ -13,7 +13,7 @@ import {
   storm,
   TimedCluster,
 } from "../logs/timed_runs.ts";
-import { assertOnlySentMessages, shrunk } from "../replay/shrink/shrunk_logs.ts";
+import { assertOnlySentMessages, shrunk } from "../debugger/shrink/shrunk_logs.ts";
 import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { type HostHabits, type Mistake, ownHost } from "../testing/fuzz/own_host.ts";

@@ -1,7 +1,7 @@
 // Bundles the manual's programs for other runtimes than Deno.
 import { cpSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../effects/debugger/viewer/bundle.ts";
 import { ROOT } from "../examples/manual.ts";
 import { tempDirectory } from "../support/directory.ts";
 

@@ -2,7 +2,7 @@
 import { assertEquals, assertLessOrEqual, assertMatch, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { gzipSync } from "node:zlib";
 import { createNode } from "../../docs/examples/host/fuzz.ts";
-import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../effects/debugger/viewer/bundle.ts";
 import { fuzzRaft } from "../../effects/testing/sim/mod.ts";
 import { find } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";

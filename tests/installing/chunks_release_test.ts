@@ -138,7 +138,7 @@ Deno.test("the chunks of the npm package", {
     const { url } = JSON.parse((await output.read()).value ?? "");
     for (const name of ["page.js", "worker.js"]) {
       const served = await (await fetch(new URL(name, url))).text();
-      assert(served === readFileSync(new URL(`effects/replay/viewer/built/${name}`, ROOT), "utf8"), name);
+      assert(served === readFileSync(new URL(`effects/debugger/viewer/built/${name}`, ROOT), "utf8"), name);
     }
     await output.cancel();
   });

@@ -1,9 +1,9 @@
 /** All commands see the same run in a message log, and `explain` reports exactly the faults that were injected. */
 import { assert, assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { view } from "../../effects/cli/replay/view.ts";
-import { explainLeadership, openTimeline } from "../../effects/replay/mod.ts";
-import { explainOddities } from "../../effects/replay/explain/anomalies.ts";
-import { findingsOf } from "../../effects/replay/findings/findings_of.ts";
+import { explainLeadership, openTimeline } from "../../effects/debugger/public.ts";
+import { explainOddities } from "../../effects/debugger/explain/anomalies.ts";
+import { findingsOf } from "../../effects/debugger/findings/findings_of.ts";
 import type { LogReport } from "../../effects/logs/public.ts";
 import type { Finding } from "../../effects/runtime/findings/finding.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";

@@ -1,16 +1,16 @@
 /** Editing the run of a correct host never gives a violation, and editing a faulty one keeps what its restarts lost. */
 import { assertEquals, assertGreater } from "@std/assert";
 import { type Message, proposal, step } from "../../core/mod.ts";
-import { eventsOfFork } from "../../effects/replay/edit/fork_runs.ts";
-import { eventsOfTimeline, type RunEvent } from "../../effects/replay/edit/run_events.ts";
-import { playScenario } from "../../effects/replay/edit/scenario/play_scenario.ts";
-import { scenarioOf } from "../../effects/replay/edit/scenario/scenario.ts";
-import { eventsOfScript } from "../../effects/replay/edit/script.ts";
-import { writeLog } from "../../effects/replay/edit/write_log.ts";
+import { eventsOfFork } from "../../effects/debugger/edit/fork_runs.ts";
+import { eventsOfTimeline, type RunEvent } from "../../effects/debugger/edit/run_events.ts";
+import { playScenario } from "../../effects/debugger/edit/scenario/play_scenario.ts";
+import { scenarioOf } from "../../effects/debugger/edit/scenario/scenario.ts";
+import { eventsOfScript } from "../../effects/debugger/edit/script.ts";
+import { writeLog } from "../../effects/debugger/edit/write_log.ts";
 import { checkLog, type LogReport } from "../../effects/logs/public.ts";
-import { translateLogs } from "../../effects/replay/open/translate_log.ts";
-import { buildTimeline, forkTimeline, objectionTo, type Timeline } from "../../effects/replay/mod.ts";
-import { scriptOfTimeline } from "../../effects/replay/edit/script.ts";
+import { translateLogs } from "../../effects/debugger/open/translate_log.ts";
+import { buildTimeline, forkTimeline, objectionTo, type Timeline } from "../../effects/debugger/public.ts";
+import { scriptOfTimeline } from "../../effects/debugger/edit/script.ts";
 import { seededRandom } from "../../effects/base/random/random.ts";
 import { allChecks } from "../../effects/testing/invariants/mod.ts";
 import { right } from "../support/either.ts";

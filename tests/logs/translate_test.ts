@@ -1,10 +1,10 @@
 /** Opening a message log as a timeline. */
 import { assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../core/mod.ts";
-import { explainFindings } from "../../effects/replay/explain/findings.ts";
+import { explainFindings } from "../../effects/debugger/explain/findings.ts";
 import { recordLog } from "../../effects/logs/public.ts";
-import { buildTimeline, type Timeline } from "../../effects/replay/mod.ts";
-import { translateLogs } from "../../effects/replay/open/translate_log.ts";
+import { buildTimeline, type Timeline } from "../../effects/debugger/public.ts";
+import { translateLogs } from "../../effects/debugger/open/translate_log.ts";
 import { right } from "../support/either.ts";
 
 async function timelineOf(...lines: readonly string[]): Promise<Timeline> {

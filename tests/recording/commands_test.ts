@@ -4,7 +4,7 @@ import { systemDisk } from "../../effects/base/disk/system_disk.ts";
 import { exitCode } from "../../effects/cli/exit_code.ts";
 import { replayNodes } from "../../effects/cli/replay/replay_nodes.ts";
 import { exportCommand } from "../../effects/cli/replay/replay_commands.ts";
-import { classifyPath } from "../../effects/replay/open/find_recordings.ts";
+import { classifyPath } from "../../effects/debugger/open/find_recordings.ts";
 import type { Reducer } from "../../effects/recording/run.ts";
 import { CapturedOutput } from "../cli/captured_output.ts";
 import { testsThatNeed } from "../support/permissions.ts";

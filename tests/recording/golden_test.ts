@@ -6,7 +6,7 @@ import { systemDisk } from "../../effects/base/disk/system_disk.ts";
 import { exportLines } from "../../effects/recording/export_jsonl.ts";
 import { replayRecords } from "./records.ts";
 import { VERSION } from "../../effects/base/version.ts";
-import { openRecordings } from "../../effects/replay/open/open_recordings.ts";
+import { openRecordings } from "../../effects/debugger/open/open_recordings.ts";
 import { orThrow } from "../../effects/base/problem.ts";
 import { isGranted, testsThatNeed } from "../support/permissions.ts";
 import { recordOn, singleNodeRun } from "./node_runs.ts";

@@ -4,7 +4,7 @@ import { linesOfRuns } from "../../effects/recording/write_run.ts";
 import { placedRecordsOf, replayRecords } from "./records.ts";
 import { readJsonLines } from "../../effects/recording/read_jsonl.ts";
 import { record, recordsOn, singleNodeRun } from "../recording/node_runs.ts";
-import { chaos } from "../replay/stories/chaos.ts";
+import { chaos } from "../debugger/stories/chaos.ts";
 import { landingTest } from "../support/tiers.ts";
 
 landingTest("runs round-trip through a recording and replay", async () => {

@@ -3,7 +3,7 @@ import { exitWithUsage, readArguments } from "./arguments.ts";
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as delay } from "node:timers/promises";
-import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../effects/debugger/viewer/bundle.ts";
 import { reserveAddresses } from "../tools/processes/ports.ts";
 import { credentials } from "./launch.ts";
 

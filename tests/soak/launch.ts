@@ -1,7 +1,7 @@
 // Starts a soaked process in one of the runtimes.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { bundle } from "../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../effects/debugger/viewer/bundle.ts";
 import { reserveAddresses } from "../tools/processes/ports.ts";
 import type { TlsFiles } from "../../mod.ts";
 import { makeAuthority, makeCertificate } from "../runtime/transport/certificates.ts";

@@ -18,7 +18,7 @@ const LAYERS = [
   "effects/recording/",
   "effects/checks/",
   "effects/logs/",
-  "effects/replay/",
+  "effects/debugger/",
   "effects/testing/",
   "effects/cli/",
 ];
@@ -43,6 +43,11 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   ],
   "effects/logs/": [
     "public.ts", // the entry point `/log`
+  ],
+  "effects/debugger/": [
+    "open/mod.ts", // `replay` needs only these two, and no timeline
+    "edit/wrong_step.ts",
+    "viewer/mod.ts", // only the commands that serve the page need it
   ],
 };
 
@@ -121,15 +126,15 @@ const LOGS_LAYERS = [
   "", // the files that call the stages
 ];
 
-/** The same rule inside `effects/replay/`. */
-const REPLAY_LAYERS = [
+/** The same rule inside `effects/debugger/`. */
+const DEBUGGER_LAYERS = [
   "open/",
   "timeline/",
   "findings/",
   "edit/",
   "explain/",
   "viewer/",
-  "mod.ts",
+  "",
   "viewer/page/", // is not published, so nothing else may import it
 ];
 
@@ -148,7 +153,7 @@ export async function findWrongImports(root: URL): Promise<string[]> {
           whyForbidden(path, imported, "effects/runtime/", RUNTIME_LAYERS) ??
           whyForbidden(path, imported, "effects/embedded/", EMBEDDED_LAYERS) ??
           whyForbidden(path, imported, "effects/logs/", LOGS_LAYERS) ??
-          whyForbidden(path, imported, "effects/replay/", REPLAY_LAYERS);
+          whyForbidden(path, imported, "effects/debugger/", DEBUGGER_LAYERS);
         if (why !== null) problems.push(`Cannot import ${imported} in ${path}: ${why}`);
       }
     }

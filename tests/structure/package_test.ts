@@ -38,7 +38,7 @@ landingTest("the output of an interrupted npm build is not kept", async () => {
     await Deno.writeTextFile(`${root}/${path}`, text);
   };
   await write("npm/build.ts", await Deno.readTextFile(new URL("../../npm/build.ts", import.meta.url)));
-  await write("effects/replay/viewer/bundle.ts", "export const withPlainImports = String;");
+  await write("effects/debugger/viewer/bundle.ts", "export const withPlainImports = String;");
   await write("npm/notices.ts", "export const licenseNotices = String;");
   await write("package.json", "{}");
   await write("core/mod.ts");

@@ -54,7 +54,7 @@ describe("the page of parts", { ignore: !isGranted("read") }, () => {
   });
 
   it("is right that /host loads no code for nodes, files or sockets", () => {
-    const shell = /\/effects\/(kv|replay|testing|cli|runtime|base\/(disk|platform))\//;
+    const shell = /\/effects\/(kv|describe|recording|checks|logs|debugger|testing|cli|runtime|base\/(disk|platform))\//;
     const loaded = loadedBy("effects/host/mod.ts");
     assert(loaded.some((file) => file.endsWith("/text_dialect.ts")), "/host shares the codecs of /log");
     const found = loaded.filter((file) => shell.test(file) || /from "node:|\bDeno\./.test(read(file)));

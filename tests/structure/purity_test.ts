@@ -41,10 +41,10 @@ const PURE = {
   "effects/machine/replica.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/runtime/start_node.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/kv/store.ts": `export type { Vote } from "../base/clock.ts";`,
-  "effects/replay/story.ts": `export type { Vote } from "../base/clock.ts";`,
+  "effects/debugger/story.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/json/values.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/host/codecs.ts": `export type { Vote } from "../json/values.ts";`,
-  "effects/testing/trial.ts": `export type { Vote } from "../replay/story.ts";`,
+  "effects/testing/trial.ts": `export type { Vote } from "../debugger/story.ts";`,
   "effects/cli/command.tsx": `export type { Vote } from "../testing/trial.ts";`,
 };
 
@@ -128,15 +128,15 @@ const violations: Record<string, Violation> = {
     files: { "effects/testing/a.ts": `export const a = import("../cli/command.tsx");` },
     says: { layers: "Cannot import effects/cli/command.tsx in effects/testing/a.ts" },
   },
-  "a type of the replay tools in /host": {
+  "a type of the debugger in /host": {
     code: "",
-    files: { "effects/host/a.ts": `export type { Vote } from "../replay/story.ts";` },
-    says: { layers: "Cannot import effects/replay/story.ts in effects/host/a.ts" },
+    files: { "effects/host/a.ts": `export type { Vote } from "../debugger/story.ts";` },
+    says: { layers: "Cannot import effects/debugger/story.ts in effects/host/a.ts" },
   },
-  "a JSON codec that imports the replay tools": {
+  "a JSON codec that imports the debugger": {
     code: "",
-    files: { "effects/json/a.ts": `export type { Vote } from "../replay/story.ts";` },
-    says: { layers: "Cannot import effects/replay/story.ts in effects/json/a.ts" },
+    files: { "effects/json/a.ts": `export type { Vote } from "../debugger/story.ts";` },
+    says: { layers: "Cannot import effects/debugger/story.ts in effects/json/a.ts" },
   },
   "a member that imports startJob": {
     code: "",
@@ -150,12 +150,12 @@ const violations: Record<string, Violation> = {
   },
   "a timeline that imports a view": {
     code: "",
-    files: { "effects/replay/timeline/a.ts": `export type { A } from "../explain/b.ts";` },
-    says: { layers: "Cannot import effects/replay/explain/b.ts in effects/replay/timeline/a.ts" },
+    files: { "effects/debugger/timeline/a.ts": `export type { A } from "../explain/b.ts";` },
+    says: { layers: "Cannot import effects/debugger/explain/b.ts in effects/debugger/timeline/a.ts" },
   },
-  "a replay directory that has no place in the order": {
+  "a directory of the debugger that has no place in the order": {
     code: "",
-    files: { "effects/replay/other/a.ts": `export type { A } from "../common/b.ts";` },
+    files: { "effects/debugger/other/a.ts": `export type { A } from "../common/b.ts";` },
     says: { layers: "its directory is not listed" },
   },
   "a layer that imports the entry point": {

@@ -6,7 +6,7 @@ const BUILT_IN =
   /^((Aggregate|Eval|Range|Reference|Syntax|Type|URI)?Error|(\w+\d+)?Array|ArrayBuffer|DataView|Date|Function|Map|Object|Promise|RegExp|Set)$/;
 
 /** The command and the viewer's page are programs, which no test runner loads. */
-const EXEMPT = /^(cli\/|replay\/viewer\/|base\/realm\.ts)/;
+const EXEMPT = /^(cli\/|debugger\/viewer\/|base\/realm\.ts)/;
 /** These parsers get text, so they have created every map that they see. */
 const PARSERS = "logs/foreign/formats/";
 

@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 type Node = Deno.lint.Node;
 
 const EFFECTS = new URL("../../effects/", import.meta.url).href;
-const CHECKED = /^(?:recorder|describe|recording|checks|logs|replay|testing|cli\/testing)\//;
+const CHECKED = /^(?:recorder|describe|recording|checks|logs|debugger|testing|cli\/testing)\//;
 
 /** The names of the variables and fields that hold a sentence. A line of a user's log is called `text` or `line`. */
 const SENTENCE =

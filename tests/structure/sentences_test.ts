@@ -21,7 +21,7 @@ Deno.test("the linter rejects code that reads a sentence of a report", () => {
       "why === 'it never arrived';",
     ]
   ) {
-    assertEquals(objections("replay/a.ts", code), 1, code);
+    assertEquals(objections("logs/a.ts", code), 1, code);
     assertEquals(objections("testing/fuzz/a.ts", code), 1, code);
     assertEquals(objections("kv/a.ts", code), 0, code);
   }
@@ -37,5 +37,5 @@ Deno.test("the linter allows reading a log, comparing a tag and formatting a sen
       "why.replace(/\\.$/, '');",
       "explanation.split('\\n');",
     ]
-  ) assertEquals(objections("replay/a.ts", code), 0, code);
+  ) assertEquals(objections("logs/a.ts", code), 0, code);
 });

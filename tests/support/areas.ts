@@ -16,6 +16,7 @@ const SHARED_AREAS: Readonly<Record<string, Area>> = {
   recording: "replay",
   checks: "replay",
   logs: "replay",
+  debugger: "replay",
   conformance: "replay",
 };
 

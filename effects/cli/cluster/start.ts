@@ -9,7 +9,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { stripVTControlCharacters } from "node:util";
-import type { ViewerServer } from "../../replay/viewer/server.ts";
+import type { ViewerServer } from "../../debugger/viewer/mod.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
@@ -150,8 +150,7 @@ async function serveLiveViewer(
   all: readonly NodeAddresses[],
   { data, port }: StartOptions,
 ): Promise<Option<ViewerServer>> {
-  const { serveViewer } = await import("../../replay/viewer/server.ts");
-  const { newestSegments } = await import("../../replay/viewer/recordings.ts");
+  const { newestSegments, serveViewer } = await import("../../debugger/viewer/mod.ts");
   const folders = all.map(({ id }) => recordingDirOf(data, id));
   const serve = (port: number): ViewerServer =>
     serveViewer({ live: true, port, sources: () => newestSegments(folders) });

@@ -4,7 +4,7 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { type HooksFor, type LogSource, type ReadLogOptions, type ReplayedLog, replayLogs } from "../../logs/mod.ts";
-import { sizeOf } from "../../replay/open/open_recordings.ts";
+import { sizeOf } from "../../debugger/open/mod.ts";
 import { readLines } from "../../base/input/reader.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import { type Output, type Progress, withProgress } from "../terminal/output.ts";

@@ -2,11 +2,8 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { explainIndex } from "../../replay/explain/entry.ts";
-import { explainLeadership } from "../../replay/explain/leadership.ts";
+import { explainIndex, explainLeadership, openTimeline, type Timeline } from "../../debugger/mod.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
-import { openTimeline } from "../../replay/timeline/open_timeline.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
 import type { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";

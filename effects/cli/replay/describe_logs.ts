@@ -1,9 +1,8 @@
 // What `replay` prints about message logs, as text and as JSON.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { many } from "../../describe/describe.ts";
+import { describeNode, many } from "../../describe/describe.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
-import { describeNode } from "../../replay/explain/step.ts";
 import {
   describeReport,
   describeSkippedRules,

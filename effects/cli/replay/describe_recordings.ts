@@ -1,6 +1,6 @@
 // What `replay` prints about node recordings, as text and as JSON.
 import { inWords, many } from "../../describe/describe.ts";
-import { describeWrongStep, type WrongStep, wrongStepToJson } from "../../replay/edit/wrong_step.ts";
+import { describeWrongStep, type WrongStep, wrongStepToJson } from "../../debugger/edit/wrong_step.ts";
 import { type CutEnd, describePlace, type Difference } from "../../recording/mod.ts";
 import { type RunSummary, summaryToJson } from "../../describe/run_summary.ts";
 

@@ -7,11 +7,15 @@ import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { describeMessage } from "../../describe/describe.ts";
 import { differenceToJson, MISSING, show } from "../../describe/difference.ts";
-import { type FirstDifference, firstDifference, reducersDiffer } from "../../replay/edit/first_difference.ts";
-import type { OpenRecording } from "../../replay/open/open_recordings.ts";
+import {
+  type FirstDifference,
+  firstDifference,
+  reducersDiffer,
+  runsOfNode,
+  type Timeline,
+} from "../../debugger/mod.ts";
+import type { OpenRecording } from "../../debugger/open/mod.ts";
 import type { Reducer, Run, SegmentRecord } from "../../recording/mod.ts";
-import { runsOfNode } from "../../replay/timeline/index/runs.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";

@@ -9,30 +9,40 @@ import { stat } from "node:fs/promises";
 import type { Entry } from "../../../core/entry.ts";
 import { many } from "../../describe/describe.ts";
 import { linesOfSentences, type Sentence } from "../../describe/sentence.ts";
-import { explainOddities } from "../../replay/explain/anomalies.ts";
-import { describeEntry, type DescribeOptions } from "../../replay/explain/describe_entry.ts";
-import { explainFindings, findingsInRanges } from "../../replay/explain/findings.ts";
-import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
-import { explainLeadership } from "../../replay/explain/leadership.ts";
 import {
+  buildLoggedTimeline,
+  describeEntry,
   describeGroup,
+  type DescribeOptions,
+  explainFindings,
+  explainLeadership,
   explainLoggedEntry,
   explainLoggedStep,
   explainLoggedTerms,
+  explainOddities,
+  explainRange,
+  findingsInRanges,
+  findingsOf,
+  formatExtent,
+  groupsByRelevance,
   loggedEntries,
   loggedTerms,
-} from "../../replay/explain/logged.ts";
-import { explainRange } from "../../replay/explain/time_range.ts";
-import { findingsOf } from "../../replay/findings/findings_of.ts";
+  type LoggedTimeline,
+  type Timeline,
+  timeRangeOf,
+} from "../../debugger/mod.ts";
 import { type CheckedGroup, describeReport, type Hint, type LogReport, type LogStory } from "../../logs/mod.ts";
-import { findingsBehind } from "../../replay/open/translate_log.ts";
-import { classifyPath } from "../../replay/open/find_recordings.ts";
-import { findSkippedLogs } from "../../replay/open/log_files.ts";
-import { foreignLogOf, type NodeRecording, reportsOf } from "../../replay/open/read_recordings.ts";
-import { clustersBelow } from "../../replay/open/search_folder.ts";
-import { unreadRecordings } from "../../replay/open/unread_recordings.ts";
-import { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "../../replay/timeline/logged_timeline.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
+import {
+  classifyPath,
+  clustersBelow,
+  findingsBehind,
+  findSkippedLogs,
+  foreignLogOf,
+  type NodeRecording,
+  remainingBytes,
+  reportsOf,
+  unreadRecordings,
+} from "../../debugger/open/mod.ts";
 import { refused } from "../../base/input/bad_input.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
 import { attempt, attemptNow, orThrow, type Problem } from "../../base/problem.ts";
@@ -42,7 +52,7 @@ import type { Output } from "../terminal/output.ts";
 import { answerQuery, type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
 import { type DataModule, loadDataModule, wordsForLog, wordsForRecording } from "./explain_data.ts";
 import { explainLogsOnly, readLogs } from "./explain_logs.ts";
-import { type CommandInput, NotFound, openInput, remainingBytes, ReplayDiverged } from "./input.ts";
+import { type CommandInput, NotFound, openInput, ReplayDiverged } from "./input.ts";
 import { loadReducer } from "./load_module.ts";
 import type { ExplainOptions } from "./options.ts";
 import { formatTimeRange, hasTimeOption, resolveTimeRange } from "./time_options.ts";

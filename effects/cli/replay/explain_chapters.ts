@@ -2,18 +2,28 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import { type DescribeOptions, onlyDescriber } from "../../replay/explain/describe_entry.ts";
-import { explainClientError } from "../../replay/explain/client_error.ts";
-import { explainIndex, knowsIndex } from "../../replay/explain/entry.ts";
-import { explainKey } from "../../replay/explain/key.ts";
-import { findKeyWrites, type KeyWrites, similarKeys } from "../../replay/explain/key_writes.ts";
-import { activeTerms, explainTerm } from "../../replay/explain/leadership.ts";
+import {
+  activeTerms,
+  type DescribeOptions,
+  explainClientError,
+  explainIndex,
+  explainKey,
+  explainStep,
+  explainTerm,
+  explainTicket,
+  findKeyWrites,
+  findNodeStep,
+  formatExtent,
+  type KeyWrites,
+  knowsIndex,
+  onlyDescriber,
+  similarKeys,
+  stepsWithTicket,
+  type Timeline,
+  timeRangeOf,
+} from "../../debugger/mod.ts";
 import type { Sentence } from "../../describe/sentence.ts";
-import { explainStep, explainTicket, stepsWithTicket } from "../../replay/explain/step.ts";
 import { many } from "../../describe/describe.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
-import { formatExtent, timeRangeOf } from "../../replay/explain/format_time.ts";
-import { findNodeStep } from "../../replay/timeline/index/runs.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import type { Problem } from "../../base/problem.ts";
 import { formatTimeRange, resolveTimeRange, type TimeOptions } from "./time_options.ts";

@@ -4,11 +4,18 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../describe/describe.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
-import type { KnownElsewhere } from "../../replay/explain/findings.ts";
-import { isDated, type TimeRange, timeRangeOf } from "../../replay/explain/format_time.ts";
-import { formatNote, type LogIncident, type LogNote, LogNotes } from "../../replay/explain/log_notes.ts";
-import { findLogs, isPipe, readLogLines } from "../../replay/open/log_files.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
+import {
+  formatNote,
+  isDated,
+  type KnownElsewhere,
+  type LogIncident,
+  type LogNote,
+  LogNotes,
+  type Timeline,
+  type TimeRange,
+  timeRangeOf,
+} from "../../debugger/mod.ts";
+import { findLogs, isPipe, readLogLines } from "../../debugger/open/mod.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";

@@ -4,10 +4,8 @@ import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { sequenceDiagram } from "../../replay/explain/mermaid.ts";
-import { withLoggedTimes } from "../../replay/open/translate_log.ts";
-import type { NodeRecording } from "../../replay/open/read_recordings.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
+import { eventsOfTimeline, sequenceDiagram, type Timeline } from "../../debugger/mod.ts";
+import { type NodeRecording, withLoggedTimes } from "../../debugger/open/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
 import { attempt, orThrow, Problem } from "../../base/problem.ts";
@@ -18,7 +16,6 @@ import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
 import { exportLines } from "../../recording/mod.ts";
 import { type CommandInput, openInput } from "./input.ts";
 import { logOf } from "./log_output.ts";
-import { eventsOfTimeline } from "../../replay/edit/run_events.ts";
 
 /** The number of steps drawn without `--to-step`. */
 const DEFAULT_DIAGRAM_STEPS = 200;

@@ -7,14 +7,18 @@ import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import type { Message } from "../../../core/message.ts";
-import { describeNode } from "../../replay/explain/step.ts";
-import { EditError, forkRun } from "../../replay/edit/fork.ts";
-import { DEFAULT_MAX_STEPS } from "../../replay/edit/fork_simulation.ts";
-import { eventsOfFork, runsOfFork } from "../../replay/edit/fork_runs.ts";
-import { type ForkedTimeline, forkTimeline } from "../../replay/edit/fork_timeline.ts";
+import {
+  DEFAULT_MAX_STEPS,
+  EditError,
+  eventsOfFork,
+  type ForkedTimeline,
+  forkRun,
+  forkTimeline,
+  runsOfFork,
+} from "../../debugger/mod.ts";
+import { describeNode, many } from "../../describe/describe.ts";
 import { decodeAnyMessage } from "../../logs/mod.ts";
 import { linesOfRuns, type Reducer, type Run } from "../../recording/mod.ts";
-import { many } from "../../describe/describe.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem, reasonOf } from "../../base/problem.ts";
 import { capital, nodesInWords } from "../../base/words.ts";

@@ -5,15 +5,25 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../describe/describe.ts";
-import { describeWrongStep, DetailedReplay } from "../../replay/edit/wrong_step.ts";
+import {
+  buildTimeline,
+  buildTimelines,
+  hasInferredStates,
+  type Timeline,
+  type TimelineOptions,
+} from "../../debugger/mod.ts";
+import { describeWrongStep, DetailedReplay } from "../../debugger/edit/wrong_step.ts";
 import { describeJoining, type LogStory } from "../../logs/mod.ts";
-import { ARCHIVE } from "../../replay/open/archives.ts";
-import { findRecordings } from "../../replay/open/find_recordings.ts";
-import { openFound, type OpenRecording, sizeOf } from "../../replay/open/open_recordings.ts";
-import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import {
+  ARCHIVE,
+  findRecordings,
+  type FoundRecording,
+  openFound,
+  type OpenRecording,
+  remainingBytes,
+  sizeOf,
+} from "../../debugger/open/mod.ts";
 import { Disagreement, type PlacedRecord, type Reducer, type Run, RunCollector } from "../../recording/mod.ts";
-import { buildTimeline, buildTimelines, hasInferredStates } from "../../replay/timeline/build_timeline.ts";
-import type { Timeline, TimelineOptions } from "../../replay/timeline/timeline.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
 import { attempt, describePlace, type Problem } from "../../base/problem.ts";
@@ -179,11 +189,6 @@ export class CommandInput {
 
 /** Only the latest positions of unfinished runs are listed. */
 const MAX_PLACES = 3;
-
-/** The number of bytes left to read. */
-export function remainingBytes(recordings: readonly OpenRecording[]): number {
-  return sum(recordings.map(({ bytes }) => bytes));
-}
 
 function sum(sizes: readonly number[]): number {
   return sizes.reduce((total, size) => total + size, 0);

@@ -1,14 +1,18 @@
 // Writes a run as a message log, for the option `--to log` of `export`, `fork` and `shrink`.
 import * as E from "fp-ts/lib/Either.js";
-import { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "../../replay/edit/logged_details.ts";
-import type { RunEvent } from "../../replay/edit/run_events.ts";
-import { type LogStyle, writeLog } from "../../replay/edit/write_log.ts";
+import {
+  asLoggedByProcesses,
+  laterRun,
+  type LogStyle,
+  type RunEvent,
+  type Timeline,
+  withAppliedCommands,
+  withRepeatedStates,
+  writeLog,
+} from "../../debugger/mod.ts";
 import { linesOfWholeRun, type TimedDisruption, type WholeRunEvent } from "../../recorder/mod.ts";
 import { type Findings, findingsIn } from "../../logs/mod.ts";
-import { findingsBehind } from "../../replay/open/translate_log.ts";
-import type { NodeRecording } from "../../replay/open/read_recordings.ts";
-import { laterRun } from "../../replay/timeline/index/runs.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
+import { findingsBehind, type NodeRecording } from "../../debugger/open/mod.ts";
 
 /**
  * The lines of a log with `events`, which belong to the `timeline` of `recordings` or to a fork of it. It is one log in

@@ -14,7 +14,7 @@ import {
   withDefault,
 } from "../parameter.ts";
 import { integer, listOf, oneOf, type Parser, positive, text } from "../option_parsers.ts";
-import type { SkippedFile } from "../../replay/open/read_recordings.ts";
+import type { SkippedFile } from "../../debugger/open/mod.ts";
 
 const number = integer();
 const index: Parser<number> = (text) => pipe(number(text), E.filterOrElse((i) => i > 0, () => "the first index is 1"));

@@ -2,7 +2,7 @@
 import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import type { OpenRecording } from "../../replay/open/open_recordings.ts";
+import type { OpenRecording } from "../../debugger/open/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { type Problem, reasonOf } from "../../base/problem.ts";
 

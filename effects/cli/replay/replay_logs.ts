@@ -6,7 +6,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { many } from "../../describe/describe.ts";
 import { stoppedBy } from "../../recorder/mod.ts";
 import { describeJoining, type HooksFor, isOmission, LogSummary, MAX_PAYLOAD_BYTES } from "../../logs/mod.ts";
-import type { SkippedFile } from "../../replay/open/read_recordings.ts";
+import type { SkippedFile } from "../../debugger/open/mod.ts";
 import { addSummary, emptySummary } from "../../describe/run_summary.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import { attempt, orThrow, type Problem } from "../../base/problem.ts";

@@ -3,8 +3,8 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../describe/describe.ts";
-import { DetailedReplay, withExpected, withGuess, type WrongStep } from "../../replay/edit/wrong_step.ts";
-import { type OpenRecording, openRecordings } from "../../replay/open/open_recordings.ts";
+import { DetailedReplay, withExpected, withGuess, type WrongStep } from "../../debugger/edit/wrong_step.ts";
+import { type OpenRecording, openRecordings, remainingBytes } from "../../debugger/open/mod.ts";
 import { addSummary, emptySummary, type RunSummary } from "../../describe/run_summary.ts";
 import type { CutEnd, Reducer } from "../../recording/mod.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
@@ -19,7 +19,6 @@ import {
   unfinishedRuns,
   withDetails,
 } from "./describe_recordings.ts";
-import { remainingBytes } from "./input.ts";
 import type { FoundInput } from "./options.ts";
 import { describeSummary } from "./replay_statistics.ts";
 import { conclude, ONLY_STEPS_COMPARED, type Outcome } from "./verdict.ts";

@@ -9,25 +9,31 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { step as coreStep } from "../../../core/step.ts";
 import type { Check } from "../../checks/invariants/mod.ts";
-import { findRecordings } from "../../replay/open/find_recordings.ts";
-import type { OpenRecording } from "../../replay/open/open_recordings.ts";
+import { findRecordings, type OpenRecording } from "../../debugger/open/mod.ts";
 import { linesOfRuns, type Reducer } from "../../recording/mod.ts";
 import { Tries } from "../../base/collections/minimize.ts";
-import { eventsOfTimeline, withFinalTicks } from "../../replay/edit/run_events.ts";
-import { shortenRun } from "../../replay/edit/scenario/keep_property.ts";
-import { eventsOfScript, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../replay/edit/script.ts";
 import {
   type AnyProperty,
   type CheckedStep,
+  describeLine,
   doesTheSame,
+  eventsOfScript,
+  eventsOfTimeline,
   firstViolatedOf,
+  type PropertyForm,
+  runsOfScript,
+  type Script,
+  scriptOf,
+  scriptOfTimeline,
+  shortenRun,
   shrink,
   type Shrunken,
   type StepCheck,
-} from "../../replay/edit/shrink.ts";
-import { describeLine, type PropertyForm, testOf } from "../../replay/edit/test_file.ts";
-import { writeLog } from "../../replay/edit/write_log.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
+  testOf,
+  type Timeline,
+  withFinalTicks,
+  writeLog,
+} from "../../debugger/mod.ts";
 import { many } from "../../describe/describe.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem } from "../../base/problem.ts";
@@ -281,7 +287,7 @@ function writeResult(
 function importSpecifiers(module: string): { readonly core: string; readonly tools: string } {
   if (!isPath(module)) return { core: `${module}/core`, tools: `${module}/debugger` };
   const folder = module.replace(/\/+$/, "");
-  return { core: `${folder}/core/mod.ts`, tools: `${folder}/effects/replay/mod.ts` };
+  return { core: `${folder}/core/mod.ts`, tools: `${folder}/effects/debugger/public.ts` };
 }
 
 function isPath(specifier: string): boolean {

@@ -1,6 +1,5 @@
 // The last line of `shrink`: which test can show that the mistake in a log is fixed.
-import { eventsOfLog } from "../../replay/edit/run_events.ts";
-import type { Target } from "../../replay/edit/target.ts";
+import { eventsOfLog, type Target } from "../../debugger/mod.ts";
 import { type Findings, isFaultOfMachine, type Observation } from "../../logs/mod.ts";
 import { isPeerType } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";

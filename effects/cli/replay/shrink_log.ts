@@ -3,13 +3,19 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { describeMessage, many, position, roleInWords } from "../../describe/describe.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
-import { type ExcerptContext, type LogFile, shrinkToExcerpt } from "../../replay/edit/excerpt.ts";
+import {
+  eventsOfLog,
+  type ExcerptContext,
+  type LogFile,
+  type RunEvent,
+  shrinkByPlaying,
+  shrinkToExcerpt,
+  type Target,
+  targetOf,
+} from "../../debugger/mod.ts";
 import { Tries } from "../../base/collections/minimize.ts";
-import { eventsOfLog, type RunEvent } from "../../replay/edit/run_events.ts";
-import { shrinkByPlaying } from "../../replay/edit/scenario/keep_finding.ts";
-import { type Target, targetOf } from "../../replay/edit/target.ts";
 import { describeReport, type Findings, foldLine, isEmpty, replayLogs } from "../../logs/mod.ts";
-import type { FoundRecording } from "../../replay/open/read_recordings.ts";
+import type { FoundRecording } from "../../debugger/open/mod.ts";
 import { COMPLETE_LOG_RULES } from "../../checks/mod.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { BadInput } from "../../base/input/bad_input.ts";

@@ -7,11 +7,14 @@ import {
   formatExtent,
   formatTime,
   isDated,
+  matchingRanges,
+  overlap,
+  parseTimes,
+  rangesAround,
+  type Timeline,
   type TimeRange,
   timeRangeOf,
-} from "../../replay/explain/format_time.ts";
-import { matchingRanges, overlap, parseTimes, rangesAround } from "../../replay/explain/parse_time.ts";
-import type { Timeline } from "../../replay/timeline/timeline.ts";
+} from "../../debugger/mod.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
 import type { Problem } from "../../base/problem.ts";
 import { NotFound } from "./input.ts";

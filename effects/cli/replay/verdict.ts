@@ -1,7 +1,7 @@
 // The last line of `replay`, and the exit code that goes with it.
 import { many } from "../../describe/describe.ts";
 import type { LogReport, Omission, VerdictCause } from "../../logs/mod.ts";
-import type { SkippedFile } from "../../replay/open/read_recordings.ts";
+import type { SkippedFile } from "../../debugger/open/mod.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
 import { listInWords } from "../../base/words.ts";

@@ -4,12 +4,15 @@ import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { linesOfSentences } from "../../describe/sentence.ts";
 import { describeReport } from "../../logs/mod.ts";
-import { findRecordings } from "../../replay/open/find_recordings.ts";
-import type { OpenRecording } from "../../replay/open/open_recordings.ts";
-import { foreignLogOf, type FoundRecording, reportsOf } from "../../replay/open/read_recordings.ts";
+import {
+  findRecordings,
+  foreignLogOf,
+  type FoundRecording,
+  type OpenRecording,
+  reportsOf,
+} from "../../debugger/open/mod.ts";
 import { SegmentDecoder } from "../../recording/mod.ts";
-import { newestSegments } from "../../replay/viewer/recordings.ts";
-import { serveViewer, type ViewerServer } from "../../replay/viewer/server.ts";
+import { newestSegments, serveViewer, type ViewerServer } from "../../debugger/viewer/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";

@@ -1,4 +1,4 @@
-// The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `replay/findings` from recordings.
+// The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `debugger/findings` from recordings.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../findings/finding.ts";
 import { type Span, spanFrom } from "./span.ts";

@@ -5,9 +5,15 @@
 import * as E from "fp-ts/lib/Either.js";
 import { DEFAULT_OPTIONS, isConfChange, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
 import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
-import { PATIENT_TICK } from "../../replay/edit/run_events.ts";
-import { type Findings, findingsIn, type HostHint, isHostHint, type ScannedStep } from "../../logs/mod.ts";
 import { Message, recordLog } from "../../recorder/mod.ts";
+import {
+  type Findings,
+  findingsIn,
+  type HostHint,
+  isHostHint,
+  PATIENT_TICK,
+  type ScannedStep,
+} from "../../logs/mod.ts";
 import { orThrow } from "../../base/problem.ts";
 import { HostProcess, keyOf, remove } from "./host_process.ts";
 import { type Pace, pollUntil } from "./pace.ts";

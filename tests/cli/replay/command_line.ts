@@ -5,7 +5,7 @@ import { linesOfRuns } from "../../../effects/recording/write_run.ts";
 import type { Output } from "../../../effects/cli/terminal/output.ts";
 import { CapturedOutput } from "../captured_output.ts";
 import { sealed } from "../../recording/sealed_lines.ts";
-import { LEADER_CRASHED, LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
+import { LEADER_CRASHED, LEADER_PARTITIONED, runsIn } from "../../debugger/stories/stories.ts";
 import { tempDirectory } from "../../support/directory.ts";
 
 /** The folder of this repository. */

@@ -1,6 +1,6 @@
 /** A run without an end record is readable, but yields a warning. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { recordedRun } from "../../replay/viewer/recorded_run.ts";
+import { recordedRun } from "../../debugger/viewer/recorded_run.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { run } from "./command_line.ts";
 

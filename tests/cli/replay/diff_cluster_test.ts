@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { linesOfRuns } from "../../../effects/recording/write_run.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder, run } from "./command_line.ts";
-import { LEADER_PARTITIONED, runsIn } from "../../replay/stories/stories.ts";
+import { LEADER_PARTITIONED, runsIn } from "../../debugger/stories/stories.ts";
 import { landingTest } from "../../support/tiers.ts";
 
 const test = testsThatNeed("read", "write");

@@ -1,8 +1,8 @@
 /** `explain` and the viewer's timeline say only what another implementation's log shows. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { replayLogs } from "../../../effects/logs/read_log.ts";
-import { buildLoggedTimeline } from "../../../effects/replay/timeline/logged_timeline.ts";
-import { eventsOf } from "../../../effects/replay/viewer/events.ts";
+import { buildLoggedTimeline } from "../../../effects/debugger/timeline/logged_timeline.ts";
+import { eventsOf } from "../../../effects/debugger/viewer/events.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { elect, goTest, kv, staleVote } from "../../logs/tinykv_lines.ts";
 import { ROOT, run } from "./command_line.ts";

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertLess, assertMatch, assertStringIncludes } f
 import { pathToFileURL } from "node:url";
 import { type Files, saved, sharedFile } from "../../logs/recorded_runs.ts";
 import { storm, TimedCluster } from "../../logs/timed_runs.ts";
-import { shrunk } from "../../replay/shrink/shrunk_logs.ts";
+import { shrunk } from "../../debugger/shrink/shrunk_logs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { inFolder, ROOT, run } from "./command_line.ts";

@@ -1,6 +1,6 @@
 // Processes of Deno, Node and Bun share the file storage and its lock.
 import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
-import { bundle } from "../../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../../effects/debugger/viewer/bundle.ts";
 import { find } from "../../examples/programs.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { runProcess, spawnProcess } from "../../support/process.ts";

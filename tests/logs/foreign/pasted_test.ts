@@ -1,7 +1,7 @@
 /** Logs as people paste them: cut short, coloured, with prefixes, and starting anywhere. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { explainLoggedTerms, loggedTerms } from "../../../effects/replay/explain/logged.ts";
+import { explainLoggedTerms, loggedTerms } from "../../../effects/debugger/explain/logged.ts";
 import { checkLog } from "../../../effects/logs/public.ts";
 import { replayLogs } from "../../../effects/logs/read_log.ts";
 import { describeReport } from "../../../effects/logs/report/report.ts";

@@ -1,11 +1,11 @@
 // Each function plants one cause in a seeded run, compares the reports with that truth, and returns the outcome.
 import { assertAlmostEquals, assertEquals, assertGreater } from "@std/assert";
-import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
-import { leaderlessFacts } from "../../../effects/replay/findings/progress_facts.ts";
-import { indexCluster } from "../../../effects/replay/findings/recorded_cluster.ts";
-import { translateLogs } from "../../../effects/replay/open/translate_log.ts";
-import { buildTimeline } from "../../../effects/replay/timeline/build_timeline.ts";
-import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
+import { findingsOf } from "../../../effects/debugger/findings/findings_of.ts";
+import { leaderlessFacts } from "../../../effects/debugger/findings/progress_facts.ts";
+import { indexCluster } from "../../../effects/debugger/findings/recorded_cluster.ts";
+import { translateLogs } from "../../../effects/debugger/open/translate_log.ts";
+import { buildTimeline } from "../../../effects/debugger/timeline/build_timeline.ts";
+import type { Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { right } from "../../support/either.ts";
 import { shuffled } from "../numbered/numbered_runs.ts";
 import { type Claims, claimsAbout, sourcesOf } from "./claims.ts";

@@ -1,7 +1,7 @@
 // What the reports about a run claim, taken from their findings and never from their sentences.
 import { causeIds, type Diagnosis } from "../../../effects/checks/diagnosis.ts";
 import { type LogSource, replayLogs } from "../../../effects/logs/read_log.ts";
-import type { Timeline } from "../../../effects/replay/timeline/timeline.ts";
+import type { Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import type { Finding } from "../../../effects/runtime/findings/finding.ts";
 import { groupBy } from "../../../effects/base/group_by.ts";
 import { resultOf } from "../numbered/numbered_runs.ts";

@@ -2,7 +2,7 @@
 // ids. It compares the hints of `replay` and the findings of `explain` with that truth, and returns the outcome.
 import { assertEquals, assertGreater, assertMatch, assertNotMatch } from "@std/assert";
 import { type HostStorage, type HostWrite, memoryHostStorage } from "../../../effects/host/mod.ts";
-import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
+import { findingsOf } from "../../../effects/debugger/findings/findings_of.ts";
 import { TEXT_MACHINE } from "../../host/host_cluster.ts";
 import { claimsOf, followerOf, record, timelineOf } from "./causes.ts";
 import { type Claims, claimsAbout, namesOf, neverArrived } from "./claims.ts";

@@ -1,10 +1,10 @@
 /** A host may omit an empty append that another one follows at once. No report takes that for a loss. */
 import { assertEquals, assertGreater } from "@std/assert";
-import { runsOfScript, scriptOfTimeline } from "../../../effects/replay/edit/script.ts";
-import { findingsOf } from "../../../effects/replay/findings/findings_of.ts";
-import { type Delivery, MARKS, type Timeline } from "../../../effects/replay/timeline/timeline.ts";
+import { runsOfScript, scriptOfTimeline } from "../../../effects/debugger/edit/script.ts";
+import { findingsOf } from "../../../effects/debugger/findings/findings_of.ts";
+import { type Delivery, MARKS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { right } from "../../support/either.ts";
-import { timelineOf as timelineOfRuns } from "../../replay/stories/chaos.ts";
+import { timelineOf as timelineOfRuns } from "../../debugger/stories/chaos.ts";
 import { timelineOf } from "./causes.ts";
 import { claimsAbout } from "./claims.ts";
 import { type Packet, RecordedHosts } from "./recorded_hosts.ts";

@@ -3,7 +3,7 @@ import { replicate } from "../../../effects/mod.ts";
 import { freeAddresses } from "../../support/ports.ts";
 import { whileAdvancing } from "../../support/time.ts";
 import { simulatedWorld } from "../../embedded/replicate/world.ts";
-import { inBrowser } from "../../replay/viewer/browser.ts";
+import { inBrowser } from "../../debugger/viewer/browser.ts";
 import { servedJob } from "./served_job.ts";
 import { servedKv, TOKEN } from "./served_kv.ts";
 

@@ -8,7 +8,7 @@ import { runSchedule } from "../../../effects/testing/fuzz/run.ts";
 import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
 import { right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
-import { FAULTS } from "../../replay/stories/faults.ts";
+import { FAULTS } from "../../debugger/stories/faults.ts";
 import { isFullRun } from "../../support/times.ts";
 import { withCalls, withMessages } from "./paper_raft.ts";
 import { reducerNode } from "./reducer_node.ts";

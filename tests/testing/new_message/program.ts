@@ -1,7 +1,7 @@
 // Steps a follower with the JSON message in the first argument, and prints its encoding, replay result and explanation.
 import * as E from "fp-ts/lib/Either.js";
 import { bootstrap, DEFAULT_OPTIONS, type Message, step } from "../../../core/mod.ts";
-import { buildTimeline, explainStep, linesOfSentences } from "../../../effects/replay/mod.ts";
+import { buildTimeline, explainStep, linesOfSentences } from "../../../effects/debugger/public.ts";
 import { message as messageJson } from "../../../effects/recording/json_dialect.ts";
 import { diskFiles } from "../../../effects/recording/disk_files.ts";
 import { exportLines } from "../../../effects/recording/export_jsonl.ts";

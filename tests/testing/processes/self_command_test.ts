@@ -2,7 +2,7 @@
 import { assertArrayIncludes, assertEquals, assertThrows } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { fileURLToPath } from "node:url";
-import { bundle } from "../../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../../effects/debugger/viewer/bundle.ts";
 import { selfCommand, selfCommandFor } from "../../../effects/testing/processes/self_command.ts";
 import { releaseTest } from "../../support/tiers.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

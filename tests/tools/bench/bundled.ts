@@ -2,7 +2,7 @@
 // call, which costs the reducer about a tenth of its time.
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { bundle } from "../../../effects/replay/viewer/bundle.ts";
+import { bundle } from "../../../effects/debugger/viewer/bundle.ts";
 import { BadInput } from "../../../effects/base/input/bad_input.ts";
 
 /** More inlining, and a large young generation that is collected on one thread. */

@@ -19,8 +19,8 @@ import {
 import { isNewer } from "../../../../effects/checks/safety/leader_logs.ts";
 import { forEachSent, isFromPeer } from "../../../../core/message_origin.ts";
 import { LogFold } from "../../../../effects/logs/fold/log_fold.ts";
-import type { Reducer } from "../../../../effects/replay/mod.ts";
-import { FAULTS } from "../../../replay/stories/faults.ts";
+import type { Reducer } from "../../../../effects/debugger/public.ts";
+import { FAULTS } from "../../../debugger/stories/faults.ts";
 
 /** Returns an integer below `limit`. */
 export type Random = (limit: number) => number;

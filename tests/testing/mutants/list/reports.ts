@@ -29,7 +29,7 @@ export const REPORTS: readonly Mutant[] = [
   {
     name: "report-loses-withheld-probes",
     description: "A repeated append that a node has withheld counts as lost by the network.",
-    file: "effects/replay/timeline/withheld.ts",
+    file: "effects/debugger/timeline/withheld.ts",
     find: "return term === message.term && prev === message.prev.index;",
     replace: "return false;",
     ...caughtBy("startNode: a lossless network"),

@@ -1,7 +1,7 @@
 // Runs the lasting phase on a calm cluster, and collects what `status`, `doctor` and `explain` say about it.
 import type { NodeId } from "../../../../core/entry.ts";
-import { findingsOf } from "../../../../effects/replay/findings/findings_of.ts";
-import { openTimeline } from "../../../../effects/replay/timeline/open_timeline.ts";
+import { findingsOf } from "../../../../effects/debugger/findings/findings_of.ts";
+import { openTimeline } from "../../../../effects/debugger/timeline/open_timeline.ts";
 import { type CollectedReports, diagnoseCollected } from "../../../../effects/runtime/diagnosis/fetch_reports.ts";
 import type { Finding } from "../../../../effects/runtime/findings/finding.ts";
 import type { Recorder } from "../../../../effects/runtime/node/contract/settings.ts";

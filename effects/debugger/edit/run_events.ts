@@ -1,0 +1,100 @@
+// A run of a cluster as a sequence of events. Forks, scripts, `shrink` and `export` all start from this one form, whether
+// the run comes from a timeline or from a message log.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
+import {
+  type AppliedCommand,
+  type DiskMode,
+  type Events,
+  kindOfState,
+  LogFold,
+  type LogStep,
+  PATIENT_TICK,
+  type StateKind,
+} from "../../logs/mod.ts";
+import type { Reducer } from "../../recording/mod.ts";
+import { jumpsOf } from "../timeline/packed_timeline.ts";
+import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
+
+/** In the events of a timeline, `line` is the number of the step. */
+export interface StepEvent extends LogStep {
+  readonly type: "step";
+}
+
+export interface StateEvent extends Pick<LogStep, "at" | "line"> {
+  readonly type: Exclude<StateKind, "same">;
+  readonly state: Node;
+  /** Whether the node was already running, and the log lacks its steps before this state. */
+  readonly isRepeated?: boolean | undefined;
+  /** The run, or the part of one, that begins in this state. */
+  readonly run?: TimelineRun | undefined;
+}
+
+/** A line `raftfold: applied`. */
+export interface AppliedEvent extends Pick<LogStep, "at" | "line"> {
+  readonly type: "applied";
+  readonly applied: AppliedCommand;
+}
+
+export type RunEvent = StepEvent | StateEvent | AppliedEvent;
+
+export function nodeOf(event: RunEvent): NodeId {
+  return event.type === "step" ? event.after.id : event.type === "applied" ? event.applied.node : event.state.id;
+}
+
+/** A log shows a state only through a step, so this adds a tick after a restart that ends its node's events. */
+export function withFinalTicks(events: readonly RunEvent[], reducer: Reducer): readonly RunEvent[] {
+  const lastEvents = new Map<NodeId, RunEvent>();
+  for (const event of events) if (event.type !== "applied") lastEvents.set(nodeOf(event), event);
+  return events.concat([...lastEvents.values()].flatMap((event): readonly StepEvent[] => {
+    if (event.type !== "restart" && event.type !== "jump") return [];
+    const { at, line, state: before } = event;
+    const [after, outbox] = reducer(before, PATIENT_TICK);
+    return [{ type: "step", line: line + 0.25, at, before, message: PATIENT_TICK, after, outbox }];
+  }));
+}
+
+/** The events of a timeline up to its step `last`. A state comes half a line before the step that it precedes. */
+export function* eventsOfTimeline(timeline: Timeline, last: number = timeline.length): Generator<RunEvent> {
+  const runs = new Map(timeline.runs.map((run) => [run.first, run]));
+  const jumps = new Set(jumpsOf(timeline));
+  const latest = new Map<NodeId, TimelineRun>();
+  for (let line = 1; line <= last; line++) {
+    const { at, message, node, outbox } = timeline.step(line);
+    const before = timeline.before(line);
+    const run = runs.get(line);
+    if (run !== undefined || jumps.has(line)) {
+      const type = run === undefined ? "jump" : kindOfRun(latest.get(node), run);
+      yield { type, line: line - 0.5, at, state: before, run };
+      if (run !== undefined) latest.set(node, run);
+    }
+    yield { type: "step", line, at, before, message, after: timeline.after(line), outbox };
+  }
+}
+
+/** `previous` is the run of the same node before it. After a gap, the same process continues. */
+export function kindOfRun(previous: TimelineRun | undefined, { run }: TimelineRun): StateEvent["type"] {
+  return previous === undefined ? "start" : previous.end === "gap" && previous.run === run ? "jump" : "restart";
+}
+
+export const EVENTS_PER_CHECK = 1_024;
+
+/** The events of a native message log. `checkMemory` is called regularly, for callers that keep them. */
+export function* eventsOfLog(events: Events, disk: DiskMode, checkMemory?: () => void): Generator<RunEvent> {
+  const fold = new LogFold(disk);
+  const stepped = new Set<NodeId>();
+  let count = 0;
+  for (const event of events) {
+    if (++count % EVENTS_PER_CHECK === 0) checkMemory?.();
+    const { at, happened, line, node } = event;
+    if (happened.kind === "applied") yield { type: "applied", line, at, applied: happened.applied };
+    if (happened.kind === "state") {
+      const type = kindOfState(stepped.has(node) ? fold.nodes.get(node) : undefined, happened);
+      if (type !== "same") yield { type, line, at, state: happened.state, isRepeated: happened.isRepeated };
+    }
+    for (const step of fold.take(event)) {
+      stepped.add(node);
+      yield { type: "step", ...step };
+    }
+  }
+}

@@ -1,0 +1,71 @@
+/** A link restores a playground run exactly, and no link can do more than the page's buttons. */
+import { assertEquals, assertLess, assertMatch } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import { seededRandom } from "../../../effects/base/random/random.ts";
+import { formatLink, MAX_LINK_CHARS, parseLink } from "../../../effects/debugger/viewer/playground/link.ts";
+import { framesOf, PRESETS } from "../../../effects/debugger/viewer/playground/presets.ts";
+import type { Frame } from "../../../effects/debugger/viewer/playground/run.ts";
+import { left, right } from "../../support/either.ts";
+import { landingTest } from "../../support/tiers.ts";
+import { times } from "../../support/times.ts";
+import { randomSession } from "./sessions.ts";
+
+const logOf = (frames: readonly Frame[]): string => frames.at(-1)!.cluster.messageLog();
+
+landingTest("the link of a random session restores its run and its position", () => {
+  for (let seed = 1; seed <= times(300, 24); seed++) {
+    const { frames, preset } = randomSession(seed);
+    const cursor = seed % 2 === 0 ? frames.length - 1 : frames.length >> 1;
+    const link = formatLink({ preset, frames, cursor });
+    const restored = right(parseLink(new URL(link, "http://localhost").hash));
+    assertEquals([logOf(restored.frames), restored.frames.length, restored.cursor], [
+      logOf(frames),
+      frames.length,
+      cursor,
+    ]);
+    assertEquals(formatLink(restored), link);
+  }
+});
+
+landingTest("a scenario's link has no actions, keeps its captions, and may change the seed", () => {
+  for (const preset of PRESETS) {
+    const frames = framesOf(preset);
+    assertEquals(formatLink({ preset, frames, cursor: 0 }), `#playground=${preset.id}&seed=1`);
+  }
+  const chaptersOf = (link: string) => right(parseLink(link)).frames.map(({ chapter }) => chapter);
+  assertEquals(chaptersOf("#playground=split-vote&run=crash:1,campaign:2,tick"), [0, 0, 0, null]);
+  const [one, other] = [1, 7].map((seed) => right(parseLink(`#playground=five&seed=${seed}&run=tick:3`)));
+  assertEquals([logOf(one.frames) === logOf(other.frames), formatLink(other)], [
+    false,
+    "#playground=five&seed=7&run=tick:3",
+  ]);
+});
+
+Deno.test("an invalid link is refused with the reason", () => {
+  const rows = [
+    ["nine", /scenario must be one of five, three/],
+    ["five&seed=-1", /expected a number, got “-1”/],
+    ["five&run=tick:10001", /more than 10,000 steps/],
+    [`five&run=${"heal,".repeat(MAX_LINK_CHARS / 5)}`, /more than 100,000 characters/],
+    ["five&run=constructor:1", /is not an action/],
+    ["five&run=crash:6", /node ID must be an integer from 1 to 5/],
+    ["five&run=crash:1,campaign:1", /node 1 is down/],
+    [`five&run=propose:1:${"x".repeat(41)}`, /1 to 40 characters/],
+    ["five&run=propose:1:%20", /1 to 40 characters/],
+    ["five&run=propose:1:%E0", /URI/],
+    [`five&run=${new Array(200).fill("campaign:1")}`, /at most 500 messages/],
+  ] as const;
+  for (const [link, reason] of rows) assertMatch(left(parseLink(`#playground=${link}`)), reason);
+});
+
+landingTest("a damaged link is refused or plays a run within the limits", () => {
+  for (let seed = 1; seed <= times(500, 40); seed++) {
+    const random = seededRandom(seed);
+    const below = (limit: number): number => Math.floor(random.next() * limit);
+    const chars = [...formatLink({ ...randomSession(seed), cursor: 0 })];
+    for (let i = 1 + below(3); i > 0; i--) chars.splice(below(chars.length), below(3), ":,&=%0159-e"[below(11)]);
+    const parsed = parseLink(chars.join(""));
+    if (E.isLeft(parsed)) assertMatch(parsed.left, /^This link cannot be opened: .{5,200}$/);
+    else assertLess(parsed.right.cursor, parsed.right.frames.length);
+  }
+});
