@@ -1,5 +1,5 @@
-// The areas by which `.ci/run --area` divides the tests. An area is a directory of `tests/` and those that share it,
-// or `other` for the rest.
+// The areas by which `.ci/run --area` divides the tests. An area has the directory of `tests/` with its name and
+// those of `SHARED_AREAS`. `other` has the rest.
 import { isGranted } from "./permissions.ts";
 
 /** The slowest areas come first, so that no slow batch of tests runs alone at the end. */
