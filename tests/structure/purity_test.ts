@@ -41,10 +41,10 @@ const PURE = {
   "effects/machine/replica.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/runtime/start_node.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/kv/store.ts": `export type { Vote } from "../base/clock.ts";`,
-  "effects/debugger/story.ts": `export type { Vote } from "../base/clock.ts";`,
+  "effects/debugger/mod.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/json/values.ts": `export type { Vote } from "../base/clock.ts";`,
   "effects/host/codecs.ts": `export type { Vote } from "../json/values.ts";`,
-  "effects/testing/trial.ts": `export type { Vote } from "../debugger/story.ts";`,
+  "effects/testing/trial.ts": `export type { Vote } from "../debugger/mod.ts";`,
   "effects/cli/command.tsx": `export type { Vote } from "../testing/trial.ts";`,
 };
 
@@ -130,13 +130,13 @@ const violations: Record<string, Violation> = {
   },
   "a type of the debugger in /host": {
     code: "",
-    files: { "effects/host/a.ts": `export type { Vote } from "../debugger/story.ts";` },
-    says: { layers: "Cannot import effects/debugger/story.ts in effects/host/a.ts" },
+    files: { "effects/host/a.ts": `export type { Vote } from "../debugger/mod.ts";` },
+    says: { layers: "Cannot import effects/debugger/mod.ts in effects/host/a.ts" },
   },
   "a JSON codec that imports the debugger": {
     code: "",
-    files: { "effects/json/a.ts": `export type { Vote } from "../debugger/story.ts";` },
-    says: { layers: "Cannot import effects/debugger/story.ts in effects/json/a.ts" },
+    files: { "effects/json/a.ts": `export type { Vote } from "../debugger/mod.ts";` },
+    says: { layers: "Cannot import effects/debugger/mod.ts in effects/json/a.ts" },
   },
   "a member that imports startJob": {
     code: "",

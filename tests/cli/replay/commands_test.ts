@@ -330,7 +330,7 @@ landingTest("usage errors have an explanatory message", async () => {
         [["fork", `${folder}/cut`, "--at", "5", "--out", folder, "--insert", "{}"], "as in 2:{…}"],
         [["diff", path], "Pass two recordings, or one recording and another reducer version"],
         [["diff", path, `${folder}/cut/2.jsonl`], "and"],
-        [["explain", path, "--run", "foo"], "--run <name> applies only to etcd-io/raft"],
+        [["explain", path, "--run", "foo"], "--run <name> applies only to logs of tests"],
         [["export", path, "--from", "3"], "--from and --to-step require --to mermaid"],
         [["export", path, "--to", "jsonl", "--to-step", "3"], "--from and --to-step require --to mermaid"],
         [["fork", path, "--at", "5", "--run", "7"], "there is no run 7. The recording has runs 1 (steps 1 to "],
