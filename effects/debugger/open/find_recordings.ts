@@ -239,5 +239,7 @@ const MAX_PARENTS_SEARCHED = 2;
 const MAX_SUGGESTIONS = 5;
 
 function formatSuggestions(places: readonly string[]): string {
-  return `${places.slice(0, MAX_SUGGESTIONS).join(", ")}${places.length > MAX_SUGGESTIONS ? ", …" : ""}`;
+  // A lone dot would merge with the period that ends the sentence.
+  const shown = places.slice(0, MAX_SUGGESTIONS).map((place) => place === "." ? "the current directory" : place);
+  return shown.join(", ") + (places.length > MAX_SUGGESTIONS ? ", …" : "");
 }
