@@ -39,6 +39,7 @@ import "../runtime/diagnosis/deleted_directory_test.ts";
 import "../runtime/diagnosis/departures_test.ts";
 import "../runtime/diagnosis/diagnose_test.ts";
 import "../runtime/diagnosis/journal_test.ts";
+import "../runtime/diagnosis/partial_views_test.ts";
 import "../runtime/diagnosis/suspends_test.ts";
 import "../runtime/errors_test.ts";
 import "../runtime/findings/describe_finding_test.ts";

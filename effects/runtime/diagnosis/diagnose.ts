@@ -74,15 +74,20 @@ export function diagnose(collected: Evidence): readonly Finding[] {
     if (symptom.cause.type !== "NoLeader" || symptom.to < Infinity || unexplained.includes(symptom)) continue;
     findings.push(toFinding({ ...symptom, cause: { type: "NoLeader", isExplained: true } }, []));
   }
+  const reportedLosses: QuorumLoss[] = [];
   for (const root of new Set([...roots, ...causes.values()])) {
     if (root === undefined) continue;
     const own = symptomsOf.get(root) ?? [];
     const elections = electionsOf.get(root) ?? [];
     if (isSignificant(root, evidence) || elections.length > 0) {
+      // The faults of several nodes lose one quorum together, and only the first of their findings says so.
+      const loss = quorumLossesDuring(root, own, faults, evidence)
+        .find((one) => !reportedLosses.some((reported) => isSameLoss(one, reported)));
+      if (loss !== undefined) reportedLosses.push(loss);
       findings.push(
         toFinding(withExplanation(root, roots), [
           ...root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections),
-          ...summarizeSymptoms(root, own, faults, evidence),
+          ...summarizeSymptoms(own, loss, evidence),
         ]),
       );
     } else unexplained.push(...own);
@@ -90,8 +95,9 @@ export function diagnose(collected: Evidence): readonly Finding[] {
   for (const symptom of mergeFacts(unexplained, evidence)) {
     if (isSignificant(symptom, evidence)) findings.push(toFinding(symptom, []));
   }
-  for (const { at, before, node, term } of electionsOf.get(undefined) ?? []) {
-    if (before !== null) findings.push({ cause: { type: "LeaderChanged", node, term }, from: at, to: at, effects: [] });
+  for (const { at, before, isTimeUnknown, node, term } of electionsOf.get(undefined) ?? []) {
+    const cause: Cause = { type: "LeaderChanged", node, term };
+    if (before !== null) findings.push(toFinding({ cause, from: at, to: at, isTimeUnknown }, []));
   }
   const impact = ({ effects, from, to }: Finding): number =>
     effects.reduce((sum, effect) => sum + ("ms" in effect ? effect.ms : evidence.timeoutMs), 0) +
@@ -103,9 +109,14 @@ export function diagnose(collected: Evidence): readonly Finding[] {
 }
 
 /** A node's recorded decision is the cause of an election that no fault accounts for. */
-function decisionOn({ at, before, moveReason, node, term }: Election): Incident | undefined {
+function decisionOn({ at, before, isTimeUnknown, moveReason, node, term }: Election): Incident | undefined {
   if (moveReason === undefined || before === null) return undefined;
-  const part: TimedCause = { cause: { type: "LeaderChanged", node, term, moveReason }, from: at, to: at };
+  const part: TimedCause = {
+    cause: { type: "LeaderChanged", node, term, moveReason },
+    from: at,
+    to: at,
+    isTimeUnknown,
+  };
   return { ...part, activeMs: 0, parts: [part], episodes: [part] };
 }
 
@@ -141,12 +152,13 @@ function withoutInterimLeaders(evidence: Evidence): Evidence {
 }
 
 function toFinding(fact: TimedCause, effects: readonly Consequence[]): Finding {
-  const { cause, isEndUnknown, to } = fact;
+  const { cause, isEndUnknown, isTimeUnknown, to } = fact;
   return {
     cause,
     ...spanFrom(fact, to),
     to: to === Infinity ? null : to,
     ...isEndUnknown && { isEndUnknown },
+    ...isTimeUnknown && { isTimeUnknown },
     effects,
   };
 }
@@ -299,40 +311,57 @@ function breaksQuorum(impaired: readonly NodeId[], voters: readonly NodeId[]): b
 
 function summarizeElections(elections: readonly Election[]): readonly Consequence[] {
   const [last] = elections.slice(-1);
-  const reasonOf = ({ moveReason }: Election): Pick<Election, "moveReason"> => moveReason ? { moveReason } : {};
+  const detailsOf = ({ at, isTimeUnknown, moveReason }: Election): Omit<Election, "before" | "node" | "term"> => ({
+    at,
+    ...isTimeUnknown && { isTimeUnknown },
+    ...moveReason && { moveReason },
+  });
   return elections.length > MAX_LISTED_ELECTIONS
-    ? [{ type: "ElectedOften", count: elections.length, node: last.node, at: last.at, ...reasonOf(last) }]
-    : elections.map((one) => ({ type: "Elected", node: one.node, term: one.term, at: one.at, ...reasonOf(one) }));
+    ? [{ type: "ElectedOften", count: elections.length, node: last.node, ...detailsOf(last) }]
+    : elections.map((one) => ({ type: "Elected", node: one.node, term: one.term, ...detailsOf(one) }));
 }
 
-function summarizeSymptoms(
+/** A time in which a majority of the voters was unavailable. */
+interface QuorumLoss extends Span {
+  readonly unavailable: readonly NodeId[];
+}
+
+function isSameLoss(one: QuorumLoss, other: QuorumLoss): boolean {
+  return overlaps(one, other) && one.unavailable.join() === other.unavailable.join();
+}
+
+/** The losses of the quorum that coincide with an incident or with its symptoms. */
+function quorumLossesDuring(
   root: Incident,
   symptoms: readonly TimedCause[],
   faults: readonly TimedCause[],
   evidence: Evidence,
-): readonly Consequence[] {
-  const outages = faults.filter(({ cause }) => OUTAGES.includes(cause.type));
+): readonly QuorumLoss[] {
+  const outages = faults.filter((one) => OUTAGES.includes(one.cause.type) && longestDelayMs(one) >= evidence.timeoutMs);
   // A stalled or crashed majority records no symptom, and the other nodes may have had no request to lose.
   const silences = root.cause.type === "StoodStill" || root.cause.type === "Crashed" ? root.parts : [];
-  const unavailable = [...symptoms, ...silences].filter((symptom) => lengthOf(symptom) >= evidence.timeoutMs).map(
-    ({ from, to }) => {
-      const at = to === Infinity ? evidence.end : (from + to) / 2;
-      const out = outages.filter((outage) =>
-        overlaps(outage, { from: at, to: at }) && longestDelayMs(outage) >= evidence.timeoutMs
-      );
-      const voters = votersAt(at, evidence);
-      const nodes = voters.filter((id) => out.some(({ cause }) => impairedNodes(cause).includes(id)));
-      return breaksQuorum(nodes, voters) ? nodes : undefined;
-    },
-  ).find((nodes) => nodes !== undefined);
+  return [...symptoms, ...silences].filter((one) => lengthOf(one) >= evidence.timeoutMs).flatMap(({ from, to }) => {
+    const at = to === Infinity ? evidence.end : (from + to) / 2;
+    const present = outages.filter((outage) => overlaps(outage, { from: at, to: at }));
+    const voters = votersAt(at, evidence);
+    const unavailable = voters.filter((id) => present.some(({ cause }) => impairedNodes(cause).includes(id)));
+    return breaksQuorum(unavailable, voters) ? [{ from, to, unavailable }] : [];
+  });
+}
+
+function summarizeSymptoms(
+  symptoms: readonly TimedCause[],
+  loss: QuorumLoss | undefined,
+  evidence: Evidence,
+): readonly Consequence[] {
   const ms = maxOf(symptoms.filter(({ cause }) => cause.type === "WritesWaited"), longestDelayMs);
   const failures = symptoms.map(({ cause }) => cause).filter((cause) => cause.type === "FailedRequests");
   const total = (field: "refused" | "undecided"): number => failures.reduce((sum, one) => sum + one[field], 0);
 
   const effects: Consequence[] = [];
-  if (unavailable !== undefined) effects.push({ type: "NoQuorum", unavailable });
+  if (loss !== undefined) effects.push({ type: "NoQuorum", unavailable: loss.unavailable });
   // Beside a lost quorum, a short measured wait would understate how long nothing could commit.
-  if (ms > (unavailable === undefined ? 0 : evidence.timeoutMs)) effects.push({ type: "WritesWaited", ms });
+  if (ms > (loss === undefined ? 0 : evidence.timeoutMs)) effects.push({ type: "WritesWaited", ms });
   if (failures.length > 0) {
     effects.push({ type: "RequestsFailed", refused: total("refused"), undecided: total("undecided") });
   }
@@ -467,7 +496,8 @@ function byLinks(parts: readonly TimedCause[]): readonly (readonly TimedCause[])
 
 /** The span of all parts. Its end is known if the end of the last part is. */
 function extentOf(parts: readonly TimedCause[]): Omit<TimedCause, "cause"> {
-  const span = enclosingSpan(parts);
+  const isTimeUnknown = parts.every((part) => part.isTimeUnknown);
+  const span = { ...enclosingSpan(parts), ...isTimeUnknown && { isTimeUnknown } };
   return parts.some(({ isEndUnknown, to }) => to === span.to && !isEndUnknown) ? span : { ...span, isEndUnknown: true };
 }
 

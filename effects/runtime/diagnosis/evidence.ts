@@ -10,6 +10,8 @@ export interface TimedCause extends Span {
   readonly activeMs?: number;
   /** Set if the measurement merely stopped at `to`, so that the fault may have lasted longer. */
   readonly isEndUnknown?: boolean;
+  /** Set if the event happened at some time before `to`, which is only when a node learned of it. */
+  readonly isTimeUnknown?: boolean;
   /** For a cut in a recording, the last arrival before it and the first one after it. The link worked at both times. */
   readonly betweenArrivals?: Span;
 }
@@ -18,6 +20,8 @@ export interface Election {
   readonly node: NodeId;
   readonly term: number;
   readonly at: number;
+  /** Set if no reporting node saw the election, so that `at` is only when one of them learned of it. */
+  readonly isTimeUnknown?: boolean;
   /** The previous leader, if known. */
   readonly before: NodeId | null;
   /** Why the previous leader was replaced, if a node decided that. */
@@ -43,5 +47,12 @@ export interface Evidence {
 }
 
 export function fact(cause: Cause, span: Omit<TimedCause, "cause">): TimedCause {
-  return { cause, ...spanFrom(span, span.to), activeMs: span.activeMs, ...span.isEndUnknown && { isEndUnknown: true } };
+  const { activeMs, isEndUnknown, isTimeUnknown, to } = span;
+  return {
+    cause,
+    ...spanFrom(span, to),
+    activeMs,
+    ...isEndUnknown && { isEndUnknown },
+    ...isTimeUnknown && { isTimeUnknown },
+  };
 }

@@ -4,7 +4,7 @@ import type { Cause, Finding } from "../findings/finding.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { decodeRefusal } from "../transport/refusal.ts";
 import { diagnose } from "./diagnose.ts";
-import { type Evidence, fact, type TimedCause } from "./evidence.ts";
+import { type Election, type Evidence, fact, type TimedCause } from "./evidence.ts";
 import { type NodeReport, removedIn, tieBreakersIn } from "./node_report.ts";
 import { localCause, type Noticed, type Observation } from "./observation.ts";
 import { enclosingSpan, intersect, lengthOf, maxOf, overlaps, spanFrom } from "./span.ts";
@@ -87,11 +87,7 @@ function diagnoseMembers(
       to: (one.to ?? ("peer" in one && removed.includes(one.peer) ? at : Infinity)) - offsetOf(id),
     }));
   }).sort((a, b) => a.from - b.from);
-  const elections = Array.from(groupBy(select(entries, "Elected"), ({ term }) => term).values(), (same) => {
-    const [{ from: at, leader: node, term }] = same;
-    const moveReason = same.find((one) => one.moveReason !== undefined)?.moveReason;
-    return { node, term, at, before: same.find(({ before }) => before !== null)?.before ?? null, moveReason };
-  });
+  const elections = electionsIn(entries);
   const leaderAt = (at: number): NodeId | null =>
     elections.findLast((election) => election.at < at)?.node ?? elections[0]?.before ??
       select(entries, "NoLeader")[0]?.before ?? reports.find(({ lead }) => lead !== null)?.lead ?? null;
@@ -106,6 +102,36 @@ function diagnoseMembers(
     ...leaderlessFacts(voters, silent, context),
   ];
   return diagnose({ facts, elections, leaderAt, voters, timeoutMs, end });
+}
+
+/** Combines the observations of each term into one election, at the time of the earliest. */
+function electionsIn(entries: readonly NodeObservation[]): readonly Election[] {
+  const byTerm = groupBy(select(entries, "Elected"), ({ term }) => term);
+  return Array.from(byTerm.values(), (observations) => {
+    const [{ from: at, leader: node, term }] = observations;
+    const before = observations.find((one) => one.before !== null)?.before ?? null;
+    const moveReason = observations.find((one) => one.moveReason !== undefined)?.moveReason;
+    const isTimeUnknown = observations.every((one) => isLearnedLate(one, entries));
+    return { node, term, at, before, moveReason, ...isTimeUnknown && { isTimeUnknown } };
+  });
+}
+
+/**
+ * Whether the observer may have learned of an election long after it, because it was stalled or could not hear the
+ * winner. For example, a leader is paused for 20 s and replaced after 2 s. It records the election 18 s late.
+ */
+function isLearnedLate(election: NodeObservation<"Elected">, entries: readonly NodeObservation[]): boolean {
+  const { by, leader } = election;
+  if (by === leader) return false;
+  const silences = select(entries, "Unreachable").filter((one) => one.by === by && one.peer === leader);
+  return followsStall(election, entries) || silences.some((one) => overlaps(one, election, DEFAULT_TIMEOUT_MS));
+}
+
+/** Whether a node made an observation just as it resumed, so that the event may have happened during its stall. */
+function followsStall(observation: NodeObservation, entries: readonly NodeObservation[]): boolean {
+  return select(entries, "StoodStill").some((stall) =>
+    stall.by === observation.by && overlaps(stall, observation, DEFAULT_TIMEOUT_MS)
+  );
 }
 
 /**
@@ -294,10 +320,12 @@ function restartFacts({ entries, leaderAt, removed }: Context): readonly TimedCa
     const missed = select(entries, "Unreachable").filter((one) =>
       one.peer === node && one.from < to && one.to > to - DEFAULT_TIMEOUT_MS
     );
-    const span = spanFrom(
+    const downtime = spanFrom(
       started.from < to ? started : enclosingSpan([{ ...started, isStartUnknown: true }, ...missed]),
       to,
     );
+    const isTimeUnknown = started.by !== node && missed.length === 0 && followsStall(started, entries);
+    const span = { ...downtime, isTimeUnknown };
     const leader = leaderAt(span.from) === node;
     const crashed = own.find(({ by }) => by === node)?.crashes.includes(start);
     if (crashed === undefined) return fact({ type: "Down", node, leader }, span);

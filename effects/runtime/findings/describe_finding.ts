@@ -57,18 +57,23 @@ const SYMPTOM_TYPES: readonly Cause["type"][] = [
 ];
 
 /** One sentence that says what happened and when. */
-export function describeFault({ cause, from, isEndUnknown, isStartUnknown, to }: Omit<Finding, "effects">): string {
-  const extent = to === null
-    ? `since ${isStartUnknown ? "an unknown time before " : ""}${timeInWords(from)}`
-    : isStartUnknown
-    ? `for an unknown time, until ${timeInWords(to)}`
-    : isEndUnknown
-    ? `from ${timeInWords(from)} until at least ${timeInWords(to)}`
-    : to === from
-    ? `at ${timeInWords(from)}`
-    : `from ${timeInWords(from)} to ${timeInWords(to)} (${durationInWords(to - from)})`;
+export function describeFault(finding: Omit<Finding, "effects">): string {
+  const { cause, to } = finding;
   const statement = to === null ? inPresentPerfect(describeCause(cause)) : describeCause(cause);
-  return `${statement} ${extent}${detailsOf(cause)}.`;
+  return `${statement} ${describeExtent(finding)}${detailsOf(cause)}.`;
+}
+
+function describeExtent({ from, isEndUnknown, isStartUnknown, isTimeUnknown, to }: Omit<Finding, "effects">): string {
+  if (to === null) return `since ${isStartUnknown ? "an unknown time before " : ""}${timeInWords(from)}`;
+  if (isTimeUnknown) return describeInstant({ at: to, isTimeUnknown });
+  if (isStartUnknown) return `for an unknown time, until ${timeInWords(to)}`;
+  if (isEndUnknown) return `from ${timeInWords(from)} until at least ${timeInWords(to)}`;
+  if (to === from) return describeInstant({ at: to });
+  return `from ${timeInWords(from)} to ${timeInWords(to)} (${durationInWords(to - from)})`;
+}
+
+function describeInstant({ at, isTimeUnknown }: { readonly at: number; readonly isTimeUnknown?: boolean }): string {
+  return `at ${isTimeUnknown ? "an unknown time before " : ""}${timeInWords(at)}`;
 }
 
 /** Formats a time of day (`00:46:16.1`) or the seconds since the first step (`12.3 s`). */
@@ -254,9 +259,9 @@ function describeFailures(
 function describeConsequence(effect: Consequence): string {
   switch (effect.type) {
     case "Elected":
-      return `node ${effect.node} was elected at ${timeInWords(effect.at)}`;
+      return `node ${effect.node} was elected ${describeInstant(effect)}`;
     case "ElectedOften":
-      return `${effect.count} leaders were elected, the last one, node ${effect.node}, at ${timeInWords(effect.at)}`;
+      return `${effect.count} leaders were elected, the last one, node ${effect.node}, ${describeInstant(effect)}`;
     case "WritesWaited":
       return `writes waited up to ${durationInWords(effect.ms)}`;
     case "NoQuorum":

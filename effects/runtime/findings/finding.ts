@@ -13,6 +13,8 @@ export interface Finding {
   readonly to: number | null;
   /** Set if the incident may have lasted beyond `to`, because nothing tested it afterwards. */
   readonly isEndUnknown?: boolean;
+  /** Set if the incident happened at some time before `to`, which is only when a reporting node learned of it. */
+  readonly isTimeUnknown?: boolean;
   /** The consequences of the fault. */
   readonly effects: readonly Consequence[];
 }
@@ -126,6 +128,8 @@ export type Consequence =
     readonly node: NodeId;
     readonly term: number;
     readonly at: number;
+    /** Set if no reporting node saw the election, so that `at` is only when one of them learned of it. */
+    readonly isTimeUnknown?: boolean;
     readonly moveReason?: string;
   }
   /** There were `count` elections, the last won by `node`. */
@@ -134,6 +138,8 @@ export type Consequence =
     readonly count: number;
     readonly node: NodeId;
     readonly at: number;
+    /** Set if no reporting node saw the election, so that `at` is only when one of them learned of it. */
+    readonly isTimeUnknown?: boolean;
     readonly moveReason?: string;
   }
   /** The slowest write took `ms`. */
