@@ -1,9 +1,10 @@
-// The read-only status page. The server renders it; a small script refreshes it and supplies the token.
+// The read-only status page. The server renders it, and `page_script.ts` keeps it current in the browser.
 import { createHash } from "node:crypto";
 import { textReply } from "../http/reply.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { describeJob, jobAlarm } from "./describe_job.ts";
 import { type Column, columnsOf, describeTolerance, footnotesOf, headlineOf } from "./format.ts";
+import { SCRIPT } from "./page_script.ts";
 
 export function statusPage(status: ClusterStatus): Response {
   const { health, job, members, nextSteps = [], problems, recent = [], warnings = [] } = status;
@@ -86,47 +87,6 @@ function withCode(text: string): string {
 function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
 }
-
-const SCRIPT = `
-const [main, alert] = ["main", "[role=alert]"].map((selector) => document.querySelector(selector));
-const headers = { accept: "text/html" };
-let updated = new Date();
-let timer;
-
-function schedule() {
-  clearTimeout(timer);
-  if (!main.querySelector("form")) timer = setTimeout(() => document.hidden ? schedule() : refresh(), 2000);
-}
-
-async function refresh() {
-  try {
-    const response = await fetch(location.href, { headers, signal: AbortSignal.timeout(15000) });
-    const next = new DOMParser().parseFromString(await response.text(), "text/html");
-    main.replaceChildren(...next.querySelector("main").childNodes);
-    main.className = "";
-    main.querySelector("input")?.focus();
-    document.title = next.title;
-    alert.textContent = response.status === 401 ? "The token was not accepted." : "";
-    updated = new Date();
-  } catch {
-    main.className = "stale";
-    document.title = "No response · raftfold";
-    alert.textContent = "This node is not responding. Last updated at " + updated.toISOString().slice(11, 19) + " UTC." +
-      (main.querySelector("nav") ? " Try another node: " : "");
-    const others = [...main.querySelectorAll("nav a")].filter((link) => link.host !== location.host);
-    alert.append(...others.flatMap((link) => [link.cloneNode(true), " "]));
-  }
-  schedule();
-}
-
-main.addEventListener("submit", (event) => {
-  event.preventDefault();
-  const token = new TextEncoder().encode(main.querySelector("input").value.trim());
-  headers.authorization = "Bearer " + String.fromCharCode(...token);
-  refresh();
-});
-schedule();
-`;
 
 const STYLE = `
 :root { color-scheme: light dark; --page: #f5f6f8; --card: #fff; --text: #1c2128; --muted: #57606a; --line: #d8dde3;

@@ -24,6 +24,15 @@ const BROWSER_PATH = runsLongTests && isGranted("read", "write", "run", "env", "
   ? await find(USUAL_PATHS)
   : undefined;
 
+/** Keeps the browser from making connections of its own. */
+const OFFLINE_FLAGS = [
+  "--disable-quic",
+  "--no-first-run",
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+];
+
 /** Starts the browser. */
 export async function launch(): Promise<Browser> {
   // A benchmark belongs to no tier, so nothing has looked for its browser yet.
@@ -32,7 +41,7 @@ export async function launch(): Promise<Browser> {
   const { chromium } = await import("playwright-core");
   return await chromium.launch({
     executablePath,
-    args: ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage"],
+    args: ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", ...OFFLINE_FLAGS],
   });
 }
 

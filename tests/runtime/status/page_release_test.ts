@@ -35,6 +35,30 @@ for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
   }, { viewport: { width, height: 900 }, colorScheme, opensViewer: false }));
 }
 
+Deno.test(
+  inBrowser("a refresh keeps the selection and the focus, and a frozen node turns grey in seconds", async (page) => {
+    await using kv = await servedKv();
+    await page.setExtraHTTPHeaders(kv.headers);
+    await page.goto(kv.url(2));
+    await page.getByRole("link", { name: "node 1" }).focus();
+    await page.evaluate(`getSelection().selectAllChildren(document.querySelector('[data-label="Peer address"]'))`);
+    const selected = await page.evaluate<string>("getSelection().toString()");
+    assertMatch(selected, /\S/);
+    await kv.stop(3);
+    await page.getByRole("heading", { name: "Degraded" }).waitFor();
+    assertEquals(await page.evaluate("getSelection().toString()"), selected);
+    assertEquals(await page.evaluate("document.activeElement.textContent"), "node 1");
+    const fresh = await page.evaluate<string>(`fetch(location.href).then((response) => response.text()).then((html) =>
+    new DOMParser().parseFromString(html, "text/html").querySelector("main").innerHTML)`);
+    assertEquals(await page.locator("main").innerHTML(), fresh);
+
+    // A frozen process accepts connections, and answers nothing. A refresh alone waits for 15 s.
+    await page.route("**/*", () => {});
+    await page.locator("main.stale").waitFor({ timeout: 10_000 });
+    await page.close();
+  }, { opensViewer: false }),
+);
+
 Deno.test(inBrowser("the status page shows a healthy, a failing and an absent job", async (page) => {
   await using served = await servedJob();
   const shown = async (headline: string): Promise<string> => {

@@ -1,0 +1,99 @@
+// The script of the status page, as the text that the browser runs. It has three jobs:
+//
+// - It fetches the page again every two seconds, and changes only what differs, which keeps the selection and the focus.
+// - It asks `/live` every second, and greys the page if no answer comes. A refresh cannot detect that as quickly, because
+//   a healthy node takes several seconds to answer it while a peer is frozen.
+// - It sends the token of the sign-in form with each refresh.
+export const SCRIPT = `
+const REFRESH_MS = 2000;
+const REFRESH_TIMEOUT_MS = 15000;
+const PROBE_MS = 1000;
+const PROBE_TIMEOUT_MS = 2000;
+
+const main = document.querySelector("main");
+const alert = document.querySelector("[role=alert]");
+const headers = { accept: "text/html" };
+let updated = new Date();
+
+function repeat(task, ms) {
+  setTimeout(async () => {
+    if (!document.hidden && !main.querySelector("form")) await task();
+    repeat(task, ms);
+  }, ms);
+}
+
+async function refresh() {
+  try {
+    const response = await fetch(location.href, { headers, signal: AbortSignal.timeout(REFRESH_TIMEOUT_MS) });
+    const next = new DOMParser().parseFromString(await response.text(), "text/html");
+    updateChildren(main, [...next.querySelector("main").childNodes]);
+    main.className = "";
+    main.querySelector("input")?.focus();
+    main.querySelector("input")?.select();
+    document.title = next.title;
+    alert.textContent = response.status === 401 ? "The token was not accepted." : "";
+    updated = new Date();
+  } catch {
+    showStale();
+  }
+}
+
+async function probe() {
+  try {
+    await fetch("live", { method: "HEAD", signal: AbortSignal.timeout(PROBE_TIMEOUT_MS) });
+  } catch {
+    showStale();
+  }
+}
+
+function showStale() {
+  if (main.className === "stale") return;
+  main.className = "stale";
+  document.title = "No response · raftfold";
+  alert.textContent = "This node is not responding. Last updated at " + updated.toISOString().slice(11, 19) + " UTC." +
+    (main.querySelector("nav") ? " Try another node: " : "");
+  const others = [...main.querySelectorAll("nav a")].filter((link) => link.host !== location.host);
+  alert.append(...others.flatMap((link) => [link.cloneNode(true), " "]));
+}
+
+// Makes the children of parent equal to wanted. An unchanged element is never moved, because that would end a selection.
+function updateChildren(parent, wanted) {
+  const isStillWanted = (child, from) => child.nodeType === Node.ELEMENT_NODE &&
+    wanted.slice(from).some((next) => next.isEqualNode(child));
+  wanted.forEach((next, i) => {
+    const remaining = [...parent.childNodes].slice(i);
+    const [current] = remaining;
+    const equalAt = next.nodeType === Node.ELEMENT_NODE ? remaining.findIndex((child) => child.isEqualNode(next)) : -1;
+    if (equalAt >= 0) for (const child of remaining.slice(0, equalAt)) child.remove();
+    else if (current?.nodeName === next.nodeName && !isStillWanted(current, i + 1)) updateNode(current, next);
+    else parent.insertBefore(next, current ?? null);
+  });
+  while (parent.childNodes.length > wanted.length) parent.lastChild.remove();
+}
+
+function updateNode(node, next) {
+  if (node.nodeType === Node.TEXT_NODE) return updateText(node, next.data);
+  for (const name of node.getAttributeNames()) if (!next.hasAttribute(name)) node.removeAttribute(name);
+  for (const { name, value } of next.attributes) if (node.getAttribute(name) !== value) node.setAttribute(name, value);
+  updateChildren(node, [...next.childNodes]);
+}
+
+// Replaces only the characters between the common prefix and the common suffix, such as a number in a sentence.
+function updateText(node, text) {
+  const shorter = Math.min(node.length, text.length);
+  let prefix = 0;
+  while (prefix < shorter && node.data[prefix] === text[prefix]) prefix++;
+  let suffix = 0;
+  while (prefix + suffix < shorter && node.data.at(-1 - suffix) === text.at(-1 - suffix)) suffix++;
+  node.replaceData(prefix, node.length - prefix - suffix, text.slice(prefix, text.length - suffix));
+}
+
+main.addEventListener("submit", (event) => {
+  event.preventDefault();
+  const token = new TextEncoder().encode(main.querySelector("input").value.trim());
+  headers.authorization = "Bearer " + String.fromCharCode(...token);
+  refresh();
+});
+repeat(refresh, REFRESH_MS);
+repeat(probe, PROBE_MS);
+`;
