@@ -34,12 +34,11 @@ export interface Profile {
   readonly refusedToken: string | null;
   /** Whether the node's cluster record lists the recipient as removed. */
   readonly recipientRemoved: boolean;
-  /** Older releases do not send it. */
-  readonly foundedAt?: number;
-  /** The node's term. Older releases do not send it. */
-  readonly term?: number;
-  /** The cluster name, which differs from the recipient's only in a refusal. Older releases do not send it. */
-  readonly cluster?: string;
+  readonly foundedAt: number;
+  /** The node's term. */
+  readonly term: number;
+  /** The cluster name, which differs from the recipient's only in a refusal. */
+  readonly cluster: string;
   /** Set in an empty founder that waits for an absent one. */
   readonly missesFounders?: boolean;
   /** The `expect` of an ephemeral member. Other nodes do not send it. */
@@ -48,7 +47,7 @@ export interface Profile {
   readonly presence?: Presence;
   /** Sent to a recipient that is leaving, once the node has stored its removal. */
   readonly roster?: Roster;
-  /** Set if the node exchanges marks. 0.15.0 announces `hasSamples` instead, for hashes of another kind. */
+  /** Set if the node exchanges marks. */
   readonly hasMarks?: boolean;
   /** Only for a machine with versions. */
   readonly machine?: MachineDeclaration;
@@ -57,7 +56,7 @@ export interface Profile {
 /** What any future leader must know from an ephemeral member to choose the voters. */
 export interface Presence {
   readonly isYoung: boolean;
-  /** Set if the sender is young only because it cannot read the state. Releases before 0.9.0 skip it. */
+  /** Set if the sender is young only because it cannot read the state. */
   readonly isLongRunning?: boolean;
   readonly isLeaving: boolean;
   /** The members that the sender has not heard for ten seconds. */

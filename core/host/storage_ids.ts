@@ -9,7 +9,7 @@
 //
 // - It is removed, and added again with a new storage. Hosts forget an id at the removal, or at a snapshot that may hide one.
 //   A host that lags behind both changes still shares other ids with the new member, which a stranger never does.
-// - Its storage has kept the data, but not the ids, as that of 0.15.0 has. The host then *renews* its id, and says so.
+// - Its storage has kept the data, but not the ids, as one of 0.15.0 or with fixed columns has. The host then *renews* its id, and says so.
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
@@ -73,11 +73,6 @@ export function afterStep(ids: StorageIds, before: Node, after: Node): StorageId
   return new Map([...ids].filter(([id]) => id === after.id || !(isRestored || isRemoved(id))));
 }
 
-/** Whether `node` leads, has applied the membership of earlier terms, and has heard an id from every member. */
-export function knowsAllMembers(ids: StorageIds, { applied, configuration, log, role, term }: Node): boolean {
-  return role === "leader" && log.termAt(applied) === term && configuration.members.every((id) => ids.has(id));
-}
-
 /** The ids for a message to the node `to`, if they are too many to list all: both ends, and then the voters. */
 export function selectFor(ids: StorageIds, { configuration, id: from }: Node, to: NodeId): StorageIds {
   const rank = (id: NodeId): number => id === from || id === to ? 0 : isVoter(configuration, id) ? 1 : 2;
@@ -86,6 +81,6 @@ export function selectFor(ids: StorageIds, { configuration, id: from }: Node, to
 
 /** Such a message leaves only once the sender has stored its term, so every storage has data from then on. */
 function isPromise(message: PeerMessage): boolean {
-  return (message.type === "RequestVoteResponse" && message.granted) ||
+  return message.type === "RequestVote" || (message.type === "RequestVoteResponse" && message.granted) ||
     (message.type === "AppendResponse" && O.isNone(message.hint));
 }

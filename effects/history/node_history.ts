@@ -29,6 +29,8 @@ export interface NodeHistory {
     /** The version of `defineMachine` that was in force. Absent for a machine without a version. */
     readonly version?: number;
   }[];
+  /** Whether the cluster was founded before 0.17.0, and so has copied `initial` through JSON. Default: false. */
+  readonly hasOldInitial?: boolean;
   /** The entries after the snapshot at which the version has changed, with the time that `migrate` got. Default: none. */
   readonly switches?: readonly {
     readonly index: number;

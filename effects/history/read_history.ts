@@ -12,7 +12,7 @@ import { BadInput } from "../base/input/bad_input.ts";
 import { decodeOrThrow } from "../base/options/decode.ts";
 import type { Codec } from "../machine/state_machine.ts";
 import { HISTORY_OPTIONS } from "../runtime/node/contract/option_table.ts";
-import { switchIn } from "../runtime/node/state/switch_entries.ts";
+import { firstSessionLimitsIn, updateIn } from "../runtime/node/state/switch_entries.ts";
 import { ApplyBatch } from "../runtime/node/replica/apply_batch.ts";
 import { readRecords, SystemState } from "../runtime/node/state/system_state.ts";
 import { formatValue } from "../../core/arguments/format_value.ts";
@@ -72,7 +72,7 @@ interface OpenSnapshot {
 export async function readHistory(
   path: string | URL,
   settings: {
-    /** The node's option `sessions`, which decides when a retry is applied again. Default: `SESSION_LIMITS`. */
+    /** The node's option `sessions`, for a log of 0.16.0 or earlier, which lacks it. Default: `SESSION_LIMITS`. */
     readonly sessions?: Partial<SessionLimits>;
     /** The node's option `skipEntries`. Default: none. */
     readonly skipEntries?: readonly number[];
@@ -235,23 +235,34 @@ function replay(
   { damage, log, start }: Source,
   { sessions, skipEntries }: Settings,
 ): { readonly history: NodeHistory; readonly damage: readonly string[] } {
-  const system = new SystemState(sessions);
+  const system = new SystemState(firstSessionLimitsIn(log) ?? sessions);
   if (start !== null) system.restore(start.records);
   let version = system.cluster.machineVersion ?? 0;
   const label = (): { readonly version?: number } => version === 0 ? {} : { version };
   const snapshot = start && { index: start.index, time: system.time.now, data: start.data, ...label() };
   const switches: NonNullable<NodeHistory["switches"]>[number][] = [];
-  const history = (): NodeHistory => ({ snapshot, commands, ...switches.length > 0 && { switches } });
+  let { hasExactInitial = false } = system.cluster;
+  const history = (): NodeHistory => ({
+    snapshot,
+    commands,
+    ...switches.length > 0 && { switches },
+    ...!hasExactInitial && { hasOldInitial: true },
+  });
   const commands: NodeHistory["commands"][number][] = [];
   // The entry on which `apply` has thrown usually lies beyond the stored commit index, so the whole log counts.
   for (let index = (start?.index ?? 0) + 1; index <= log.last.index; index++) {
     const entry = log.at(index);
-    const change = switchIn(entry);
+    const update = updateIn(entry);
+    const change = update.machineSwitch;
     if (change !== undefined && change.to > version) {
       switches.push({ index, ...change });
       version = change.to;
     }
-    if (isConfChange(entry)) continue;
+    if (isConfChange(entry)) {
+      system.sessions.limits = update.sessionLimits ?? system.sessions.limits;
+      hasExactInitial ||= update.hasExactInitial === true;
+      continue;
+    }
     const batch = new ApplyBatch({ command: RAW, reply: RAW }, system, skipEntries);
     try {
       batch.add(entry);

@@ -126,8 +126,17 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 
 /** Formats a value as truncated JSON, for error messages. */
 export function previewJson(value: unknown): string {
-  const text = E.toUnion(E.tryCatch(() => JSON.stringify(value) ?? "nothing", () => "a deeply nested value"));
+  const text = E.toUnion(E.tryCatch(() => textOf(value), () => "a deeply nested value"));
   return text.length <= MAX_CHARS ? text : `${text.slice(0, MAX_CHARS)}…`;
 }
 
 const MAX_CHARS = 40;
+
+/** JSON would throw for a `bigint`, and would show `NaN` as null, and a `Map` as an empty object. */
+function textOf(value: unknown): string {
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value === "number") return String(value);
+  const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
+  if (tag === "Map" || tag === "Set") return `a ${tag}`;
+  return JSON.stringify(value, (_, member) => typeof member === "bigint" ? `${member}n` : member) ?? "nothing";
+}

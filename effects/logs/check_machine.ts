@@ -6,7 +6,8 @@ import { checkHistory } from "../machine/check/check_history.ts";
 import type { Given } from "../machine/check/copy.ts";
 import type { History, LoggedCommand } from "../machine/check/history.ts";
 import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../machine/machine_types.ts";
-import { type Replica, replicaOf } from "../machine/replica.ts";
+import { withOldInitial } from "../machine/initial.ts";
+import { type Beginning, MachineReplica, type Replica } from "../machine/replica.ts";
 import { MACHINE, requireMachine } from "../machine/machine_option.ts";
 import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
 import { FUNCTION } from "../base/options/types.ts";
@@ -107,7 +108,9 @@ function checkOneVersion(machine: Given["machine"], options: Options): CheckResu
     if (history.start !== null) requireReadable(history.start, startReplica(machine));
     const prepare: Given["prepare"] = withTime &&
       ((command, position) => withTime(command, history.commands[position - 1].time ?? 0));
-    return checkHistory({ machine, view, history, prepare }, previous);
+    const asLogged = history.hasOldInitial ? withOldInitial : <Machine>(one: Machine): Machine => one;
+    if (history.start === null) startReplica(asLogged(machine), { type: "Exact" });
+    return checkHistory({ machine: asLogged(machine), view, history, prepare }, previous && asLogged(previous));
   });
   // A snapshot that precedes all commands says nothing about `apply`.
   const snapshots = sum(
@@ -171,9 +174,9 @@ function isHistory(value: unknown): boolean {
   return Array.isArray(commands) && commands.every(hasData) && (snapshot === null || hasData(snapshot));
 }
 
-function startReplica(machine: Given["machine"]): Replica {
+function startReplica(machine: Given["machine"], beginning: Beginning<unknown> = { type: "Undecided" }): Replica {
   try {
-    return replicaOf(machine);
+    return new MachineReplica(machine, beginning);
   } catch (cause) {
     throw new Error(`The machine fails in its initial state: ${reasonOf(cause)}`, { cause });
   }
@@ -223,6 +226,7 @@ function historyOf(node: NodeHistory | undefined, own: readonly OwnCommand[]): H
   const recorded = logged.length;
   return {
     start: snapshot,
+    hasOldInitial: node?.hasOldInitial === true,
     commands: [...logged, ...own.map(({ data }, i) => ({ data, index: last.index + i + 1, time: last.time }))],
     recorded,
     originals: new Map(own.flatMap(({ given }, i) => given === null ? [] : [[recorded + i + 1, given[0]]])),

@@ -1,8 +1,8 @@
 // `checkMachine` for a machine of `defineMachine`. It checks each part of a history with the version that was in force, and
 // each `migrate` on the state that the part before it has left.
 import type { Bytes } from "../../core/entry.ts";
-import { logCodec } from "../machine/machine_codecs.ts";
-import { orThrow, replicaOf } from "../machine/replica.ts";
+import { exactInitialOf, withOldInitial } from "../machine/initial.ts";
+import { logCodec, orThrow } from "../machine/machine_codecs.ts";
 import { type AnyMachine, chainOf, describeMissingVersion, type Link } from "../machine/versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../machine/versions/migration.ts";
 import type { NodeHistory } from "../history/mod.ts";
@@ -24,7 +24,7 @@ export interface Part {
 /** `checkPart` returns null for a part without commands. */
 export function checkVersions(
   machine: AnyMachine,
-  { commands, snapshot, switches = [] }: NodeHistory,
+  { commands, hasOldInitial, snapshot, switches = [] }: NodeHistory,
   checkPart: (part: Part) => CheckResult | null,
 ): CheckResult {
   const chain = chainOf(machine);
@@ -48,10 +48,14 @@ export function checkVersions(
       const { index, time } = switches.find(({ to }) => to >= link.version) ?? last;
       start = { index, time, data: tryMigrate(before, link, total.state, time) };
     }
-    const history = { snapshot: start, commands: commands.filter(({ version = 0 }) => version === link.version) };
+    const history = {
+      snapshot: start,
+      hasOldInitial,
+      commands: commands.filter(({ version = 0 }) => version === link.version),
+    };
     const result = checkPart({ link, history, isNewest: link === chain.at(-1) });
     total = {
-      state: result === null ? stateOf(link, start?.data) : result.state,
+      state: result === null ? stateAt(link, history) : result.state,
       commands: total.commands + (result?.commands ?? 0),
       restores: total.restores + (result?.restores ?? 0),
       snapshots: 0,
@@ -79,7 +83,12 @@ function tryMigrate(before: Link, link: Link, state: unknown, time: number): Byt
   return data;
 }
 
-function stateOf({ machine }: Link, data: Bytes | undefined): unknown {
-  if (data === undefined) return replicaOf(machine).state;
+/** The state with which a history begins. */
+function stateAt(link: Link, { hasOldInitial, snapshot }: NodeHistory): unknown {
+  if (snapshot !== null) return stateOf(link, snapshot.data);
+  return exactInitialOf(hasOldInitial ? withOldInitial(link.machine) : link.machine);
+}
+
+function stateOf({ machine }: Link, data: Bytes): unknown {
   return orThrow("The state", logCodec("stateCodec", machine.stateCodec).decode(data));
 }

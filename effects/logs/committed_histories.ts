@@ -4,6 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, isConfChange, type NodeId } from "../../core/entry.ts";
 import type { Node } from "../../core/node.ts";
 import type { History, RecordedSnapshot } from "../machine/check/history.ts";
+import { EXACT_INITIAL } from "../machine/initial.ts";
 import { equalBytes } from "../base/bytes.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { isInstance } from "../base/realm.ts";
@@ -95,7 +96,8 @@ function historiesOf({ entries, snapshots }: Run, suffix: string): readonly Hist
     }
     if (first === null && end === 0) continue;
     const nameOf = (position: number): string => `entry ${commands[position - 1].index}${suffix}`;
-    histories.push({ start: first, commands, recorded: commands.length, snapshots: byPosition, nameOf });
+    const hasOldInitial = !following.some(asksForExactInitial);
+    histories.push({ start: first, hasOldInitial, commands, recorded: commands.length, snapshots: byPosition, nameOf });
   }
   return histories;
 }
@@ -124,7 +126,11 @@ function isOfStartNode({ entries }: Run): boolean {
 
 /** As in the host, which gives the machine neither a membership change nor a new leader's empty entry. */
 function isCommand(entry: Entry): boolean {
-  return !isConfChange(entry) && entry.data.length > 0;
+  return !isConfChange(entry) && entry.data.length > 0 && !asksForExactInitial(entry);
+}
+
+function asksForExactInitial({ data }: Entry): boolean {
+  return equalBytes(data, EXACT_INITIAL);
 }
 
 function conflictAt(index: number, node: NodeId): BadInput {

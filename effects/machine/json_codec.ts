@@ -3,8 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
-import type { Codec } from "./state_machine.ts";
+import type { Codec } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
+import { findJsonLoss } from "./values/plain_json.ts";
 
 const ENCODER = new TextEncoder();
 const LENIENT_DECODER = new TextDecoder();
@@ -14,8 +15,11 @@ const NOT_JSON =
   "The value is not JSON. If it was written by valueCodec or by a machine without a codec, it has something " +
   "that JSON cannot hold, such as an undefined field. Use valueCodec in place of jsonCodec to read it.";
 
+const LOSS_ADVICE = "Use valueCodec in place of jsonCodec, or let the type's encode convert it.";
+
 /**
- * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes.
+ * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes. `encode` throws
+ * for data that JSON would lose, such as a `Map` or `NaN`.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -33,8 +37,11 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
   return {
     mediaType: "application/json",
     encode(value) {
-      const text = JSON.stringify(type.encode(value));
+      const output = type.encode(value);
+      const text = JSON.stringify(output);
       if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
+      const loss = output === undefined ? null : findJsonLoss(output, "declared");
+      if (loss !== null) throw new TypeError(`${loss}, which JSON cannot hold. ${LOSS_ADVICE}`);
       return ENCODER.encode(text);
     },
     decode(bytes) {

@@ -2,7 +2,7 @@
 // a user's codec that is not bytes, and shares no memory with one.
 import { E } from "../../core/fp_ts.ts";
 import { isInstance } from "../base/realm.ts";
-import type { Codec } from "./state_machine.ts";
+import type { Codec } from "./codec.ts";
 import { defaultCodec, wrapCodec } from "./values/codecs.ts";
 import type { Encoding } from "./values/encode.ts";
 import { describeKind } from "./values/unkept.ts";
@@ -30,4 +30,9 @@ export function logCodec<A>(name: "commandCodec" | "stateCodec", given: Codec<A>
 /** A codec without type checking may return the bare value. */
 export function asEither<A>(decoded: E.Either<string, A>): E.Either<string, A> {
   return decoded?._tag === "Right" ? decoded : E.left(decoded?.left ?? "decode must return an Either.");
+}
+
+export function orThrow<A>(subject: string, decoded: E.Either<string, A>): A {
+  if (decoded._tag === "Right") return decoded.right;
+  throw new Error(`${subject} cannot be decoded: ${decoded.left}`);
 }

@@ -1,7 +1,7 @@
 // `HostMachine`, and the types with which `withTime` adds a field that `apply` requires and `propose` does not.
 // `stateMachineOf` and `checkMachine` share them. Overloads of `stateMachineOf` would need none of them, but would lose
 // their types in `pipe(machine, stateMachineOf)`.
-import type { Codec } from "./state_machine.ts";
+import type { Codec } from "./codec.ts";
 
 /** A state machine in memory. Each start rebuilds it from the snapshot and the log. */
 export interface HostMachine<State, Command, Reply> {

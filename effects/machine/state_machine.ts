@@ -1,29 +1,11 @@
 // The interface of a replicated state machine (§2). Every node applies the same commands in the same order.
-import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../core/entry.ts";
 import { Problem, recognizeAcrossCopies } from "../base/problem.ts";
+import type { Codec } from "./codec.ts";
+import type { MANAGED, ManagedMachine } from "./managed.ts";
 import type { SystemRecord } from "./system_record.ts";
 
-export type { SystemRecord };
-
-/**
- * Converts values to and from bytes.
- *
- * @category State machines
- */
-export interface Codec<A> {
-  /** Encodes `value`. */
-  encode(value: A): Bytes;
-  /** Decodes a value or returns an error message. Do not retain `bytes`: it is a view into a larger buffer. */
-  decode(bytes: Bytes): Either<string, A>;
-  /**
-   * Set to true if `decode` accepts every output of `encode`, even for ill-typed values. Default: false, so each
-   * command is decoded once before it is proposed, because an undecodable log entry stops every node.
-   */
-  readonly readsWhatItWrites?: boolean;
-  /** The media type for HTTP clients, such as `application/json`. Default: `application/octet-stream`. */
-  readonly mediaType?: string;
-}
+export type { Codec, SystemRecord };
 
 /**
  * Committed commands, in order.
@@ -139,6 +121,12 @@ export interface StateMachine<Command, Reply, Query = unknown, Answer = unknown>
    * before its first `await`. Default: sampled replies are compared, and a difference is only reported.
    */
   digest?(): string | Promise<string>;
+  /**
+   * Only the machines that raftfold creates have this part. A wrapper must pass it on, as a spread does.
+   *
+   * @internal
+   */
+  readonly [MANAGED]?: ManagedMachine;
 }
 
 /**

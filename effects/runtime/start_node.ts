@@ -15,7 +15,7 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
 import { defaultLogger } from "../base/logging/writers.ts";
-import { adapterHooksOf } from "../machine/adapter_hooks.ts";
+import { beginAt, managedOf } from "../machine/managed.ts";
 import { readChoice } from "../machine/marks/keep_state.ts";
 import { TOO_LATE } from "../machine/versions/chain.ts";
 import { containObservers } from "./node/contract/observers.ts";
@@ -60,6 +60,7 @@ import {
   reducerOptions,
 } from "./node/contract/settings.ts";
 import type { Durability, StateMachine } from "../machine/state_machine.ts";
+import { firstSessionLimitsIn } from "./node/state/switch_entries.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
@@ -116,6 +117,8 @@ export interface InternalSettings {
   readonly isTakeover?: boolean;
   /** Lets a simulation reach this limit with little data. By default, it follows from the memory budget. */
   readonly maxBacklogBytes?: number;
+  /** The highest cluster version to which the node raises its cluster. Default: `SUPPORTED_VERSION`. */
+  readonly maxVersion?: number;
   /** The loaded `monitor` option. If the process starts over, the caller must pass it on or close it. */
   readonly monitor?: Monitor;
 }
@@ -150,6 +153,8 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
     E.flatMap(() => pipe(reducerOptions(complete), E.mapLeft(({ message }) => message))),
     E.mapLeft((message) => new StartFailure({ type: "Settings", message })),
   ));
+  const unusable = managedOf(settings.stateMachine)?.whyUnusable(settings.stateMachine) ?? null;
+  if (unusable !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${unusable}` });
   warnOfWildcards(complete);
   const storage = orThrow(await openStorage(complete)());
   // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
@@ -168,7 +173,7 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
 function appVersionOf(
   { appVersion, stateMachine }: { readonly appVersion?: number; readonly stateMachine: object },
 ): number | undefined {
-  const version = adapterHooksOf(stateMachine)?.versions?.all.at(-1);
+  const version = managedOf(stateMachine)?.versions?.all.at(-1);
   if (version === undefined || version === (appVersion ?? version)) return appVersion ?? version;
   const message = `Cannot start: the machine's version ${version} is the node's \`appVersion\`. Remove that option.`;
   throw new StartFailure({ type: "Settings", message });
@@ -227,7 +232,7 @@ function startOn<Command, Reply, Query, Answer>(
   storage: OpenStorage,
   settings: CompleteSettings<Command, Reply, Query, Answer>,
   options: Options,
-  { commands = OPAQUE_COMMANDS, entry, isTakeover }: InternalSettings,
+  { commands = OPAQUE_COMMANDS, entry, isTakeover, maxVersion = SUPPORTED_VERSION }: InternalSettings,
 ): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
   const { logger, memoryBytes, stateMachine: { durability } } = settings;
   notifyStart(durability, "begun");
@@ -235,7 +240,7 @@ function startOn<Command, Reply, Query, Answer>(
   if (memoryBytes < Infinity) {
     logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
   }
-  const system = new SystemState(settings.sessions);
+  const system = new SystemState(firstSessionLimitsIn(storage.found.log) ?? settings.sessions);
   const { acceptJoins: acceptsJoins, electionMs, join: isAddedByOperator, seeds, waits } = settings;
   const config = formingConfig({
     acceptsJoins,
@@ -286,7 +291,7 @@ function startOn<Command, Reply, Query, Answer>(
       const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
       const start = { metadata: withRecord(metadata, system.cluster, applied), last };
       settings.recorder?.begin(node, outbox);
-      return run({ settings, identity, storage, system, applied, start, node, commands, forming }, outbox);
+      return run({ settings, identity, storage, system, applied, start, node, commands, forming, maxVersion }, outbox);
     }),
   );
 }
@@ -311,8 +316,7 @@ function checkVersions(
   const problem = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
-  const hooks = stored.version <= SUPPORTED_VERSION ? adapterHooksOf(stateMachine) : undefined;
-  const advice = hooks === undefined
+  const advice = stored.version > SUPPORTED_VERSION || managedOf(stateMachine) === null
     ? "Upgrade the node."
     : `If that is a version of \`defineMachine\`, the ${TOO_LATE}: start ` +
       `the release that has it. To undo any other release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
@@ -437,13 +441,13 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
 ): Promise<Either<string, number>> {
   const { log, snapshot } = storage.found;
   const { durability } = machine;
-  adapterHooksOf(machine)?.versions?.reset(0);
   if (isStateOutdated(durability?.index ?? 0, storage.found)) return E.right(0); // The node starts it suspended.
   if (durability !== undefined && durability.index > 0 && durability.index >= log.snapshot.index) {
     system.restore(durability.records);
-    return E.right(durability.index);
+    return E.map(() => durability.index)(E.tryCatch(() => beginAt(machine, system.cluster), reasonOf));
   }
   try {
+    beginAt(machine, system.cluster);
     const parts = { clock, logger, machine, storage, system };
     const at = O.toNullable(snapshot) ?? (hasLostRestoredSnapshot(parts) ? await rewriteSnapshot(parts) : null);
     if (at !== null) {

@@ -57,10 +57,10 @@ Deno.test("a history gives the node's state at its applied index, and a prefix o
       assertEquals(whole.filter(([index]) => index <= applied), state, label);
       count("uncommitted tail", whole.at(-1)?.[2] === "uncommitted" && whole.length > state.length);
       count("received snapshot", [...files.keys()].some((name) => name.startsWith("received")));
-      for (const name of ["sessions", "skipEntries"]) {
-        const without = await raft.readHistory(path, { ...options, [name]: undefined });
-        count(`needs ${name}`, without.commands.length !== history.commands.length);
-      }
+      const unskipped = await raft.readHistory(path, { ...options, skipEntries: undefined });
+      count("needs skipEntries", unskipped.commands.length !== history.commands.length);
+      const withDefaults = await raft.readHistory(path, { ...options, sessions: undefined });
+      assertEquals(withDefaults.commands, history.commands, `${label}: the log has the limits of its sessions`);
 
       const damaged = await raft.readHistory(save(damage(files, random), directory), options).catch((error) => error);
       if (damaged instanceof Error) {
@@ -77,7 +77,7 @@ Deno.test("a history gives the node's state at its applied index, and a prefix o
     }
   }
   const kinds = ["retry", "session", "expire", "compact", "restart", "changeMembers", "restore", "uncommitted tail"];
-  for (const kind of [...kinds, "received snapshot", "needs sessions", "needs skipEntries", "refused", "prefix"]) {
+  for (const kind of [...kinds, "received snapshot", "needs skipEntries", "refused", "prefix"]) {
     assertGreater(counts[kind] ?? 0, 0, kind);
   }
 });

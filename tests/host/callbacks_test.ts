@@ -12,14 +12,17 @@ Deno.test("startHost: onStateChange is called once for each turn that has applie
   const states: string[][] = [[], [], []];
   const optionsFor = (id: number) => ({ snapshotEvery: 1, onStateChange: (text: string) => states[id - 1].push(text) });
   await using cluster = new HostCluster([1, 2, 3], optionsFor);
-  for (const id of [1, 2]) await cluster.start(id);
+  for (const id of [1, 2, 3]) await cluster.start(id);
+  await cluster.clock.advance(3_000);
+  await cluster.until(cluster.host(3).close());
+  await cluster.clock.advance(3_000);
   const leader = cluster.host(right(await cluster.until(cluster.host(1).waitForLeader())).id);
   await cluster.until(Promise.all([leader.propose("a"), leader.propose("b")]));
   await cluster.until(leader.propose("c"));
   await cluster.until(leader.read());
   await cluster.start(3);
   await cluster.clock.advance(500);
-  assertEquals(states, [["ab", "abc"], ["ab", "abc"], ["abc"]]);
+  assertEquals(states, [["ab", "abc"], ["ab", "abc"], ["", "abc"]]);
 });
 
 Deno.test("startHost: onStateChange gets the recovered state in the first turn, when the caller has the host", async () => {

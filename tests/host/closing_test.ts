@@ -1,5 +1,5 @@
 // What a test of a user's program can rely on when a request resolves, and when a host closes.
-import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { assertEquals, assertRejects } from "@std/assert";
 import { type HostStorage, memoryHostStorage } from "../../effects/host/mod.ts";
 import { warnOfStorage } from "../../effects/host/storage/warnings.ts";
 import { right } from "../support/either.ts";
@@ -32,13 +32,12 @@ async function withBrokenStorage() {
   return { clock, host, warnings };
 }
 
-Deno.test("startHost: close only warns if a write that has just the commit index fails", async () => {
+Deno.test("startHost: stopped rejects if the last write of a close fails", async () => {
   for (const ms of [0, 105]) { // the next tick starts that write
-    const { clock, host, warnings } = await withBrokenStorage();
+    const { clock, host } = await withBrokenStorage();
+    const stopped = assertRejects(() => host.stopped, Error, "the file is gone");
     await clock.advance(ms);
-    host.close();
-    await clock.waitFor(host.stopped);
-    assertMatch(warnings.join(), /without storing its last commit index.*the file is gone/);
+    await clock.waitFor(Promise.all([host.close(), stopped]));
   }
 });
 

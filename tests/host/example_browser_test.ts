@@ -35,16 +35,18 @@ Deno.test({
       }, { details: () => errors.join("\n") });
 
     const firstTabs = [await openTab(1, true), await openTab(2, true)];
-    for (const command of "abcdef") await write(firstTabs, command);
+    const third = await openTab(3, true);
+    await write([...firstTabs, third], "a");
+    await third.close();
+    for (const command of "bcdef") await write(firstTabs, command);
     for (const tab of firstTabs) {
-      // A host that has not heard from every member postpones its first snapshot.
       await waitFor("a snapshot", () => tab.evaluate<boolean>('node.host.node.snapshot._tag === "Some"'));
       await tab.evaluate("node.host.takeSnapshot()");
     }
     for (const tab of firstTabs) await tab.close();
 
-    // Node 3 is new, so it learns the first commands from a snapshot that one of the others has stored.
-    const tabs = [await openTab(1, false), await openTab(2, false), await openTab(3, true)];
+    // Node 3 is behind, so it learns the other commands from a snapshot that one of the others has stored.
+    const tabs = [await openTab(1, false), await openTab(2, false), await openTab(3, false)];
     await write(tabs, "g");
     for (const tab of tabs) {
       // A proposal whose outcome was unknown may have been committed twice.

@@ -61,7 +61,7 @@ Deno.test("forward: a request waits for a leader until its deadline", async () =
   const host = await cluster.start(1);
   assertEquals(failureOf(await cluster.until(host.propose("a"))), ["Timeout", false]);
   const requests = Promise.all([host.propose("b"), host.read()]);
-  await cluster.start(2);
+  for (const id of [2, 3]) await cluster.start(id);
   assertEquals((await cluster.until(requests)).map(({ _tag }) => _tag), ["Right", "Right"]);
   assertEquals(host.state, "b");
 });

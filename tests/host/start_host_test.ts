@@ -58,7 +58,15 @@ Deno.test("startHost, rule 2: a vote, and its repetition, leave only after the w
   const { storageIds } = Object(sent[0]);
   assertEquals(
     sent,
-    Array(2).fill({ type: "RequestVoteResponse", from: 1, to: 2, term: 1, granted: true, storageIds }),
+    Array(2).fill({
+      type: "RequestVoteResponse",
+      from: 1,
+      to: 2,
+      term: 1,
+      granted: true,
+      storageIds,
+      keepsFields: false,
+    }),
   );
 });
 
@@ -284,17 +292,16 @@ Deno.test("startHost: nothing is written or sent after a failed write", async ()
   assertEquals([calls, sent, failureOf(await waiting)], [["write", "close"], [], ["Stopped", false]]);
 });
 
-Deno.test("startHost: a machine that throws, is async or cannot be saved stops the host", async () => {
+Deno.test("startHost: a machine that throws or is async stops the host", async () => {
   const machines = {
     "at entry 2: SyntaxError": () => JSON.parse("{"),
     "must not be async": () => Promise.resolve(["", 0]),
-    "state.users is an instance of WeakMap": () => [{ users: new WeakMap() }, 0],
   };
   for (const [message, apply] of Object.entries(machines)) {
     const host = await soleLeader({ machine: { initial: "", apply: apply as never }, snapshotEvery: 1 });
     const proposal = host.propose("a");
     await assertRejects(() => host.stopped, Error, message);
-    if (!message.includes("Map")) assertEquals(failureOf(await proposal), ["Stopped", true]);
+    assertEquals(failureOf(await proposal), ["Stopped", true]);
     assertEquals([host.leader, failureOf(await host.propose("b"))], [O.none, ["Stopped", false]]);
   }
 });

@@ -1,5 +1,5 @@
 // No value of the user's code can damage the log or the configuration of `startHost`.
-import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { Buffer } from "node:buffer";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
@@ -40,18 +40,22 @@ Deno.test("startHost: a stateCodec that returns no Uint8Array is refused at the 
   }
 });
 
-Deno.test("startHost: a later snapshot that is not bytes stops the host, and all data returns with a correct codec", async () => {
+Deno.test("startHost: a later snapshot that is not bytes fails, the host keeps serving, and all data returns with a correct codec", async () => {
   const storage = memoryHostStorage();
-  const host = await soleLeader({ storage, ...withStateCodec((text) => text === "" ? utf8(text) : text) });
+  const warnings: string[] = [];
+  const onWarning = (text: string) => warnings.push(text);
+  const host = await soleLeader({ storage, onWarning, ...withStateCodec((text) => text === "" ? utf8(text) : text) });
   right(await host.propose("é"));
-  assertEquals(failureOf(await host.takeSnapshot()), ["Stopped", true]);
-  await assertRejects(() => host.stopped, Error, "stateCodec.encode must return a Uint8Array");
+  assertEquals(failureOf(await host.takeSnapshot()), ["InvalidRequest", false]);
+  assertMatch(warnings.join(), /cannot take a snapshot.*stateCodec.encode must return a Uint8Array/);
+  right(await host.propose("a"));
+  await host.close();
 
   const options = { storage, ...withStateCodec((text) => Buffer.from(text)) };
   const restarted = await soleLeader(options);
   right(await restarted.takeSnapshot());
   await restarted.close();
-  assertEquals((await soleLeader(options)).state, "é");
+  assertEquals((await soleLeader(options)).state, "éa");
 });
 
 Deno.test("startHost: a command whose bytes the log would change is refused", async () => {

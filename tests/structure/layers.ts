@@ -66,6 +66,7 @@ const BASE_LAYERS = [
   "realm.ts",
   "reason.ts",
   "problem.ts",
+  "steps.ts",
   "version.ts",
   "words.ts",
   "collections/",

@@ -115,6 +115,7 @@ import "../runtime/node/requests/merging_test.ts";
 import "../runtime/node/requests/reads_test.ts";
 import "../runtime/node/requests/requests_test.ts";
 import "../runtime/node/requests/round_peers_test.ts";
+import "../runtime/node/requests/session_limits_test.ts";
 import "../runtime/node/requests/time_test.ts";
 import "../runtime/node/requests/watch_random_test.ts";
 import "../runtime/node/requests/watch_test.ts";

@@ -50,13 +50,19 @@ export function encodeLine(write: HostWrite): Bytes {
 
 function withIdsLast(write: HostWrite): object {
   if (write.hardState?.storageIds === undefined) return write;
-  const { keepsValues, marks, storageIds, ...hardState } = write.hardState;
-  return { ...write, hardState, storageIds, keepsValues, marks };
+  const { keepsFields, keepsValues, marks, storageIds, ...hardState } = write.hardState;
+  return { ...write, hardState, storageIds, keepsValues, keepsFields, marks };
 }
 
-function withIdsInHardState({ keepsValues, marks, storageIds, ...write }: Readonly<Record<string, unknown>>): object {
+function withIdsInHardState(
+  { keepsFields, keepsValues, marks, storageIds, ...write }: Readonly<Record<string, unknown>>,
+): object {
   if (storageIds === undefined) return write;
-  const later = { ...keepsValues !== undefined && { keepsValues }, ...marks !== undefined && { marks } };
+  const later = {
+    ...keepsValues !== undefined && { keepsValues },
+    ...keepsFields !== undefined && { keepsFields },
+    ...marks !== undefined && { marks },
+  };
   return { ...write, hardState: { ...Object(write.hardState), storageIds, ...later } };
 }
 

@@ -2,7 +2,8 @@
 // `Applied`. Numbered rules are those of the contract for hosts in docs/reference/reducer.md. Whatever is thrown here
 // stops the host.
 import { type ElectionPace, NORMAL_PACE, paceMessage, paceTick } from "../../../core/election_pace.ts";
-import type { Bytes, Entry } from "../../../core/entry.ts";
+import { equalBytes } from "../../../core/bytes.ts";
+import { type Bytes, type Entry, proposal } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { type View, viewOf } from "../../../core/host/forwarding/view.ts";
 import type { Result } from "../../../core/host/outcome.ts";
@@ -13,23 +14,25 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf, type Machine, machineOf } from "../pure_host.ts";
 import { type HostFields, ownerOf } from "../storage/storage.ts";
 import type { HostLeader } from "./api.ts";
+import type { ArrayFields } from "./array_fields.ts";
 import { CatchUp } from "./catch_up.ts";
 import type { Copies } from "./copies.ts";
+import { Founders } from "./founders.ts";
 import { HostGuard } from "./guard/host_guard.ts";
 import type { Identities, Identity } from "./identities.ts";
 import type { Network } from "./network.ts";
+import { EXACT_INITIAL } from "../../machine/initial.ts";
 import type { Replica } from "../../machine/replica.ts";
 import type { Settings, Warn } from "./settings.ts";
 import { snapshotIndex, Snapshots } from "./snapshots.ts";
 import { Stalls } from "./stalls.ts";
-import { ValueFormat } from "./value_format.ts";
 import { WriteQueue } from "./write_queue.ts";
 
 /** Its multiples are spread evenly over [0, 1). */
 const GOLDEN_RATIO = (1 + Math.sqrt(5)) / 2;
 
-/** A snapshot becomes one string of JSON, of at most 512 MiB. Base64 makes it a third longer, and escaped quotes about as much. */
-const MAX_SNAPSHOT_BYTES = 380 * 2 ** 20;
+/** The tickets of requests count from 1. */
+const OWN_TICKET = 0;
 
 interface DriverParts {
   readonly copies: Copies;
@@ -45,14 +48,14 @@ export class Driver {
   node: Node;
   /** The last entry in the replica, and the members as of that entry. */
   applied: Machine;
-  isSnapshotWanted = false;
   /** Whether a command or a snapshot has been applied since the program was last notified. */
   hasNewState: boolean;
+  readonly arrayFields: ArrayFields;
   readonly copies: Copies;
-  readonly format: ValueFormat;
   /** Null without a machine, or with `strictReplay: false`. */
   readonly guard: HostGuard | null;
   readonly replica: Replica;
+  readonly snapshots: Snapshots;
   readonly stalls: Stalls;
   readonly writes: WriteQueue;
   /** The reducer's last answer to each ticket in this turn. */
@@ -64,7 +67,7 @@ export class Driver {
   readonly #identities: Identities;
   /** The messages for the node that arise while an outbox is carried out. */
   readonly #reports: Message[] = [];
-  readonly #snapshots: Snapshots;
+  readonly #founders: Founders;
   readonly #catchUp: CatchUp;
   /** The committed entries that wait for a pause between copies. */
   #unapplied: readonly Entry[] = [];
@@ -74,13 +77,14 @@ export class Driver {
   constructor(node: Node, { copies, identities, network, replica, settings, stored, warn }: DriverParts) {
     this.node = node;
     this.copies = copies;
-    this.format = new ValueFormat(node, replica, identities, warn);
+    const arrayFields = this.arrayFields = identities.arrayFields;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
     this.#identities = identities;
     this.#wasMember = settings.voters.includes(node.id) || isMember(node);
-    this.#snapshots = new Snapshots(O.fromNullable(settings.snapshotEvery), warn);
+    this.snapshots = new Snapshots({ arrayFields, every: O.fromNullable(settings.snapshotEvery), replica, warn });
+    this.#founders = new Founders(warn);
     this.#catchUp = new CatchUp(network.parts);
     this.stalls = new Stalls(settings, network, warn);
     this.guard = HostGuard.start(node, stored.marks, {
@@ -89,6 +93,7 @@ export class Driver {
       settings,
       warn,
       replaceLog: this.#replaceLog,
+      trySave: () => this.snapshots.trySave(),
     });
     this.writes = new WriteQueue(
       settings.storage,
@@ -126,9 +131,9 @@ export class Driver {
     this.#catchUp.received(message);
     this.stalls.heardFrom(this.node, message.from);
     this.#pace = paceMessage(this.#pace, this.node, message);
-    const outbox = this.give(message);
+    this.arrayFields.heard(message.from, identity.keepsFields);
+    const [outbox = []] = this.#founders.admit(this.node, message).map((admitted) => this.give(admitted));
     this.#identities.learn(this.node, message, identity);
-    this.#identities.review(this.node);
     return outbox;
   }
 
@@ -149,7 +154,6 @@ export class Driver {
       for (const effect of this.#step(report)) this.#execute(effect);
     }
     this.#reports.length = 0;
-    this.#identities.review(this.node);
   }
 
   /** Delivers the messages that have waited for a write. */
@@ -176,7 +180,8 @@ export class Driver {
     this.writes.storeChanges();
     this.#catchUp.tick(this.node);
     this.stalls.tick(this.node);
-    this.format.tick(this.node);
+    this.#founders.tick(this.node);
+    this.snapshots.tick();
     this.replica.tick(this.#settings.tickMs);
   }
 
@@ -190,10 +195,10 @@ export class Driver {
     if (O.isSome(this.node.pendingSnapshot)) return;
     if (this.guard?.endTurn(this.node, this.applied)) this.hasNewState = true;
     if (!this.isServing) return;
-    const isWanted = this.isSnapshotWanted && this.applied.index > snapshotIndex(this.node);
-    const data = isWanted ? this.format.save() : this.#saveIfDue();
+    // After a restart, forwarding can tell a removed node from a new one only by the entries that a snapshot would replace.
+    const needsLog = this.#settings.forward && this.#wasMember && !isMember(this.node);
+    const data = this.snapshots.saveIfDue(this.node, this.applied.index, needsLog);
     if (data !== null) this.#takeSnapshot(data);
-    this.isSnapshotWanted = false;
   }
 
   readonly #report = (message: Message): void => void this.give(message);
@@ -225,11 +230,11 @@ export class Driver {
         this.guard?.restored();
         this.applied = machineOf(effect.snapshot);
         this.hasNewState = true;
-        this.#snapshots.restored();
+        this.snapshots.restored();
         this.#reports.push({ type: "SnapshotAvailable", ...effect.snapshot });
         break;
       case "SnapshotWanted": // a peer needs a newer snapshot (rule 7), which the end of the turn takes
-        this.isSnapshotWanted = true;
+        this.snapshots.isWanted = true;
         break;
       case "Appended": // a request finds its answer by its ticket (rule 8)
       case "ReadReady":
@@ -239,6 +244,8 @@ export class Driver {
         if (O.isSome(effect.ticket)) this.answers.set(effect.ticket.value, effect);
         break;
       case "RoleChanged": // each turn compares the node's leader with the one that it has reported
+        if (effect.to === "leader") this.#beginExactlyIfNew();
+        break;
       case "Refused": // the turn that has received the message reports it
       case "ForwardedReadReady": // this host never asks a follower's reducer for a read
         break;
@@ -248,6 +255,14 @@ export class Driver {
             "replace the node by one with a new id, and test the storage with checkStorage.",
         );
     }
+  }
+
+  /** The first leader puts the entry of machine/initial.ts before all commands. */
+  #beginExactlyIfNew(): void {
+    const { log } = this.node;
+    if (!this.replica.hasOldInitial || !this.arrayFields.areKept) return;
+    if (log.slice(log.first, log.lastIndex).some(({ data }) => data.length > 0)) return;
+    this.#reports.push({ type: "Propose", ticket: OWN_TICKET, entries: [proposal(EXACT_INITIAL)] });
   }
 
   #route(message: PeerMessage | Persisted): void {
@@ -270,42 +285,33 @@ export class Driver {
   #apply(entry: Entry): void {
     const [applied, change] = applyEntry(this.applied, entry);
     if (change !== null) this.#reports.push({ type: "ApplyConfChange", change });
-    const isCommand = change === null && entry.data.length > 0 && !this.guard?.isCopying;
+    const hasData = change === null && entry.data.length > 0 && !this.guard?.isCopying;
+    const isCommand = hasData && !equalBytes(entry.data, EXACT_INITIAL);
+    if (hasData && !isCommand) this.replica.beginExactly();
     this.results.set(entry.index, {
       entry,
       reply: isCommand ? this.copies.reply(this.replica.apply(entry)) : undefined,
     });
     this.applied = applied;
     this.hasNewState ||= isCommand;
-    this.#snapshots.applied(entry);
+    this.snapshots.applied(entry);
     this.guard?.applied(entry);
   }
 
-  #saveIfDue(): Bytes | null {
-    // After a restart, forwarding can tell a removed node from a new one only by the entries that a snapshot would replace.
-    const needsLog = this.#settings.forward && this.#wasMember && !isMember(this.node);
-    return needsLog || this.format.postponesSnapshots ? null : this.#snapshots.saveIfDue(this.node, this.format);
-  }
-
   #takeSnapshot(data: Bytes): void {
-    const compact = this.#snapshots.taken(this.node, data.length, this.#catchUp.neededIndexes(this.node));
+    const compact = this.snapshots.taken(this.node, data.length, this.#catchUp.neededIndexes(this.node));
     this.#storeSnapshot(data);
     this.give(compact);
   }
 
   readonly #replaceLog = (): void => {
-    this.#storeSnapshot(this.format.save() ?? this.replica.save());
-    this.#snapshots.restored();
+    this.#storeSnapshot(this.snapshots.save());
+    this.snapshots.restored();
     this.give({ type: "Compact", index: this.applied.index });
   };
 
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
   #storeSnapshot(data: Bytes): void {
-    if (data.length > MAX_SNAPSHOT_BYTES) {
-      throw new RangeError(
-        `A snapshot must have at most ${MAX_SNAPSHOT_BYTES} bytes, got ${data.length}. Use startNode for so large a state.`,
-      );
-    }
     const snapshot: Snapshot = { ...this.applied, data };
     const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
     this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });

@@ -7,7 +7,6 @@ import {
   atStart,
   findMismatch,
   type KnownStorages,
-  knowsAllMembers,
   MAX_LISTED_IDS,
   selectFor,
   type StorageIds,
@@ -16,27 +15,33 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { formatIds, MAX_ITEM_LENGTH, newStorageId, parseIds } from "../storage/id_list.ts";
 import type { HostFields } from "../storage/storage.ts";
+import { ArrayFields } from "./array_fields.ts";
 import type { Warn } from "./settings.ts";
+import type { WholeMessage } from "./shell_messages.ts";
 
-/** The fields that a host adds to each message. Hosts before 0.16.0 drop them, and send none. */
+/** The fields that a host adds to its messages. A network may drop them. */
 export interface Identity {
   readonly storageIds: string;
   readonly isRenewed?: boolean;
-  /** Whether the cluster has switched to exact values. */
-  readonly keepsValues?: boolean;
+  /** See array_fields.ts. */
+  readonly keepsFields?: boolean;
 }
 
 const MAX_LIST_LENGTH = MAX_LISTED_IDS * MAX_ITEM_LENGTH;
 
 /** An upper bound for the JSON of an `Identity`. */
 export const MAX_IDENTITY_BYTES: number = MAX_LIST_LENGTH +
-  JSON.stringify({ storageIds: "", isRenewed: true, keepsValues: true }).length;
+  JSON.stringify({ storageIds: "", isRenewed: true, keepsValues: true, keepsFields: false }).length;
 
 const OTHER_CLUSTER = "Otherwise another cluster sends to this node's address, so correct the addresses there.";
 
-export function identityIn({ isRenewed, keepsValues, storageIds }: Readonly<Record<string, unknown>>): Identity {
+export function identityIn({ isRenewed, keepsFields, storageIds }: Readonly<Record<string, unknown>>): Identity {
   const isList = typeof storageIds === "string" && storageIds.length <= MAX_LIST_LENGTH;
-  return { storageIds: isList ? storageIds : "", isRenewed: isRenewed === true, keepsValues: keepsValues === true };
+  return {
+    storageIds: isList ? storageIds : "",
+    isRenewed: isRenewed === true,
+    keepsFields: typeof keepsFields === "boolean" ? keepsFields : undefined,
+  };
 }
 
 export class Identities {
@@ -44,29 +49,30 @@ export class Identities {
   text: string;
   /** Whether the id of the node's own storage is durable. No message leaves before that. */
   isOwnStored: boolean;
-  /** See value_format.ts. */
-  keepsValues: boolean;
+  readonly arrayFields: ArrayFields;
   readonly #warn: Warn;
   /** The members whose storage this host has warned of. */
   readonly #reported = new Set<NodeId>();
   #known: KnownStorages;
 
-  constructor(node: Node, { keepsValues, storageIds }: HostFields, warn: Warn) {
+  constructor(node: Node, { keepsFields, storageIds }: HostFields, warn: Warn) {
     const stored = parseIds(storageIds);
-    this.keepsValues = keepsValues === true;
+    this.arrayFields = new ArrayFields(keepsFields === true);
     this.#known = atStart(node, stored, newStorageId());
     this.#warn = warn;
     this.text = formatIds(this.#known.ids);
     this.isOwnStored = stored.has(node.id);
   }
 
-  /** Adds this host's identity to the JSON of a message for the node `to`. */
-  addTo(json: Partial<Record<keyof Identity, unknown>>, node: Node, to: NodeId): void {
+  /** Adds this host's identity to the JSON of `message`. */
+  addTo(json: Record<string, unknown>, node: Node, message: WholeMessage): void {
     const { ids, isRenewed } = this.#known;
-    json.storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, to)) : this.text;
+    json.storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, message.to)) : this.text;
     if (isRenewed) json.isRenewed = true;
-    // The others learn it from their leader.
-    if (this.keepsValues && node.role === "leader") json.keepsValues = true;
+    // Without this field from its leader, a host of 0.16.0 would write only plain JSON.
+    if (node.role === "leader") json.keepsValues = true;
+    const keepsFields = this.arrayFields.fieldFor(message);
+    if (keepsFields !== undefined) json.keepsFields = keepsFields;
   }
 
   /** Whether `node` may handle a message from the node `from`. Warns once for each storage that differs. */
@@ -81,18 +87,13 @@ export class Identities {
   }
 
   /** Call after `node` has handled the message. */
-  learn(node: Node, message: PeerMessage, { keepsValues = false, storageIds }: Identity): void {
-    this.keepsValues ||= keepsValues;
+  learn(node: Node, message: PeerMessage, { storageIds }: Identity): void {
     if (storageIds !== this.text) this.#update(afterMessage(this.#known.ids, node, message, parseIds(storageIds)));
-  }
-
-  /** Call before the requests of a turn resume. */
-  review(node: Node): void {
-    this.keepsValues ||= knowsAllMembers(this.#known.ids, node);
   }
 
   stepped(before: Node, after: Node): void {
     this.#update(afterStep(this.#known.ids, before, after));
+    this.arrayFields.review(after);
   }
 
   #update(ids: StorageIds): void {

@@ -16,15 +16,20 @@ import { peerMessageFor } from "../codecs.ts";
 import { type Identities, type Identity, identityIn, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";
 import type { Settings, Warn } from "./settings.ts";
-import { isShellMessage, OFFER, SHELL_MESSAGE, type ShellMessage, type StateMessage } from "./shell_messages.ts";
+import {
+  isShellMessage,
+  OFFER,
+  SHELL_MESSAGE,
+  type ShellMessage,
+  type StateMessage,
+  type WholeMessage,
+} from "./shell_messages.ts";
 
 const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
 const ALTERED_PART = `A Part has been altered. ${PASS_JSON}`;
 
 /** A host also answers ids that are not members, so the errors for them must not accumulate. */
 const MAX_ERRORS = 1_000;
-
-type WholeMessage = PeerMessage | BatchMessage | StateMessage;
 
 export type Received =
   /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
@@ -174,7 +179,7 @@ export class Network {
   #encode(message: WholeMessage): Record<string, unknown> {
     const isForShell = isShellMessage(message);
     const json = Object(isForShell ? SHELL_MESSAGE.encode(message) : this.#codec.encode(message));
-    this.#identities.addTo(json, this.#node(), message.to);
+    this.#identities.addTo(json, this.#node(), message);
     if (this.#settings.forward && !isForShell && isFromLeader(message)) json.forward = true;
     return json;
   }

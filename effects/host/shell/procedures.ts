@@ -12,6 +12,7 @@ import { formatValue } from "../../../core/arguments/format_value.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import type { OptionType } from "../../base/options/types.ts";
 import { reasonOf } from "../../base/reason.ts";
+import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../machine/values/format.ts";
 import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
 import type { Driver } from "./driver.ts";
 import { failure, FAILURES, invalid, type Outcome } from "./failures.ts";
@@ -45,6 +46,8 @@ export function* waitForLeader(driver: Driver): Procedure<HostLeader> {
 export function* propose(driver: Driver, batch: Batch): Procedure<void> {
   // The entries could not be stored any earlier, and meanwhile the batch grows.
   while (isLeader(driver) && driver.writes.isWriting) yield "write finished";
+  if (isLeader(driver)) refuseUnreadable(driver, batch);
+  if (batch.requests.size === 0) return E.right(undefined);
   const requests = [...batch.requests];
   batch.phase = "submitted";
   const appended = append(driver, batch.ticket, requests.map(({ data }) => proposal(data)));
@@ -57,6 +60,12 @@ export function* propose(driver: Driver, batch: Batch): Procedure<void> {
     request.finish(outcomeOf(driver, entry));
   }
   return E.right(undefined);
+}
+
+/** Call just before the batch is appended or forwarded, because a new host learns only with its leader who the members are. */
+export function refuseUnreadable({ arrayFields }: Driver, batch: Batch): void {
+  if (arrayFields.areKept) return;
+  for (const request of batch.requests) if (hasArrayFields(request.data)) request.finish(invalid(FIELDS_NEED_UPGRADE));
 }
 
 export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
@@ -147,10 +156,10 @@ export function* transferLeadership(driver: Driver, batch: Batch, to: NodeId): P
 export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
   const { index } = driver.applied;
   batch.phase = "submitted";
-  driver.isSnapshotWanted = true;
+  driver.snapshots.request();
   while (driver.writes.storedSnapshot < index) {
     yield "snapshot stored";
-    const message = driver.isSnapshotWanted ? null : driver.format.snapshotRefusal;
+    const message = driver.snapshots.refusal;
     if (message !== null) return E.left({ type: "InvalidRequest", message, mayTakeEffect: false });
   }
   return E.right(driver.writes.storedSnapshot);

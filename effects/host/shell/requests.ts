@@ -32,7 +32,6 @@ const WAITS = [
   "read applied",
   "copy allowed",
   "snapshot stored",
-  "format decided",
   "term begun",
   "write finished",
   "read forwarded",

@@ -1,5 +1,6 @@
 // The JSON of the messages that shells exchange without Raft: those of core/host/forwarding, core/host/parts and
 // guard/state_copy.ts. Hosts of different releases exchange them, so they are a format.
+import type { PeerMessage } from "../../../core/message.ts";
 import * as t from "io-ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
@@ -75,3 +76,5 @@ export function isShellMessage<A extends { readonly type?: unknown }>(
 ): message is A & Pick<ShellMessage, "type"> {
   return TYPES.has(message.type);
 }
+
+export type WholeMessage = PeerMessage | BatchMessage | StateMessage;

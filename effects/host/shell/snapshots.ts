@@ -1,25 +1,62 @@
-// The weight of a host's log, from which core/host/snapshots.ts decides when to take a snapshot and what to compact.
+// Encodes a host's snapshots. It weighs the log, from which core/host/snapshots.ts decides when one is due and what to compact.
+//
+// A snapshot that fails costs nothing but memory and disk space, because the log still has every entry. So the host warns,
+// keeps serving, and tries again later.
 import type { Bytes, Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { compaction, keepsWholeLog, snapshotNeed, weightOf } from "../../../core/host/snapshots.ts";
 import type { Compact } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
+import { reasonOf } from "../../base/reason.ts";
+import type { Replica } from "../../machine/replica.ts";
+import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../machine/values/format.ts";
+import type { ArrayFields } from "./array_fields.ts";
 import type { Warn } from "./settings.ts";
-import type { ValueFormat } from "./value_format.ts";
+
+/** A snapshot becomes one string of JSON, of at most 512 MiB. Base64 makes it a third longer, and escaped quotes about as much. */
+const MAX_SNAPSHOT_BYTES = 380 * 2 ** 20;
+
+/** Each attempt blocks the host, so the pause after a failure doubles within these limits. */
+const MIN_RETRY_TICKS = 50;
+const MAX_RETRY_TICKS = 3_200;
+
+interface SnapshotParts {
+  readonly replica: Replica;
+  readonly arrayFields: Pick<ArrayFields, "areKept">;
+  /** The option `snapshotEvery`. */
+  readonly every: O.Option<number>;
+  readonly warn: Warn;
+}
 
 export class Snapshots {
-  readonly #every: O.Option<number>;
-  readonly #warn: Warn;
-  /** Whether an early snapshot has failed since the last snapshot. */
-  #hasFailedEarly = false;
+  /** Whether a peer needs a newer snapshot (rule 7). */
+  isWanted = false;
+  readonly #parts: SnapshotParts;
+  /** Whether the program has called `takeSnapshot` in this turn. */
+  #isRequested = false;
+  /** Set from a failed snapshot until one succeeds. */
+  #failure: { readonly reason: string; readonly pauseTicks: number; ticksLeft: number } | null = null;
   /** The weight of the entries in memory up to the last snapshot. */
   #oldWeight = 0;
   /** The weight of the applied entries after it. */
   #newWeight = 0;
 
-  constructor(every: O.Option<number>, warn: Warn) {
-    this.#warn = warn;
-    this.#every = every;
+  constructor(parts: SnapshotParts) {
+    this.#parts = parts;
+  }
+
+  /** Why the requested snapshot has failed, or null. */
+  get refusal(): string | null {
+    return this.#isRequested ? null : this.#failure?.reason ?? null;
+  }
+
+  /** Asks for a snapshot at the end of this turn, even if the last one has failed. */
+  request(): void {
+    this.#isRequested = true;
+  }
+
+  tick(): void {
+    if (this.#failure !== null) this.#failure.ticksLeft--;
   }
 
   applied(entry: Entry): void {
@@ -29,14 +66,40 @@ export class Snapshots {
   /** A snapshot has replaced the whole log. */
   restored(): void {
     this.#oldWeight = this.#newWeight = 0;
-    this.#hasFailedEarly = false;
+    this.#failure = null;
   }
 
-  /** Returns the data of a snapshot, if one should be taken now. */
-  saveIfDue(node: Node, format: ValueFormat): Bytes | null {
-    const need = this.#need(node);
-    if (need === "Due") return format.save();
-    return need === "Early" && !this.#hasFailedEarly ? this.#saveEarly(format) : null;
+  /** Throws if the state cannot be stored, or not be read by every member. */
+  save(): Bytes {
+    const { arrayFields, replica } = this.#parts;
+    const data = replica.save();
+    if (!arrayFields.areKept && hasArrayFields(data)) throw new TypeError(FIELDS_NEED_UPGRADE);
+    if (data.length <= MAX_SNAPSHOT_BYTES) return data;
+    throw new RangeError(
+      `A snapshot must have at most ${MAX_SNAPSHOT_BYTES} bytes, got ${data.length}. Use startNode for so large a state.`,
+    );
+  }
+
+  /** Returns the data of a snapshot at `applied`, if one should be taken now. With `needsLog`, only a request counts. */
+  saveIfDue(node: Node, applied: number, needsLog: boolean): Bytes | null {
+    const isNewer = applied > snapshotIndex(node);
+    const mayRetry = this.#isRequested || (this.#failure?.ticksLeft ?? 0) <= 0;
+    const isDue = ((this.#isRequested || this.isWanted) && isNewer) || (!needsLog && this.#need(node) !== "None");
+    this.#isRequested = this.isWanted = false;
+    return isDue && mayRetry ? this.trySave() : null;
+  }
+
+  /** Like `save`, but warns of a failure, and returns null. */
+  trySave(): Bytes | null {
+    try {
+      return this.save();
+    } catch (error) {
+      const reason = reasonOf(error);
+      if (reason !== this.#failure?.reason) this.#parts.warn(`cannot take a snapshot, so its log grows. ${reason}`);
+      const pauseTicks = Math.min(MAX_RETRY_TICKS, Math.max(MIN_RETRY_TICKS, 2 * (this.#failure?.pauseTicks ?? 0)));
+      this.#failure = { reason, pauseTicks, ticksLeft: pauseTicks };
+      return null;
+    }
   }
 
   /** Returns the compaction that follows a new snapshot of `bytes`. `node` does not know that snapshot yet. */
@@ -48,7 +111,7 @@ export class Snapshots {
       : compaction(node.log, old, needed, bytes);
     this.#oldWeight = weight + this.#newWeight;
     this.#newWeight = 0;
-    this.#hasFailedEarly = false;
+    this.#failure = null;
     return { type: "Compact", index };
   }
 
@@ -57,18 +120,7 @@ export class Snapshots {
       entries: node.applied - snapshotIndex(node),
       weight: this.#newWeight,
       snapshotBytes: O.isSome(node.snapshot) ? node.snapshot.value.data.length : 0,
-    }, this.#every);
-  }
-
-  #saveEarly(format: ValueFormat): Bytes | null {
-    try {
-      return format.save();
-    } catch (error) {
-      // A program whose state cannot be saved must keep running until a snapshot is due.
-      this.#hasFailedEarly = true;
-      this.#warn(`will stop at its next snapshot. ${error}`);
-      return null;
-    }
+    }, this.#parts.every);
   }
 }
 

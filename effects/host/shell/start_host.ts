@@ -1,12 +1,13 @@
 // The small shell: one Raft node on the user's storage and network. This file starts it, and builds its public handle.
 //
 // - turns.ts takes each *input* (a tick, a message, a finished write, new requests), and handles it in one *turn*.
-// - driver.ts steps the reducer, and carries out its effects with the parts in the next four items.
+// - driver.ts steps the reducer, and carries out its effects with the parts in the next five items.
 // - write_queue.ts merges the reducer's writes, and releases the messages that wait for them.
 // - network.ts encodes and decodes messages, and parts.ts carries the large ones.
 // - identities.ts recognizes the peers by their storages, and stalls.ts warns if messages have no effect.
-// - effects/machine runs the user's state machine. value_format.ts chooses how its values are written, and copies.ts copies
-//   them for callers.
+// - founders.ts lets a new cluster elect a leader only with all its first voters.
+// - effects/machine runs the user's state machine, and copies.ts copies its values for callers. array_fields.ts keeps from a
+//   host of 0.16.0 what it cannot read.
 // - snapshots.ts weighs the log, and catch_up.ts follows the peers that are far behind. core/host decides for both.
 // - requests.ts collects the program's requests in *batches*, and resumes each batch's *procedure* (procedures.ts),
 //   until it ends or its deadline does (deadlines.ts).
@@ -20,9 +21,8 @@ import { checkOwner, type HostStorage, lastHardState, ownerOf, recover } from ".
 import { onStorageWarning } from "../storage/warnings.ts";
 import type { HostLeader, HostRequestOptions, RunningHost, StartHostOptions } from "./api.ts";
 import type { Select } from "./copies.ts";
-import { proposerOf } from "./early_commands.ts";
 import * as procedures from "./procedures.ts";
-import { NO_REPLICA, replicaOf } from "../../machine/replica.ts";
+import { MachineReplica, NO_REPLICA } from "../../machine/replica.ts";
 import { type Settings, settingsOf, type Warn } from "./settings.ts";
 import { Turns } from "./turns.ts";
 
@@ -79,7 +79,8 @@ export async function startHost<State = undefined, Command = never, Reply = neve
     let warn: Warn = (text) => earlyWarnings.push(text);
     const replica = machine === undefined
       ? NO_REPLICA
-      : replicaOf(machine, (problem) => warn(`has a warning about its machine. ${problem}`));
+      : new MachineReplica(machine, { type: "Undecided" }, (problem) =>
+        warn(`has a warning about its machine. ${problem}`));
     stopListening = onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
     const stored = await storage.read();
     const turns = new Turns(settings, replica, recoverNode(settings, stored), lastHardState(stored), release);
@@ -133,7 +134,7 @@ function handleOf(settings: Settings, turns: Turns): RunningHost<unknown, unknow
     stopped: turns.stopped,
     receive: (json) => turns.receive(json),
     waitForLeader: (options) => waitForLeader(options),
-    propose: proposerOf(settings, driver, requests, propose),
+    propose: (command, options) => propose(options, () => driver.replica.encode(command)),
     read: (first?: HostRequestOptions | Select, options?: HostRequestOptions) =>
       typeof first === "function" ? read(options, undefined, first) : read(first ?? options),
     takeSnapshot: (options) => takeSnapshot(options),

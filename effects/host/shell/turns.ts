@@ -122,7 +122,7 @@ export class Turns {
     const { applied, guard, writes } = this.driver;
     // After a failure, the machine may have applied only a part of a command.
     if (this.#errors.length === 0) guard?.close(applied);
-    return writes.close(this.warn);
+    return writes.close();
   }
 
   /**
@@ -149,6 +149,7 @@ export class Turns {
     forwarding?.leader.give({ type: "Advance", view: driver.view });
     requests.resume();
     driver.endTurn();
+    if (driver.snapshots.refusal !== null) requests.resume(); // `takeSnapshot` need not wait for the next input
     // The write starts last, so that it includes everything that this turn has produced.
     driver.writes.flush(this.#written, this.#fail);
     this.#reportState();

@@ -4,10 +4,8 @@ import type { Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
-import { reasonOf } from "../../base/reason.ts";
 import { encodeWrite, type HostFields, type HostStorage } from "../storage/storage.ts";
 import type { Identities } from "./identities.ts";
-import type { Warn } from "./settings.ts";
 
 const MAX_WAITING_BYTES = 64 * 2 ** 20;
 /** The memory that a waiting write takes besides its entries. */
@@ -22,7 +20,7 @@ const HARD_STATE_ONLY: Persist = {
   then: [],
 };
 
-type StoredIdentities = Pick<Identities, "text" | "isOwnStored" | "keepsValues">;
+type StoredIdentities = Pick<Identities, "text" | "isOwnStored" | "arrayFields">;
 
 export class WriteQueue {
   readonly #storage: HostStorage;
@@ -40,11 +38,7 @@ export class WriteQueue {
   #stored: HardState;
   /** The host's own fields in the latest write. */
   #storedFields: HostFields;
-  /** Whether the latest write has nothing new but the commit index and those fields, which a restarted node can learn again. */
-  #hasOnlyCommit = false;
   #isClosing = false;
-  /** Whether a write has failed before `close`, and so has stopped the host. */
-  #hasFailed = false;
   /** The index of the last snapshot that is durable. */
   storedSnapshot: number;
 
@@ -87,10 +81,10 @@ export class WriteQueue {
 
   /** A new commit index or field of the host normally waits for the next write. This requests one, so that an idle node stores it. */
   storeChanges(): void {
-    const { keepsValues, marks, storageIds } = this.#fields;
+    const { keepsFields, marks, storageIds } = this.#fields;
     const stored = this.#storedFields;
     const isStored = this.#stored.commit === this.#hardState.commit && storageIds === stored.storageIds &&
-      keepsValues === stored.keepsValues && marks === stored.marks;
+      keepsFields === stored.keepsFields && marks === stored.marks;
     if (!isStored) this.add(HARD_STATE_ONLY);
   }
 
@@ -112,31 +106,32 @@ export class WriteQueue {
       deliver(merged.then);
     }, (error) => {
       if (this.#isClosing) return; // `close` awaits this write
-      this.#hasFailed = true;
       fail(error);
     });
   }
 
   /** Finishes the writes without delivering their messages, and closes the storage. Rejects if one of them fails. */
-  async close(warn: Warn): Promise<void> {
+  async close(): Promise<void> {
     this.#isClosing = true;
     try {
       await this.#inFlight;
       this.storeChanges();
       const rest = this.#takeWaiting();
       if (rest.sync) await this.#write(rest);
-    } catch (error) {
-      // For example, a test has deleted its directory just before.
-      if (!this.#hasOnlyCommit || this.#hasFailed) throw error;
-      warn(`has closed without storing its last commit index. ${reasonOf(error)}`);
     } finally {
       await this.#storage.close?.();
     }
   }
 
   get #fields(): HostFields {
-    const { keepsValues, text: storageIds } = this.#identities;
-    return { owner: this.#owner, storageIds, keepsValues, marks: this.#marks() };
+    const { arrayFields, text: storageIds } = this.#identities;
+    return {
+      owner: this.#owner,
+      storageIds,
+      keepsValues: true,
+      keepsFields: arrayFields.areKept,
+      marks: this.#marks(),
+    };
   }
 
   #takeWaiting(): Persist {
@@ -145,11 +140,8 @@ export class WriteQueue {
   }
 
   async #write(persist: Persist): Promise<void> {
-    const { term, vote } = this.#stored;
     this.#stored = this.#hardState;
     this.#storedFields = this.#fields;
-    this.#hasOnlyCommit = persist.entries.length === 0 && O.isNone(persist.snapshot) && this.#stored.term === term &&
-      O.toNullable(this.#stored.vote) === O.toNullable(vote);
     try {
       await this.#storage.write(encodeWrite(persist, this.#storedFields));
     } catch (cause) {

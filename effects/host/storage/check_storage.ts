@@ -49,6 +49,7 @@ const FIELDS: HostFields = {
   owner: ownerOf(1, FIRST_VOTERS),
   storageIds: formatIds(new Map(FIRST_VOTERS.map((id) => [id, String(id).padStart(12, "0")]))),
   keepsValues: true,
+  keepsFields: true,
 };
 
 /** Without these fields, a host cannot notice a lost storage or a changed state. */

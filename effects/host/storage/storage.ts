@@ -22,8 +22,10 @@ export interface HostWrite {
      * has lost its storage, and a node of another cluster. A host always sets this field.
      */
     readonly storageIds?: string;
-    /** True once all members have run 0.16.0 or later, so that the default codec may write more than plain JSON. */
+    /** Always true. A host of 0.16.0 that returns to this storage would otherwise write only plain JSON. */
     readonly keepsValues?: boolean;
+    /** True once all members have run 0.17.0 or later, so that the default codec may write the named fields of arrays. */
+    readonly keepsFields?: boolean;
     /** The latest hashes of the state. If `read` returns them, a start that computes another state is refused. */
     readonly marks?: string;
   };

@@ -2,8 +2,8 @@
 import { equalBytes } from "../../../core/bytes.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { asEither, logCodec } from "../machine_codecs.ts";
-import type { Codec } from "../state_machine.ts";
-import { defaultCodec, plainJsonOf, wrapCodec } from "../values/codecs.ts";
+import type { Codec } from "../codec.ts";
+import { defaultCodec, wrapCodec } from "../values/codecs.ts";
 
 const ENCODER = new TextEncoder();
 
@@ -50,10 +50,4 @@ export function replyCodec<Reply>(): Codec<Reply> {
     },
     decode: (data) => E.mapLeft(explain)(codec.decode(data)),
   }));
-}
-
-/** A codec that writes plain JSON whenever `isPlain` returns true. */
-export function plainWhile<A>(isPlain: () => boolean, codec: Codec<A>): Codec<A> {
-  const plain = plainJsonOf(codec);
-  return { ...codec, encode: (value) => (isPlain() ? plain : codec).encode(value) };
 }

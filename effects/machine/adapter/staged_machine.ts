@@ -2,11 +2,11 @@
 // has a single stage.
 import type { Bytes } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import type { MachineVersions, RunningNodeHooks } from "../adapter_hooks.ts";
 import type { Environment } from "../check/environment.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
-import { type MachineReplica, replicaOf } from "../replica.ts";
-import type { Codec } from "../state_machine.ts";
+import type { MachineVersions, ManagingNode, Origin } from "../managed.ts";
+import { type Beginning, MachineReplica } from "../replica.ts";
+import type { Codec } from "../codec.ts";
 import { describeMissingVersion, type Link } from "../versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
@@ -21,12 +21,14 @@ export interface Stage {
 }
 
 export class StagedMachine implements MachineVersions {
-  all: readonly number[];
-  node: RunningNodeHooks | null = null;
+  readonly all: readonly number[];
+  node: ManagingNode | null = null;
   readonly #chain: readonly Link[];
   readonly #codecs: ReadonlyMap<number, Codec<unknown>>;
   /** Outside a node, as in a unit test, the newest version is in force. Its initial state is computed on demand. */
   #stage: Stage | null = null;
+  #link: Link;
+  #beginning: Beginning<unknown> = { type: "Exact" };
   /** Set while the log has named no version, and this program has no version 0. No command can have been applied. */
   #isUnborn = false;
   /** A migrated copy of the state for reads, until the next command. */
@@ -38,16 +40,16 @@ export class StagedMachine implements MachineVersions {
     this.#chain = chain;
     this.#codecs = new Map(chain.map(({ machine, version }) => [version, commandCodec(machine.commandCodec)]));
     this.all = chain.map(({ version }) => version);
-    const oldest = this.#newStage(chain[0]); // shows at once whether a snapshot can hold the initial state
-    if (chain.length === 1) this.#stage = oldest;
+    this.#link = this.#newest;
+    this.#newStage(chain[0], { type: "Undecided" }); // shows at once whether a snapshot can hold the initial state
   }
 
   get stage(): Stage {
-    return this.#stage ??= this.#newStage(this.#newest);
+    return this.#stage ??= this.#newStage(this.#link, this.#beginning);
   }
 
   get inForce(): number {
-    return this.#isUnborn ? 0 : (this.#stage?.link ?? this.#newest).version;
+    return this.#isUnborn ? 0 : this.#link.version;
   }
 
   get isUnborn(): boolean {
@@ -65,7 +67,7 @@ export class StagedMachine implements MachineVersions {
   /** Call before the state changes. */
   beforeCommand(): void {
     this.#view = this.#trial = null;
-    this.stage.snapshots.finishReading();
+    this.stage.snapshots.reader.finishAll();
   }
 
   /** The state as the newest version would have it at `time`. */
@@ -75,17 +77,18 @@ export class StagedMachine implements MachineVersions {
     if (later.every(({ migrate }) => migrate === undefined)) return replica;
     if (this.#view?.time !== time) {
       const migrated = later.reduce((state, next) => callMigrate(next, state, time), replica.copyState().copy);
-      this.#view = { time, replica: this.#newStage(this.#newest, [migrated]).replica };
+      this.#view = { time, replica: this.#newStage(this.#newest, given(migrated)).replica };
     }
     return this.#view.replica;
   }
 
-  reset(version: number): void {
-    const isUnborn = version === 0 && this.#chain[0].version > 0;
-    const link = isUnborn ? this.#chain[0] : this.#linkOf(version);
+  begin({ hasExactInitial = false, machineVersion = 0 }: Origin): void {
+    this.#isUnborn = machineVersion === 0 && this.#chain[0].version > 0;
+    this.#link = this.#isUnborn ? this.#chain[0] : this.#linkOf(machineVersion);
+    this.#beginning = { type: hasExactInitial ? "Exact" : "Undecided" };
+    this.#view = this.#trial = null;
     // A snapshot follows, unless this is the oldest version.
-    this.#enter(this.#newStage(link, link.previous === undefined ? undefined : [undefined]));
-    this.#isUnborn = isUnborn;
+    this.#stage = this.#newStage(this.#link, this.#link.previous === undefined ? this.#beginning : given(undefined));
   }
 
   async switchTo({ from, time, to }: Parameters<MachineVersions["switchTo"]>[0]): Promise<void> {
@@ -93,7 +96,7 @@ export class StagedMachine implements MachineVersions {
     const last = this.#linkOf(to);
     this.beforeCommand();
     // The founder of a new cluster may have had fewer old versions than this program.
-    const start = this.stage.link === first ? this.stage : this.#newStage(first);
+    const start = this.stage.link === first ? this.stage : this.#newStage(first, this.#beginning);
     this.#enter(await this.#decodeMigrated(last, await this.#migrate(start, last, time)));
   }
 
@@ -110,10 +113,6 @@ export class StagedMachine implements MachineVersions {
   isTooNew(command: unknown): boolean {
     if (this.isNewest) return false;
     return this.#isUnborn || isNewCommand(command, this.codec(), this.#codecs.get(this.#newest.version)!);
-  }
-
-  pretendToBe(version: number): void {
-    this.all = this.all.filter((one) => one <= version);
   }
 
   /** An unborn machine has no state yet, and its snapshot is empty. */
@@ -147,9 +146,9 @@ export class StagedMachine implements MachineVersions {
     let encoded: readonly Bytes[];
     try {
       await this.node?.newSlice().pause();
-      const { state } = start.replica;
+      const state = start.replica.settledState();
       const migrated = link === start.link ? state : callMigrate(link, state, time, environment);
-      encoded = await chunksOf(this.#newStage(link, [migrated]).snapshots.take(this.node));
+      encoded = await chunksOf(this.#newStage(link, given(migrated)).snapshots.take(this.node));
     } catch (cause) {
       throw migrationFailure(link, cause);
     }
@@ -163,20 +162,20 @@ export class StagedMachine implements MachineVersions {
   }
 
   async #restored(link: Link, chunks: readonly Bytes[]): Promise<Stage> {
-    const stage = this.#newStage(link, [undefined]);
+    const stage = this.#newStage(link, given(undefined));
     await stage.snapshots.restore(streamOf(chunks), this.node);
     return stage;
   }
 
   #enter(stage: Stage): void {
     this.#stage = stage;
+    this.#link = stage.link;
     this.#isUnborn = false;
     this.#view = this.#trial = null;
   }
 
-  /** Without `given`, the stage has the version's initial state. */
-  #newStage(link: Link, given?: readonly [state: unknown]): Stage {
-    const replica = replicaOf(link.machine, (problem) => this.node?.report(problem), given);
+  #newStage(link: Link, beginning: Beginning<unknown>): Stage {
+    const replica = new MachineReplica(link.machine, beginning, (problem) => this.node?.report(problem));
     return { link, replica, snapshots: new SlicedSnapshots(replica, link.machine.stateCodec !== undefined) };
   }
 
@@ -185,12 +184,16 @@ export class StagedMachine implements MachineVersions {
   }
 
   #linkOf(version: number): Link {
-    return this.#chain.find((link) => link.version === version && this.all.includes(version)) ?? this.#refuse(version);
+    return this.#chain.find((link) => link.version === version) ?? this.#refuse(version);
   }
 
   #refuse(version: number): never {
     throw new MachineMisuse(describeMissingVersion(version, this.all));
   }
+}
+
+function given(state: unknown): Beginning<unknown> {
+  return { type: "Given", state };
 }
 
 async function* streamOf(chunks: readonly Bytes[]): AsyncGenerator<Bytes, void> {

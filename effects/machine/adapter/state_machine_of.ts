@@ -1,7 +1,7 @@
 // Runs a machine of `startHost` in the large shell, on the host's own replica and codecs.
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { FUNCTION } from "../../base/options/types.ts";
-import { ADAPTER_HOOKS, type AdapterHooks } from "../adapter_hooks.ts";
+import { MANAGED, type ManagedMachine, type Marking } from "../managed.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { Codec, StateMachine } from "../state_machine.ts";
 import type { MachineWithCodec, NotInferred, Proposed } from "../machine_types.ts";
@@ -9,7 +9,7 @@ import { logCodec } from "../machine_codecs.ts";
 import { InvalidResult } from "../replica.ts";
 import { requireMachine } from "../machine_option.ts";
 import { copyData } from "../values/copy.ts";
-import { commandCodec, optionalCodec, plainWhile, replyCodec } from "./node_codecs.ts";
+import { commandCodec, optionalCodec, replyCodec } from "./node_codecs.ts";
 import { StagedMachine } from "./staged_machine.ts";
 import { type AnyMachine, chainOf, hasVersion } from "../versions/chain.ts";
 import type { MarkKind } from "../../../core/marks/mark.ts";
@@ -68,24 +68,31 @@ export function stateMachineOf<
       applied = -1;
     },
   };
-  const hooks: AdapterHooks = {
-    copy: copyData,
-    marking: {
-      state: chain.every((link) => link.machine.stateCodec === undefined) ? "plain" : "encoded",
-      hash: (kind, index) => hashStage(staged, kind, index),
+  let marking: Marking | null = {
+    state: chain.every((link) => link.machine.stateCodec === undefined) ? "plain" : "encoded",
+    hash: (kind, index) => hashStage(staged, kind, index),
+  };
+  const managed: ManagedMachine = {
+    whyUnusable(wrapper: Partial<typeof snapshotMethods>) {
+      // The manual lets a program replace these, for example to leave out a cache. Only its `digest` knows the state then.
+      if (wrapper.snapshot !== snapshotMethods.snapshot || wrapper.restore !== snapshotMethods.restore) marking = null;
+      return applied < 0 ? null : alreadyUsed(applied);
     },
-    snapshotMethods,
-    dependsOnFormat: (command) => staged.stage.replica.dependsOnFormat(command),
-    versions: hasVersion(machine) ? staged : undefined,
+    begin: (origin) => staged.begin(origin),
     attach: (node) => void (staged.node = node),
-    tick: (ms) => staged.stage.replica.tick(ms),
+    tick: (ms) => void (marking !== null && staged.stage.replica.tick(ms)),
+    copy: copyData,
+    get marking() {
+      return marking;
+    },
+    versions: hasVersion(machine) ? staged : null,
   };
   const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined;
   return {
-    ...{ [ADAPTER_HOOKS]: hooks }, // The spread keeps it out of the public type.
+    [MANAGED]: managed,
     codec: {
-      command: plainWhile(() => staged.node?.hasOldMembers() ?? false, commandCodec(givenCodec)),
-      reply: plainWhile(() => staged.node?.hasOldMembersInLog() ?? false, replyCodec<Reply>()),
+      command: commandCodec(givenCodec),
+      reply: replyCodec<Reply>(),
       query: optionalCodec("query"),
       // Without `query`, the answer is the state.
       answer: query === undefined
@@ -101,11 +108,7 @@ export function stateMachineOf<
           `A batch must have one command, got ${commands.length}. Keep the endsBatch of stateMachineOf.`,
         );
       }
-      if (index <= applied) {
-        throw new MachineMisuse(
-          `This state machine has already applied entry ${applied}. Call stateMachineOf for each start of each node.`,
-        );
-      }
+      if (index <= applied) throw new MachineMisuse(alreadyUsed(applied));
       applied = index;
       staged.beforeCommand();
       const { link, replica } = staged.stage;
@@ -127,6 +130,10 @@ export function stateMachineOf<
     },
     ...snapshotMethods,
   };
+}
+
+function alreadyUsed(applied: number): string {
+  return `This state machine has already applied entry ${applied}. Call stateMachineOf for each start of each node.`;
 }
 
 async function hashStage(staged: StagedMachine, kind: MarkKind, index: number): Promise<string | null> {

@@ -3,10 +3,11 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import type { Codec } from "../state_machine.ts";
+import type { Codec } from "../codec.ts";
 import type { HostMachine } from "../machine_types.ts";
 import { logCodec } from "../machine_codecs.ts";
-import { type MachineReplica, orThrow, type Replica, replicaOf } from "../replica.ts";
+import { orThrow } from "../machine_codecs.ts";
+import { MachineReplica, type Replica } from "../replica.ts";
 import { type Capture, capture, matches } from "./capture.ts";
 import { type Difference, findDifference, type SkipsInstances } from "./difference.ts";
 import { Environment, type Globals, type Setting } from "./environment.ts";
@@ -61,7 +62,7 @@ export class Copy {
     this.#subject = subject;
     this.environment = new Environment(setting);
     this.#commandCodec = logCodec("commandCodec", subject.machine.commandCodec);
-    this.replica = replicaOf(subject.machine);
+    this.replica = new MachineReplica(subject.machine);
     if (subject.history.start !== null) this.replica.restore(subject.history.start.data);
   }
 
@@ -172,7 +173,7 @@ export class Copy {
   }
 
   #encodedAgain(snapshot: Bytes): Bytes {
-    this.#scratch ??= replicaOf(this.#subject.machine);
+    this.#scratch ??= new MachineReplica(this.#subject.machine);
     this.#scratch.restore(snapshot);
     return this.#scratch.save();
   }

@@ -5,6 +5,8 @@ import type { Bytes, NodeId } from "../../../core/entry.ts";
 export interface History {
   /** The snapshot on which the commands follow, or null if they follow on the initial state. */
   readonly start: Pick<RecordedSnapshot, "index" | "data"> & { readonly node?: NodeId } | null;
+  /** Whether the log begins with the copy of `initial` that 0.16.0 made. */
+  readonly hasOldInitial: boolean;
   readonly commands: readonly LoggedCommand[];
   /** How many of the commands come from a real log. The test's own commands follow them. */
   readonly recorded: number;

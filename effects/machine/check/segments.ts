@@ -25,6 +25,7 @@ export function segmentOf(given: Given, offset: number, snapshot: Bytes | null):
     ...given,
     prepare: prepare && ((command, position) => prepare(command, offset + position)),
     history: {
+      hasOldInitial: given.history.hasOldInitial,
       start,
       commands: history.commands.slice(offset, offset + length),
       recorded: Math.max(0, history.recorded - offset),

@@ -2,7 +2,7 @@
 import { equalBytes } from "../../base/bytes.ts";
 import { listInWords } from "../../base/words.ts";
 import { logCodec } from "../machine_codecs.ts";
-import { orThrow } from "../replica.ts";
+import { orThrow } from "../machine_codecs.ts";
 import { capture } from "./capture.ts";
 import { Copy, isComparedAsStored, type Subject } from "./copy.ts";
 import { RELEASE_ADVICE } from "./describe_fault.ts";

@@ -5,7 +5,7 @@ import { O } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { decodeValue } from "../values/decode.ts";
 import { isTagged } from "../values/format.ts";
-import { isPlainJson, toJsonBytes } from "../values/plain_json.ts";
+import { findJsonLoss, toJsonBytes } from "../values/plain_json.ts";
 import { hashGraph, hashValue, isTreeWithin } from "./state_hash.ts";
 
 /** A small reply with shared objects can unfold to a tree of any size. */
@@ -30,5 +30,5 @@ export function equalReplies(a: Bytes, b: Bytes): boolean {
 function convert(reply: unknown): Bytes {
   if (!isTreeWithin(reply, MAX_TREE_VALUES)) return toJsonBytes(hashGraph(reply));
   // Another replica may have written such a reply as plain JSON.
-  return toJsonBytes(isPlainJson(reply) ? reply : hashValue(reply, "whole", 0));
+  return toJsonBytes(findJsonLoss(reply, "none") === null ? reply : hashValue(reply, "whole", 0));
 }

@@ -1,9 +1,9 @@
 // Computes the hash of a mark for a state that raftfold holds. `state_hash.ts` has the hash functions of values.
 import type { MarkKind } from "../../../core/marks/mark.ts";
 import { checksum } from "../../wire/checksum.ts";
-import { logCodec } from "../machine_codecs.ts";
+import { logCodec, orThrow } from "../machine_codecs.ts";
 import type { HostMachine } from "../machine_types.ts";
-import { orThrow, type Replica } from "../replica.ts";
+import type { Replica } from "../replica.ts";
 import { hashState, hashValue } from "./state_hash.ts";
 
 type StateCodec = HostMachine<unknown, unknown, unknown>["stateCodec"];

@@ -1,14 +1,14 @@
-// The codecs that keep values exactly, and their variants for members and clients that read only plain JSON.
+// The codecs that keep values exactly, and their variants for clients that read only plain JSON, such as `curl`.
 import type * as t from "io-ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../base/reason.ts";
 import { describeErrors } from "../../json/errors.ts";
-import type { Codec } from "../state_machine.ts";
+import type { Codec } from "../codec.ts";
 import { decodeValue } from "./decode.ts";
 import { encodeValue, type Encoding } from "./encode.ts";
 import { isTagged } from "./format.ts";
-import { encodePlainJson } from "./plain_json.ts";
+import { findJsonLoss, toJsonBytes } from "./plain_json.ts";
 import { isDeeperThan } from "./unkept.ts";
 
 /** A symbol of the registry, because a client and its codec may come from different bundles. */
@@ -17,9 +17,10 @@ const PLAIN_JSON: unique symbol = Symbol.for("raftfold.plainJson");
 /** Validation is recursive, and the stack differs between nodes. A command that one has accepted must not overflow another's. */
 const MAX_VALIDATED_DEPTH = 500;
 
-const UNTIL_UPGRADED = "Other values are kept once every member is known to run 0.16.0 or later.";
+/** The variant for plain JSON throws this if JSON would lose data. Its caller knows what to advise. */
+export class NotPlainJson extends TypeError {}
 
-/** The variant of `codec` that writes what 0.15.0 wrote. That is `codec` itself, unless it is one that keeps values. */
+/** The variant of `codec` that writes plain JSON. That is `codec` itself, unless it is one that keeps values. */
 export function plainJsonOf<A>(codec: Codec<A>): Codec<A> {
   return Reflect.get(codec, PLAIN_JSON) ?? codec;
 }
@@ -40,12 +41,10 @@ export function defaultCodec<A>(encoding: Encoding): Codec<A> {
   const plain: Codec<A> = {
     ...exact,
     encode(value) {
-      try {
-        return encodePlainJson(value, UNTIL_UPGRADED);
-      } catch (error) {
-        exact.encode(value); // if no upgrade would help, its error is the one to report
-        throw error;
-      }
+      const loss = findJsonLoss(value, "none");
+      if (loss === null) return toJsonBytes(value);
+      exact.encode(value); // if no client could get the value, this error is the one to report
+      throw new NotPlainJson(`JSON cannot hold the value, because ${loss}.`);
     },
   };
   return Object.assign(exact, { [PLAIN_JSON]: plain });

@@ -1,72 +1,158 @@
-// Copies a reply or an answer, because a later command may update the state in place. `structuredClone` would throw for a
-// function, and would silently strip an instance of its class.
-import { isInstance } from "../../base/realm.ts";
-import { isViewKind, type Kind, kindOf } from "./format.ts";
+// Copies a reply or an answer, because a later command may update the state in place, and a state for `migrate`.
+// `structuredClone` would throw for a function, would silently strip an instance of its class, and could not pause.
+import { finish } from "../../base/steps.ts";
+import { isViewKind, type Kind, kindOf, viewOf, withHoles } from "./format.ts";
+import { isLikeCollection, isOpaque } from "./instances.ts";
+import { findUnkeptProperty, keysOf, NO_KEYS } from "./members.ts";
+import { ObjectMap } from "./object_map.ts";
 
 export interface Copied<A> {
   readonly copy: A;
   /** The number of values in it, as a measure of the work. */
   readonly size: number;
-  /** False if it shares a value with the original, because the default codec cannot keep that value. */
-  readonly isComplete: boolean;
+  /** Whether the default codec can keep all of it. If not, the copy may share a value with the original. */
+  readonly isStorable: boolean;
 }
 
 /** Copying this many bytes costs about as much as one value. */
 const BYTES_PER_VALUE = 1_024;
+/** A step takes about a millisecond. */
+const VALUES_PER_STEP = 4_096;
+
+const OWN_FIELD = { configurable: true, enumerable: true, writable: true };
 
 export function copyData<A>(root: A): A {
   return typeof root === "object" ? copyValue(root).copy : root;
 }
 
-/** Copies what the default codec keeps. Functions and instances of other classes are shared. Never throws. */
+/** Shares only functions and opaque instances with the original. Never throws. */
 export function copyValue<A>(root: A): Copied<A> {
-  const copies = new Map<object, object>();
-  let size = 0;
-  let isComplete = true;
-  const visit = (value: unknown): unknown => {
-    size++;
-    if (typeof value === "function" || typeof value === "symbol") isComplete = false;
-    if (typeof value !== "object" || value === null) return value;
-    const known = copies.get(value);
-    if (known !== undefined) return known;
-    const kind = kindOf(value);
-    if (kind === null) return (isComplete = false, value);
-    if (ArrayBuffer.isView(value)) size += value.byteLength / BYTES_PER_VALUE;
-    const copy = startCopy(value, kind);
-    copies.set(value, copy);
-    return copy;
-  };
   try {
-    const copy = visit(root) as A;
-    // The loop also visits the objects that `fill` adds, so long chains and cycles need no recursion.
-    for (const [original, started] of copies) fill(started, original, visit);
-    return { copy, size, isComplete };
+    return finish(new Copier(false).copy(root));
   } catch {
     // A getter or a revoked proxy has thrown, which concerns only the caller who reads it.
-    return { copy: root, size, isComplete: false };
+    return { copy: root, size: 1, isStorable: false };
   }
 }
 
-/** Returns a shallow copy, or an empty `Map` or `Set`. */
-function startCopy(value: object, kind: Kind): object {
-  if (kind === "Object") return { ...value };
-  if (kind === "Array" || kind === "ArrayBuffer") return (value as unknown[] | ArrayBuffer).slice(0);
-  if (kind === "Dictionary") return Object.assign(Object.create(null), value);
-  if (kind === "Map") return new Map();
-  if (kind === "Set") return new Set();
-  if (kind === "Date") return new Date(value as Date);
-  const { buffer, byteLength, byteOffset } = value as ArrayBufferView;
-  if (kind === "DataView") return new DataView(buffer.slice(byteOffset, byteOffset + byteLength));
-  // The `slice` of a `Buffer` would share its memory.
-  return isViewKind(kind) ? (value as Uint8Array).slice() : Uint8Array.prototype.slice.call(value);
+/**
+ * Copies a state as a snapshot and a restore would, but shares its strings. Each step yields the number of values so far.
+ * `root` must not change until the end.
+ */
+export function copyStateInSteps<A>(root: A): Generator<number, Copied<A>> {
+  return new Copier(true).copy(root);
 }
 
-function fill(copy: object, original: object, visit: (value: unknown) => unknown): void {
-  if (Array.isArray(copy)) copy.forEach((item, i) => copy[i] = visit(item));
-  else if (isInstance(copy, Map)) (original as typeof copy).forEach((item, key) => copy.set(visit(key), visit(item)));
-  else if (isInstance(copy, Set)) (original as typeof copy).forEach((item) => copy.add(visit(item)));
-  else if (!ArrayBuffer.isView(copy)) {
+/** A copy that still lacks its members, or has those of the original. */
+interface Unfinished {
+  readonly original: object;
+  readonly copy: object;
+  /** Null for an instance. */
+  readonly kind: Kind | null;
+  readonly keys: readonly string[] | null;
+}
+
+class Copier {
+  /** In a state, views that overlap must still overlap in the copy. */
+  readonly #isState: boolean;
+  readonly #copies = new ObjectMap<object>();
+  /** With this list, long chains and cycles need no recursion. */
+  readonly #unfinished: Unfinished[] = [];
+  #size = 0;
+  #nextPause = VALUES_PER_STEP;
+  #isStorable = true;
+
+  constructor(isState: boolean) {
+    this.#isState = isState;
+  }
+
+  *copy<A>(root: A): Generator<number, Copied<A>> {
+    const result = this.#visit(root) as A;
+    for (let next = this.#unfinished.pop(); next !== undefined; next = this.#unfinished.pop()) {
+      const { copy, keys, kind, original } = next;
+      if (kind === "Map") {
+        for (const [key, value] of original as Map<unknown, unknown>) {
+          (copy as Map<unknown, unknown>).set(this.#visit(key), this.#visit(value));
+          if (this.#isPauseDue()) yield this.#size;
+        }
+      } else if (kind === "Set" || keys === null) {
+        for (const item of original as Iterable<unknown>) {
+          if (kind === "Set") (copy as Set<unknown>).add(this.#visit(item));
+          else (copy as unknown[]).push(this.#visit(item));
+          if (this.#isPauseDue()) yield this.#size;
+        }
+      }
+      for (const key of keys ?? NO_KEYS) {
+        this.#copyField(next, key);
+        if (this.#isPauseDue()) yield this.#size;
+      }
+    }
+    return { copy: result, size: this.#size, isStorable: this.#isStorable };
+  }
+
+  #isPauseDue(): boolean {
+    if (this.#size < this.#nextPause) return false;
+    this.#nextPause = this.#size + VALUES_PER_STEP;
+    return true;
+  }
+
+  #copyField({ copy, kind, original }: Unfinished, key: string): void {
     const fields = copy as Record<string, unknown>;
-    for (const key of Object.keys(fields)) fields[key] = visit(fields[key]);
+    if (kind === "Object") fields[key] = this.#visit(fields[key]);
+    // An assignment might call a setter of the prototype.
+    else Object.defineProperty(copy, key, { ...OWN_FIELD, value: this.#visit(Reflect.get(original, key)) });
+  }
+
+  #visit(value: unknown): unknown {
+    this.#size++;
+    if (typeof value === "function" || typeof value === "symbol") this.#isStorable = false;
+    if (typeof value !== "object" || value === null) return value;
+    const known = this.#copies.get(value);
+    if (known !== undefined) return known;
+    const kind = kindOf(value);
+    if (kind === null) this.#isStorable = false;
+    // The methods of such an instance would not work on a copy of its fields.
+    if (kind === null && (isLikeCollection(value) || isOpaque(value))) return value;
+    const keys = keysOf(value, kind);
+    if (kind !== null && findUnkeptProperty(value, kind, keys, this.#isState) !== null) this.#isStorable = false;
+    const copy = this.#begin(value, kind, keys);
+    this.#copies.add(value, copy);
+    this.#unfinished.push({ original: value, copy, kind, keys });
+    return copy;
+  }
+
+  /** Returns a shallow copy of a plain object, and any other object without its members. */
+  #begin(original: object, kind: Kind | null, keys: readonly string[] | null): object {
+    switch (kind) {
+      case null:
+        return Object.create(Object.getPrototypeOf(original));
+      case "Object":
+        return { ...original };
+      case "Dictionary":
+        return Object.create(null);
+      case "Array":
+        return keys === null ? [] : withHoles([], (original as readonly unknown[]).length);
+      case "Map":
+        return new Map();
+      case "Set":
+        return new Set();
+      case "Date":
+        return new Date((original as Date).getTime());
+      case "ArrayBuffer":
+        this.#size += (original as ArrayBuffer).byteLength / BYTES_PER_VALUE;
+        return new Uint8Array(original as ArrayBuffer).slice().buffer;
+      default:
+        return this.#copyView(original as ArrayBufferView, kind);
+    }
+  }
+
+  #copyView(view: ArrayBufferView, kind: Kind): object {
+    const { buffer, byteLength, byteOffset } = view;
+    // A `Buffer` shares its memory with unrelated ones.
+    if (this.#isState && isViewKind(kind)) {
+      return viewOf(kind, this.#visit(buffer) as ArrayBuffer, byteOffset, byteLength);
+    }
+    this.#size += byteLength / BYTES_PER_VALUE;
+    return viewOf(kind, new Uint8Array(buffer, byteOffset, byteLength).slice().buffer, 0, byteLength);
   }
 }

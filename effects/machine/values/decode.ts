@@ -4,11 +4,11 @@ import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes, fromBase64 } from "../../base/bytes.ts";
 import { parseJson } from "../../base/parse_json.ts";
 import { isInstance } from "../../base/realm.ts";
-import { HEADER, isTagged, isViewKind, MAX_LINE_DEPTH, TAG, VIEWS } from "./format.ts";
+import { HEADER, HEADER_WITH_FIELDS, isTagged, isViewKind, MAX_LINE_DEPTH, TAG, viewOf, withHoles } from "./format.ts";
+import { isIndex } from "./members.ts";
 
 const NEWLINE = 0x0a;
 const MAX_ARRAY_LENGTH = 2 ** 32 - 1;
-const MAX_DENSE_HOLES = 16;
 const OWN_FIELD = { configurable: true, enumerable: true, writable: true };
 
 /** It always gets whole lines, so no character is split. */
@@ -50,7 +50,8 @@ export class ValueDecoder {
 
   #readLine(line: Bytes): void {
     if (this.#hasHeader) return this.#unpacker.read(parseLine(line));
-    if (DECODER.decode(line) !== HEADER) throw invalid("it has an unknown format");
+    const header = DECODER.decode(line);
+    if (header !== HEADER && header !== HEADER_WITH_FIELDS) throw invalid("it has an unknown format");
     this.#hasHeader = true;
   }
 }
@@ -75,6 +76,8 @@ class Unpacker {
   /** The lines of bytes, and how many of them buffers have taken. */
   readonly #pieces: Bytes[] = [];
   #takenPieces = 0;
+  /** 0.16.0 wrote a numeric key beyond the last index as holes and an item. This has the next such key of each array. */
+  readonly #farKeys = new Map<object, number>();
   #root: { readonly value: unknown } | null = null;
 
   read(line: unknown): void {
@@ -95,8 +98,7 @@ class Unpacker {
     if (depth > MAX_LINE_DEPTH + 2) throw invalid("a line is nested too deeply");
     if (Array.isArray(packed) && packed[0] === TAG) return this.#unpackTagged(packed, depth + 1);
     this.#objects.push(packed);
-    if (Array.isArray(packed)) { for (const item of packed) this.#numberPlain(item, depth + 1); }
-    else for (const key of Object.keys(packed)) this.#numberPlain((packed as Record<string, unknown>)[key], depth + 1);
+    for (const member of Array.isArray(packed) ? packed : Object.values(packed)) this.#numberPlain(member, depth + 1);
     return packed;
   }
 
@@ -126,10 +128,7 @@ class Unpacker {
     if (kind !== "Buffer" && !isViewKind(kind)) throw invalid("it has a value of an unknown kind");
     const buffer = this.#unpack(content, depth);
     if (!isInstance(buffer, ArrayBuffer) || !isCount(offset) || !isCount(length)) throw invalid("a view is damaged");
-    if (kind === "DataView") return new DataView(buffer, offset, length);
-    if (kind !== "Buffer") return new VIEWS[kind](buffer, offset, length / VIEWS[kind].BYTES_PER_ELEMENT);
-    // Browsers have no `Buffer`.
-    return Reflect.get(globalThis, kind)?.from(buffer, offset, length) ?? new Uint8Array(buffer, offset, length);
+    return viewOf(kind, buffer, offset, length);
   }
 
   #bufferOf(content: unknown): ArrayBufferLike {
@@ -152,10 +151,7 @@ class Unpacker {
     let at = from;
     const next = (): unknown => this.#unpack(packed[at++], depth);
     if (Array.isArray(target)) {
-      while (at < packed.length) {
-        if (isHoles(packed[at])) addHoles(target, (packed[at++] as readonly unknown[])[2]);
-        else target.push(next());
-      }
+      while (at < packed.length) this.#addToArray(target, packed[at++], depth);
     } else if (isInstance(target, Set)) {
       while (at < packed.length) target.add(next());
     } else if (isInstance(target, Map)) {
@@ -164,6 +160,27 @@ class Unpacker {
       while (at < packed.length) setField(target as Record<string, unknown>, packed[at++], next());
     } else {
       throw invalid("it continues an object without members");
+    }
+  }
+
+  #addToArray(items: unknown[], packed: unknown, depth: number): void {
+    const farKey = this.#farKeys.size === 0 ? undefined : this.#farKeys.get(items);
+    if (isTaggedAs("field", packed)) {
+      const [, , key, value] = packed;
+      if (typeof key !== "string" || key === "length" || isIndex(key)) throw invalid("a field of an array is damaged");
+      Object.defineProperty(items, key, { ...OWN_FIELD, value: this.#unpack(value, depth) });
+    } else if (isTaggedAs("holes", packed)) {
+      const [, , count] = packed;
+      if (typeof count !== "number" || !Number.isInteger(count) || count <= 0) throw invalid("an array is damaged");
+      const end = (farKey ?? items.length) + count;
+      if (end > MAX_ARRAY_LENGTH) this.#farKeys.set(items, end);
+      else withHoles(items, count);
+    } else if (farKey !== undefined || items.length === MAX_ARRAY_LENGTH) {
+      const key = farKey ?? MAX_ARRAY_LENGTH;
+      items[key] = this.#unpack(packed, depth);
+      this.#farKeys.set(items, key + 1);
+    } else {
+      items.push(this.#unpack(packed, depth));
     }
   }
 }
@@ -182,17 +199,8 @@ function setField(fields: Record<string, unknown>, key: unknown, value: unknown)
   else fields[key] = value;
 }
 
-function isHoles(packed: unknown): boolean {
-  return Array.isArray(packed) && packed[0] === TAG && packed[1] === "holes";
-}
-
-function addHoles(items: unknown[], count: unknown): void {
-  if (!isCount(count) || count === 0 || items.length + count > MAX_ARRAY_LENGTH) throw invalid("an array is too long");
-  if (count <= MAX_DENSE_HOLES) return void (items.length += count);
-  // An item with unusual attributes makes the engine store the array as a table, in which holes take no memory.
-  const last = items.length + count - 1;
-  Object.defineProperty(items, last, { configurable: true });
-  delete items[last];
+function isTaggedAs(tag: string, packed: unknown): packed is readonly unknown[] {
+  return Array.isArray(packed) && packed[0] === TAG && packed[1] === tag;
 }
 
 function isCount(value: unknown): value is number {

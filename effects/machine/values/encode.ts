@@ -1,10 +1,12 @@
 // Writes a value in the format of format.ts.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes, toBase64 } from "../../base/bytes.ts";
-import { HEADER, isViewKind, type Kind, kindOf, MAX_LINE_DEPTH, TAG } from "./format.ts";
+import { finish } from "../../base/steps.ts";
+import { HEADER, HEADER_WITH_FIELDS, isViewKind, type Kind, kindOf, MAX_LINE_DEPTH, TAG } from "./format.ts";
+import { findUnkeptProperty, isBare, isIndex, keysOf } from "./members.ts";
 import { ObjectMap } from "./object_map.ts";
-import { isExactJson, toJsonBytes } from "./plain_json.ts";
-import { findUnkept } from "./unkept.ts";
+import { hasToJson, isExactJson, toJsonBytes } from "./plain_json.ts";
+import { findUnkept, type Subject } from "./unkept.ts";
 
 /** A chunk takes about a millisecond. */
 const VALUES_PER_CHUNK = 8_192;
@@ -15,42 +17,60 @@ const BYTES_PER_LINE = 96 * 1_024;
 
 const ENCODER = new TextEncoder();
 
-export interface Encoding {
-  /**
-   * Stands for the value in errors. A `state` keeps the whole buffer of each view, because `apply` may rely on two views
-   * that overlap. Any other value keeps only the viewed bytes, because the rest may be another request's data.
-   */
-  readonly name: "state" | "command" | "reply" | "query" | "answer" | "value";
+/**
+ * A `state` keeps the whole buffer of each view, because `apply` may rely on two views that overlap. Any other value keeps
+ * only the viewed bytes, because the rest may be another request's data.
+ */
+export interface Encoding extends Subject {
   /** Ends the error for a value that cannot be kept. */
   readonly advice: string;
+  /** Drops symbol keys and the named fields of anything but a plain object, and reads getters, as 0.16.0 did. */
+  readonly isLossy?: boolean;
 }
 
 /** Throws a `TypeError` for a value that cannot be kept. */
 export function encodeValue(value: unknown, encoding: Encoding): Bytes {
   // A forgotten argument would otherwise reach `apply`, and could stop every node.
   if (value === undefined && encoding.name === "command") throw new TypeError("A command must not be undefined.");
-  return isExactJson(value) ? toJsonBytes(value) : concatBytes([...encodeInChunks(value, encoding)]);
+  if (isExactJson(value, encoding.name === "state")) return toJsonBytes(value);
+  return concatBytes(finish(encodeInSteps(value, encoding)));
 }
 
-/** Like `encodeValue`, but large plain JSON is tagged too. `root` must not change until the last chunk. */
-export function* encodeInChunks(root: unknown, encoding: Encoding): Generator<Bytes, void> {
+/**
+ * Like `encodeValue`, but returns chunks, of which each step makes one. Large plain JSON is tagged too. `root` must not
+ * change until the end.
+ */
+export function* encodeInSteps(root: unknown, encoding: Encoding): Generator<void, readonly Bytes[]> {
   const packer = new Packer(root, encoding);
   const first = packer.pack(root, 0);
-  if (first === root) return yield toJsonBytes(root);
-  yield ENCODER.encode(HEADER);
+  if (first === root) return [toJsonBytes(root)];
+  const chunks: Bytes[] = [];
   for (let lines: readonly unknown[] = [first]; lines.length > 0; lines = packer.nextLines()) {
     for (const bytes of packer.largeBuffers.splice(0)) {
       for (let at = 0; at < bytes.length; at += BYTES_PER_LINE) {
-        yield ENCODER.encode(`"${toBase64(bytes.subarray(at, at + BYTES_PER_LINE))}"\n`);
+        chunks.push(ENCODER.encode(`"${toBase64(bytes.subarray(at, at + BYTES_PER_LINE))}"\n`));
+        yield;
       }
     }
-    yield concatBytes(lines.map((line) => toJsonBytes(line, "\n")));
+    chunks.push(concatBytes(lines.map((line) => toJsonBytes(line, "\n"))));
+    yield;
   }
+  return [ENCODER.encode(packer.hasArrayFields ? HEADER_WITH_FIELDS : HEADER), ...chunks];
+}
+
+/** The error for a value that is known to hold something that cannot be kept. */
+export function unkeptError(encoding: Encoding, root: unknown): TypeError {
+  return new TypeError(`${findUnkept(encoding, root)}, which cannot be stored. ${encoding.advice}`);
 }
 
 /** Consecutive missing items of a sparse array. */
 class Holes {
   constructor(readonly count: number) {}
+}
+
+/** A named field of an array. */
+class Field {
+  constructor(readonly key: string, readonly value: unknown) {}
 }
 
 /** The members of an object that are not written yet. Each is a `[key, value]` if `hasKeys` is true. */
@@ -64,6 +84,7 @@ interface Rest {
 class Packer {
   /** The buffers whose bytes must precede the current lines. */
   readonly largeBuffers: Bytes[] = [];
+  hasArrayFields = false;
   readonly #root: unknown;
   readonly #encoding: Encoding;
   readonly #numbers = new ObjectMap<number>();
@@ -117,20 +138,23 @@ class Packer {
     if (known !== undefined) return [TAG, "ref", known];
     const kind = kindOf(object);
     if (kind === null && object instanceof Holes) return [TAG, "holes", object.count];
+    if (kind === null && object instanceof Field) return this.#packField(object, depth - 1);
     if (kind === null) throw this.#refusal();
+    const { isLossy, name } = this.#encoding;
+    const keys = keysOf(object, kind);
+    if (!isLossy && findUnkeptProperty(object, kind, keys, name === "state") !== null) throw this.#refusal();
     const number = this.#count++;
     this.#numbers.add(object, number);
+    if (keys === null) return this.#packItems(object as readonly unknown[], number, depth);
     switch (kind) {
       case "Object":
-        return this.#packFields(object as Record<string, unknown>, number, depth);
-      case "Array":
-        return this.#packItems(object as readonly unknown[], number, depth);
+        return this.#packFields(object as Record<string, unknown>, keys, number, depth);
+      case "Array": {
+        const members = membersOfArray(object as readonly unknown[], isLossy ? keys.filter(isIndex) : keys);
+        return this.#fill([TAG, kind], { number, members, hasKeys: false }, depth);
+      }
       case "Dictionary":
-        return this.#fill(
-          [TAG, kind],
-          { number, members: fieldsOf(object, Object.keys(object), 0), hasKeys: true },
-          depth,
-        );
+        return this.#fill([TAG, kind], { number, members: fieldsOf(object, keys, 0), hasKeys: true }, depth);
       case "Map":
       case "Set": {
         const members = (object as Iterable<unknown>)[Symbol.iterator]();
@@ -145,8 +169,20 @@ class Packer {
     }
   }
 
-  #packFields(fields: Readonly<Record<string, unknown>>, number: number, depth: number): unknown {
-    const keys = Object.keys(fields);
+  #packField({ key, value }: Field, depth: number): unknown {
+    this.hasArrayFields = true;
+    return [TAG, "field", this.pack(key, depth), this.pack(value, depth)];
+  }
+
+  #packFields(
+    fields: Readonly<Record<string, unknown>>,
+    keys: readonly string[],
+    number: number,
+    depth: number,
+  ): unknown {
+    if (hasToJson(fields)) {
+      return this.#fill([TAG, "Object"], { number, members: fieldsOf(fields, keys, 0), hasKeys: true }, depth);
+    }
     for (let i = 0; i < keys.length; i++) {
       const field = fields[keys[i]];
       const fits = this.#fits(depth);
@@ -164,6 +200,9 @@ class Packer {
   }
 
   #packItems(items: readonly unknown[], number: number, depth: number): unknown {
+    if (hasToJson(items)) {
+      return this.#fill([TAG, "Array"], { number, members: itemsOf(items, 0), hasKeys: false }, depth);
+    }
     for (let i = 0; i < items.length; i++) {
       const item = items[i];
       const fits = this.#fits(depth) && item !== undefined && (i > 0 || item !== TAG);
@@ -179,7 +218,8 @@ class Packer {
   #packView(view: ArrayBufferView, kind: Kind, depth: number): unknown {
     const { buffer, byteLength, byteOffset } = view;
     // A `Buffer` shares its memory with unrelated ones.
-    const keepsBuffer = isViewKind(kind) && (this.#encoding.name === "state" || byteLength === buffer.byteLength);
+    const isWhole = byteLength === buffer.byteLength && isBare(buffer);
+    const keepsBuffer = isViewKind(kind) && (this.#encoding.name === "state" || isWhole);
     if (keepsBuffer) return [TAG, kind, this.pack(buffer, depth), byteOffset, byteLength];
     this.#count++; // the decoder numbers the new buffer
     return [
@@ -218,8 +258,7 @@ class Packer {
 
   /** Keeping track of the path would slow every value down, so a second walk finds it. */
   #refusal(): TypeError {
-    const { advice, name } = this.#encoding;
-    return new TypeError(`${findUnkept(name, this.#root)}, which cannot be stored. ${advice}`);
+    return unkeptError(this.#encoding, this.#root);
   }
 }
 
@@ -228,15 +267,19 @@ function* fieldsOf(fields: object, keys: readonly string[], from: number): Gener
 }
 
 function* itemsOf(items: readonly unknown[], from: number): Generator<unknown> {
-  let next = from;
-  while (next < items.length && next in items) yield items[next++];
-  if (next === items.length) return;
-  // A sparse array may be far too long to visit each index. Its named fields come last among its keys.
-  for (const index of Object.keys(items).map(Number)) {
-    if (!Number.isInteger(index) || index < next || !(index in items)) continue;
+  for (let i = from; i < items.length; i++) yield items[i];
+}
+
+/** The items, holes and named fields of an array with these keys. It may be far too long to visit each index. */
+function* membersOfArray(array: readonly unknown[], keys: readonly string[]): Generator<unknown> {
+  let next = 0;
+  let position = 0;
+  for (; position < keys.length && isIndex(keys[position]); position++) {
+    const index = Number(keys[position]);
     if (index > next) yield new Holes(index - next);
-    yield items[index];
+    yield array[index];
     next = index + 1;
   }
-  if (next < items.length) yield new Holes(items.length - next);
+  if (next < array.length) yield new Holes(array.length - next);
+  for (const key of keys.slice(position)) yield new Field(key, Reflect.get(array, key));
 }

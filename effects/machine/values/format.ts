@@ -1,6 +1,6 @@
 // The format in which the default codec stores a state, a command or a reply. docs/reference/formats.md describes it.
 //
-// A value that JSON holds exactly is plain JSON, as in all releases before 0.16.0. Any other is a header and lines of JSON:
+// A value that JSON holds exactly is plain JSON. Any other is a header and lines of JSON:
 //
 // ```text
 // RFV1
@@ -14,6 +14,14 @@
 import type { Bytes } from "../../../core/entry.ts";
 
 export const HEADER = "RFV1\n";
+
+/** Replaces `HEADER` if an array in the value has a named field, which 0.16.0 cannot read. */
+export const HEADER_WITH_FIELDS = "RFV2\n";
+
+/** Ends the refusal of such a value. */
+export const FIELDS_NEED_UPGRADE =
+  "An array has a named field, as the result of RegExp.exec has, which can be stored only " +
+  "once every member is known to run 0.17.0 or later. Finish the upgrade, or pass only the items, as in [...match].";
 
 /** The first item of every tagged array. A user's array that begins with this string is tagged too. */
 export const TAG = "\0";
@@ -51,12 +59,14 @@ export function isViewKind(kind: unknown): kind is ViewKind {
 /** Null for an instance of any other class, including a subclass. It also recognizes the objects of another realm. */
 export function kindOf(object: object): Kind | null {
   const prototype = Object.getPrototypeOf(object);
+  if (Array.isArray(object)) {
+    return prototype === Array.prototype || prototype?.constructor?.name === "Array" ? "Array" : null;
+  }
   if (prototype === Object.prototype) return "Object";
-  if (prototype === Array.prototype) return "Array";
   if (prototype === null) return "Dictionary";
-  if (Object.getPrototypeOf(prototype) === null) return "Object";
+  // The fields that an object inherits would be lost.
+  if (Object.getPrototypeOf(prototype) === null) return Object.keys(prototype).length === 0 ? "Object" : null;
   const name = prototype.constructor?.name;
-  if (Array.isArray(object)) return name === "Array" ? name : null;
   if (name === "Buffer") return ArrayBuffer.isView(object) ? name : null;
   // The tag excludes a user's class of the same name.
   const isBuiltIn = BUILT_INS.has(name) && Object.prototype.toString.call(object) === `[object ${name}]`;
@@ -69,7 +79,41 @@ function hasFixedBuffer(object: object): boolean {
   return !Reflect.get(buffer, "resizable") && !("growable" in buffer);
 }
 
-/** Whether `data` is in the tagged format, which releases before 0.16.0 cannot read. No JSON begins like the header. */
+/** `kind` is that of a view, or "Buffer". */
+export function viewOf(kind: Kind, buffer: ArrayBuffer, offset: number, bytes: number): object {
+  if (kind === "DataView") return new DataView(buffer, offset, bytes);
+  if (isViewKind(kind)) return new VIEWS[kind](buffer, offset, bytes / VIEWS[kind].BYTES_PER_ELEMENT);
+  // Browsers have no `Buffer`.
+  return Reflect.get(globalThis, "Buffer")?.from(buffer, offset, bytes) ?? new Uint8Array(buffer, offset, bytes);
+}
+
+/** More holes than this must take no memory. */
+const MAX_DENSE_HOLES = 16;
+
+/** Appends `count` holes to `items`, and returns it. */
+export function withHoles(items: unknown[], count: number): unknown[] {
+  if (count <= MAX_DENSE_HOLES) {
+    items.length += count;
+    return items;
+  }
+  // An item with unusual attributes makes the engine store the array as a table.
+  const last = items.length + count - 1;
+  Object.defineProperty(items, last, { configurable: true });
+  delete items[last];
+  return items;
+}
+
+/** Whether `data` is in the tagged format. No JSON begins like a header. */
 export function isTagged(data: Bytes): boolean {
   return data[0] === HEADER.charCodeAt(0);
+}
+
+export function beginsWith(data: Bytes, header: string): boolean {
+  for (let i = 0; i < header.length; i++) if (data[i] !== header.charCodeAt(i)) return false;
+  return true;
+}
+
+/** Whether only 0.17.0 and later can read `data`. */
+export function hasArrayFields(data: Bytes): boolean {
+  return beginsWith(data, HEADER_WITH_FIELDS);
 }

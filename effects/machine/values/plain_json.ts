@@ -1,10 +1,11 @@
-// Plain JSON: the values that it holds exactly, and how releases before 0.16.0 write all values.
-import { formatValue } from "../../../core/arguments/format_value.ts";
+// Plain JSON: the values that it holds exactly, and those whose data it holds.
 import type { Bytes } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
 import { kindOf, MAX_LINE_DEPTH } from "./format.ts";
+import { isOpaque } from "./instances.ts";
+import { findUnkeptProperty, isIndex, keysOf } from "./members.ts";
 import { ObjectMap } from "./object_map.ts";
-import { describeKind } from "./unkept.ts";
+import { describeKind, stepToKey } from "./unkept.ts";
 
 const ENCODER = new TextEncoder();
 
@@ -26,7 +27,7 @@ export function toJsonBytes(value: unknown, ending = ""): Bytes {
 }
 
 /** Whether `parseJson` would return exactly this value from its JSON. */
-export function isExactJson(root: unknown): boolean {
+export function isExactJson(root: unknown, isState: boolean): boolean {
   if (typeof root !== "object" || root === null) return isExactPrimitive(root);
   const listed: object[] = [];
   let others: ObjectMap<true> | undefined;
@@ -36,13 +37,14 @@ export function isExactJson(root: unknown): boolean {
     if (listed.length < MAX_LISTED_OBJECTS) listed.push(value);
     else (others ??= new ObjectMap()).add(value, true);
     const kind = kindOf(value);
-    if (kind === "Array") {
-      const items = value as readonly unknown[];
-      for (let i = 0; i < items.length; i++) if (!isExact(items[i], depth + 1)) return false;
-      return true;
+    if ((kind !== "Object" && kind !== "Array") || hasToJson(value)) return false;
+    const keys = keysOf(value, kind);
+    if ((kind === "Array" && keys !== null) || findUnkeptProperty(value, kind, keys, isState) !== null) return false;
+    if (keys === null) {
+      for (const item of value as readonly unknown[]) if (!isExact(item, depth + 1)) return false;
+    } else {
+      for (const key of keys) if (!isExact((value as Record<string, unknown>)[key], depth + 1)) return false;
     }
-    if (kind !== "Object") return false;
-    for (const key in value) if (!isExact((value as Record<string, unknown>)[key], depth + 1)) return false;
     return true;
   };
   return isExact(root, 0);
@@ -53,52 +55,59 @@ function isExactPrimitive(value: unknown): boolean {
   return typeof value === "string" || typeof value === "boolean" || value === null;
 }
 
-/** It keeps the problem apart from the advice, which depends on who cannot read the value. */
-export class NotPlainJson extends TypeError {
-  constructor(readonly problem: string, advice: string) {
-    super(`${problem} ${advice}`);
-  }
+/** `JSON.stringify` would call this method, even if it is not enumerable. */
+export function hasToJson(object: object): object is { toJSON(): unknown } {
+  return typeof (object as { readonly toJSON?: unknown }).toJSON === "function";
 }
+
+/** Which objects JSON may convert. */
+export type Conversion =
+  /** None but plain objects and arrays. */
+  | "none"
+  /** Also a `Date` or any other object with `toJSON`, and an instance whose fields show all its data. */
+  | "declared";
 
 /**
- * Writes what a member or a client of 0.15.0 can read, exactly as that release does. It drops `undefined` fields, the sign of
- * zero, null prototypes and the sharing of objects. It throws a `TypeError` for any other value that JSON would change.
+ * Describes the first data that JSON would lose, as in `value.stock is an instance of Map`, or returns null. An `undefined`
+ * field, the sign of zero, a null prototype and the sharing of objects do not count as data.
  */
-export function encodePlainJson(value: unknown, advice: string): Bytes {
-  let lost: string | null;
+export function findJsonLoss(root: unknown, conversion: Conversion): string | null {
   try {
-    lost = findNonJson(value);
+    const loss = lossIn(root, conversion);
+    return loss === null ? null : `value${loss}`;
   } catch (error) {
     if (!isInstance(error, RangeError)) throw error;
-    lost = "a cycle, or a value that is nested this deeply";
+    return "the value has a cycle, or is nested too deeply";
   }
-  if (lost === null) return toJsonBytes(value);
-  throw new NotPlainJson(`JSON cannot hold ${lost}.`, advice);
 }
 
-/** Whether `encodePlainJson` accepts a value that has no cycle. */
-export function isPlainJson(value: unknown): boolean {
-  return findNonJson(value) === null;
-}
-
-/** It visits every value of a snapshot while the node is blocked, so it uses plain loops. */
-function findNonJson(value: unknown): string | null {
+/** The result begins with the path, which is built only on the way back. */
+function lossIn(value: unknown, conversion: Conversion): string | null {
   if (value === null || typeof value === "string" || typeof value === "boolean") return null;
-  if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
-  if (typeof value !== "object") return describeKind(value);
-  if (Array.isArray(value)) {
-    for (let i = 0; i < value.length; i++) {
-      const lost = findNonJson(value[i]);
-      if (lost !== null) return `${lost} in ${i}`;
-    }
-    return null;
+  if (typeof value === "number") return Number.isFinite(value) ? null : ` is ${value}`;
+  if (typeof value !== "object") return ` is ${describeKind(value)}`;
+  if (hasToJson(value)) {
+    const converted = conversion === "none" ? null : value.toJSON();
+    // An invalid date becomes null.
+    if (converted === null) return ` is ${describeKind(value)}`;
+    if (converted !== value) return lossIn(converted, conversion);
   }
-  const kind = kindOf(value);
-  if (kind !== "Object" && kind !== "Dictionary") return describeKind(value);
-  for (const key of Object.keys(value)) {
-    const item = (value as Record<string, unknown>)[key];
-    const lost = item === undefined ? null : findNonJson(item); // JSON omits such a field
-    if (lost !== null) return `${lost} in ${formatValue(key)}`;
+  const kind = kindOf(value) ?? (conversion === "declared" && !isOpaque(value) ? "Object" : null);
+  if (kind !== "Object" && kind !== "Dictionary" && kind !== "Array") return ` is ${describeKind(value)}`;
+  const keys = keysOf(value, kind);
+  const step = (key: string | symbol): string => stepToKey({ name: "value" }, value, key);
+  const property = findUnkeptProperty(value, kind, keys, false);
+  if (property !== null) return `${step(property.key)} is ${property.what}`;
+  if (kind === "Array" && keys !== null) {
+    const named = keys.find((key) => !isIndex(key));
+    return named === undefined ? " is an array with holes" : `${step(named)} is a named field of an array`;
+  }
+  const count = (keys ?? value as readonly unknown[]).length;
+  for (let i = 0; i < count; i++) {
+    const key = keys === null ? i : keys[i];
+    const member = (value as Record<string, unknown>)[key];
+    const loss = member === undefined && keys !== null ? null : lossIn(member, conversion);
+    if (loss !== null) return `${step(String(key))}${loss}`;
   }
   return null;
 }

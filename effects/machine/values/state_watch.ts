@@ -1,16 +1,21 @@
 // Looks for a value in a state that no snapshot could hold, so that the mistake shows long before the next snapshot.
-import { searchUnkept, VALUES_PER_STEP } from "./unkept.ts";
+import { searchUnkept, type Subject, VALUES_PER_STEP } from "./unkept.ts";
 
 /** The pause between two searches. A state of 100 MB then takes a few percent of a core, and is searched twice a minute. */
 const PAUSE_MS = 20_000;
 const VALUES_PER_MS = 1_000;
 
 export class StateWatch {
+  readonly #subject: Subject;
   #search: Generator<void, string | null> | null = null;
   /** The first search comes soon, because a new program shows its mistake in its first commands. */
   #pauseMs = 1_000;
   #hasChanged = false;
   #hasFound = false;
+
+  constructor(subject: Subject) {
+    this.#subject = subject;
+  }
 
   /** A decoded state needs no search, and its program is not new. */
   restored(): void {
@@ -27,7 +32,7 @@ export class StateWatch {
       this.#pauseMs -= ms;
       if (this.#pauseMs > 0 || !this.#hasChanged) return null;
       this.#hasChanged = false;
-      this.#search = searchUnkept("state", state);
+      this.#search = searchUnkept(this.#subject, state);
     }
     for (let values = 0; values < ms * VALUES_PER_MS; values += VALUES_PER_STEP) {
       const { done, value } = nextOf(this.#search);
@@ -42,7 +47,7 @@ export class StateWatch {
   }
 }
 
-/** A getter may throw, which would fail the snapshot too. */
+/** A proxy may throw, which would fail the snapshot too. */
 function nextOf(search: Generator<void, string | null>): IteratorResult<void, string | null> {
   try {
     return search.next();

@@ -4,8 +4,8 @@ import { FUNCTION, POSITIVE_INTEGER, required } from "../../base/options/types.t
 import { hasMethod } from "../../base/options/guards.ts";
 import { MACHINE } from "../machine_option.ts";
 import type { NotInferred } from "../machine_types.ts";
-import { replicaOf } from "../replica.ts";
-import type { Codec } from "../state_machine.ts";
+import { exactInitialOf } from "../initial.ts";
+import type { Codec } from "../codec.ts";
 import { type AnyMachine, chainOf, RELEASE, type Release } from "./chain.ts";
 
 /**
@@ -125,7 +125,7 @@ export function defineMachine(definition: object): object {
     ...rules,
     // A node never reads this, so a `migrate` that throws cannot keep it from starting.
     get initial(): unknown {
-      const { state } = replicaOf(previous);
+      const state = exactInitialOf(previous);
       return migrate === undefined ? state : migrate(state, 0);
     },
     [RELEASE]: release,

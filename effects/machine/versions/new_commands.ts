@@ -1,7 +1,7 @@
 // Tells whether a command needs a newer version of the machine than the one in force.
 import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
-import type { Codec } from "../state_machine.ts";
+import type { Codec } from "../codec.ts";
 import { decodeValue } from "../values/decode.ts";
 import { encodeValue } from "../values/encode.ts";
 

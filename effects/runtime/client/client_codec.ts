@@ -7,7 +7,7 @@ import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { hasMethod } from "../../base/options/guards.ts";
 import type { OptionType } from "../../base/options/types.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
-import { HEADER } from "../../machine/values/format.ts";
+import { beginsWith, hasArrayFields, HEADER } from "../../machine/values/format.ts";
 import { mediaTypeOf, VALUES_TYPE } from "./value_encoding.ts";
 import type { ServerEvent } from "../http/event_stream.ts";
 import type { WatchEvent } from "../node/contract/raft_node.ts";
@@ -94,7 +94,7 @@ async function* encodeChunks(
 ): AsyncGenerator<ServerEvent<string>, boolean, void> {
   let isReadable = acceptsSnapshots;
   for await (const chunk of chunks) {
-    isReadable ||= new TextDecoder().decode(chunk.subarray(0, HEADER.length)) !== HEADER;
+    isReadable ||= !beginsWith(chunk, HEADER) && !hasArrayFields(chunk);
     if (!isReadable) return false;
     yield { data: JSON.stringify({ type: "Chunk", bytes: toBase64(chunk) }) };
   }

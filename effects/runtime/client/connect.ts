@@ -25,7 +25,7 @@ import { Batcher, type CallHeaders, type RequestKind } from "./batcher.ts";
 import { CLIENT_CODEC, type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
 import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
-import { acceptedBy, asPlainJson, mediaTypeOf, VALUES_TYPE } from "./value_encoding.ts";
+import { acceptedBy, mediaTypeOf } from "./value_encoding.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 
@@ -89,8 +89,6 @@ const OPTION_TABLE: OptionTable<ClientOptions<never, never>> = {
 };
 
 const CLIENT_REQUEST_OPTIONS: OptionTable = { ...REQUEST_OPTIONS, timeoutMs: DURATION };
-
-const NOT_PLAIN_HINT = "The request is not plain JSON, so the nodes need 0.16.0 or later, and the same codec.";
 
 const MAX_WATCH_WAIT_MS = 4_000;
 
@@ -182,11 +180,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     if (E.isLeft(prepared)) return prepared;
     const { body, headers, request, signal, timeoutMs } = prepared.right;
     const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
-    const call = { body, headers, signal, timeoutMs: timeoutMs - waitedMs };
-    const answer =
-      await (headers["content-type"] === VALUES_TYPE
-        ? this.#sendValues(request, call)
-        : this.#batcherFor(request).send(body, headers, call.timeoutMs, signal));
+    const answer = await this.#batcherFor(request).send(body, headers, timeoutMs - waitedMs, signal);
     if (E.isLeft(answer)) return answer;
     return pipe(
       decodeWith(request.responseCodec, answer.right),
@@ -195,27 +189,6 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
         message:
           `Cannot decode the response to "${request.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
-    );
-  }
-
-  /** Sends a body that is not JSON. A node of 0.15.0 refuses it, and then gets what a client of that release sent. */
-  async #sendValues<Input, Output>(
-    request: Exchange<Input, Output>,
-    { body, headers, signal, timeoutMs }: EncodedCall,
-  ): Promise<Either<ClientError, Bytes>> {
-    const { clock } = this.#parts;
-    const batcher = this.#batcherFor(request);
-    const deadline = clock.now() + timeoutMs;
-    const answer = await batcher.send(body, headers, timeoutMs, signal);
-    // `Rejected` proves that no attempt has taken effect.
-    if (E.isRight(answer) || answer.left.type !== "Rejected" || answer.left.reason !== "InvalidRequest") return answer;
-    const plain = asPlainJson(request.requestCodec, body);
-    if (plain === null) return E.left({ ...answer.left, message: `${answer.left.message} ${NOT_PLAIN_HINT}` });
-    return await batcher.send(
-      plain,
-      { ...headers, "content-type": "application/json" },
-      deadline - clock.now(),
-      signal,
     );
   }
 

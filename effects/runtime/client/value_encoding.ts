@@ -1,14 +1,11 @@
 // How clients and nodes agree on the encoding that keeps values exactly (`machine/values/format.ts`).
 //
-// A node writes it only for a client that lists its media type in `Accept`, so `curl` and clients of 0.15.0 get plain
-// JSON. Unlike a header of our own, `Accept` needs no consent of a CORS preflight, which a node of 0.15.0 would not give.
-// A client writes it whenever JSON would change a value, and falls back on JSON if the node refuses it.
-import * as E from "fp-ts/lib/Either.js";
+// A node writes it only for a client that lists its media type in `Accept`, so `curl` gets plain JSON. A client writes it
+// whenever JSON would change a value.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Codec } from "../../machine/state_machine.ts";
-import { plainJsonOf } from "../../machine/values/codecs.ts";
+import { NotPlainJson, plainJsonOf } from "../../machine/values/codecs.ts";
 import { isTagged } from "../../machine/values/format.ts";
-import { NotPlainJson } from "../../machine/values/plain_json.ts";
 
 export const VALUES_TYPE = "application/vnd.raftfold.values";
 
@@ -33,7 +30,7 @@ export function codecFor<A>(request: Request, codec: Codec<A>): Codec<A> {
       return plain.encode(value);
     } catch (error) {
       if (!(error instanceof NotPlainJson)) throw error;
-      throw new TypeError(`${error.problem} A node sends such a value only to a client that accepts ${VALUES_TYPE}.`);
+      throw new TypeError(`${error.message} A node sends such a value only to a client that accepts ${VALUES_TYPE}.`);
     }
   };
   return { ...plain, encode };
@@ -43,12 +40,4 @@ export function codecFor<A>(request: Request, codec: Codec<A>): Codec<A> {
 export function mediaTypeOf<A>(codec: Codec<A>, bytes: Bytes): string {
   const { mediaType = "application/octet-stream" } = codec;
   return mediaType === "application/json" && isTagged(bytes) ? VALUES_TYPE : mediaType;
-}
-
-/** Rewrites `bytes` of `codec` as plain JSON. Returns null if JSON cannot hold the value. */
-export function asPlainJson<A>(codec: Codec<A>, bytes: Bytes): Bytes | null {
-  const plain = plainJsonOf(codec);
-  if (plain === codec) return null;
-  const encoded = E.flatMap(codec.decode(bytes), (value) => E.tryCatch(() => plain.encode(value), String));
-  return E.isRight(encoded) ? encoded.right : null;
 }

@@ -46,7 +46,7 @@ import {
   SeenRequests,
 } from "./peers/peer_rpc.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
-import type { ReadIndexResult, ReadRounds, Reads } from "./requests/reads.ts";
+import type { ReadIndexResult, ReadRounds } from "./requests/reads.ts";
 import type { ContainedSelfWatch } from "./leadership/self_watch.ts";
 import type { MachineSnapshots } from "./replica/snapshots.ts";
 import type { Stamping } from "./requests/time.ts";
@@ -69,7 +69,6 @@ interface InboundParts extends NodeContext {
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
   readonly readRounds: ReadRounds;
-  readonly reads: Reads;
   readonly selfWatch: ContainedSelfWatch;
   readonly snapshots: Pick<
     MachineSnapshots<never, never, never, never>,
@@ -188,18 +187,18 @@ export class Inbound implements WatchingHandler {
 
   /** Resolves with the encoded response. Rejects if the outcome is unknown, so that the peer receives none. */
   async #serve(request: Exclude<PeerRequest, { type: "Profile" }>): Promise<Bytes> {
-    const { applier, clients, membership, network, readRounds, reads, stamping, writes } = this.#parts;
+    const { applier, clients, membership, network, readRounds, stamping, writes } = this.#parts;
     switch (request.type) {
       case "Propose":
         network.timing.requestForwarded();
         return encodeResponse(request.type, await writes.receive(request.proposals, request.term));
-      case "Read":
       case "ReadPoint": {
         network.timing.requestForwarded();
         const { type, witness } = request;
-        const point = await new Promise<ReadIndexResult>((settle) => readRounds.request({ witness, settle }));
-        if (type === "ReadPoint") return encodeResponse(type, point);
-        return encodeResponse(type, E.isLeft(point) ? point : await reads.forOlderFollower(point.right));
+        return encodeResponse(
+          type,
+          await new Promise<ReadIndexResult>((settle) => readRounds.request({ witness, settle })),
+        );
       }
       case "AdvanceTime":
         stamping.advanceTo(request.time);

@@ -22,7 +22,7 @@ import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox, Persist, Rejected, RoleChanged } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { step } from "../../../core/step.ts";
-import { instantOf } from "../../base/clock/clock.ts";
+import { instantOf, TimeSlice } from "../../base/clock/clock.ts";
 import { Journal } from "../diagnosis/journal.ts";
 import { logObservation } from "../diagnosis/log_observation.ts";
 import { isStateOutdated } from "../storage/outdated_state.ts";
@@ -48,7 +48,7 @@ import { Inbound } from "./inbound.ts";
 import { Integrity } from "./replica/integrity.ts";
 import { type Marks, startMarks } from "./replica/marks.ts";
 import { Releases } from "./releases/releases.ts";
-import type { MachineSwitch } from "./state/cluster_record.ts";
+import { type MachineSwitch, supports } from "./state/cluster_record.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Delays } from "./leadership/delays.ts";
@@ -78,8 +78,7 @@ import { PauseDetector, Ticker } from "./state/ticker.ts";
 import { ClusterClock, ExpiryBarrier, Stamping } from "./requests/time.ts";
 import { WriteQueue } from "./requests/write_queue.ts";
 import { EarlyCommands } from "./requests/early_commands.ts";
-import { hooksForAdapter } from "./replica/adapter.ts";
-import { type AdapterHooks, adapterHooksOf } from "../../machine/adapter_hooks.ts";
+import { type ManagedMachine, managedOf } from "../../machine/managed.ts";
 import { Writes } from "./requests/writes.ts";
 import { bindContext } from "../../base/async_context.ts";
 
@@ -97,6 +96,8 @@ export interface RecoveredNode<Command, Reply, Query, Answer> {
   /** The step with which forming has let the node run. */
   readonly forming: FormingStep;
   readonly commands: CommandReader;
+  /** The highest cluster version to which this node raises its cluster. */
+  readonly maxVersion: number;
 }
 
 /** A message that waits to be stepped. Only messages from peers have a connection. */
@@ -143,8 +144,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly #arrivals: Arrivals;
   readonly writeQueue: WriteQueue<Command, Reply>;
   readonly earlyCommands: EarlyCommands<Command, Reply>;
-  /** Undefined unless the state machine is one of `stateMachineOf`. */
-  readonly #adapter: AdapterHooks | undefined;
+  readonly #managed: ManagedMachine | null;
   readonly writes: Writes<Command, Reply>;
   readonly lease: LeaseClock;
   readonly #promises: PromiseRecord;
@@ -182,7 +182,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #stopReason: StopReason | null = null;
 
   constructor(recovered: RecoveredNode<Command, Reply, Query, Answer>) {
-    const { applied, commands, identity, node, settings, start, storage, system } = recovered;
+    const { applied, commands, identity, maxVersion, node, settings, start, storage, system } = recovered;
     const { clock, logger, meters, skipEntries: skip, stateMachine: machine, tickMs } = settings;
     this.node = node;
     this.settings = settings;
@@ -218,9 +218,20 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
     }
     const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
-    this.#adapter = adapterHooksOf(machine);
-    this.#adapter?.attach(hooksForAdapter({ ...context, applier, cluster }));
-    const recordUpdates = this.#recordUpdates = new RecordUpdates({ ...context, cluster, commands, machine });
+    const managed = this.#managed = managedOf(machine);
+    managed?.attach({
+      keepsArrayFields: () => supports(system.cluster.version, "arrayFields"),
+      holdBatches: () => applier.hold(),
+      newSlice: () => new TimeSlice(clock),
+      report: (problem) => logger.log("error", problem),
+    });
+    const recordUpdates = this.#recordUpdates = new RecordUpdates({
+      ...context,
+      cluster,
+      commands,
+      machine,
+      maxVersion,
+    });
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
     const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
@@ -249,7 +260,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const stamping = this.stamping = new Stamping({ ...context, applier, time });
     const expiry = this.expiry = new ExpiryBarrier({ ...context, applier, machine, rpc, stamping, time });
 
-    const versions = this.#adapter?.versions;
+    const versions = managed?.versions ?? undefined;
     const releases = this.releases = versions && new Releases({
       ...context,
       applier,
@@ -275,15 +286,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       releases,
       requests,
     });
-    this.earlyCommands = new EarlyCommands({
-      ...context,
-      cluster,
-      machine,
-      queue,
-      releases,
-      requests,
-      reads: () => this.reads,
-    });
+    this.earlyCommands = new EarlyCommands({ ...context, managed, queue, releases, requests, reads: () => this.reads });
     const writes = this.writes = new Writes({
       ...context,
       cluster,
@@ -384,7 +387,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       job,
       leaderWork,
       moves,
-      reads,
       snapshots,
       stamping,
       writes,
@@ -678,7 +680,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         this.compaction.tick();
       }
       this.snapshots.room.tick();
-      this.#adapter?.tick(this.settings.tickMs);
+      this.#managed?.tick(this.settings.tickMs);
       this.releases?.tick();
       this.#marks?.tick();
       this.integrity.tick();

@@ -20,7 +20,7 @@ import type { SystemRecord } from "../../machine/system_record.ts";
 
 export type { CachedReply };
 
-/** When sessions and idempotency keys expire. `entries`, `sessions` and `max` must be the same on every node. */
+/** When sessions and idempotency keys expire. The leader's values apply, because it writes them to the log. */
 export interface SessionLimits {
   /**
    * A session or key expires when unused for this many log entries, once `rememberMs` has passed.
@@ -33,7 +33,7 @@ export interface SessionLimits {
    */
   readonly sessions: number;
   /**
-   * The minimum lifetime of a session or key in milliseconds. The leader's value applies. Default and lower bound:
+   * The minimum lifetime of a session or key in milliseconds. Default and lower bound:
    * 50,000 or ten request timeouts, whichever is longer.
    */
   readonly rememberMs?: number;
@@ -41,7 +41,7 @@ export interface SessionLimits {
   readonly max?: number;
   /**
    * The maximum total size of cached replies in bytes. Beyond it the oldest are dropped: a retry is still not applied again,
-   * but fails with `Unknown`. The leader's value applies. Default: 64 MiB.
+   * but fails with `Unknown`. Default: 64 MiB.
    */
   readonly replyBytes?: number;
 }
@@ -56,13 +56,25 @@ export const SESSION_LIMITS: SessionLimits = { entries: 1_000_000, sessions: 10_
 /** HTTP clients retry for up to 40 seconds, whatever the nodes' request timeout. */
 const MIN_REMEMBER_MS = 50_000;
 
-/** The limits that a leader with these settings writes to the log. */
+/** The limits that decide which commands are applied, and which keys are forgotten. */
+export type TableLimits = Required<Pick<SessionLimits, "entries" | "sessions" | "max">>;
+
+/** The limits that a leader with these settings writes to the cluster record. The rounding changes no comparison. */
+export function tableLimitsOf(limits: Partial<SessionLimits> = {}): TableLimits {
+  const { entries = SESSION_LIMITS.entries, max = DEFAULT_MAX_SESSIONS, sessions = SESSION_LIMITS.sessions } = limits;
+  return { entries: encodable(Math.floor(entries)), sessions: encodable(Math.floor(sessions)), max: encodable(max) };
+}
+
+/** The limits that a leader with these settings writes to its timestamps. */
 export function retentionOf(limits: Partial<SessionLimits> | undefined, requestTimeoutMs: number): Retention {
-  const encodable = (value: number): number => Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER);
   return {
     rememberMs: encodable(Math.max(limits?.rememberMs ?? 0, 10 * requestTimeoutMs, MIN_REMEMBER_MS)),
     replyBytes: encodable(limits?.replyBytes ?? 64 * 1024 * 1024),
   };
+}
+
+function encodable(value: number): number {
+  return Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER);
 }
 
 /** What the applier must do with an entry. */
@@ -93,7 +105,7 @@ const KEY_PREFIX = "k";
 
 /** The session table, ordered from least to most recently used. */
 export class Sessions {
-  readonly #limits: Required<Omit<SessionLimits, keyof Retention | "most">>;
+  limits: TableLimits;
   readonly #time: LogTime;
   readonly #sessions = new Map<string, StoredSession>();
   readonly #changed = new Set<string>();
@@ -104,8 +116,7 @@ export class Sessions {
   #forgottenAge = -Infinity;
 
   constructor(limits: Partial<SessionLimits> = {}, time: LogTime = new LogTime()) {
-    const { entries = SESSION_LIMITS.entries, sessions = SESSION_LIMITS.sessions } = limits;
-    this.#limits = { entries, sessions, max: limits.max ?? DEFAULT_MAX_SESSIONS };
+    this.limits = tableLimitsOf(limits);
     this.#time = time;
   }
 
@@ -149,8 +160,8 @@ export class Sessions {
   #evict(index: number): void {
     let evicted = 0;
     for (const [name, session] of this.#sessions) {
-      const idle = session.used + this.#limits.entries < index;
-      if (!idle && this.#sessions.size <= this.#limits.sessions) return;
+      const idle = session.used + this.limits.entries < index;
+      if (!idle && this.#sessions.size <= this.limits.sessions) return;
       if (this.#time.now > 0) {
         if (!this.#time.isOld(session.time) || ++evicted > MAX_EVICTIONS_PER_ENTRY) return;
       }
@@ -169,7 +180,7 @@ export class Sessions {
 
   /** The log time at which a timestamp is next needed for eviction, or null. */
   due(): number | null {
-    if (this.#time.now === 0 || this.#sessions.size <= this.#limits.sessions) return null;
+    if (this.#time.now === 0 || this.#sessions.size <= this.limits.sessions) return null;
     for (const { time } of this.#sessions.values()) return this.#time.due(time);
     return null;
   }
@@ -295,7 +306,7 @@ export class Sessions {
     const since = this.#time.unretainedAge(arrival.time);
     if (since === null) return false;
     const maxSizeSince = this.#sessions.size + index - arrival.index;
-    if (maxSizeSince <= Math.min(this.#limits.sessions, this.#limits.entries)) return false;
+    if (maxSizeSince <= Math.min(this.limits.sessions, this.limits.entries)) return false;
     const [oldest] = this.#sessions.values(); // Nothing that was used after it has been evicted.
     return oldest === undefined || oldest.time >= since;
   }
@@ -337,7 +348,7 @@ export class Sessions {
 
   /** Without log time the table is never full, because the oldest session is evicted regardless of age. */
   #isFull(): boolean {
-    return this.#time.now > 0 && this.#sessions.size >= this.#limits.max;
+    return this.#time.now > 0 && this.#sessions.size >= this.limits.max;
   }
 }
 

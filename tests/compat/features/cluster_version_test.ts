@@ -4,13 +4,15 @@ import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../../../effects/runtime/no
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { counter, service, startCounters, versionAfterLostDisk } from "./members.ts";
-import { MixedCluster, OLD } from "./mixed_cluster.ts";
+import { type Member, MixedCluster, OLD, type StartMember } from "./mixed_cluster.ts";
 import { CURRENT, disguisedAs } from "./release.ts";
 
-landingTest("only a cluster of stateMachineOf rises above the minimum", async () => {
-  for (const [start, expected] of [[counter, MIN_PEER_VERSION], [service, SUPPORTED_VERSION]] as const) {
+landingTest("a store stays at the minimum, so that 0.16.0 can take its directory over, and others rise", async () => {
+  const store: StartMember<Member> = ({ raft }, options) => raft.replicate(options, (sum: number) => sum, 0);
+  for (const start of [store, counter, service]) {
     await using cluster = new MixedCluster(CURRENT, 1);
-    const members = await cluster.start<Awaited<ReturnType<typeof service>>>(start as typeof service);
+    const members = await cluster.start<Member>(start);
+    const expected = start === store ? MIN_PEER_VERSION : SUPPORTED_VERSION;
     assertEquals(members.map(({ node }) => node.status().clusterVersion), [expected, expected, expected]);
   }
 });
@@ -45,8 +47,8 @@ landingTest("a peer below the minimum, or without a profile, is refused with the
     assertEquals(left(await cluster.run(node.propose(1))).type, "Rejected");
     right(await cluster.run(leader.propose(1)));
     const { value } = await cluster.run(events.next());
-    assertStringIncludes(value.message, `Node ${OLD} supports cluster version ${version}, but this release requires 8`);
-    assertStringIncludes(value.message, "Upgrade every node to 0.15.0 first");
+    assertStringIncludes(value.message, `Node ${OLD} runs a release before 0.16.0, with cluster version ${version}`);
+    assertStringIncludes(value.message, "Upgrade every node to 0.16.0 first");
     await events.return?.();
   }
 });

@@ -1,7 +1,7 @@
 // The modules of one release, and the ways to get an older one.
 import { Buffer } from "node:buffer";
 import { execFileSync } from "node:child_process";
-import { cpSync } from "node:fs";
+import { cpSync, existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -38,7 +38,9 @@ export async function loadRelease(commit: string, version: number, directory: st
   execFileSync("tar", ["-xf", "source.tar"], { cwd: directory, stdio: "pipe" });
   await giveOwnLua(directory);
   const load = (path: string) => import(pathToFileURL(`${directory}/effects/${path}`).href);
-  const [raft, kv, wire] = [await load("mod.ts"), await load("kv/mod.ts"), await load("runtime/wire/mod.ts")];
+  const raft = await load("mod.ts");
+  const kv = await load("kv/mod.ts");
+  const wire = await load(existsSync(`${directory}/effects/wire`) ? "wire/mod.ts" : "runtime/wire/mod.ts");
   await (await load("kv/lua/mod.ts")).loadLua();
   return { raft, kv, wire, version, isDisguised: false };
 }
@@ -59,7 +61,9 @@ export function seeingVersion(
   version: () => number,
   isOld: (id: number) => boolean,
 ): Pick<TransportHandler, "admit" | "request"> {
-  const downgrade = (text: string): string => text.replace(/"version":\d/, `"version":${version()}`);
+  // The text keeps its length, because a request states it.
+  const downgrade = (text: string): string =>
+    text.replace(/(?<="version":)\d+/, (digits) => String(version()).padStart(digits.length));
   const disguise = (peer: PeerIdentity): PeerIdentity => ({
     ...peer,
     profile: supports(version(), "record") ? peer.profile && downgrade(peer.profile) : undefined,

@@ -27,7 +27,6 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
       await t.step("a store gains a job", () => gainJob(old));
       await t.step("with a tie-breaker", () => rollOutBesideTieBreaker(old));
       await t.step("a deploy of ephemeral members", () => deployFrom(old));
-      if (!("stateMachineOf" in old.raft)) return;
       await t.step("the old member loses its disk", async () => {
         assertEquals(await versionAfterLostDisk(old), version);
       });
@@ -36,7 +35,7 @@ for (const { clusterVersion: version, commit } of Object.values(RELEASES)) {
 }
 
 releaseTest("the newest release below the minimum is refused, and says why", async () => {
-  const { clusterVersion, commit } = RELEASES["0.6.0"];
+  const { clusterVersion, commit } = RELEASES["0.15.0"];
   const old = await loadRelease(commit, clusterVersion, tempDirectory());
   await using cluster = new MixedCluster(CURRENT, 1);
   const [leader] = await startCounters(cluster);
@@ -45,7 +44,7 @@ releaseTest("the newest release below the minimum is refused, and says why", asy
     cluster.disks.delete(OLD);
     cluster.old = old;
   });
-  assertStringIncludes((await cluster.run(events.next())).value.message, "Upgrade every node to 0.15.0 first");
+  assertStringIncludes((await cluster.run(events.next())).value.message, "Upgrade every node to 0.16.0 first");
   await events.return?.();
 });
 
@@ -58,7 +57,7 @@ async function shareRaftKv(old: Release): Promise<void> {
   }
 }
 
-/** An older leader confirms no change, which must neither fail the call nor delay it until its deadline. */
+/** A leader of either release must neither fail the call nor delay it until its deadline. */
 async function changeMembers(old: Release): Promise<void> {
   for (const leader of [1, OLD]) {
     await using cluster = new MixedCluster(old, leader);

@@ -28,17 +28,18 @@ type Local = Partial<Omit<LocalView, "metadata"> & LocalView["metadata"]> & { kn
 function local({ known, ...more }: Local = {}): LocalView {
   const peers = new Map([[2, { ...KNOWN, ...known }]]);
   const metadata = { lineage: OURS, identifiedAt: 5, rolledBack: false, startTokens: ["own"], peers, ...more };
-  const versions = { minVersion: 9, minAppVersion: 2 };
+  const versions = { minVersion: 10, minAppVersion: 2 };
   return { id: 1, name: "name", members: [1, 2], applied: 30, isEmpty: false, ...versions, ...more, metadata };
 }
 
 /** The third start of node 2. */
 function peer(profile: Partial<Profile> | null = {}, more: Partial<Handshake> = {}): Handshake {
   return {
-    ...{ id: 2, incarnation: "disk", session: "third", last: 20, version: 9, starts: 3, ...more },
+    ...{ id: 2, incarnation: "disk", session: "third", last: 20, version: 10, starts: 3, ...more },
     profile: profile === null ? undefined : {
-      ...{ version: 9, appVersion: 2, lineage: OURS, identifiedAt: 5, applied: 30, isEmpty: false, isRecorded: true },
+      ...{ version: 10, appVersion: 2, lineage: OURS, identifiedAt: 5, applied: 30, isEmpty: false, isRecorded: true },
       ...{ rolledBack: false, starts: 3, startTokens: ["c", "b", "a"], refusedToken: null, recipientRemoved: false },
+      ...{ foundedAt: 0, term: 1, cluster: "name" },
       ...profile,
     },
   };
@@ -89,8 +90,8 @@ Deno.test("admission: a refusal names its cause and the remedy", () => {
       [peer({ rolledBack: true }), "an old copy", "synced writes. Remove it from the cluster"],
       [peer({}, { incarnation: "other" }), "Node 2 has lost its data"],
       [peer(UNNAMED), "(cluster id not assigned yet) and node 1 (cluster id ours)", "Keep the", "under new ids"],
-      [peer({}, { version: 8 }), "supports cluster version 8, but the cluster requires 9"],
-      [peer({}, { version: 6 }), "Upgrade every node to 0.15.0 first"],
+      [peer({}, { version: 9 }), "supports cluster version 9, but the cluster requires 10"],
+      [peer({}, { version: 8 }), "Upgrade every node to 0.16.0 first"],
       [peer({ appVersion: 1 }), "supports application version 1"],
     ] as const
   ) {
@@ -102,7 +103,7 @@ Deno.test("admission: a refusal names its cause and the remedy", () => {
 
 Deno.test("admission: what is stored", () => {
   const stored = (own: Local, handshake: Handshake) => admit(local(own), handshake).learned.peers?.get(2);
-  const third = { ...KNOWN, session: "third", starts: 3, startToken: "c", version: 9, appVersion: 2, asOf: 30 };
+  const third = { ...KNOWN, session: "third", starts: 3, startToken: "c", version: 10, appVersion: 2, asOf: 30 };
   assertEquals(stored({ known: { rolledBack: true } }, peer()), third);
   assertEquals(stored({ members: [1] }, peer()), third);
   assertEquals(stored({}, peer(null, { session: undefined })), {

@@ -153,9 +153,7 @@ Deno.test("a node refuses a command that cannot be kept, or that its codec does 
 Deno.test("a second start on one result of stateMachineOf applies no command twice", async () => {
   const [stateMachine, disk] = [stateMachineOf(LIST), raft.memoryDisk()];
   await onNode(stateMachine, async (node) => void await node.propose(1), disk);
-  await onNode(stateMachine, async (node) => {
-    assertMatch(JSON.stringify(await node.stopped), /Call stateMachineOf for each start(?!.*skipEntries)/);
-  }, disk);
+  await assertRejects(() => onNode(stateMachine, async () => {}, disk), Error, "Call stateMachineOf for each start");
   assertEquals(stateMachine.query(null), [1]);
 });
 

@@ -233,8 +233,8 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
     SNAPSHOT,
     /state\.all\[\d\]\.total is \d+ without a snapshot, and 0 after a restore/,
   ],
-  "starts with a null prototype": [
-    () => ({ ...storing(() => 1), initial: Object.create(null) }),
+  "starts with a null prototype that its codec loses": [
+    () => ({ ...storing(() => 1, jsonOf()), initial: Object.create(null) }),
     /in its initial state/,
     /null prototype/,
   ],
@@ -324,6 +324,7 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
 
 export const CORRECT: Readonly<Record<string, () => Machine>> = {
   "copies its state": () => ({ initial: {}, apply: (state, { key, n }) => [{ ...state, [key]: n }, state[key]] }),
+  "starts with a null prototype": () => ({ ...storing(() => 1), initial: Object.create(null) }),
   "replies with its own state": () => inPlace<number[]>([], (list, { n }) => (list.push(n), list)),
   "stores the index": () => inPlace<number[]>([], (list, _, index) => list.push(index)),
   "logs the time and random ids, and counts its calls": () => {

@@ -11,7 +11,8 @@ import { logCodec, STATE_ENCODING } from "../../../effects/machine/machine_codec
 import { plainJsonOf, valueCodec } from "../../../effects/machine/values/codecs.ts";
 import { copyData } from "../../../effects/machine/values/copy.ts";
 import { ValueDecoder } from "../../../effects/machine/values/decode.ts";
-import { encodeInChunks } from "../../../effects/machine/values/encode.ts";
+import { finish } from "../../../effects/base/steps.ts";
+import { encodeInSteps } from "../../../effects/machine/values/encode.ts";
 import { findUnkept } from "../../../effects/machine/values/unkept.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -31,7 +32,7 @@ Deno.test("random graphs come back exactly, also from chunks that are split anyw
     const value = drawGraph(random, seed % 100 === 0 ? 20_000 : 40);
     const expected = describeGraph(value);
     assertEquals(describeGraph(restored(value)), expected, `seed ${seed}`);
-    const data = concatBytes([...encodeInChunks(value, STATE_ENCODING)]);
+    const data = concatBytes(finish(encodeInSteps(value, STATE_ENCODING)));
     const decoder = new ValueDecoder();
     for (let at = 0; at < data.length;) {
       const chunk = data.slice(at, at += Math.floor(random.next() * 60));
@@ -60,7 +61,7 @@ landingTest("deep, sparse and large values take bounded lines", () => {
   const sparse = Object.assign([], { 5: "a", 4_000_000_000: "b" });
   const bytes = Uint8Array.from({ length: 300_000 }, (_, i) => i % 251);
   const value = { list, sparse, bytes, again: bytes.subarray(7), other: Buffer.alloc(100_000, 1) };
-  for (const { length } of encodeInChunks(value, STATE_ENCODING)) assertLess(length, 400_000);
+  for (const { length } of finish(encodeInSteps(value, STATE_ENCODING))) assertLess(length, 400_000);
   const copy = restored(value) as typeof value;
   assertEquals(describeGraph([copy.list, copy.sparse]), describeGraph([list, sparse]));
   assert(Buffer.from(copy.bytes).equals(bytes) && copy.other.equals(value.other), "the bytes differ");
@@ -99,20 +100,20 @@ Deno.test("the search for such a value ends in cycles, and in a graph that would
   const dense = Array.from({ length: 200 }, (): unknown[] => []);
   dense.forEach((links, i) => links.push(...[1, 2, 3, 5, 8, 13, 21].map((step) => dense[(i + step) % 200])));
   const doubled = Array.from({ length: 300 }).reduce((inner) => [inner, inner], 0);
-  assertEquals(findUnkept("state", { dense, doubled, last: /a/ }), "state.last is an instance of RegExp");
+  assertEquals(findUnkept({ name: "state" }, { dense, doubled, last: /a/ }), "state.last is an instance of RegExp");
   for (let seed = 1; seed <= times(2_000, 50); seed++) {
-    assertEquals(findUnkept("state", drawGraph(seededRandom(seed), 60)), null);
+    assertEquals(findUnkept({ name: "state" }, drawGraph(seededRandom(seed), 60)), null);
   }
 });
 
-Deno.test("the variant for 0.15.0 writes and refuses what that release did", () => {
+Deno.test("the variant for plain JSON drops no data", () => {
   const plain = plainJsonOf(commands);
   const shared = { n: -0, none: undefined };
   assertEquals(textOf(plain.encode([shared, shared, Object.create(null)])), '[{"n":0},{"n":0},{}]');
   const cycle: unknown[] = [];
   cycle.push(cycle);
   for (const value of [new Map(), { at: new Date(0) }, 1n, [undefined], NaN, cycle]) {
-    assertMatch(assertThrows(() => plain.encode(value), TypeError).message, /^JSON cannot hold .* 0\.16\.0/);
+    assertMatch(assertThrows(() => plain.encode(value), TypeError).message, /^JSON cannot hold the value, because /);
   }
 });
 

@@ -73,26 +73,40 @@ export function drawGraph(random: Random, size: number): unknown {
   return draw(0);
 }
 
-/** Lists every object with its class and its members in order, so equal lists mean equal graphs. */
-export function describeGraph(root: unknown): readonly string[] {
-  const numbers = new Map<object, number>();
-  const nameOf = (value: unknown): string => {
-    if (typeof value !== "object" || value === null) return `${typeof value} ${Object.is(value, -0) ? "-0" : value}`;
-    if (!numbers.has(value)) numbers.set(value, numbers.size);
-    return `#${numbers.get(value)}`;
-  };
-  const lines = [nameOf(root)];
-  for (const object of numbers.keys()) {
-    lines.push(`${Object.getPrototypeOf(object)?.constructor.name}: ${membersOf(object).map(nameOf).join()}`);
-  }
-  return lines;
+/**
+ * Lists every object with its class and its members in order, so equal lists mean equal graphs. Outside a state, a view
+ * counts only with the bytes that it shows.
+ */
+export function describeGraph(root: unknown, isState = true): readonly string[] {
+  const numbers = new Map<unknown, number>(objectsIn(root, isState).map((object, i) => [object, i]));
+  const nameOf = (value: unknown): string =>
+    numbers.has(value) ? `#${numbers.get(value)}` : `${typeof value} ${Object.is(value, -0) ? "-0" : value}`;
+  const describe = (object: object): string =>
+    `${Object.getPrototypeOf(object)?.constructor.name}: ${membersOf(object, isState).map(nameOf).join()}`;
+  return [nameOf(root), ...objectsIn(root, isState).map(describe)];
 }
 
-function membersOf(object: object): readonly unknown[] {
-  if (Buffer.isBuffer(object)) return [...object];
-  if (ArrayBuffer.isView(object)) return [object.buffer, object.byteOffset, object.byteLength];
+export function objectsIn(root: unknown, isState = true): readonly object[] {
+  const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
+  const objects = new Set([root].filter(isObject));
+  for (const object of objects) membersOf(object, isState).filter(isObject).forEach((one) => objects.add(one));
+  return [...objects];
+}
+
+function membersOf(object: object, isState: boolean): readonly unknown[] {
+  const hasElements = ArrayBuffer.isView(object) && !(object instanceof DataView);
+  const fields = Object.entries(object).filter(([key]) => !(hasElements && /^(0|[1-9]\d*)$/.test(key)));
+  return [...contentOf(object, isState), ...fields.flat()];
+}
+
+function contentOf(object: object, isState: boolean): readonly unknown[] {
+  if (ArrayBuffer.isView(object)) {
+    const { buffer, byteLength, byteOffset } = object;
+    const keepsBuffer = isState && !Buffer.isBuffer(object);
+    return keepsBuffer ? [buffer, byteOffset, byteLength] : [...new Uint8Array(buffer, byteOffset, byteLength)];
+  }
   if (object instanceof ArrayBuffer) return [...new Uint8Array(object)];
   if (object instanceof Date) return [object.getTime()];
   if (object instanceof Map || object instanceof Set) return [...object.entries()].flat();
-  return [Array.isArray(object) && object.length, ...Object.entries(object).flat()];
+  return [Array.isArray(object) && object.length];
 }

@@ -2,15 +2,17 @@
 import {
   assertEquals,
   assertGreater,
+  assertInstanceOf,
   assertLess,
   assertMatch,
   assertNotStrictEquals,
+  assertRejects,
   assertStringIncludes,
 } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { type HostMachine, memoryHostStorage, type RunningHost, startHost } from "../../../effects/host/mod.ts";
-import { adapterHooksOf } from "../../../effects/machine/adapter_hooks.ts";
+import { managedOf } from "../../../effects/machine/managed.ts";
 import * as raft from "../../../mod.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
@@ -161,6 +163,53 @@ for (const [name, create] of Object.entries({ startHost: hosts, startNode: nodes
     await closeAll(shell, members);
   });
 
+  landingTest(`${name} keeps serving if no snapshot holds its state, and logs no key of a user`, async () => {
+    const apply: Machine["apply"] = (state, { value }) => {
+      state.log = value === "repair" ? [] : [{ [String(value)]: new Map([[value, { pattern: /a/ }]]) }];
+      return [state, null];
+    };
+    const shell = create({ ...KEEPER, apply });
+    const { clock, printed } = shell;
+    const members = await startAll(shell);
+    right(await clock.waitFor(members[0].propose({ value: "ann@example.com" })));
+    await clock.advance(35_000);
+    await assertRejects(() => clock.waitFor(members[0].snapshot()), Error, "pattern is an instance of RegExp");
+    assertMatch(printed[0], /state\.log\[0\].*pattern is an instance of RegExp/);
+    assertEquals(printed.filter((line) => line.includes("ann@")), []);
+    right(await clock.waitFor(members[0].propose({ value: "repair" })));
+    await clock.waitFor(members[0].snapshot());
+    await closeAll(shell, members);
+  });
+
+  Deno.test(`${name} begins with an exact copy of initial, also after a restart`, async () => {
+    const shared = Object.create(null);
+    const initial = { log: [shared, shared] };
+    const shell = create({ ...KEEPER, initial });
+    const members = await startAll(shell);
+    right(await shell.clock.waitFor(members[0].propose({ value: 1 })));
+    await shell.clock.waitFor(members[2].close());
+    members[2] = await shell.start(3);
+    for (const member of members) {
+      const { log } = right(await shell.clock.waitFor(member.read()));
+      assertEquals(describeGraph(log), describeGraph([shared, shared, 1, 1]));
+    }
+    await closeAll(shell, members);
+  });
+
+  Deno.test(`${name} answers with the instance as it was when the command was applied`, async () => {
+    class Account {
+      cents = 0;
+    }
+    const account = new Account();
+    const shell = create({ ...KEEPER, apply: (state) => (account.cents += 10, [state, account]) });
+    const members = await startAll(shell);
+    const replies = await shell.clock.waitFor(Promise.all([1, 2, 3].map((value) => members[0].propose({ value }))));
+    const [first, ...others] = replies.map((reply) => right(reply) as Account);
+    assertInstanceOf(first, Account);
+    assertEquals(others.map(({ cents }) => cents - first.cents), [10, 20]);
+    await closeAll(shell, members);
+  });
+
   Deno.test(`${name} gives each caller its own reply and read`, async () => {
     const shell = create({ ...KEEPER, apply: (state, { value }) => (state.log.push(value), [state, state.log]) });
     const members = await startAll(shell);
@@ -226,9 +275,8 @@ Deno.test("a snapshot that pauses holds the node's batches back, and has the sta
       if (counts.pauses === 2 && isOvertaken) apply(2, "later");
       return Promise.resolve();
     };
-    adapterHooksOf(machine)?.attach({
-      hasOldMembers: () => false,
-      hasOldMembersInLog: () => false,
+    managedOf(machine)?.attach({
+      keepsArrayFields: () => true,
       holdBatches: () => (counts.holds++, () => counts.holds--),
       newSlice: () => ({ isOver: true, pause }),
       report() {},

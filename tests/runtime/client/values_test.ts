@@ -1,4 +1,4 @@
-// Remote clients keep the values that JSON cannot hold, and clients and nodes that know only JSON still work.
+// Remote clients keep the values that JSON cannot hold, and clients that know only JSON still work.
 import { assert, assertEquals, assertMatch, assertObjectMatch } from "@std/assert";
 import * as t from "io-ts";
 import { connect, jsonCodec } from "../../../effects/runtime/client/mod.ts";
@@ -53,15 +53,15 @@ for (const batches of [false, true]) {
     assertEquals(right(await run(client.read(null))), RICH);
   });
 
-  Deno.test(`a node that reads only JSON gets what JSON holds, once, ${batches ? "in" : "without"} batches`, async () => {
+  Deno.test(`a node that reads only JSON refuses other values, and names the remedy, ${batches ? "in" : "without"} batches`, async () => {
     await using world = await served({ batches, isJsonOnly: true });
     const { client, node, run } = world;
     right(await run(client.propose(0)));
     const { applied } = node.status();
-    const results = await run(Promise.all([{ a: 1, b: undefined }, RICH].map((command) => client.propose(command))));
+    const results = await run(Promise.all([{ a: 1 }, RICH].map((command) => client.propose(command))));
     assertEquals(right(results[0]), { a: 1 });
     assertObjectMatch(left(results[1]), { type: "Rejected", reason: "InvalidRequest" });
-    assertMatch(left(results[1]).message, /The request is not plain JSON/);
+    assertMatch(left(results[1]).message, /The value is not JSON.*Use valueCodec/);
     assertEquals(node.status().applied, applied + 1);
   });
 }

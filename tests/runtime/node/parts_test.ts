@@ -112,7 +112,7 @@ Deno.test("a proposal that a later one has overtaken is rejected, not retried ou
     machine: {},
     requests: { rejected, timeoutMs: 1_000 },
     rpc: { run: "0123456789abcdef" },
-    cluster: { mayPropose: true },
+    cluster: { mayPropose: true, local: { loggedVersion: 10 } },
     disk: { logFits: () => true },
     persistence: { busy: false },
     stamping: { knowsTime: true, stamp: (entries: unknown) => entries, rejected: () => {} },
@@ -136,8 +136,6 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
   const id = { run: "00ff", counter: 9 };
   const requests = [
     { type: "Propose", term: 3, proposals: [proposal(Uint8Array.of(1, 2)), proposal(new Uint8Array(0))] },
-    { type: "Read" },
-    { type: "Read", witness: { id: 2, term: 7 } },
     { type: "ReadPoint", witness: { id: 2, term: 7 } },
     { type: "AdvanceTime", time: 1_700_000_000_000 },
     { type: "SpeedTest", bytes: 5_000 },
@@ -173,10 +171,9 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
   roundTrips("SpeedTest", E.right(5_000));
   roundTrips("Date", E.right({ date: 3, durableIndex: 2 }));
   roundTrips("Propose", E.right({ index: 3, term: 2 }));
-  roundTrips("Read", E.right(3));
   roundTrips("ReadPoint", E.right({ index: 3, time: 1_700_000_000_000 }));
   roundTrips("Clients", E.right(null));
-  roundTrips("Read", E.left("NoLeader"));
+  roundTrips("ReadPoint", E.left("NoLeader"));
   roundTrips("Members", E.left("InvalidChange"));
-  left(decodeResponse("Read", Uint8Array.of(0, 99)));
+  left(decodeResponse("ReadPoint", Uint8Array.of(0, 99)));
 });

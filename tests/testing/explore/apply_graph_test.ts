@@ -62,7 +62,7 @@ releaseTest("detects an incomplete snapshot", async () => {
 });
 
 Deno.test("a codec that cannot decode its own output is an error", async () => {
-  const app: App<number, number> = { ...counting("none"), command: () => NaN };
+  const app: App<number, number> = { ...counting("none"), command: () => "three" as never };
   let message = "";
   try {
     await explore({ nodes: 1, terms: 1, proposals: 1 }, { app });

@@ -1,5 +1,5 @@
 // Reports events to the guard of core/marks/, and carries out its actions. A stop is an exception, like any failure of a host.
-import type { EntryId } from "../../../../core/entry.ts";
+import type { Bytes, EntryId } from "../../../../core/entry.ts";
 import { O } from "../../../../core/fp_ts.ts";
 import * as guards from "../../../../core/marks/guard.ts";
 import { hasMark, type Mark, type MarkKinds, markKinds } from "../../../../core/marks/mark.ts";
@@ -26,6 +26,8 @@ export interface GuardParts {
   readonly warn: Warn;
   /** Takes a snapshot, and discards the applied entries, from which a peer might compute another state. */
   readonly replaceLog: () => void;
+  /** Encodes the state. If that fails, it warns, and returns null. */
+  readonly trySave: () => Bytes | null;
 }
 
 export class HostGuard {
@@ -117,10 +119,11 @@ export class HostGuard {
 
   receive(message: StateMessage, { configuration, id, term }: Node, applied: EntryId): void {
     if (message.type === "StateResponse") return this.#copy?.receive(message);
-    const { network, replica } = this.#parts;
+    const { network, trySave } = this.#parts;
     const to = message.from;
     if (!guards.takesMarks(this.#guard) || !configuration.members.includes(to) || network.parts.hasTransfer(to)) return;
-    network.send({ type: "StateResponse", from: id, to, term, index: applied.index, data: replica.save() });
+    const data = trySave();
+    if (data !== null) network.send({ type: "StateResponse", from: id, to, term, index: applied.index, data });
   }
 
   /** Call only when a snapshot could be taken. Returns whether a copy has replaced the state. */

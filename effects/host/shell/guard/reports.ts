@@ -1,5 +1,5 @@
 // Carries the members' marks on heartbeats and their responses. Followers do not talk to each other, so the leader passes on
-// what it has heard, one member at a time. Hosts before 0.16.0 drop the field, and send none.
+// what it has heard, one member at a time.
 import * as t from "io-ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import { O } from "../../../../core/fp_ts.ts";

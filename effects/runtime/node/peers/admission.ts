@@ -19,7 +19,7 @@ import { encodeRefusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
 import {
   isFormerMember,
-  MIN_PEER_VERSION,
+  MIN_LOGGED_VERSION,
   type SeenMember,
   SUPPORTED_VERSION,
   supports,
@@ -146,12 +146,9 @@ export class ClusterGuard {
     this.local.noteDurable(id, index);
   }
 
-  /**
-   * Whether this node may propose commands. Until the log has a version that this release works with, a leader of 0.15.0
-   * could pass them on to a member that cannot read them.
-   */
+  /** Whether this node may propose commands. They must follow the record, which says how they are written and applied. */
   get mayPropose(): boolean {
-    return this.local.loggedVersion >= MIN_PEER_VERSION;
+    return this.local.loggedVersion >= MIN_LOGGED_VERSION;
   }
 
   profile(to: NodeId): string {
@@ -325,7 +322,7 @@ export class ClusterGuard {
 
   #noteStranger(peer: Peer): void {
     const { address, profile } = peer;
-    if (profile?.term !== undefined && profile.cluster === this.local.name) {
+    if (profile?.cluster === this.local.name) {
       this.observer?.observe({ type: "MetRefusedTerm", term: profile.term });
     }
     const stranger = strangerOf(this.local.view, peer);

@@ -47,9 +47,9 @@ export interface ProposeRequest extends Tagged<"Propose"> {
   readonly proposals: readonly Proposal[];
 }
 
-/** Asks for a read index. With `Read`, which older releases send, the leader first waits for what is due to expire. */
-export interface ReadRequest extends Tagged<"Read" | "ReadPoint"> {
-  /** The sender and its term. Requires cluster version 3. */
+/** Asks for a read index. */
+export interface ReadRequest extends Tagged<"ReadPoint"> {
+  /** The sender and its term. */
   readonly witness?: TermWitness;
 }
 
@@ -100,7 +100,7 @@ export interface MovedRequest extends Tagged<"Moved"> {
   readonly address: Address;
 }
 
-/** Asks any node for its date and its last committed, durable index. Older releases use it in place of `Probe`. */
+/** Asks any node for its date and its last committed, durable index. */
 export type DateRequest = Tagged<"Date">;
 
 /** Like `Date`, but the response also carries a {@linkcode ProbeReport}. */
@@ -140,8 +140,6 @@ export type PeerRequest =
 export interface PeerResponses {
   /** The position of the first entry. */
   readonly Propose: EntryId;
-  /** The read index. */
-  readonly Read: number;
   readonly ReadPoint: ReadPoint;
   readonly AdvanceTime: null;
   /** The size of the padding that the response carries. */
@@ -189,10 +187,9 @@ export interface RequestId {
   readonly counter: number;
 }
 
-/** The first byte of each request after its id. */
+/** The first byte of each request after its id. Earlier releases used 1 and 9. */
 const OPCODES = {
   Propose: 0,
-  Read: 1,
   Transfer: 2,
   Members: 3,
   Moved: 4,
@@ -200,7 +197,6 @@ const OPCODES = {
   Clients: 6,
   Probe: 7,
   ResetTime: 8,
-  WitnessedRead: 9,
   Profile: 10,
   ForcedMembers: 11,
   ReadPoint: 12,
@@ -235,7 +231,6 @@ const PROBED: ResponseCodec<ProbeResponse> = {
 
 const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<PeerResponses[T]> } = {
   Propose: POSITION,
-  Read: INTEGER,
   ReadPoint: READ_POINT,
   AdvanceTime: NOTHING,
   SpeedTest: INTEGER,
@@ -283,12 +278,6 @@ export function encodeRequest({ run, counter }: RequestId, request: PeerRequest)
       writer.varint(request.term);
       writer.varint(request.proposals.length);
       for (const proposal of request.proposals) writeProposal(writer, proposal);
-      break;
-    case "Read":
-      writer.u8(request.witness === undefined ? OPCODES.Read : OPCODES.WitnessedRead);
-      if (request.witness === undefined) break;
-      writer.varint(request.witness.id);
-      writer.varint(request.witness.term);
       break;
     case "ReadPoint":
       writer.u8(OPCODES.ReadPoint);
@@ -400,8 +389,6 @@ function readRequest(reader: Reader): PeerRequest {
       }
       return { type: "Propose", term, proposals };
     }
-    case OPCODES.Read:
-      return { type: "Read" };
     case OPCODES.Transfer:
       return {
         type: "Transfer",
@@ -427,8 +414,6 @@ function readRequest(reader: Reader): PeerRequest {
       return { type: "Probe" };
     case OPCODES.ResetTime:
       return { type: "ResetTime" };
-    case OPCODES.WitnessedRead:
-      return { type: "Read", witness: { id: reader.varint(), term: reader.varint() } };
     case OPCODES.ReadPoint:
       return { type: "ReadPoint", witness: { id: reader.varint(), term: reader.varint() } };
     case OPCODES.AdvanceTime:
@@ -508,7 +493,7 @@ export interface ProbeReport extends Report {
   readonly stalled: StalledComponent | null;
   /** Absent if the size of the node's volume is unknown, or the node runs an older release. */
   readonly disk?: DiskSpace;
-  /** The node's runs, if it has a job. It is sent only with `links`. Older releases skip it, so it needs no gate. */
+  /** The node's runs, if it has a job. It is sent only with `links`. */
   readonly job?: JobReport;
   /** The time since the node last blocked, if it has a long timeout. It is sent and skipped like `job`. */
   readonly sinceBlockMs?: number;

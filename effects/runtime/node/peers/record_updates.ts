@@ -2,15 +2,19 @@
 // members have declared in their handshakes.
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
+import { isConfChange } from "../../../../core/entry.ts";
+import type { Log } from "../../../../core/log.ts";
 import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
 import { randomName } from "../../../base/random/random.ts";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { managedOf } from "../../../machine/managed.ts";
+import { tableLimitsOf } from "../../session/sessions.ts";
 import {
+  BASE_VERSION,
   isRedeclared,
   memberChange,
-  MIN_PEER_VERSION,
   planUpdate,
-  SUPPORTED_VERSION,
+  type RecordUpdate,
+  supports,
 } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { ClusterGuard } from "./admission.ts";
@@ -24,12 +28,12 @@ interface RecordUpdatesParts extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly commands: StateReader;
   readonly machine: object;
+  /** The version to which this node raises the cluster, once every member supports it. */
+  readonly maxVersion: number;
 }
 
 export class RecordUpdates {
   readonly #parts: RecordUpdatesParts;
-  /** The version to which this node raises the cluster, once every member supports it. */
-  readonly #maxVersion: number;
   /** The `appVersion` of a machine with versions rises only with a switch (`releases/releases.ts`). */
   readonly #hasVersions: boolean;
   #versionHolds: readonly VersionHold[] = [];
@@ -37,9 +41,7 @@ export class RecordUpdates {
 
   constructor(parts: RecordUpdatesParts) {
     this.#parts = parts;
-    // Other clusters need nothing newer, and the workers of a job must be able to share a directory with those of 0.15.0.
-    this.#maxVersion = adapterHooksOf(parts.machine) === undefined ? MIN_PEER_VERSION : SUPPORTED_VERSION;
-    this.#hasVersions = adapterHooksOf(parts.machine)?.versions !== undefined;
+    this.#hasVersions = (managedOf(parts.machine)?.versions ?? null) !== null;
   }
 
   /**
@@ -69,7 +71,7 @@ export class RecordUpdates {
     if (node.own.pendingConfIndex > node.applied) return;
     const { origin } = cluster.local.metadata.lineage;
     const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
-    const maxVersion = Math.min(this.#maxVersion, ...heldVersions(this.#versionHolds, clock.now()));
+    const maxVersion = Math.min(this.#parts.maxVersion, ...heldVersions(this.#versionHolds, clock.now()));
     const members = cluster.seenMembers().map((member) => ({
       ...member,
       version: Math.min(member.version, maxVersion),
@@ -77,19 +79,38 @@ export class RecordUpdates {
     const { appVersion } = system.cluster;
     const isUnreadable = members.every((one) => one.appVersion > appVersion) && commands.canReadState?.() === false;
     const heldAppVersions = isUnreadable || this.#hasVersions ? [appVersion] : this.joiningAppVersions;
-    const update = planUpdate(system.cluster, members, newLineage, heldAppVersions);
-    if (update === null) return;
+    const planned = planUpdate(system.cluster, members, newLineage, heldAppVersions);
+    const update = { ...planned, ...this.#rulesAt(planned?.version ?? system.cluster.version) };
+    if (Object.keys(update).length === 0) return;
     cluster.local.require(update.version ?? system.cluster.version, update.appVersion);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);
+  }
+
+  /** The fields that decide how entries are applied, as far as `version` has them and the record lacks them. */
+  #rulesAt(version: number): RecordUpdate {
+    const { engine, settings, system: { cluster } } = this.#parts;
+    const sessionLimits = tableLimitsOf(settings.sessions);
+    const isRecorded = JSON.stringify(sessionLimits) === JSON.stringify(cluster.sessionLimits);
+    const isFounding = cluster.version === BASE_VERSION && hasNoCommands(engine.node.log);
+    return {
+      ...supports(version, "sessionLimits") && !isRecorded && { sessionLimits },
+      ...supports(version, "exactInitial") && isFounding && { hasExactInitial: true },
+    };
   }
 
   /** Whether no peer could make an update due. A version never rises above that of the leader, if it is a member. */
   #isRecordComplete(): boolean {
     const { engine: { node: { configuration: { members }, id } }, settings, system: { cluster } } = this.#parts;
-    return cluster.version >= this.#maxVersion && cluster.appVersion >= settings.appVersion &&
-      cluster.lineage.id !== null && members.includes(id) &&
+    return cluster.version >= this.#parts.maxVersion && cluster.appVersion >= settings.appVersion &&
+      Object.keys(this.#rulesAt(cluster.version)).length === 0 && cluster.lineage.id !== null && members.includes(id) &&
       members.every((member) =>
         cluster.incarnations.has(member) && !isRedeclared(cluster, member, this.#parts.cluster.expectOf(member))
       );
   }
+}
+
+/** The first release kept no record, so a log without one may still have commands. Entry 1 is empty, and is discarded early. */
+function hasNoCommands(log: Log): boolean {
+  return log.snapshot.index <= 1 &&
+    log.slice(log.first, log.lastIndex).every((entry) => isConfChange(entry) || entry.data.length === 0);
 }

@@ -27,9 +27,8 @@ export function describeRefusal(refusal: Refusal, ownId: NodeId): string {
 
 export function describeGap({ actual, kind, required }: VersionGap): string {
   if (kind === "cluster" && actual < MIN_PEER_VERSION) {
-    return `supports cluster version ${actual}, but this release requires ${MIN_PEER_VERSION}. Upgrade every node to ` +
-      `0.15.0 first, and wait until \`clusterVersion\` is ${MIN_PEER_VERSION}. A custom transport must pass on ` +
-      "`minor` and `profile`";
+    return `runs a release before 0.16.0, with cluster version ${actual}. Upgrade every node to 0.16.0 first. ` +
+      "A custom transport must pass on `profile`";
   }
   return `supports ${kind} version ${actual}, but the cluster requires ${required}. Upgrade the node`;
 }

@@ -17,7 +17,7 @@ import {
 } from "../../../../core/releases/rollout.ts";
 import { advance, afterTrial, holdsCommands, IDLE, type Switching } from "../../../../core/releases/switching.ts";
 import { reasonOf } from "../../../base/problem.ts";
-import type { MachineVersions } from "../../../machine/adapter_hooks.ts";
+import type { MachineVersions } from "../../../machine/managed.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import type { MachineStatus } from "../contract/raft_node.ts";
 import type { ClusterGuard } from "../peers/admission.ts";

@@ -1,7 +1,7 @@
 // Refuses to start a program whose machine lacks a version that the node's data needs.
 import * as O from "fp-ts/lib/Option.js";
 import { newestOf } from "../../../../core/releases/rollout.ts";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { managedOf } from "../../../machine/managed.ts";
 import { describeMissingVersion } from "../../../machine/versions/chain.ts";
 import type { Found } from "../../storage/storage.ts";
 import { commandIn } from "../requests/change_history.ts";
@@ -22,9 +22,9 @@ export function whyVersionsAreRefused(
   machine: object,
   { applied, appVersion, found, record }: RecoveredData,
 ): string | null {
-  const hooks = adapterHooksOf(machine);
-  if (hooks === undefined) return null;
-  const versions = hooks.versions?.all ?? [0];
+  const managed = managedOf(machine);
+  if (managed === null) return null;
+  const versions = managed.versions?.all ?? [0];
   const { hardState, log } = found;
   const commit = Math.min(O.toNullable(hardState)?.commit ?? 0, log.last.index);
   let inForce = record.machineVersion ?? 0;
@@ -39,7 +39,7 @@ export function whyVersionsAreRefused(
   const missing = [...needed].find((version) => !versions.includes(version));
   if (missing !== undefined) return describeMissingVersion(missing, versions);
   const newest = newestOf({ versions });
-  if (hooks.versions === undefined || inForce === newest || appVersion < newest) return null;
+  if (managed.versions === null || inForce === newest || appVersion < newest) return null;
   // The node may have applied entries whose commit it has not stored. If corruption has taken the entry that raised
   // `appVersion`, nothing shows that it was not a switch, and the node must start in order to repair its log.
   let raise: RecordUpdate = record;

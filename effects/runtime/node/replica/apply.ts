@@ -15,7 +15,7 @@ import type { OpenStorage } from "../../storage/storage.ts";
 import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
 import { type MachineSwitch, recordUpdateIn } from "../state/cluster_record.ts";
 import type { Engine } from "../state/engine.ts";
-import { adapterHooksOf, type MachineVersions, versionsFor } from "../../../machine/adapter_hooks.ts";
+import { beginAt, type MachineVersions, managedOf, versionsFor } from "../../../machine/managed.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { Meters } from "../contract/settings.ts";
 import { type Codec, StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
@@ -109,7 +109,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** `index` is the state machine's applied index. */
   constructor(parts: ApplierParts<Command, Reply, Query, Answer>, index: number) {
     this.#parts = parts;
-    this.#codec = codecInForce(parts.machine.codec, adapterHooksOf(parts.machine)?.versions);
+    this.#codec = codecInForce(parts.machine.codec, managedOf(parts.machine)?.versions ?? null);
     this.#gate = new QueryGate(parts.clock);
     this.#slice = new TimeSlice(parts.clock);
     this.#index = this.dequeued = index;
@@ -366,7 +366,7 @@ export class Applier<Command, Reply, Query, Answer> {
       return null;
     }
     const failed = (error: unknown): never => {
-      throw batch.failure(error, adapterHooksOf(machine) && FIX_APPLY);
+      throw batch.failure(error, managedOf(machine) === null ? undefined : FIX_APPLY);
     };
     let replies: readonly Reply[] | Promise<readonly Reply[]>;
     try {
@@ -418,6 +418,7 @@ export class Applier<Command, Reply, Query, Answer> {
     const update = recordUpdateIn(change.context);
     const before = system.cluster.machineVersion ?? 0;
     system.setMembers(configuration, update);
+    if (update.hasExactInitial) beginAt(machine, system.cluster);
     const done = (): void => {
       system.forgetChanges();
       this.#advance(entry.index);
@@ -502,9 +503,9 @@ export class Applier<Command, Reply, Query, Answer> {
 /** Each entry is decoded by the version that is in force at its index. */
 function codecInForce<Command, Reply>(
   codec: StateMachine<Command, Reply>["codec"],
-  versions: MachineVersions | undefined,
+  versions: MachineVersions | null,
 ): StateMachine<Command, Reply>["codec"] {
-  if (versions === undefined) return codec;
+  if (versions === null) return codec;
   const decode: Codec<Command>["decode"] = (data) => (versions.codec() as Codec<Command>).decode(data);
   return { reply: codec.reply, command: { encode: codec.command.encode, decode } };
 }

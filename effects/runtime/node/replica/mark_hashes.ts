@@ -1,7 +1,7 @@
 // Which marks a node's state machine has, and how their hashes are computed.
 import { crc32 } from "node:zlib";
 import { type MarkKind, type MarkKinds, markKinds } from "../../../../core/marks/mark.ts";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { managedOf } from "../../../machine/managed.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 
 export type MarkedMachine = Pick<StateMachine<never, never>, "digest" | "durability" | "snapshot">;
@@ -16,7 +16,7 @@ export const HAS_FIXED_RULES: unique symbol = Symbol("raftfold.hasFixedRules");
 export function markKindsOf(machine: MarkedMachine): MarkKinds | null {
   if (machine.durability !== undefined || hasFixedRules(machine)) return null;
   return markKinds({
-    state: adapterHooksOf(machine)?.marking?.state ?? "hidden",
+    state: managedOf(machine)?.marking?.state ?? "hidden",
     hasDigest: machine.digest !== undefined,
   });
 }
@@ -27,7 +27,7 @@ export function hasFixedRules(machine: object): boolean {
 
 /** Captures the state before its first `await`. Resolves with null if the state cannot be hashed. */
 export async function hashMachine(machine: MarkedMachine, kind: MarkKind, index: number): Promise<string | null> {
-  const marking = adapterHooksOf(machine)?.marking;
+  const marking = managedOf(machine)?.marking;
   if (kind !== "digest" && kind !== "digested") return await marking?.hash(kind, index) ?? null;
   const digest = async (): Promise<string> => String(await machine.digest?.());
   if (kind === "digest") return await digest();

@@ -9,12 +9,15 @@ import { reasonOf } from "../../../base/problem.ts";
 import { comparableReply } from "../../../machine/marks/comparable_reply.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
-import { MIN_PEER_VERSION, supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import { replyDigest } from "./digest.ts";
 import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
+
+/** Peers compare digests only if they name the same number. Raise it if RaftKV or a store hashes in another way. */
+const SCHEME_VERSION = 8;
 
 const MAX_DIGESTS = 32;
 const MAX_REPLY_SAMPLES_PER_SECOND = 4;
@@ -59,7 +62,7 @@ export class ReplicaCheck {
   get #scheme(): string {
     const { cluster, machine, settings } = this.#parts;
     const { appVersion } = settings.appVersion === TIE_BREAKER_APP_VERSION ? cluster.local.metadata : settings;
-    return `${machine.digest === undefined ? "replies" : "state"} ${MIN_PEER_VERSION}/${appVersion}`;
+    return `${machine.digest === undefined ? "replies" : "state"} ${SCHEME_VERSION}/${appVersion}`;
   }
 
   /** The response to a peer's `Digests` request. */

@@ -9,7 +9,7 @@ import { isStamped, readStamp } from "../../session/stamp.ts";
 import { switchIn } from "../state/switch_entries.ts";
 import type { ApplyBatch } from "../replica/apply_batch.ts";
 import type { Engine } from "../state/engine.ts";
-import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import type { WatchEvent } from "../contract/raft_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 
@@ -34,7 +34,7 @@ export class ChangeHistory<Command, Reply> {
   readonly #engine: Pick<Engine, "node">;
   readonly #machine: WatchedMachine<Command, Reply>;
   /** Set under `stateMachineOf`, where an event shares no object with a caller, the state or another event. */
-  readonly #copy: AdapterHooks["copy"] | undefined;
+  readonly #copy: ManagedMachine["copy"] | undefined;
   /** The history is complete after this index. */
   #begin: number;
   #last: number;
@@ -56,7 +56,7 @@ export class ChangeHistory<Command, Reply> {
   ) {
     this.#engine = engine;
     this.#machine = machine;
-    this.#copy = adapterHooksOf(machine)?.copy;
+    this.#copy = managedOf(machine)?.copy;
     this.#begin = this.#last = index;
     this.#times = [{ index, time }];
     // Extend the history back over no-op entries, so that a restart does not report a gap for them.

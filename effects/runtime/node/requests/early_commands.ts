@@ -1,22 +1,16 @@
-// Holds a command back until the node knows whether it may propose it. Later commands wait too, so that they stay behind it.
-//
-// A new node does not know its cluster's version. A member of 0.15.0 would stop at a command with a `Map`, whereas a newer
-// cluster must keep that `Map`. Likewise, a command that only the machine's newest version knows waits for a switch that is
-// due, or that this node has yet to apply.
+// Holds back a command that only the machine's newest version knows, while a switch is due or this node has yet to apply one.
+// Later commands wait too, so that they stay behind it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
-import type { StateMachine } from "../../../machine/state_machine.ts";
+import type { ManagedMachine } from "../../../machine/managed.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { Reads } from "./reads.ts";
 import type { Requests } from "./requests.ts";
 import type { WriteQueue } from "./write_queue.ts";
 
 interface EarlyParts<Command, Reply> extends NodeContext {
-  readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
-  readonly cluster: Pick<ClusterGuard, "mayPropose">;
+  readonly managed: ManagedMachine | null;
   readonly queue: Pick<WriteQueue<Command, Reply>, "addCommand">;
   readonly reads: () => Pick<Reads, "ready">;
   readonly releases: { readonly isSwitchDue: boolean } | undefined;
@@ -34,18 +28,16 @@ interface EarlyCommand<Command, Reply> {
 
 export class EarlyCommands<Command, Reply> {
   readonly #parts: EarlyParts<Command, Reply>;
-  readonly #adapter: AdapterHooks | undefined;
   #held: EarlyCommand<Command, Reply>[] = [];
 
   constructor(parts: EarlyParts<Command, Reply>) {
     this.#parts = parts;
-    this.#adapter = adapterHooksOf(parts.machine);
     parts.signal.addEventListener("abort", () => this.review(), { once: true });
   }
 
-  /** Queues a command, now or once the version is known. */
+  /** Queues a command, now or after the switch. */
   propose(command: Command, options: RequestOptions): Promise<Either<ProposeError, Reply>> {
-    const { clock, queue, requests, settings: { maxWaiting } } = this.#parts;
+    const { clock, managed, queue, requests, settings: { maxWaiting } } = this.#parts;
     if (!this.#mustWait(command)) return queue.addCommand(command, options, requests.reply);
     if (this.#held.length >= maxWaiting) {
       return Promise.resolve(
@@ -54,16 +46,16 @@ export class EarlyCommands<Command, Reply> {
     }
     const deadline = deadlineOf(clock, options, requests.timeoutMs);
     return new Promise((resolve) => {
-      const held = { command: this.#adapter?.copy(command) ?? command, options, deadline, isCurrent: false, resolve };
+      const held = { command: managed?.copy(command) ?? command, options, deadline, isCurrent: false, resolve };
       this.#held.push(held);
       if (this.#isTooNew(command)) void this.#catchUp(held);
     });
   }
 
-  /** Call at each tick, and when the version of the cluster or of the machine may have changed. */
+  /** Call at each tick, and when the version of the machine may have changed. */
   review(): void {
     if (this.#held.length === 0) return;
-    const { clock, cluster, queue, releases, requests, signal } = this.#parts;
+    const { clock, queue, releases, requests, signal } = this.#parts;
     for (const held of this.#held.splice(0)) {
       const { command, deadline, isCurrent, options, resolve } = held;
       const timeoutMs = deadline - clock.now();
@@ -72,7 +64,7 @@ export class EarlyCommands<Command, Reply> {
       if (signal.aborted || options.signal?.aborted) resolve(E.left(requests.rejected("Aborted")));
       else if (timeoutMs <= 0 && isCurrent && this.#isTooNew(command)) submit();
       else if (timeoutMs <= 0) resolve(E.left(requests.rejected("NoLeader")));
-      else if (this.#held.length > 0 || !cluster.mayPropose) this.#held.push(held);
+      else if (this.#held.length > 0) this.#held.push(held);
       else if (this.#isTooNew(command) && (!isCurrent || releases?.isSwitchDue)) this.#held.push(held);
       else submit();
     }
@@ -85,13 +77,10 @@ export class EarlyCommands<Command, Reply> {
   }
 
   #mustWait(command: Command): boolean {
-    const { cluster, signal } = this.#parts;
-    if (this.#held.length > 0) return true;
-    if (this.#adapter === undefined || signal.aborted) return false;
-    return (!cluster.mayPropose && this.#adapter.dependsOnFormat(command)) || this.#isTooNew(command);
+    return this.#held.length > 0 || (!this.#parts.signal.aborted && this.#isTooNew(command));
   }
 
   #isTooNew(command: Command): boolean {
-    return this.#adapter?.versions?.isTooNew(command) ?? false;
+    return this.#parts.managed?.versions?.isTooNew(command) ?? false;
   }
 }

@@ -107,17 +107,6 @@ export class Reads {
     return O.isNone(response) ? E.left("NoLeader") : response.value;
   }
 
-  /** Checks for expired state on behalf of a follower of 0.15.0 that still replays its log, and resolves with the index that it must apply. */
-  async forOlderFollower(point: ReadPoint): Promise<Either<WhyRejected, number>> {
-    if (point.time === 0) return E.right(point.index);
-    const { applier, identity, settings } = this.#parts;
-    const waiter = new Waiter<void, number>(this.#clock.now() + settings.electionMs, () => E.right(applier.index));
-    this.#batches.add({ waiters: [waiter], leader: identity.id, ...point });
-    this.#serveUpTo(applier.index);
-    const result = await waiter.answered;
-    return E.isLeft(result) ? E.left("NoLeader") : result;
-  }
-
   /** Call between apply batches. */
   applied(index: number): void {
     this.#serveUpTo(index);

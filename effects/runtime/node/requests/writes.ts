@@ -37,7 +37,10 @@ import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
-import { type AdapterHooks, adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../../machine/values/format.ts";
+import { supports } from "../state/cluster_record.ts";
+import { commandIn } from "./change_history.ts";
 import { switchesIn } from "../state/switch_entries.ts";
 import type { Requests } from "./requests.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
@@ -87,7 +90,7 @@ export class Writes<Command, Reply> {
   readonly #parts: WritesParts<Command, Reply>;
   readonly #appended: AppendedProposals<Reply>;
   readonly #window: BatchWindow;
-  readonly #adapter: AdapterHooks | undefined;
+  readonly #managed: ManagedMachine | null;
   /** Makes an entry's data unique in the log. */
   readonly #tag: (data: Bytes) => Bytes;
 
@@ -102,7 +105,7 @@ export class Writes<Command, Reply> {
 
   constructor(parts: WritesParts<Command, Reply>) {
     this.#parts = parts;
-    this.#adapter = adapterHooksOf(parts.machine);
+    this.#managed = managedOf(parts.machine);
     this.#tag = entryTagger(parts.identity.id, parts.rpc.run);
     this.#window = new BatchWindow(parts.engine, parts.clock);
     this.#appended = new AppendedProposals((replaced) => {
@@ -123,9 +126,9 @@ export class Writes<Command, Reply> {
     // The sender has its own directory, so it can take over. Its clients only have to wait.
     if (this.#parts.disk.directory.refusesWrites()) return Promise.resolve(E.left("TransferInProgress"));
     // A machine with versions checks them when it appends them, because the version may change until then.
-    const entries = this.#adapter?.versions === undefined
-      ? forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry))
-      : forwarded;
+    const entries = this.#managed?.versions
+      ? forwarded
+      : forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
     this.#parts.engine.wake();
     return new Promise((report) => this.#received.push({ entries, term, report }));
   }
@@ -235,7 +238,7 @@ export class Writes<Command, Reply> {
    */
   #awaitsSwitch(): boolean {
     const { engine: { node }, releases } = this.#parts;
-    if (this.#adapter === undefined || node.role !== "leader") return false;
+    if (this.#managed === null || node.role !== "leader") return false;
     if (releases?.holdsCommands()) return true;
     const { pendingConfIndex } = node.own;
     return pendingConfIndex > node.applied && switchesIn(node.log, node.applied + 1, pendingConfIndex).length > 0;
@@ -243,8 +246,8 @@ export class Writes<Command, Reply> {
 
   /** Replaces each forwarded command that the version in force cannot decode, because it would stop every node. */
   #readable({ entries, ...rest }: Submission): Submission {
-    const versions = this.#adapter?.versions;
-    if (versions === undefined) return { entries, ...rest };
+    const versions = this.#managed?.versions ?? null;
+    if (versions === null) return { entries, ...rest };
     const inForce = { encode: () => NO_BYTES, decode: (data: Bytes) => versions.codec().decode(data) };
     return { entries: entries.map((entry) => emptyIfUndecodable(inForce, entry)), ...rest };
   }
@@ -274,7 +277,18 @@ export class Writes<Command, Reply> {
       leaderHasRoom: disk.peerHasRoom(leader, waits.map(({ pending }) => pending.proposal)),
     });
     if (outcome === "giveWay") queue.giveWay();
-    return outcome === "wait" ? [] : queue.take(node.term, maxBytes);
+    return outcome === "wait" ? [] : this.#withoutUnreadable(queue.take(node.term, maxBytes));
+  }
+
+  /** Rejects the commands that would stop a member of 0.16.0. A new node learns only now whether there may be one. */
+  #withoutUnreadable(batch: Batch<Reply>): Batch<Reply> {
+    const { cluster, requests } = this.#parts;
+    if (supports(cluster.local.loggedVersion, "arrayFields")) return batch;
+    return batch.filter(({ proposal, waiter }) => {
+      const isReadable = isConfChange(proposal) || !hasArrayFields(commandIn(proposal.data) ?? NO_BYTES);
+      if (!isReadable) waiter.reject(requests.rejected("InvalidRequest", FIELDS_NEED_UPGRADE));
+      return isReadable;
+    });
   }
 
   #appendTogether(submissions: readonly Submission[], own: Batch<Reply>, currentTerm: number): void {

@@ -21,6 +21,7 @@ import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
 import type { Switch } from "../../../../core/releases/rollout.ts";
 import { isInstance } from "../../../base/realm.ts";
+import type { TableLimits } from "../../session/sessions.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { readAddresses, writeAddresses } from "../../../wire/configuration.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
@@ -33,12 +34,15 @@ import { Writer } from "../../../wire/writer.ts";
 /** The original log format. */
 export const BASE_VERSION = 1;
 
-/** The oldest cluster version whose nodes this release works with. It writes nothing in the formats of earlier ones. */
-export const MIN_PEER_VERSION = 8;
+/** Every release that this one works with supports this cluster version. It is that of 0.16.0. */
+export const MIN_PEER_VERSION = 9;
+
+/** A leader of 0.16.0 raises its cluster at least to this version. No command is proposed before that. */
+export const MIN_LOGGED_VERSION = 8;
 
 /**
  * The cluster version that introduced each feature. Anything new in the log or between peers needs a row here, and its
- * tests in tests/compat/features. The rows up to `MIN_PEER_VERSION` decide only what stored entries mean, because a replay
+ * tests in tests/compat/features. The rows up to `MIN_LOGGED_VERSION` decide only what stored entries mean, because a replay
  * passes through the earlier versions.
  */
 export const FEATURE_VERSIONS = {
@@ -50,10 +54,14 @@ export const FEATURE_VERSIONS = {
   ephemeralMembers: 7,
   /** Voters that await their next promotion after a joint change. */
   presence: 8,
-  /** The exact encoding of the values of `stateMachineOf`. Only a cluster of such a machine rises to this version. */
-  exactValues: 9,
   /** The version of a machine of `defineMachine` in the cluster record. */
   machineVersions: 9,
+  /** The named fields of an array in the commands and snapshots of the default codec. */
+  arrayFields: 10,
+  /** The exact copy of a machine's `initial` in a new cluster. */
+  exactInitial: 10,
+  /** The limits of the session table in the cluster record. */
+  sessionLimits: 10,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
@@ -84,6 +92,10 @@ export interface ClusterRecord {
   readonly appVersion: number;
   /** The version of a machine of `defineMachine` that applies the next command, once there is one. */
   readonly machineVersion?: number;
+  /** Set if the cluster has begun with an exact copy of its machine's `initial`. Only its first update may set this. */
+  readonly hasExactInitial?: boolean;
+  /** The limits of the session table. Until a leader has recorded its own, each node uses its option `sessions`. */
+  readonly sessionLimits?: TableLimits;
   /** The peer address of each member. */
   readonly addresses: ReadonlyMap<NodeId, Address>;
   /** The data directory of each member that a leader has seen. */
@@ -148,6 +160,7 @@ export function updateRecord(
   const ephemeral = new Map([...merge(wasEphemeral, update.ephemeral)].filter(([, expect]) => expect > 0));
   const removedUpTo = Math.max(record.removedUpTo ?? 0, ...[...wasEphemeral.keys()].filter((id) => !members.has(id)));
   const machineVersion = Math.max(record.machineVersion ?? 0, update.machineSwitch?.to ?? 0);
+  const { hasExactInitial = record.hasExactInitial, sessionLimits = record.sessionLimits } = update;
   return {
     lineage: isFixed ? record.lineage : lineage,
     version,
@@ -162,6 +175,8 @@ export function updateRecord(
     ...machineVersion > 0 && { machineVersion },
     ...ephemeral.size > 0 && { ephemeral },
     ...removedUpTo > 0 && { removedUpTo },
+    ...hasExactInitial && { hasExactInitial },
+    ...sessionLimits !== undefined && { sessionLimits },
   };
 }
 
@@ -276,6 +291,8 @@ const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
   removed: NODE_SET,
   ephemeral: byNode(NATURAL),
   removedUpTo: NATURAL,
+  hasExactInitial: t.boolean,
+  sessionLimits: t.type({ entries: NATURAL, sessions: NATURAL, max: NATURAL }),
 });
 
 /** Parses and validates JSON; undefined if it is malformed. Unknown fields are allowed, for later versions. */

@@ -26,6 +26,7 @@ import {
   EMPTY_RECORD,
   legacyStartCount,
   LINEAGE,
+  MIN_PEER_VERSION,
   NATURAL,
   parseJson,
   readLegacyMetadata,
@@ -259,17 +260,22 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
     startTokens: t.readonlyArray(t.string),
     refusedToken: t.union([t.string, t.null]),
     recipientRemoved: t.boolean,
+    foundedAt: t.number,
+    term: NATURAL,
+    cluster: t.string,
   }),
-  t.partial({ foundedAt: t.number, term: NATURAL, cluster: t.string, ephemeralExpect: NATURAL }),
+  t.partial({ ephemeralExpect: NATURAL }),
   t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasMarks: t.boolean }),
   t.partial({ machine: t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }) }),
 ]);
 
 /** Decodes a peer's profile. Returns undefined if it is malformed. */
 export function decodePeer({ profile: json, ...peer }: PeerIdentity): Peer | undefined {
-  if (json === undefined) return { ...peer, version: BASE_VERSION, starts: 0 }; // admission refuses it as outdated
-  const profile = parseJson(PROFILE, json);
-  return profile && { ...peer, profile, version: profile.version, starts: profile.starts };
+  const profile = json === undefined ? undefined : parseJson(PROFILE, json);
+  if (profile !== undefined) return { ...peer, profile, version: profile.version, starts: profile.starts };
+  // The profile of an old release lacks fields. Admission refuses such a peer as outdated, and says what to do.
+  const version = json === undefined ? BASE_VERSION : parseJson(t.type({ version: NATURAL }), json)?.version;
+  return version !== undefined && version < MIN_PEER_VERSION ? { ...peer, version, starts: 0 } : undefined;
 }
 
 // ---- Identity ----

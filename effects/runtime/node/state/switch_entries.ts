@@ -1,8 +1,9 @@
-// The log entries that switch the version of a machine. Each is a configuration change that updates the cluster record.
+// Finds updates of the cluster record in a log, such as those that switch the version of a machine.
 import * as E from "fp-ts/lib/Either.js";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
+import type { TableLimits } from "../../session/sessions.ts";
 import { type MachineSwitch, type RecordUpdate, recordUpdateIn } from "./cluster_record.ts";
 
 export function switchIn(entry: Entry): MachineSwitch | undefined {
@@ -23,4 +24,17 @@ export function switchesIn(log: Log, first: number, last: number): readonly Mach
     if (found !== undefined) switches.push(found);
   }
   return switches;
+}
+
+/**
+ * The first session limits that the log has recorded. An upgraded cluster has applied its earlier entries with these, so a
+ * replay must do so too, even if the node's option has changed since.
+ */
+export function firstSessionLimitsIn(log: Log): TableLimits | undefined {
+  for (let index = log.first; index <= log.last.index; index++) {
+    const entry = log.at(index);
+    const limits = isConfChange(entry) ? updateIn(entry).sessionLimits : undefined;
+    if (limits !== undefined) return limits;
+  }
+  return undefined;
 }

@@ -3,7 +3,7 @@
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { adapterHooksOf, versionsFor } from "../../../machine/adapter_hooks.ts";
+import { beginAt } from "../../../machine/managed.ts";
 import { LogTime } from "../../session/log_time.ts";
 import { type SessionLimits, Sessions } from "../../session/sessions.ts";
 import type { SystemRecord } from "../../../machine/system_record.ts";
@@ -47,7 +47,7 @@ export class SystemState {
       [voters, votersOutgoing, learners].map((ids) => ids.toSorted()).join(" ");
     this.changedMembership = parts(configuration) !== parts(this.configuration) || (update.addresses?.size ?? 0) > 0;
     this.configuration = configuration;
-    this.cluster = updateRecord(this.cluster, configuration, update);
+    this.#setRecord(updateRecord(this.cluster, configuration, update));
     this.#membersChanged = true;
   }
 
@@ -85,8 +85,13 @@ export class SystemState {
     const reader = new Reader(members.value);
     this.configuration = readConfiguration(reader);
     const addresses = readAddresses(reader);
-    this.cluster = { ...EMPTY_RECORD, ...reader.rest > 0 ? readUpdate(reader) : {}, addresses };
+    this.#setRecord({ ...EMPTY_RECORD, ...reader.rest > 0 ? readUpdate(reader) : {}, addresses });
     this.#membersChanged = false;
+  }
+
+  #setRecord(record: ClusterRecord): void {
+    this.cluster = record;
+    this.sessions.limits = record.sessionLimits ?? this.sessions.limits;
   }
 
   #members(): SystemRecord {
@@ -193,10 +198,7 @@ export async function restoreMachine<Command, Reply, Query, Answer>(
 ): Promise<void> {
   const chunks = file.chunks()[Symbol.asyncIterator]();
   const records = await readRecords(chunks);
-  const { machineVersion = 0 } = recordIn(records);
-  if (machineVersion > 0 || adapterHooksOf(machine)?.versions !== undefined) {
-    versionsFor(machine, machineVersion).reset(machineVersion);
-  }
+  beginAt(machine, recordIn(records));
   await machine.restore({ [Symbol.asyncIterator]: () => chunks }, {
     index: file.snapshot.index,
     records,

@@ -1,7 +1,7 @@
 // Applies all commands to a single reference state machine, which must give the same replies and query results as the
 // cluster.
 import { groupBy } from "../../../base/group_by.ts";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { beginAt, managedOf } from "../../../machine/managed.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import { describeOperation } from "./order.ts";
@@ -23,8 +23,8 @@ export async function checkAgainstReference<C, R, Q, A>(
 ): Promise<void> {
   const reads = groupBy(completedReads(operations), ({ seen }) => seen.from);
   const times = groupBy(passed, ({ count }) => count);
-  const versions = adapterHooksOf(machine)?.versions;
-  versions?.reset(0);
+  const versions = managedOf(machine)?.versions;
+  beginAt(machine, { hasExactInitial: true });
   let waiting: readonly CompletedRead<Q, A>[] = [];
   for (let count = 0; count <= commands.length; count++) {
     if (count > 0) await applyAndCompare(machine, commands[count - 1], count, report);

@@ -4,7 +4,7 @@
 // inspecting the node.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { ADAPTER_HOOKS, adapterHooksOf, type MachineVersions } from "../../../machine/adapter_hooks.ts";
+import { MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { HAS_FIXED_RULES, hasFixedRules } from "../../../runtime/node/replica/mark_hashes.ts";
@@ -13,6 +13,7 @@ import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { tagCommand, untagCommand } from "./tagged_command.ts";
 import { tryClone } from "./values.ts";
 import { Sequence } from "./sequence.ts";
+import { overriding } from "../overriding.ts";
 
 /** A read in flight, with the state machine's answer once there is one. */
 export interface PendingRead<Query, Answer> {
@@ -128,11 +129,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       time: null,
     };
     this.#newest.set(id, watched);
-    const hooks = adapterHooksOf(machine);
-    // A node that holds a command back copies it, which would lose its operation number.
-    const copy = <A>(value: A): A =>
-      [...this.#proposed].some(({ command }) => Object.is(command, value)) ? value : hooks?.copy(value) ?? value;
-    const versions = hooks?.versions && this.#watchVersions(id, watched, hooks.versions);
+    const managed = managedOf(machine);
     return {
       codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
       apply: (batch) => this.#paused?.then(() => this.#apply(id, watched, batch)) ?? this.#apply(id, watched, batch),
@@ -146,11 +143,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
       ...hasFixedRules(machine) && { [HAS_FIXED_RULES]: true },
-      // No simulated member is old.
-      ...{
-        [ADAPTER_HOOKS]: hooks &&
-          { ...hooks, snapshotMethods: undefined, dependsOnFormat: () => false, copy, versions },
-      },
+      [MANAGED]: managed === null ? undefined : this.#watchManaged(id, watched, managed),
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
         this.#bestDeadline(watched, due);
@@ -159,22 +152,27 @@ export class Replicas<Command, Reply, Query, Answer> {
     };
   }
 
-  #watchVersions(id: NodeId, watched: { readonly done: number }, versions: MachineVersions): MachineVersions {
-    return {
-      all: versions.all,
-      get inForce() {
-        return versions.inForce;
-      },
-      reset: (version) => versions.reset(version),
-      switchTo: (change) => {
-        this.sequence.switched(id, watched.done, change);
-        return versions.switchTo(change);
-      },
-      trySwitch: (to, time) => versions.trySwitch(to, time),
-      codec: () => this.#numbered(id, versions.codec() as Codec<Command>),
-      isTooNew: (command) => versions.isTooNew(command),
-      pretendToBe: (version) => versions.pretendToBe(version),
-    };
+  #watchManaged(
+    id: NodeId,
+    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
+    managed: ManagedMachine,
+  ): ManagedMachine {
+    const { versions } = managed;
+    const isProposed = (value: unknown): boolean =>
+      [...this.#proposed].some(({ command }) => Object.is(command, value));
+    return overriding(managed, {
+      // The machine must see the program's wrapper, and not those of the simulator.
+      whyUnusable: () => managed.whyUnusable(watched.machine),
+      // A node that holds a command back copies it, which would lose its operation number.
+      copy: (value) => isProposed(value) ? value : managed.copy(value),
+      versions: versions && overriding(versions, {
+        switchTo: (change) => {
+          this.sequence.switched(id, watched.done, change);
+          return versions.switchTo(change);
+        },
+        codec: () => this.#numbered(id, versions.codec() as Codec<Command>),
+      }),
+    });
   }
 
   /**

@@ -2,6 +2,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import { type Codec, StateCorruption, type StateMachine } from "../../../machine/state_machine.ts";
+import { overriding } from "../overriding.ts";
 
 /** Blocks or delays the completion of one component's operations. */
 class Hang {
@@ -127,14 +128,7 @@ export function faultyMachine<C, R, Q, A>(
       return hasDiverged ? Promise.resolve(digest).then((digest) => `${digest} diverged`) : digest;
     }),
   };
-  // A proxy also forwards optional hooks and the members of class instances. Its target is a copy, in case `machine` is frozen.
-  return new Proxy({ ...machine }, {
-    get(_, name) {
-      if (Object.hasOwn(overrides, name)) return Reflect.get(overrides, name);
-      const member: unknown = Reflect.get(machine, name);
-      return typeof member === "function" ? member.bind(machine) : member;
-    },
-  });
+  return overriding(machine, overrides);
 }
 
 /** Puts `paddingBytes` zeros and a 1 in front of each command. */

@@ -4,7 +4,7 @@ import type { Log } from "../../../../core/log.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { LogFields } from "../../../base/logging/logger.ts";
-import { adapterHooksOf } from "../../../machine/adapter_hooks.ts";
+import { managedOf } from "../../../machine/managed.ts";
 import { TOO_LATE } from "../../../machine/versions/chain.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
@@ -26,6 +26,7 @@ import { addressOf, type HostEnvironment } from "./environment.ts";
 import type { Gate } from "./gate.ts";
 import { Machine } from "./machine.ts";
 import { boundSnapshots } from "./snapshot_bound.ts";
+import { asOfRelease } from "./earlier_release.ts";
 
 /** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
@@ -120,11 +121,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     if (this.incarnation === 1 && this.rate !== 1) this.observer.fault("clockDrift");
     const random = this.#environment.chance(`${this.#name} start ${this.incarnation}`);
     this.#bare ??= app.machine({ clock: process.settings.clock, random });
-    const versions = adapterHooksOf(this.#bare)?.versions;
+    const versions = managedOf(this.#bare)?.versions;
     this.versions = versions?.all ?? [];
     this.release = Math.max(this.release, this.versions[0] ?? 0);
-    versions?.pretendToBe(this.release);
-    this.machine = wrap(id, this.#bare);
+    this.machine = wrap(id, asOfRelease(this.#bare, this.release));
     const isJoining = scenarioOf(plan)?.operation.type === "join";
     this.#starting = startNodeHandle({
       ...process.settings,

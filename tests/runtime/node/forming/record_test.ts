@@ -4,9 +4,9 @@ import * as O from "fp-ts/lib/Option.js";
 import {
   firstTermOfEpoch,
   memberChange,
-  MIN_PEER_VERSION,
   readLegacyMetadata,
   recordUpdateIn,
+  SUPPORTED_VERSION,
 } from "../../../../effects/runtime/node/state/cluster_record.ts";
 import { decodePeer } from "../../../../effects/runtime/node/state/metadata.ts";
 import { StartFailure } from "../../../../effects/runtime/node/contract/failures.ts";
@@ -31,7 +31,7 @@ describe("versions", () => {
         const node = [...fleet.nodes.values()][via];
         const written = node.propose(1, { timeoutMs: 20_000 });
         const version = await fleet.waitFor(written.then(right).then(() => node.status().clusterVersion));
-        assertEquals(version, MIN_PEER_VERSION, `at node ${node.id}, after ${ms} ms`);
+        assertEquals(version, SUPPORTED_VERSION, `at node ${node.id}, after ${ms} ms`);
       }
     }
   });
@@ -44,7 +44,7 @@ describe("versions", () => {
     for (const id of [2, 3]) await fleet.start(id, { appVersion: 1 });
     await fleet.add(2, 1);
     const { appVersion, clusterVersion } = fleet.node(2).status();
-    assertEquals([appVersion, clusterVersion], [1, MIN_PEER_VERSION]);
+    assertEquals([appVersion, clusterVersion], [1, SUPPORTED_VERSION]);
   });
 
   it("the application version waits for a member that is down, and then forbids downgrades", async () => {

@@ -12,6 +12,7 @@ import { LocalState } from "../../../../effects/runtime/node/peers/local_state.t
 import {
   EMPTY_RECORD,
   FEATURE_VERSIONS,
+  MIN_PEER_VERSION,
   SUPPORTED_VERSION,
 } from "../../../../effects/runtime/node/state/cluster_record.ts";
 import {
@@ -169,7 +170,7 @@ const ORDINARY: Partial<NodeView> = {
   removed: { ids: new Set(), upTo: 0 },
   highestId: 3,
   roster: ROSTER,
-  minVersion: FEATURE_VERSIONS.presence,
+  minVersion: MIN_PEER_VERSION,
   minAppVersion: 0,
   supports: { ephemeralMembers: true, presence: true },
 };
@@ -282,10 +283,10 @@ Deno.test("the roster shows only what is synced, and a leaver is then notified",
 Deno.test("the view of admission includes learners and proposed versions", () => {
   const { local } = nodeWith({ applied: 1, metadata: { appVersion: 1, version: 6 } });
   const expected = { id: 1, name: "name", metadata: local.metadata, members: [1, 2, 3], applied: 1, isEmpty: false };
-  assertEquals(local.view, { ...expected, minVersion: 8, minAppVersion: 1 });
-  local.require(9, 2);
+  assertEquals(local.view, { ...expected, minVersion: 9, minAppVersion: 1 });
+  local.require(10, 2);
   local.require(3);
-  assertEquals(local.view, { ...expected, minVersion: 9, minAppVersion: 2 });
+  assertEquals(local.view, { ...expected, minVersion: 10, minAppVersion: 2 });
   for (local.removedAt of [1, 2]) assertEquals(local.isRemoved, local.removedAt === 2);
 });
 

@@ -22,6 +22,7 @@ Deno.test("a forwarded proposal from another term is rejected", async () => {
     ...{ version: SUPPORTED_VERSION, appVersion: 0, lineage: { id: clusterId, origin: "", epoch: 0 } },
     ...{ identifiedAt: 0, applied: 0, isEmpty: true, isRecorded: false, rolledBack: false },
     ...{ starts: 1, startTokens: [], refusedToken: null, recipientRemoved: false },
+    ...{ foundedAt: 0, term: 0, cluster: name },
   };
   const handler = {
     admit: () => E.right(undefined),

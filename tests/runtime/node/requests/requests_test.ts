@@ -35,9 +35,9 @@ Deno.test("every node rejects an undecodable command with the codec's message", 
   await withCluster(3, {}, async (cluster) => {
     await cluster.leader();
     for (const node of cluster.nodes.values()) {
-      const [reason, message = ""] = rejection(await cluster.waitFor(node.propose(Number("three"))));
+      const [reason, message = ""] = rejection(await cluster.waitFor(node.propose("three" as never)));
       assertEquals(reason, "InvalidRequest");
-      assertStringIncludes(message, "Invalid value null supplied to : number");
+      assertStringIncludes(message, 'Invalid value "three" supplied to : number');
     }
     assertEquals(await cluster.waitFor(cluster.node(1).propose(3)), E.right(3));
     await expectSumEverywhere(cluster, 3);

@@ -126,7 +126,7 @@ export const HOST: readonly Mutant[] = [
     name: "host-ignores-snapshot-wanted",
     description: "The leader takes no snapshot for a new member.",
     file: "effects/host/shell/driver.ts",
-    find: "this.isSnapshotWanted = true;",
+    find: "this.snapshots.isWanted = true;",
     replace: "",
     ...caughtBy("startHost, rule 7:"),
   },

@@ -18,11 +18,11 @@ export const VERSIONS: readonly Mutant[] = [
     name: "newest-version-for-every-cluster",
     area: "shell",
     description:
-      "A job's cluster rises above the minimum, so a worker of 0.15.0 can no longer take its directory over.",
-    file: "effects/runtime/node/peers/record_updates.ts",
-    find: "? MIN_PEER_VERSION :",
-    replace: "? SUPPORTED_VERSION :",
-    detector: { by: "tests", file, filter: "only a cluster of stateMachineOf" },
-    expected: ["only a cluster of stateMachineOf"],
+      "A job's cluster rises above the minimum, so a worker of 0.16.0 can no longer take its directory over.",
+    file: "effects/embedded/replicate/member.ts",
+    find: "maxVersion: MIN_PEER_VERSION,",
+    replace: "",
+    detector: { by: "tests", file, filter: "a store stays at the minimum" },
+    expected: ["a store stays at the minimum"],
   },
 ];

@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { isDeepStrictEqual } from "node:util";
 import type { MarkKind } from "../../../../../core/marks/mark.ts";
 import * as raft from "../../../../../effects/mod.ts";
-import { ADAPTER_HOOKS, adapterHooksOf } from "../../../../../effects/machine/adapter_hooks.ts";
+import { MANAGED, managedOf } from "../../../../../effects/machine/managed.ts";
 import { right } from "../../../../support/either.ts";
 import { type Machine, type Options, PERIOD_MS, Service, type State, STATE_CODEC } from "./service.ts";
 
@@ -109,14 +109,17 @@ class Run {
       this.#count(id, "digested", this.service.nodes.get(id)?.status().applied ?? -1);
       return digestPrefix + canonical(await inner.query(null));
     };
-    const hooks = library === raft ? adapterHooksOf(inner) : undefined;
-    const marking = hooks?.marking && {
-      ...hooks.marking,
-      hash: (kind: MarkKind, index: number) => (this.#count(id, kind, index), hooks.marking!.hash(kind, index)),
+    const managed = managedOf(inner);
+    const counted = managed && {
+      ...managed,
+      marking: {
+        ...managed.marking,
+        hash: (kind: MarkKind, index: number) => (this.#count(id, kind, index), managed.marking!.hash(kind, index)),
+      },
     };
     const stateMachine = {
       ...inner,
-      ...hooks && { [ADAPTER_HOOKS]: { ...hooks, marking } },
+      ...counted && { [MANAGED]: counted },
       ...this.style === "digest" && { digest },
     };
     const { appVersion, skipEntries } = this.code;

@@ -26,15 +26,15 @@ Deno.test("everyday events stop no node, and a mistake after them is not served"
   for (const [mistake, count] of caught) assertGreater(count, 0, mistake);
 });
 
-Deno.test("an upgrade from 0.15.0 stops no node", async () => {
-  const { raft: previous } = await loadRelease(RELEASES["0.15.0"].commit, 8, tempDirectory());
+Deno.test("an upgrade from 0.16.0 stops no node", async () => {
+  const { raft: previous } = await loadRelease(RELEASES["0.16.0"].commit, 9, tempDirectory());
   for (let seed = 0; seed < times(6 * EVENT_NAMES.length, 1); seed++) {
     assertEquals((await simulateService(seed, { previous, style: STYLES[seed % STYLES.length] })).stops, 0);
   }
 });
 
-Deno.test("a start checks the marks that 0.15.0 has stored", async () => {
-  const { raft: library } = await loadRelease(RELEASES["0.15.0"].commit, 8, tempDirectory());
+Deno.test("a start checks the marks that 0.16.0 has stored", async () => {
+  const { raft: library } = await loadRelease(RELEASES["0.16.0"].commit, 9, tempDirectory());
   for (const end of ["close", "kill"] as const) {
     await using service = await Service.started(fee(2), { library }, 1);
     await service.write(3);

@@ -1,0 +1,22 @@
+// The interface through which commands, replies and states become bytes.
+import type { Either } from "fp-ts/lib/Either.js";
+import type { Bytes } from "../../core/entry.ts";
+
+/**
+ * Converts values to and from bytes.
+ *
+ * @category State machines
+ */
+export interface Codec<A> {
+  /** Encodes `value`. */
+  encode(value: A): Bytes;
+  /** Decodes a value or returns an error message. Do not retain `bytes`: it is a view into a larger buffer. */
+  decode(bytes: Bytes): Either<string, A>;
+  /**
+   * Set to true if `decode` accepts every output of `encode`, even for ill-typed values. Default: false, so each
+   * command is decoded once before it is proposed, because an undecodable log entry stops every node.
+   */
+  readonly readsWhatItWrites?: boolean;
+  /** The media type for HTTP clients, such as `application/json`. Default: `application/octet-stream`. */
+  readonly mediaType?: string;
+}

@@ -1,0 +1,120 @@
+// The internal part of a `StateMachine`. raftfold's own adapters have it, because they run a user's rules on a state that
+// raftfold manages. It lets a node hash that state, and switch the rules to another version.
+import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
+import type { Switch } from "../../core/releases/rollout.ts";
+import type { TimeSlice } from "../base/clock/clock.ts";
+import type { Codec } from "./codec.ts";
+import { MachineMisuse } from "./machine_misuse.ts";
+import { describeMissingVersion } from "./versions/chain.ts";
+
+/**
+ * A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`.
+ *
+ * @internal
+ */
+export const MANAGED: unique symbol = Symbol.for("raftfold.managed");
+
+/**
+ * A node calls `whyUnusable` first, then `begin`, and `attach` before it applies any entry.
+ *
+ * @internal
+ */
+export interface ManagedMachine {
+  /** `wrapper` is the object that the node has got, in which a program may have added or replaced methods. */
+  whyUnusable(wrapper: object): string | null;
+  /**
+   * Says where the log stands: at a start, before a snapshot is restored, and at the entry that founds a cluster. A machine
+   * in memory drops its state. Throws if the program lacks the version.
+   */
+  begin(origin: Origin): void;
+  attach(node: ManagingNode): void;
+  /** Call at each tick of `ms`. */
+  tick(ms: number): void;
+  /** Copies a command or a reply, so that its holders cannot change it for each other. */
+  copy<A>(value: A): A;
+  /** Null if the state has no marks, except for those of a `digest`. */
+  readonly marking: Marking | null;
+  /** Null for a machine without a version. */
+  readonly versions: MachineVersions | null;
+}
+
+/**
+ * What the cluster record says about the machine.
+ *
+ * @internal
+ */
+export interface Origin {
+  /** The version in force, or 0 if the log has named none. */
+  readonly machineVersion?: number;
+  /** Whether the cluster has begun with an exact copy of `initial`. */
+  readonly hasExactInitial?: boolean;
+}
+
+/** @internal */
+export interface Marking {
+  readonly state: Hashable["state"];
+  /** Captures the state before it returns, and resolves with null if it cannot hash it. */
+  hash(kind: MarkKind, index: number): Promise<string | null>;
+}
+
+/**
+ * The versions of a machine. A method throws if it needs a version that the program lacks.
+ *
+ * @internal
+ */
+export interface MachineVersions {
+  /** In ascending order. */
+  readonly all: readonly number[];
+  /** The version that applies the next command. It is 0 until the log has named one. */
+  readonly inForce: number;
+  /** Migrates the state. No query or command may overlap with this. */
+  switchTo(change: Switch & { readonly time: number }): Promise<void>;
+  /**
+   * Rejects if `migrate` fails on a copy of the state, or is not deterministic. Resolves with the time for which it has passed,
+   * which is that of an earlier trial if the state is still the same.
+   */
+  trySwitch(to: number, time: number): Promise<number>;
+  /** The codec with which the version in force decodes commands. */
+  codec(): Codec<unknown>;
+  /** Whether only the newest version knows this command. */
+  isTooNew(command: unknown): boolean;
+}
+
+/**
+ * What a running node offers its machine.
+ *
+ * @internal
+ */
+export interface ManagingNode {
+  /** Whether every member can read the named fields of an array, as of the applied index. */
+  keepsArrayFields(): boolean;
+  /** Keeps the state as it is until the returned function is called. Heartbeats, writes to the log and queries continue. */
+  holdBatches(): () => void;
+  newSlice(): Pick<TimeSlice, "isOver" | "pause">;
+  /** Logs a sentence about a mistake in the program, as an error. */
+  report(problem: string): void;
+}
+
+/** A user's `Proxy` may throw on an unknown key, or return anything for it. Neither must stop the node. */
+export function managedOf(machine: object): ManagedMachine | null {
+  try {
+    const managed = Reflect.get(machine, MANAGED);
+    return typeof managed === "object" && typeof managed?.begin === "function" ? managed : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Calls `begin`. A handwritten machine needs no call, but cannot continue the data of a version. */
+export function beginAt(machine: object, origin: Origin): void {
+  const { machineVersion = 0 } = origin;
+  if (machineVersion > 0) versionsFor(machine, machineVersion);
+  managedOf(machine)?.begin(origin);
+}
+
+/** Returns the versions of a machine whose data needs `version`. Throws if it is a machine without versions. */
+export function versionsFor(machine: object, version: number): MachineVersions {
+  const versions = managedOf(machine)?.versions ?? null;
+  if (versions === null) throw new MachineMisuse(describeMissingVersion(version, [0]));
+  return versions;
+}

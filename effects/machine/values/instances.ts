@@ -1,0 +1,42 @@
+// What can be known about an instance of a class that the default codec does not keep.
+
+/** The methods that `ReadonlyMap` and `ReadonlySet` share. */
+const COLLECTION_METHODS = ["entries", "forEach", "has", "keys", "values", Symbol.iterator];
+
+/**
+ * JavaScript cannot list an object's private fields, but the source of its class shows whether it may have any. That is so if
+ * the class is built in, if it declares a `#name`, or if it passes `this` to a function, which is how a `WeakMap` holds
+ * private data, also in the output of compilers.
+ */
+const MAY_HIDE_DATA = /\[native code\]|#[\p{ID_Start}_$]|\(this\s*[,)]/u;
+
+const OPAQUE_PROTOTYPES = new WeakMap<object, boolean>();
+
+/** Whether the object has the methods of a `Map` or a `Set`, as the collections of Immutable.js have. */
+export function isLikeCollection(object: object): object is ReadonlyMap<unknown, unknown> {
+  return COLLECTION_METHODS.every((name) => typeof Reflect.get(object, name) === "function") &&
+    Number.isSafeInteger(Reflect.get(object, "size"));
+}
+
+/** Whether the instance may have data that its enumerable fields do not show. It errs towards true. */
+export function isOpaque(instance: object): boolean {
+  if (isOpaquePrototype(Object.getPrototypeOf(instance))) return true;
+  // A function may hold data in its closure. Some libraries of decimal numbers store the constructor in each instance.
+  return Reflect.ownKeys(instance).some((key) => {
+    const { enumerable, value } = Object.getOwnPropertyDescriptor(instance, key) ?? {};
+    return !enumerable || typeof key === "symbol" || (typeof value === "function" && key !== "constructor");
+  });
+}
+
+function isOpaquePrototype(prototype: object | null): boolean {
+  const parent: object | null = prototype && Object.getPrototypeOf(prototype);
+  if (prototype === null || parent === null) return false;
+  let isOpaque = OPAQUE_PROTOTYPES.get(prototype);
+  if (isOpaque === undefined) {
+    const owner: unknown = Object.hasOwn(prototype, "constructor") ? prototype.constructor : null;
+    const source = typeof owner === "function" ? Function.prototype.toString.call(owner) : "";
+    isOpaque = MAY_HIDE_DATA.test(source) || isOpaquePrototype(parent);
+    OPAQUE_PROTOTYPES.set(prototype, isOpaque);
+  }
+  return isOpaque;
+}

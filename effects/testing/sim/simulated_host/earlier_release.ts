@@ -1,0 +1,45 @@
+// Lets a simulated node run an earlier release of a machine with versions. The application provides only its newest release.
+import { MachineMisuse } from "../../../machine/machine_misuse.ts";
+import { type MachineVersions, MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import { describeMissingVersion } from "../../../machine/versions/chain.ts";
+import { overriding } from "../overriding.ts";
+
+/** Returns a machine without versions as it is. */
+export function asOfRelease<Machine extends { readonly [MANAGED]?: ManagedMachine }>(
+  machine: Machine,
+  release: number,
+): Machine {
+  const managed = managedOf(machine);
+  if (managed === null || managed.versions === null) return machine;
+  return overriding(
+    machine,
+    { [MANAGED]: hidingLater(machine, managed, managed.versions, release) } as Partial<Machine>,
+  );
+}
+
+/** Hides the versions after `release`. */
+function hidingLater(
+  machine: object,
+  managed: ManagedMachine,
+  versions: MachineVersions,
+  release: number,
+): ManagedMachine {
+  const all = versions.all.filter((version) => version <= release);
+  const require = (version: number): void => {
+    if (version > release) throw new MachineMisuse(describeMissingVersion(version, all));
+  };
+  return overriding(managed, {
+    whyUnusable: () => managed.whyUnusable(machine),
+    begin(origin) {
+      require(origin.machineVersion ?? 0);
+      managed.begin(origin);
+    },
+    versions: overriding(versions, {
+      all,
+      async switchTo(change) {
+        require(change.to);
+        await versions.switchTo(change);
+      },
+    }),
+  });
+}
