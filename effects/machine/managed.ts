@@ -32,6 +32,11 @@ export interface ManagedMachine {
   tick(ms: number): void;
   /** Copies a command or a reply, so that its holders cannot change it for each other. */
   copy<A>(value: A): A;
+  /**
+   * A 32-bit hash of what the command at this position of the last batch has written, for a machine whose state is slow to
+   * hash. Nodes compare it together with the reply.
+   */
+  effectOf?(position: number): number;
   /** Null if the state has no marks, except for those of a `digest`. */
   readonly marking: Marking | null;
   /** Null for a machine without a version. */

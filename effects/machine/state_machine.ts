@@ -15,6 +15,8 @@ export type { Codec, SystemRecord };
 export interface Batch<Command, Reply> {
   /** The commands to apply. Empty if only the index, the time or system records have changed. */
   readonly commands: readonly Command[];
+  /** The log index of each command. A node always sets it; tests may omit it. */
+  readonly indexes?: readonly number[];
   /** The index of the last log entry that the batch covers. */
   readonly index: number;
   /**

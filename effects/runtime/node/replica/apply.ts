@@ -437,6 +437,7 @@ export class Applier<Command, Reply, Query, Answer> {
     if (machine.durability !== undefined) {
       const stored = machine.apply({
         commands: [],
+        indexes: [],
         stamped: false,
         index: entry.index,
         time: system.time.now,

@@ -34,6 +34,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   readonly #plans: Plan[] = [];
   readonly #kept: { readonly kept: CachedReply; readonly position: number }[] = [];
   readonly #commands: Command[] = [];
+  readonly #indexes: number[] = [];
   readonly #unchanged: number[] = [];
   #bytes = 0;
   #time = 0;
@@ -61,6 +62,10 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   get commands(): readonly Command[] {
     return this.#commands;
+  }
+
+  get indexes(): readonly number[] {
+    return this.#indexes;
   }
 
   /** The indexes of non-empty entries that do not reach the state machine: duplicates, rejected or skipped entries. */
@@ -168,11 +173,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   /** Visits each applied command with its reply. */
   replies(visit: (index: number, command: Command, reply: Reply) => void): void {
     const replies = this.#replies ?? [];
-    for (let i = 0, position = 0; i < this.#entries.length; i++) {
-      if (this.#plans[i].type !== "Reply") continue;
-      visit(this.#entries[i].index, this.#commands[position], replies[position]);
-      position++;
-    }
+    for (let i = 0; i < this.#commands.length; i++) visit(this.#indexes[i], this.#commands[i], replies[i]);
   }
 
   /** Advances log time to the entry's timestamp and returns the entry's remaining data. */
@@ -197,6 +198,7 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
         const decoded = this.#codec.command.decode(verdict.command);
         if (E.isLeft(decoded)) throw unreadableEntryError(entry, decoded.left);
         const position = this.#commands.push(decoded.right) - 1;
+        this.#indexes.push(entry.index);
         if (verdict.kept !== null) this.#kept.push({ kept: verdict.kept, position });
         return REPLY;
       }
