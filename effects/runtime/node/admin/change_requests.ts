@@ -31,6 +31,12 @@ interface PendingChange {
 /** A forwarded change is repeated only if this many times the last attempt remain, so that its answer arrives in time. */
 const ATTEMPT_MARGIN = 1.25;
 
+const UNCONFIRMED: ProposeError = Object.freeze({
+  type: "Unknown",
+  message: "The change is committed, but a majority of the remaining voters has not confirmed it. " +
+    "Keep all nodes running, and repeat the change.",
+});
+
 export class ChangeRequests {
   readonly #parts: ChangeRequestsParts;
   readonly #pending = new Set<PendingChange>();
@@ -61,8 +67,11 @@ export class ChangeRequests {
     if (removesBoth && !await this.#isRemovalKnown(configuration.voters, deadline, options)) {
       return E.left({ type: "Timeout" });
     }
-    await confirmation.confirm(leader, deadline, options.signal);
-    return E.right(configuration);
+    // After any other change, all former voters are still members and keep running, so it is safe without a confirmation.
+    const isRemoval = (changes.remove ?? []).length > 0;
+    const confirmBy = isRemoval ? deadlineOf(clock, options, settings.requestTimeoutMs) : deadline;
+    const isConfirmed = await confirmation.confirm({ leader, voters: configuration.voters }, confirmBy, options.signal);
+    return isConfirmed || !isRemoval ? E.right(configuration) : E.left(UNCONFIRMED);
   }
 
   /** Makes a change that a peer has forwarded. The peer may have left it to this leader to find a successor. */
@@ -178,7 +187,8 @@ export class ChangeRequests {
     if (!call.wasUnanswered || removes(pending.changes, identity.id)) return true;
     while (!pending.wasApplied) {
       // A read alone would miss an entry that is not committed yet.
-      await confirmation.confirm(leader, clock.now() + call.remaining.timeoutMs, call.remaining.signal);
+      const { signal, timeoutMs } = call.remaining;
+      await confirmation.confirm({ leader, voters: engine.node.configuration.voters }, clock.now() + timeoutMs, signal);
       if (E.isRight(await reads.ready(call.remaining)) && !isJoint(engine.node.configuration)) break;
       if (!await call.pause()) return false;
     }

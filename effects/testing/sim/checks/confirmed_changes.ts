@@ -1,12 +1,13 @@
 // Checks that a membership change which has succeeded would survive the loss of the leader. A configuration takes effect
 // when it is applied, so a majority of the new voters must have stored that the change is committed.
 //
-// A call may succeed without that, so a missing majority is excused and counted in these cases:
+// A change that removes nobody may succeed without that, so a missing majority is excused and counted in these cases:
 // - The node that was asked has stopped or restarted during the call.
 // - The call has reached its deadline.
 // - The leader is lost: no node leads in the term of the change, some node has a higher term, or no leader has applied
 //   the change.
-// - Injected corruption may have erased the commit from enough disks.
+//
+// Any change is excused if injected corruption may have erased the commit from enough disks.
 //
 // With `STRICT_CHANGES`, an excuse counts only once the simulator has injected a fault. A user's workload can cause the
 // same without one. The changes that a cluster makes by itself have no caller, and are not checked.
@@ -96,7 +97,7 @@ export class ConfirmedChanges implements Check {
       this.counted.verified++;
     } else if (2 * (informed.length + corrupt.length) > voters.length) {
       this.counted.excused++;
-    } else if (excuse !== null && mayExcuse) {
+    } else if (excuse !== null && mayExcuse && (changes.remove ?? []).length === 0) {
       this.counted.excused++;
       world.tell(`The change has succeeded without a confirmation, because ${excuse}.`);
     } else {

@@ -5,6 +5,7 @@ import { CHANGE_SURVIVES } from "../../../../effects/testing/sim/checks/confirme
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
 import { runWorld } from "../../../../effects/testing/sim/run_plan.ts";
 import { World } from "../../../../effects/testing/sim/world.ts";
+import { some } from "../../../support/either.ts";
 import { landingTest, releaseTest } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";
 import { counterApp, planOf, proposals, shortPlan } from "../setup.ts";
@@ -29,12 +30,13 @@ releaseTest("without other faults, every membership change would survive its lea
 });
 
 /** The leader's messages stop before its followers learn of the commit. Unless `isInjected`, that stands for a bug. */
-async function unconfirmedChange(plan: Plan, isInjected: boolean) {
+async function unconfirmedChange(plan: Plan, isInjected: boolean, kind: "demote" | "remove" = "demote") {
+  let isArmed = false;
   const world: World<number, number, null, number> = new World(counterApp, plan, {
     checks: [{
       name: "partition",
       stepped({ after: { commit, id, log, role }, before }) {
-        if (world.clock.now() < 2_000) return; // The cluster makes a change of its own when it forms.
+        if (!isArmed) return;
         if (role !== "leader" || commit === before.commit || !isConfChange(log.at(commit))) return;
         for (const peer of world.hosts) world.network.cut(id, peer.id);
         if (isInjected) world.fault("partitions", "The leader is partitioned.");
@@ -44,7 +46,11 @@ async function unconfirmedChange(plan: Plan, isInjected: boolean) {
   const { failure } = await runWorld(world, async () => {
     await Promise.all(world.hosts.map((host) => host.start()));
     await world.sleep(2_000);
-    await world.changeMembers(world.leader!, { remove: [world.leader!.id % 3 + 1] }, 300);
+    const id = world.leader!.id % 3 + 1;
+    const { address } = world.leader!.raft!.status().members.find((member) => member.id === id)!;
+    isArmed = true;
+    const changes = kind === "remove" ? { remove: [id] } : { learners: new Map([[id, some(address)]]) };
+    await world.changeMembers(world.leader!, changes, 300);
   }, 10_000);
   return [failure?.check, world.confirmedChanges.counted.excused];
 }
@@ -53,4 +59,8 @@ landingTest("only an injected fault excuses an unconfirmed change, except in a u
   assertEquals(await unconfirmedChange(planOf([]), false), [undefined, 1]);
   assertEquals(await unconfirmedChange(withStrictChanges(planOf([])), true), [undefined, 1]);
   assertEquals(await unconfirmedChange(withStrictChanges(planOf([])), false), [CHANGE_SURVIVES, 0]);
+});
+
+landingTest("a removal needs no excuse, because it fails without a confirmation", async () => {
+  assertEquals(await unconfirmedChange(withStrictChanges(planOf([])), false, "remove"), [undefined, 0]);
 });
