@@ -23,7 +23,7 @@ import { bindContext } from "../../base/async_context.ts";
  */
 export interface ReplicatedStore<State, Action> extends ClusterMember {
   /**
-   * Like the other form, but resolves with what `result` selects from the states after and before the action, such as a
+   * Like the other forms, but resolves with what `result` selects from the states after and before the action, such as a
    * new id. The result must be JSON. If `result` throws, the action is rejected.
    */
   dispatch<Result>(
@@ -34,10 +34,18 @@ export interface ReplicatedStore<State, Action> extends ClusterMember {
    * Runs this process's reducer on the current state and commits the change once, retrying across elections. Resolves with
    * the state right after the action. Rejects with a {@linkcode StoreError}.
    */
-  dispatch(action: Action, options?: DispatchOptions): Promise<State>;
+  dispatch(action: Action, options?: StoreRequestOptions & { readonly idempotencyKey?: undefined }): Promise<State>;
+  /**
+   * Like the form without a key, but a repetition resolves with `undefined`, because the state right after the first
+   * action is not kept. Use `result` to get the same answer each time.
+   */
+  dispatch(action: Action, options?: DispatchOptions): Promise<State | undefined>;
   /** A linearizable read: includes every action that was acknowledged, in any process, before the call. */
   read(options?: StoreRequestOptions): Promise<State>;
-  /** This replica's state. It is available without a quorum and may be stale. A restart resumes where it left off. */
+  /**
+   * This replica's state. It is available without a quorum and may be stale. A restart resumes where it left off.
+   * Throws a {@linkcode StoreError} while the state is known to differ from that of the other processes.
+   */
   readonly state: State;
   /**
    * Calls `listener` with each new state of this replica, in order. Catching up from a snapshot skips states.
@@ -110,7 +118,10 @@ export async function replicate<State, Action>(
       return members.current.state;
     },
     dispatch: (action: Action, given: DispatchOptions = NO_OPTIONS) =>
-      withOptions(given, (options) => members.request(options, (store, options) => store.dispatch(action, options))),
+      withOptions(
+        given,
+        (options) => members.request(options, (store, options) => store.dispatch(action, options) as Promise<State>),
+      ),
     read: (given = NO_OPTIONS) =>
       withOptions(given, (options) => members.request(options, (store, options) => store.read(options))),
     subscribe(listener) {
@@ -178,7 +189,7 @@ async function startStore<State, Action>(
     for (const ended of [leading, saving?.closed]) ended?.addEventListener("abort", () => store.endRun(ended));
     return member.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
       get state() {
-        return store.view.state as State;
+        return store.view.trustedState as State;
       },
       dispatch: (action: Action, options: DispatchOptions = {}) => {
         if (run === undefined) return store.dispatch(action, options) as Promise<State>;

@@ -77,7 +77,7 @@ export type ReplicateOptions<State> = (MemberOptions | DiscoveringMemberOptions)
 export interface DispatchOptions extends StoreRequestOptions {
   /**
    * A string of 1 to 128 characters, such as a request's `Idempotency-Key` header. Repeating an applied action with its
-   * key, in any process, changes nothing. It returns the first `result`, or the current state if `result` is not given.
+   * key, in any process, changes nothing. It returns the first `result`, or `undefined` if `result` is not given.
    * Another action is rejected with `KeyReused`.
    */
   readonly idempotencyKey?: string;
@@ -593,7 +593,7 @@ export class Store {
     const known = key === undefined ? undefined : keys.get(key);
     if (known !== undefined) {
       if (known.digest !== digest) return this.#giveUp(request, rejection("KeyReused"));
-      return request.settle(E.right(result === undefined ? this.view.state : parseResult(known.result)));
+      return request.settle(E.right(result === undefined ? undefined : parseResult(known.result)));
     }
     const before = draft.state;
     try {

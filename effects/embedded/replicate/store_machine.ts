@@ -93,6 +93,7 @@ export type StoreReply = { readonly reason: StoreError["reason"]; readonly messa
 export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void> & {
   notifyLeadership(event: LeadershipEvent): Promise<unknown>;
   writeEnded(beganAt: number): void;
+  readonly stateDefect: string | null;
 };
 
 /** The reply to a legacy action that came too late. It had no effect. */

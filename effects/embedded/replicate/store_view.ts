@@ -8,7 +8,7 @@ import { errorFields } from "../../base/logging/error_fields.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { Migration } from "./migration.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
-import { RETRY_DELAY_MS } from "./store_request.ts";
+import { RETRY_DELAY_MS, StoreError } from "./store_request.ts";
 
 /** A running cluster confirms a resumed state well within this time. */
 const MAX_RESUME_WAIT_MS = 500;
@@ -53,6 +53,8 @@ export class StoreView {
   #shownBefore: Shown | undefined;
   /** Notifies a subscriber that has missed the resumed state. Null once a request has returned a state to the program. */
   #announceLate: ((subscription: Subscription) => void) | null = null;
+  /** Whether subscribers have missed a state, because the replica was known to be wrong. */
+  #hasWithheldState = false;
   #node!: StoreNode;
   #logger!: Logger;
 
@@ -76,6 +78,18 @@ export class StoreView {
   get state(): unknown {
     const { state, version } = this.#newest;
     return state === undefined ? this.#initial : this.#migration.convert(state, version);
+  }
+
+  /** Like `state`, for the program. Throws a `StoreError` while the replica is known to be wrong. */
+  get trustedState(): unknown {
+    const defect = this.#defect;
+    if (defect !== null) throw new StoreError("Aborted", `The state is not available. ${defect}`);
+    return this.state;
+  }
+
+  /** Why the replica's state is known to be wrong, or null. Entries may be applied before `attach`. */
+  get #defect(): string | null {
+    return this.#machine.state === undefined ? null : this.#node?.stateDefect ?? null;
   }
 
   /** For the store that replaces this one when the process starts over. Undefined before the first commit. */
@@ -172,8 +186,18 @@ export class StoreView {
     if (JSON.stringify(state) !== JSON.stringify(this.#initial)) this.#notify(state, version, subscriptions);
   }
 
+  /** Gives subscribers the current state when the replica is trusted again, unless a change or a repair does. */
+  async #notifyOnceTrusted(): Promise<void> {
+    if (this.#hasWithheldState) return;
+    this.#hasWithheldState = true;
+    while (this.#defect !== null && !this.#stopped.aborted) await wait(RETRY_DELAY_MS, this.#clock, this.#stopped);
+    if (this.#hasWithheldState && !this.#stopped.aborted) this.#notify(this.#machine.state, this.#machine.version);
+  }
+
   /** Listeners run outside `apply`, so they may throw or dispatch. */
   #notify(state: unknown, version: number, subscriptions: Iterable<Subscription> = this.#subscriptions): void {
+    if (this.#defect !== null) return void this.#notifyOnceTrusted();
+    this.#hasWithheldState = false;
     for (const subscription of subscriptions) {
       Promise.resolve()
         .then(() =>

@@ -43,6 +43,7 @@ import type {
   WatchEvent,
   WatchOptions,
 } from "./contract/raft_node.ts";
+import { verifiedFile } from "../storage/snapshots/verified_file.ts";
 import type { NodeForming } from "./forming/node_forming.ts";
 import { statusOf } from "./status.ts";
 import { watch } from "./requests/watch.ts";
@@ -68,6 +69,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   /** Whether `status().lead` is set, without building the status. It is not part of `RaftNode`. */
   get hasLeader(): boolean {
     return O.isSome(leaderOf(this.#node.node));
+  }
+
+  /** Why this node's state is known to be wrong, or null. It is not part of `RaftNode`. */
+  get stateDefect(): string | null {
+    const { corruption, dispute } = this.#node.applier;
+    return dispute ?? corruption;
   }
 
   /** For the entry points that close or restart their node. It is not part of `RaftNode`. */
@@ -237,19 +244,18 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.compaction.compact();
   }
 
-  backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
-    const { reads, snapshots } = this.#node;
-    return pipe(
-      () => this.#answered(() => reads.ready(this.#decode(options))),
-      TE.flatMap(() => async () =>
-        E.fromOption((): ReadError => ({
-          type: "Unknown",
-          message: "Cannot create a snapshot. See the log for the cause.",
-        }))(
-          await (MAY_STREAM in options ? snapshots.file() : snapshots.seekableFile()),
-        )
-      ),
-    )();
+  async backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
+    const { context: { clock }, reads, snapshots } = this.#node;
+    const ready = await this.#answered(() => reads.ready(this.#decode(options)));
+    if (E.isLeft(ready)) return ready;
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const file = await (MAY_STREAM in options ? snapshots.file() : snapshots.seekableFile());
+      if (O.isNone(file)) break;
+      const verified = await verifiedFile(file.value, clock);
+      if (verified !== null) return E.right(verified);
+      await snapshots.scrub(); // logs the corruption, and writes a new file
+    }
+    return E.left({ type: "Unknown", message: "Cannot create a snapshot. See the log for the cause." });
   }
 
   async repairFrom(donor: NodeId): Promise<Either<ProposalRejected, void>> {

@@ -169,7 +169,10 @@ export interface SnapshotFile {
   readonly snapshot: Snapshot;
   /** The size of the file in bytes. */
   readonly size: number;
-  /** Reads raw, unverified file bytes from offset `at` into `into` and returns their number. */
+  /**
+   * Reads raw file bytes from offset `at` into `into` and returns their number. A storage need not verify them. The file
+   * that `backup` returns does, and throws {@linkcode StorageFailure} if they are damaged.
+   */
   read(into: Bytes, at: number): number;
   /**
    * Present if the disk had no room for the file, which is then produced on demand. Such a file can be read only once

@@ -402,7 +402,7 @@ class StoreProgram implements Program {
       // The keys of the simulated clients are numbers.
       const tracked = { ...options, idempotencyKey: key && `job ${key}` };
       const outcome = result === undefined
-        ? (await store.dispatch({ id, action }, tracked)).user
+        ? (await store.dispatch({ id, action }, tracked))?.user
         : await store.dispatch({ id, action }, {
           ...tracked,
           result: (state, previous) => result(state.user, previous.user),
@@ -461,7 +461,8 @@ class StoreProgram implements Program {
     // Queued before the outcome is known, as by a client whose server may crash or be slow.
     if (idempotencyKey !== undefined && this.#world.random.next() < 0.5) unresolved.push(action);
     try {
-      const state = await store.dispatch(action, { idempotencyKey, timeoutMs });
+      // A repetition returns no state, but the store has the action by then.
+      const state = await store.dispatch(action, { idempotencyKey, timeoutMs }) ?? store.state;
       if (process.isDead) return;
       const position = state.ids.indexOf(id);
       if (position < 0) this.#world.failIn(process, "dispatch returned a state without its action.");

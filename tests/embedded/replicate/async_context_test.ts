@@ -89,7 +89,7 @@ Deno.test("an action that waits for a later batch keeps its context", async () =
   const results = ["ann", "ann", "bob"].map((name) =>
     user.run(name, () => store.dispatch(null, { idempotencyKey: name }))
   );
-  assertEquals(await run(Promise.all(results)), ["ann", "ann", "bob"]);
+  assertEquals(await run(Promise.all(results)), ["ann", undefined, "bob"]);
   await run(store.close());
 });
 

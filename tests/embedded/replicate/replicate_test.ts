@@ -343,12 +343,23 @@ describe("replicate", () => {
     assertEquals(await run(restarted.read()), 6);
   });
 
+  it("never answers a repeated action with a later state", async () => {
+    const { run, stores: [a, b] } = await started((ticket: number, _: null) => ticket + 1, 0);
+    assertEquals(await run(a.dispatch(null, { idempotencyKey: "ann" })), 1);
+    assertEquals(await run(a.dispatch(null, { idempotencyKey: "bob" })), 2);
+    const repeated = await run(b.dispatch(null, { idempotencyKey: "ann" }));
+    // @ts-expect-error: the type admits undefined
+    const ticket: number = repeated;
+    assertEquals<unknown>(ticket, undefined);
+    assertEquals(await run(b.dispatch(null, { timeoutMs: 1_000 })) satisfies number, 3);
+  });
+
   it("recognizes a repeated action whose properties come in another order", async () => {
     const { run, stores: [a, b] } = await started((count: number, _: unknown) => count + 1, 0);
     const options = { idempotencyKey: "k" };
     const action = (json: string): unknown => JSON.parse(json);
     await run(a.dispatch(action('{"x":[1,{"p":1,"q":2}],"__proto__":1}'), options));
-    assertEquals(await run(b.dispatch(action('{"__proto__":1,"x":[1,{"q":2,"p":1}]}'), options)), 1);
+    assertEquals(await run(b.dispatch(action('{"__proto__":1,"x":[1,{"q":2,"p":1}]}'), options)), undefined);
     for (const other of ['{"x":[{"p":1,"q":2},1],"__proto__":1}', '{"x":[1,{"p":1,"q":2}],"__proto__":2}']) {
       assertEquals(
         (await run(assertRejects(() => b.dispatch(action(other), options), StoreError))).reason,

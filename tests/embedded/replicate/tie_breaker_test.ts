@@ -5,7 +5,13 @@ import { jsonCodec, memoryStorage, startNode } from "../../../effects/mod.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
 import { reportOf } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
-import { type ClusterMember, type MemberOptions, replicate, runOnLeader } from "../../../effects/embedded/mod.ts";
+import {
+  type ClusterMember,
+  type MemberOptions,
+  replicate,
+  runOnLeader,
+  type StoreError,
+} from "../../../effects/embedded/mod.ts";
 import { startTieBreaker } from "../../../effects/embedded/replicate/tie_breaker.ts";
 import { left, right } from "../../support/either.ts";
 import { times } from "../../support/times.ts";
@@ -148,7 +154,8 @@ describe("a tie-breaker", LANDING, () => {
     await clock.advance(500);
     await run(third.close().then(servers[0].close));
     const [store] = await run(Promise.all([server(2), startTieBreaker(options(3))]));
-    assertEquals(await run(store.dispatch(1, { idempotencyKey: "7" })), 41);
+    assertEquals(await run(store.dispatch(1, { idempotencyKey: "7" })), undefined);
+    assertEquals(store.state, 41);
     await clock.advance(1_000);
     assertEquals([runs.at(-1)?.id, runs.at(-1)?.sum, errors], [2, 41, []]);
   });
@@ -162,6 +169,30 @@ describe("a tie-breaker", LANDING, () => {
     assertEquals(await run(wrong.read()), 1);
     await clock.advance(10_000);
     assertEquals(wrong.state, 11);
+  });
+
+  it("makes an outvoted server hide its state until it is repaired", LANDING, async () => {
+    const { clock, options, run, server, servers, third } = await started({ appVersion: 3, integrityCheckMs: 1_000 });
+    await run(servers[1].close());
+    await run(servers[0].dispatch(10));
+    await clock.advance(100);
+    await run(third.close());
+    const wrong = await run(server(2, { skipEntries: [servers[0].node.status().last] }));
+    const seen: number[] = [];
+    await clock.advance(3_000);
+    wrong.subscribe((state) => seen.push(state));
+    await run(startTieBreaker(options(3)));
+    const shown = new Set<unknown>();
+    for (let ms = 0; ms < 10_000; ms++) {
+      await clock.advance(1);
+      try {
+        shown.add(wrong.state);
+      } catch (error) {
+        shown.add((error as StoreError).reason);
+      }
+    }
+    assertEquals([...shown], [1, "Aborted", 11]);
+    assertEquals(seen, [11]);
   });
 
   it("serves runOnLeader, whose job stays on the servers when it fails on both", LANDING, async () => {

@@ -1,4 +1,4 @@
-import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
 import { afterEach, describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../../effects/runtime/backup/backup_file.ts";
@@ -8,6 +8,7 @@ import { StateCorruption } from "../../../../effects/machine/state_machine.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
 import { HAS_FIXED_RULES } from "../../../../effects/runtime/node/replica/mark_hashes.ts";
 import { fileStorage } from "../../../../effects/runtime/storage/file_storage.ts";
+import { StorageFailure } from "../../../../effects/runtime/storage/storage.ts";
 import { left, right } from "../../../support/either.ts";
 import { contentOf, FOLDER } from "../../storage/opening.ts";
 import { Cluster } from "../cluster.ts";
@@ -85,6 +86,31 @@ describe("integrity of a running cluster", () => {
     assertGreater(at, 0);
     disks[id].flip(`${FOLDER}/${name}`, at);
   }
+
+  it("a backup throws instead of returning a byte that was damaged after it was opened", async () => {
+    await setUp();
+    await add(MARKER);
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    flipMarker(1, ".snapshot");
+    assertThrows(() => file.read(new Uint8Array(1), 0), StorageFailure, "the file has changed");
+    file.close();
+  });
+
+  it("a backup is written again if the disk has damaged the new file", async () => {
+    await setUp();
+    await add(MARKER);
+    void (async () => {
+      for await (const { type } of cluster.node(1).events()) {
+        if (type === "SnapshotMade") return flipMarker(1, ".snapshot");
+      }
+    })();
+    const file = right(await cluster.waitFor(cluster.node(1).backup()));
+    const bytes = new Uint8Array(file.size);
+    for (let at = 0; at < file.size;) at += file.read(bytes.subarray(at, at + 7), at);
+    file.close();
+    assertMatch(new TextDecoder("latin1").decode(bytes), new RegExp(`${MARKER}`));
+    assertMatch(warnings, /A snapshot file is corrupt and will be rebuilt/);
+  });
 
   for (const [role, id] of [["leader", 1], ["follower", 3]] as const) {
     it(`a read that hits corruption on a ${role} is answered after the repair`, async () => {
