@@ -23,8 +23,15 @@ const SIGNATURES: Readonly<Record<string, readonly number[]>> = {
   zstd: [0x28, 0xb5, 0x2f, 0xfd],
 };
 
+/** The name of the compression format of a file that begins with `head`, or null if it is not compressed. */
+export function compressionOf(head: Uint8Array): string | null {
+  if (isGzip(head)) return "gzip";
+  return Object.keys(SIGNATURES).find((name) => SIGNATURES[name].every((byte, i) => head[i] === byte)) ?? null;
+}
+
 /** If a file that begins with `head` is compressed, but not with gzip, says so and what to do. Otherwise null. */
 export function describeOtherCompression(head: Uint8Array): string | null {
-  const [name] = Object.entries(SIGNATURES).find(([, bytes]) => bytes.every((byte, i) => head[i] === byte)) ?? [];
-  return name === undefined ? null : `it is compressed with ${name}, and only gzip is read. Decompress it first`;
+  const name = compressionOf(head);
+  if (name === null || name === "gzip") return null;
+  return `it is compressed with ${name}, and only gzip is read. Decompress it first`;
 }

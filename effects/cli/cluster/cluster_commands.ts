@@ -97,7 +97,7 @@ export const restoreCommand: CliCommand<typeof restoreOptions> = command({
     "    --cluster 1=a:7001,2=b:7001,3=c:7001 --data ./data/1",
   ],
   parameters: restoreOptions,
-  load: async () => (await import("./backup.ts")).restore,
+  load: async () => (await import("./restore.ts")).restore,
 });
 
 export const recoverCommand: CliCommand<typeof recoverOptions> = command({

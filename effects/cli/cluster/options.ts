@@ -120,7 +120,7 @@ export const backupOptions = {
 export type BackupOptions = ValuesOf<typeof backupOptions>;
 
 export const restoreOptions = {
-  file: argument("<file>", "the backup", text),
+  file: argument("<file>", "the backup, which may be gzipped, or - for standard input", text),
   newCluster: flag("required: confirms that this starts a new cluster"),
   id: required("<n>", "this member's id", positive),
   cluster: required("<list>", "the initial members of the new cluster: 1=host:port,2=host:port", members),

@@ -10,6 +10,7 @@
 // families `attributes` and `due`. System records are stored outside this stream.
 //
 // `elements` and `system` stay empty until all members support them, so they need no new version.
+import { RAFTKV_MAGIC } from "../../runtime/backup/backup_file.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../base/bytes.ts";
 import { STORED_FAMILIES } from "./pair.ts";
@@ -17,9 +18,6 @@ import { StoreFailure } from "./store.ts";
 
 /** The maximum chunk size in bytes. */
 export const CHUNK = 1 << 20;
-
-/** "RFKV" in ASCII. */
-export const MAGIC: readonly number[] = [0x52, 0x46, 0x4b, 0x56];
 
 /** The current version. Readers reject a newer major version and accept a newer minor version. */
 export const VERSION: readonly [major: number, minor: number] = [1, 1];
@@ -44,7 +42,7 @@ export class SnapshotEncoder {
   readonly #words = new DataView(this.#pairHeader.buffer);
 
   constructor() {
-    this.#write(Uint8Array.of(...MAGIC, ...VERSION));
+    this.#write(Uint8Array.of(...RAFTKV_MAGIC, ...VERSION));
   }
 
   /** Appends a pair. Pairs must be added in order. `family` is an index into `STORED_FAMILIES`. */
@@ -162,7 +160,7 @@ export class SnapshotDecoder {
   }
 
   #begin(bytes: Bytes): number {
-    if (MAGIC.some((byte, i) => bytes[i] !== byte)) {
+    if (RAFTKV_MAGIC.some((byte, i) => bytes[i] !== byte)) {
       throw new StoreFailure("Cannot restore a snapshot: it is not a RaftKV snapshot.");
     }
     if (bytes[4] > VERSION[0]) {

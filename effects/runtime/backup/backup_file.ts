@@ -1,16 +1,24 @@
 // Reads backups. A backup is a node's snapshot file.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import type { Clock } from "../../base/clock/clock.ts";
-import type { Disk, DiskFile } from "../../base/disk/disk.ts";
+import { type Disk, DiskError, type DiskFile } from "../../base/disk/disk.ts";
 import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
+import { compressionOf } from "../../base/input/gzip.ts";
 import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
+import { readRecords } from "../node/state/system_state.ts";
+import { hasMagic } from "../storage/file_header.ts";
 import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_format.ts";
+
+/** "RFKV": the first bytes of RaftKV's state in a snapshot. */
+export const RAFTKV_MAGIC: readonly number[] = [0x52, 0x46, 0x4b, 0x56];
+
+/** This many bytes identify the format of a file. */
+const HEAD_BYTES = 16;
 
 /** An open backup file. */
 export interface Backup {
@@ -45,37 +53,52 @@ export interface Backup {
  * @category Backups
  */
 export function openBackup(disk: Disk, path: string, clock: Clock): Either<Problem, Backup> {
-  const cannotOpen = ({ message }: Problem): Problem => new BadInput(`Cannot open ${path}: ${message}`);
-  return pipe(
-    attemptNow(() => disk.open(path)),
-    E.mapLeft(cannotOpen),
-    E.flatMap((file) =>
-      pipe(
-        attemptNow(() => readEnds(file, path)),
-        E.mapLeft(cannotOpen),
-        E.flatMap(E.mapLeft(({ message }) => new BadInput(message))),
-        E.map((ends) => backupIn(file, ends, { path, clock })),
-        E.mapLeft((problem) => {
-          file.close();
-          return problem;
-        }),
-      )
-    ),
-  );
+  return attemptNow(() => openBackupFile(disk, path, clock));
 }
 
-function backupIn(
-  file: DiskFile,
-  ends: SnapshotEnds,
-  { path, clock }: { readonly path: string; readonly clock: Clock },
-): Backup {
+/** Like `openBackup`, but throws `BadInput`. Errors call the file `name`. */
+export function openBackupFile(disk: Disk, path: string, clock: Clock, name: string = path): Backup {
+  let file: DiskFile | undefined;
+  try {
+    file = disk.open(path);
+    const ends = readEnds(file, name);
+    if (E.isLeft(ends)) throw new BadInput(whyNoBackup(file, name) ?? ends.left.message);
+    return backupIn(file, ends.right, name, clock);
+  } catch (error) {
+    file?.close();
+    throw error instanceof DiskError ? new BadInput(`Cannot open ${name}: ${error.message}`) : error;
+  }
+}
+
+/** Reads the whole backup, which verifies its checksums. Throws a `StorageFailure` on corruption. */
+export async function verifyBackup(backup: Pick<Backup, "chunks">): Promise<void> {
+  for await (const _chunk of backup.chunks());
+}
+
+/** Whether the state in a backup is RaftKV's, and not that of a program. */
+export async function isRaftKvBackup(backup: Backup): Promise<boolean> {
+  const chunks = backup.chunks()[Symbol.asyncIterator]();
+  await readRecords(chunks).catch(() => {}); // a restore reports malformed records
+  const { done, value } = await chunks.next();
+  return !done && RAFTKV_MAGIC.every((byte, i) => value[i] === byte);
+}
+
+/** Explains a file that does not even begin like a backup. Null for one that does, which is therefore damaged. */
+function whyNoBackup(file: DiskFile, name: string): string | null {
+  if (file.size() === 0) return `Cannot open ${name}: it is empty, or not a regular file.`;
+  const head = new Uint8Array(Math.min(HEAD_BYTES, file.size()));
+  file.read(head, 0);
+  if (hasMagic(head, "snapshot")) return null;
+  const compression = compressionOf(head);
+  if (compression !== null) return `Cannot open ${name}: it is compressed with ${compression}. Decompress it first.`;
+  return `Cannot open ${name}: it is not a backup, or its first bytes are damaged.`;
+}
+
+function backupIn(file: DiskFile, ends: SnapshotEnds, name: string, clock: Clock): Backup {
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
-  const chunks = (): AsyncIterable<Bytes> => readChunks(file, ends, { path, pause });
-  const verify = attempt(async () => {
-    for await (const _chunk of chunks()); // reading verifies the checksums
-  });
+  const chunks = (): AsyncIterable<Bytes> => readChunks(file, ends, { path: name, pause });
   const { snapshot, size } = ends;
   const systemPath = SYSTEM_PATHS.get(file);
   if (systemPath !== undefined) SYSTEM_PATHS.set(snapshot, systemPath);
-  return { snapshot, size, chunks, verify, clock, close: () => file.close() };
+  return { snapshot, size, chunks, verify: attempt(() => verifyBackup({ chunks })), clock, close: () => file.close() };
 }

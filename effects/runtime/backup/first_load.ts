@@ -17,7 +17,7 @@ import { mayRead, mayWrite } from "../../base/platform/permissions.ts";
 import { Problem, reasonOf } from "../../base/problem.ts";
 import type { OpenStorage } from "../storage/storage.ts";
 import { type Backup, openBackup } from "./backup_file.ts";
-import { fingerprint, INDEX_GAP, writeSnapshot } from "./restore.ts";
+import { fingerprint, writeSnapshot } from "./restore.ts";
 
 const UNUSABLE = "which is missing, inaccessible, changed or damaged";
 
@@ -53,7 +53,7 @@ export async function rewriteSnapshot(
   const backup = await openOrigin(backupPath, storage, log.snapshot, clock);
   try {
     if (backup !== null && O.isSome(identity)) {
-      return (await writeSnapshot(storage, backup, identity.value.members)).snapshot;
+      return (await writeSnapshot(storage, backup, identity.value.members, log.snapshot.index)).snapshot;
     }
   } finally {
     backup?.close();
@@ -93,7 +93,7 @@ async function loadRestored<Command, Reply, Query, Answer>(
     return result;
   } finally {
     if (result?.type !== "Loaded" && O.isSome(storage.found.identity)) {
-      await writeSnapshot(storage, backup, storage.found.identity.value.members).catch((error) =>
+      await writeSnapshot(storage, backup, storage.found.identity.value.members, snapshot.index).catch((error) =>
         logger.log("error", `The snapshot cannot be written back. The next start needs ${path}`, {
           error: reasonOf(error),
         })
@@ -128,7 +128,8 @@ async function openOrigin(
     ? O.toNullable(O.fromEither(openBackup(systemDisk(dirname(path)), basename(path), clock)))
     : null;
   if (backup === null) return null;
-  const isOrigin = backup.snapshot.index + INDEX_GAP === snapshot.index &&
+  // Every later snapshot has a term of the new epoch.
+  const isOrigin = backup.snapshot.term === snapshot.term &&
     await fingerprint(backup).catch(() => null) === loadMetadata(storage.found).lineage.origin;
   if (isOrigin) return backup;
   backup.close();

@@ -1,12 +1,18 @@
 // Starts a new cluster from a backup. Every initial member restores the same backup into an empty data directory.
+//
+// Programs use log indexes as ids, so the new log must begin past every index that was ever given out: by the old cluster
+// after the backup, and by the clusters of earlier restores. Only the date tells how far that can be. But members restore
+// at different times, and must agree on the index. So only the member with the lowest id takes it from its clock. The
+// others keep the backup's index, and regard that member as the only voter, so they can vote but cannot lead. Once it
+// is elected, its snapshot gives them the new index and the real configuration.
+//
+// RaftKV gives out an index only together with its epoch, and its state can be large. All its members add a fixed gap
+// instead, which needs no transfer.
 import { createHash } from "node:crypto";
 import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { NO_MEMBERS } from "../../../core/configuration.ts";
+import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
@@ -19,9 +25,15 @@ import { attempt, type Problem } from "../../base/problem.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../../wire/wire_error.ts";
-import type { Backup } from "./backup_file.ts";
+import { type Backup, isRaftKvBackup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../../base/clock/clock.ts";
-import { type ClusterRecord, EMPTY_RECORD, FEATURE_VERSIONS, firstTermOfEpoch } from "../node/state/cluster_record.ts";
+import {
+  type ClusterRecord,
+  EARLIEST_DATE,
+  EMPTY_RECORD,
+  FEATURE_VERSIONS,
+  firstTermOfEpoch,
+} from "../node/state/cluster_record.ts";
 
 /** Options for {@linkcode restoreBackup}. */
 export interface RestoreOptions {
@@ -44,6 +56,7 @@ const OPTION_TABLE: OptionTable<RestoreOptions> = {
  * position of the backup with the new configuration, or the error on the left.
  *
  * The cluster starts a new epoch: it gets a new id, and its terms and indexes jump past those of the old cluster.
+ * Its first election needs the member with the lowest id.
  *
  * @example
  * ```ts ignore
@@ -65,43 +78,65 @@ export function restoreBackup(
   storage: Storage,
   given: RestoreOptions,
 ): TaskEither<Problem, Snapshot> {
-  const decoded = decodeOptions(given, OPTION_TABLE);
-  if (E.isLeft(decoded)) return TE.left(new BadInput(`Cannot restore the backup: ${decoded.left}`));
-  const options = decoded.right;
-  return TE.bracket(
-    pipe(() => storage.open(), TE.mapLeft((reason) => new StorageFailure(reason))),
-    (opened) => pipe(attempt(() => restoreInto(opened, backup, options)), TE.flatMapEither((restored) => restored)),
-    (opened) => TE.fromTask(() => opened.close()),
-  );
+  return attempt(() => {
+    const options = decodeOptions(given, OPTION_TABLE);
+    if (E.isLeft(options)) throw new BadInput(`Cannot restore the backup: ${options.left}`);
+    return restoreInto(storage, backup, options.right);
+  });
 }
 
-/**
- * The restored log skips this many indexes. Watch cursors and session ids from the lost history then count as compacted
- * or expired, and cannot be mistaken for new ones.
- */
-export const INDEX_GAP = 1e9;
+/** Like `restoreBackup`, for valid options. Throws a `Problem`. */
+export async function restoreInto(storage: Storage, backup: Backup, options: RestoreOptions): Promise<Snapshot> {
+  const opened = await storage.open();
+  if (E.isLeft(opened)) throw new StorageFailure(opened.left);
+  return await writeMember(opened.right, backup, options).finally(() => opened.right.close());
+}
 
-async function restoreInto(
-  storage: OpenStorage,
-  backup: Backup,
-  { id, members, random }: RestoreOptions,
-): Promise<Either<Problem, Snapshot>> {
+/** The indexes that a restored log skips if it does not go by the date. */
+const INDEX_GAP = 1e9;
+
+/** No cluster appends entries at this rate, so the date stays ahead of every log. It lasts until the year 2160. */
+const INDEXES_PER_MS = 1_000;
+
+/** The index of the snapshot with which member `id` starts. */
+async function restoredIndex(backup: Backup, { id, members }: RestoreOptions, date: number): Promise<number> {
+  const { index } = backup.snapshot;
+  if (await isRaftKvBackup(backup)) return index + INDEX_GAP;
+  if (id !== firstMember(members)) return index;
+  const dated = Math.floor(date - EARLIEST_DATE) * INDEXES_PER_MS;
+  const isClockRight = dated > index && dated < Number.MAX_SAFE_INTEGER / 2;
+  return isClockRight ? dated : index + INDEX_GAP;
+}
+
+function firstMember(members: RestoreOptions["members"]): NodeId {
+  return Math.min(...members.keys());
+}
+
+/** The configuration of a member that waits for the first member's snapshot. */
+function waitingConfiguration(members: RestoreOptions["members"]): ConfigurationIds {
+  const first = firstMember(members);
+  return { ...NO_MEMBERS, voters: [first], learners: [...members.keys()].filter((id) => id !== first) };
+}
+
+async function writeMember(storage: OpenStorage, backup: Backup, options: RestoreOptions): Promise<Snapshot> {
+  const { id, members, random } = options;
   const { found } = storage;
   if (O.isSome(found.identity) || O.isSome(found.hardState)) {
-    return E.left(new BadInput("Cannot restore: the directory already holds node data. Choose an empty one."));
+    throw new BadInput("Cannot restore: the directory already holds node data. Choose an empty one.");
   }
   const identity = identify({ id, members, join: false }, found, random);
-  if (E.isLeft(identity)) return E.left(new BadInput(identity.left));
-  const { lineage, snapshot, versions } = await writeSnapshot(storage, backup, members);
-  const { index, term } = snapshot;
+  if (E.isLeft(identity)) throw new BadInput(identity.left);
+  const date = dateOf(backup.clock ?? systemClock);
+  const index = await restoredIndex(backup, options, date);
+  const { lineage, snapshot, versions } = await writeSnapshot(storage, backup, members, index);
   const backupPath = SYSTEM_PATHS.get(backup.snapshot);
   // One record and one sync make this atomic: after a crash, the directory has either everything or no identity.
-  const epoch = firstTermOfEpoch(term, dateOf(backup.clock ?? systemClock));
+  const epoch = firstTermOfEpoch(snapshot.term, date);
   saveMetadata(storage, { ...loadMetadata(found), ...versions, lineage: { ...lineage, epoch }, backupPath });
   const hardState = O.some({ term: epoch, vote: O.none, commit: index });
   storage.write([{ type: "Persist", hardState, entries: [], snapshot: O.some(snapshot), sync: true, then: [] }]);
   await storage.identify(identity.right);
-  return E.right({ ...snapshot, index: backup.snapshot.index });
+  return { ...backup.snapshot, configuration: { ...NO_MEMBERS, voters: [...members.keys()] } };
 }
 
 interface WrittenSnapshot extends Pick<ClusterRecord, "lineage"> {
@@ -109,15 +144,16 @@ interface WrittenSnapshot extends Pick<ClusterRecord, "lineage"> {
   readonly versions: Pick<ClusterRecord, "appVersion" | "version">;
 }
 
-/** Writes the state of `backup` as the first snapshot of a cluster of these `members`. */
+/** Writes the state of `backup` as the first snapshot of a cluster of these `members`, at `index`. */
 export async function writeSnapshot(
   storage: OpenStorage,
   backup: Backup,
   members: RestoreOptions["members"],
+  index: number,
 ): Promise<WrittenSnapshot> {
   const { term, data } = backup.snapshot;
-  const index = backup.snapshot.index + INDEX_GAP;
-  const configuration = { ...NO_MEMBERS, voters: [...members.keys()] };
+  const isWaiting = index === backup.snapshot.index;
+  const configuration = isWaiting ? waitingConfiguration(members) : { ...NO_MEMBERS, voters: [...members.keys()] };
   const snapshot: Snapshot = { index, term, configuration, data };
   const chunks = backup.chunks()[Symbol.asyncIterator]();
   const system = await readSystemState(chunks);

@@ -223,7 +223,9 @@ Deno.test("options may be inherited, also those of a request", async () => {
   for (const wrap of [asInstance, Object.create as typeof asInstance]) {
     const { options, run } = simulatedWorld(1);
     const store = await run(raft.replicate(wrap({ ...options(1), compaction: wrap({ entries: 50 }) }), add, 0));
-    for (const _ of ["first", "retry"]) assertEquals(await run(store.dispatch(1, wrap({ idempotencyKey: "a" }))), 1);
+    for (const reply of [1, undefined]) {
+      assertEquals(await run(store.dispatch(1, wrap({ idempotencyKey: "a" }))), reply);
+    }
     await assertRejects(() => store.read(wrap({ timeoutMs: -1 })), raft.StoreError, "`timeoutMs` must be");
     await run(store.close());
   }

@@ -221,7 +221,7 @@ Deno.test("a truncated, oversized or corrupt download leaves no file", async () 
     "Received only 40000 of ": BYTES.slice(0, 40_000),
     "Received more than the announced ": new Uint8Array([...BYTES, 0]),
     "The download is not a valid backup. Cannot open file.part: at byte ": damaged,
-    "The download is not a valid backup. Cannot open file.part: at byte 0": new Uint8Array(BYTES.length),
+    "The download is not a valid backup. Cannot open file.part: it is not a backup": new Uint8Array(BYTES.length),
   };
   for (const [why, body] of Object.entries(bodies)) {
     const disk = memoryDisk();

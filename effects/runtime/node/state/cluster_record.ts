@@ -181,7 +181,7 @@ export function updateRecord(
 }
 
 /** A date before this means that the clock is not set. */
-const EARLIEST_DATE = Date.UTC(2020, 0);
+export const EARLIEST_DATE: number = Date.UTC(2020, 0);
 
 /**
  * The term at which a restored or recovered cluster resumes. Terms are fencing tokens, so it must exceed every term of
