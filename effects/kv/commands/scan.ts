@@ -2,7 +2,7 @@
 // scan resumes, and a replicated registry maps it back.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { compareBytes } from "../../base/bytes.ts";
+import { compareBytes, concatBytes } from "../../base/bytes.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Args, Context, DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
@@ -61,13 +61,12 @@ export const SCAN_COMMANDS: readonly DataCommand[] = [
     );
     return keys.length > maxKeys ? fail(`more than ${maxKeys} keys match: use SCAN`) : list(keys);
   }),
-  command("RANDOMKEY", "1.0.0 O(1) readonly", "Returns a random one of the first 100 keys", function* (context) {
-    const keys: Bytes[] = [];
-    yield* visitKeys(context, NO_BYTES, NO_BYTES, RANDOM_AMONG, (key) => {
-      context.space.journal.borrow(key.length);
-      return keys.push(key) < RANDOM_AMONG;
-    });
-    return bulk(keys[Math.floor(context.random() * keys.length)]);
+  command("RANDOMKEY", "1.0.0 O(1) readonly", "Returns a random key", function* (context) {
+    // A write may depend on the key, so in the log, every release must choose the same one.
+    const isInLog = context.environment.followUps === undefined;
+    const keys = isInLog ? yield* firstKeys(context, NO_BYTES, RANDOM_AMONG) : yield* randomGroup(context);
+    for (const key of keys) context.space.journal.borrow(key.length);
+    return bulk(pick(context, keys));
   }),
 ];
 
@@ -119,6 +118,47 @@ function* visitKeys(
     }
     next = page.next;
   }
+}
+
+function pick<A>(context: Context, items: readonly A[]): A {
+  return items[Math.floor(context.random() * items.length)];
+}
+
+/** The first `count` keys that have `prefix`, from `start` on. */
+function* firstKeys(context: Context, prefix: Bytes, count: number, start: Bytes = prefix): Steps<readonly Bytes[]> {
+  const keys: Bytes[] = [];
+  yield* visitKeys(context, start, prefix, count, (key) => keys.push(key) < count);
+  return keys;
+}
+
+/** A store cannot find a key by its rank, so this extends a prefix by random bytes until few keys have it. */
+function* randomGroup(context: Context): Steps<readonly Bytes[]> {
+  let prefix = NO_BYTES;
+  let isNarrower = true;
+  for (;;) {
+    if (isNarrower) {
+      const keys = yield* firstKeys(context, prefix, RANDOM_AMONG + 1);
+      if (keys.length <= RANDOM_AMONG) return keys;
+    }
+    const branches = yield* branchesOf(context, prefix);
+    const branch = pick(context, branches);
+    if (branch.length === prefix.length) return [branch];
+    isNarrower = branches.length > 1;
+    prefix = branch;
+  }
+}
+
+/** The prefixes of keys that are one byte longer than `prefix`, and `prefix` itself if it is a key. */
+function* branchesOf(context: Context, prefix: Bytes): Steps<readonly Bytes[]> {
+  const branches: Bytes[] = [];
+  for (let nextByte = -1; nextByte <= 0xff;) {
+    const start = nextByte < 0 ? prefix : concatBytes([prefix, Uint8Array.of(nextByte)]);
+    const [key] = yield* firstKeys(context, prefix, 1, start);
+    if (key === undefined) break;
+    branches.push(key.subarray(0, prefix.length + 1));
+    nextByte = key.length === prefix.length ? 0 : key[prefix.length] + 1;
+  }
+  return branches;
 }
 
 function saveCursor({ environment, limits }: Context, position: Bytes): number {

@@ -300,6 +300,21 @@ Deno.test("HELLO 3 with a wrong password leaves the protocol as it was", async (
   assertEquals(await redis.ask("GET a"), "$-1\r\n");
 });
 
+landingTest("RANDOMKEY reaches every key", async () => {
+  const redis = new TestClient();
+  const keys = ["k", "k\x7f", ...Array.from({ length: 120 }, (_, i) => `k:${i}`)];
+  redis.send(keys.map((key) => request("SET", key, "v")).join(""));
+  await redis.replies();
+  const missing = new Set(keys);
+  for (let time = 1; time < 20_000 && missing.size > 0; time++) {
+    redis.node.time = time;
+    const key = (await redis.ask("RANDOMKEY")).split("\r\n")[1];
+    assertEquals(keys.includes(key), true, key);
+    missing.delete(key);
+  }
+  assertEquals([...missing], []);
+});
+
 landingTest("expired keys that are not yet deleted do not hide later keys", async () => {
   const redis = new TestClient();
   const keys = Array.from({ length: 3_000 }, (_, i) => `k${i}`);
