@@ -156,6 +156,7 @@ import "../runtime/transport/contract_test.ts";
 import "../runtime/transport/dial_test.ts";
 import "../runtime/transport/dns_names_test.ts";
 import "../runtime/transport/early_connection_test.ts";
+import "../runtime/transport/exit_watch_test.ts";
 import "../runtime/transport/former_address_test.ts";
 import "../runtime/transport/fuzz_test.ts";
 import "../runtime/transport/handshake_test.ts";

@@ -9,7 +9,6 @@ import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";
 import { MAX_COUNTED_TERM } from "../../runtime/node/forming/sole_member.ts";
-import {} from "../../runtime/node/state/cluster_record.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Codec, StateMachine } from "../../machine/state_machine.ts";
 

@@ -37,7 +37,16 @@ export class LatestRun {
 
 type JobNode = Pick<
   NodeHandle<never, unknown, never, unknown>,
-  "id" | "journal" | "notifyLeadership" | "now" | "recordJob" | "status" | "stopped" | "tenure" | "whileLeader"
+  | "earlierRunsReturned"
+  | "id"
+  | "journal"
+  | "notifyLeadership"
+  | "now"
+  | "recordJob"
+  | "status"
+  | "stopped"
+  | "tenure"
+  | "whileLeader"
 >;
 
 const RESTART_DELAY_MS = 1_000;
@@ -101,6 +110,9 @@ export class JobRunner {
     if (term === this.#previous.term && this.#node.status().applied < this.#previous.last) {
       return wait(RETRY_DELAY_MS, this.#clock, leading);
     }
+    if (term !== this.#previous.term) {
+      await withAnySignal([leading, this.#closing.signal], (stop) => this.#node.earlierRunsReturned(stop));
+    }
     const fence = await fenceFor(term, this.#job.fenceBase, this.#node, this.#clock, leading);
     if (leading.aborted || this.#closing.signal.aborted) return;
     const startedAt = this.#clock.now();
@@ -142,7 +154,7 @@ export class JobRunner {
       end();
     });
     returned.signal.addEventListener("abort", () => this.#record.returned());
-    this.#record.started();
+    this.#record.started(this.#graceMs);
     this.#job.latestRun.returned = returned.signal;
     void aborted.then(() => this.#reportIfStuck(returned.signal));
     try {

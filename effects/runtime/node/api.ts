@@ -88,6 +88,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#node.job;
   }
 
+  /** Resolves once the previous leader's run of the job has returned. It is not part of `RaftNode`. */
+  earlierRunsReturned(signal: AbortSignal): Promise<void> {
+    return this.#node.earlierRuns.returned(signal);
+  }
+
   /** Aborts when the leadership under which work last started ends. It is not part of `RaftNode`. */
   tenure(): AbortSignal {
     return this.#node.leaderWork.tenure;

@@ -49,6 +49,7 @@ import { Integrity } from "./replica/integrity.ts";
 import { type Marks, startMarks } from "./replica/marks.ts";
 import { Releases } from "./releases/releases.ts";
 import { type MachineSwitch, supports } from "./state/cluster_record.ts";
+import { EarlierRuns } from "./leadership/earlier_runs.ts";
 import { JobRecord } from "./leadership/job_record.ts";
 import { LeaderWork } from "./leadership/leader_work.ts";
 import { Delays } from "./leadership/delays.ts";
@@ -151,6 +152,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   readonly readRounds: ReadRounds;
   readonly reads: Reads;
   readonly leaderWork: LeaderWork;
+  readonly earlierRuns: EarlierRuns;
   readonly job: JobRecord;
   readonly #delays: Delays;
   readonly transfers: Transfers;
@@ -308,7 +310,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const connections = new Connections({ ...context, cluster, persistence, probes, reads, writes });
     this.#promises = new PromiseRecord({ ...context, connections, local: cluster.local });
     const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, network, readRounds, requests });
-    const job = this.job = new JobRecord({ ...context, cluster, leaderWork, probes });
+    const earlierRuns = this.earlierRuns = new EarlierRuns({ ...context, probes, rpc });
+    const job = this.job = new JobRecord({ ...context, cluster, earlierRuns, leaderWork, probes });
     const transfers = this.transfers = new Transfers({ ...context, leaderWork, requests });
     const moves = new Moves({ ...context, cluster, rpc });
     const delays = this.#delays = new Delays({ ...context, applier, persistence });

@@ -7,6 +7,8 @@ import type { TransportHandler } from "./transport.ts";
 export interface ConnectionWatcher {
   /** Call when a peer has closed or reset the connection that carries its messages, as a dying process does. */
   closed(peer: NodeId): void;
+  /** Call after `closed`, once a new connection shows that the peer's process has ended. A proxy may have closed the old one. */
+  exited(peer: NodeId): void;
   /** Call when the connection that carries this node's messages to a peer has closed, for any reason. */
   outboundClosed(peer: NodeId): void;
 }

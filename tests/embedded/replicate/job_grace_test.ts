@@ -44,6 +44,30 @@ landingTest("during jobGraceMs, a run keeps the job, is not stuck, and can save"
   await closeAll();
 });
 
+for (const move of ["a transfer", "a higher priority", "a removal"]) {
+  landingTest(`after ${move}, the next run waits for the previous one, and writes do not`, async () => {
+    const { clock, closeAll, events, leader, others: [other], run } = await setUp(2_000, {});
+    if (move === "a transfer") await run(leader.node.transferLeadership(other.node.id));
+    else if (move === "a removal") await run(other.node.changeMembers({ remove: [leader.node.id] }));
+    else other.node.setLeaderPriority(5);
+    for (let ms = 0; ms < 10_000 && leader.isLeader; ms += 100) await clock.advance(100);
+    await run(other.dispatch(7));
+    assertEquals(events, ["starts with 0"]);
+    await clock.advance(move === "a removal" ? 5_100 : 2_100);
+    assertEquals(events, ["starts with 0", "saves nothing", "starts with 7"]);
+    await closeAll();
+  });
+}
+
+landingTest("after a transfer, the next run waits for at most jobGraceMs", async () => {
+  const { clock, closeAll, events, leader, others: [other], run } = await setUp(4_000, { jobGraceMs: 1_000 });
+  await run(leader.node.transferLeadership(other.node.id));
+  await clock.advance(1_200);
+  assertEquals(events, ["starts with 0", "starts with 0"]);
+  await clock.advance(3_000);
+  await closeAll();
+});
+
 landingTest("during jobGraceMs, a process with a higher priority waits too", async () => {
   const { clock, closeAll, events, leader, others, run } = await setUp(50_000, { jobGraceMs: 60_000 });
   const closed = leader.close();

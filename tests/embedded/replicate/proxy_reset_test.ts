@@ -1,5 +1,5 @@
-// The price of `leaseEndsOnDisconnect`, with real processes and a proxy that resets only the followers' side.
-import { assertEquals, assertGreater, assertLess } from "@std/assert";
+// `leaseEndsOnDisconnect` with real processes and a proxy that resets only the followers' side.
+import { assertEquals } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import { linesOf } from "../../support/lines.ts";
@@ -34,8 +34,8 @@ class FencedResource {
   }
 }
 
-/** Resets the followers' side once. Returns for how long the old run kept writing beside the new one. */
-async function overlapAfterReset(network: ProxiedNetwork, resource: FencedResource): Promise<number> {
+/** Resets the followers' side once, and waits for the next run. */
+async function reset(network: ProxiedNetwork, resource: FencedResource): Promise<void> {
   const healedAt = Date.now();
   // A follower keeps a full promise for an election timeout after it has started or reconnected.
   await waitFor("all members to stay connected", () => {
@@ -60,11 +60,9 @@ async function overlapAfterReset(network: ProxiedNetwork, resource: FencedResour
   const first = writes.findIndex(({ id }) => id !== old.id);
   assertEquals(writes.slice(first).filter(({ id }) => id === old.id), [], "the old run wrote after the new one");
   network.links.heal();
-  const last = resource.rejected.findLast(({ fence }) => fence === old.fence);
-  return last === undefined ? 0 : last.date - writes[first].date;
 }
 
-releaseTest("a fence keeps out the old run when a proxy resets only the followers' side", async (t) => {
+releaseTest("no two runs overlap when a proxy resets only the followers' side", async () => {
   const directory = tempDirectory();
   const addresses = freeAddresses(IDS.length);
   const network = new ProxiedNetwork({
@@ -87,15 +85,8 @@ releaseTest("a fence keeps out the old run when a proxy resets only the follower
   const served = children.map((child) => resource.serve(child));
   try {
     await resource.writerOtherThan(0);
-    let longestMs = 0;
-    // On a busy machine, an election can outlast the old lease, and then a reset proves nothing.
-    for (let resets = 0; resets < (longestMs > 0 ? times(10) : 10); resets++) {
-      longestMs = Math.max(longestMs, await overlapAfterReset(network, resource));
-    }
-    await t.step(`the longest overlap is ${longestMs} ms, and ${resource.rejected.length} writes are rejected`, () => {
-      assertGreater(longestMs, 0);
-      assertLess(longestMs, ELECTION_MS);
-    });
+    for (let resets = 0; resets < times(10); resets++) await reset(network, resource);
+    assertEquals(resource.rejected, []);
   } finally {
     for (const child of children) child.kill("SIGKILL");
     await Promise.all([...served, ...children.map(({ status }) => status), network.close()]);

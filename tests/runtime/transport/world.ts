@@ -22,6 +22,11 @@ import {
   type TransportHandler,
   type TransportLimits,
 } from "../../../effects/runtime/transport/mod.ts";
+import {
+  type ConnectionWatcher,
+  WATCH_CONNECTIONS,
+  type WatchingHandler,
+} from "../../../effects/runtime/transport/connection_watcher.ts";
 import { waitFor } from "../../support/wait.ts";
 
 /** The cluster name of all test nodes. */
@@ -103,6 +108,7 @@ export interface MemberOptions extends Partial<Pick<TransportHandler, "admit" | 
   readonly receive?: TransportHandler["receive"];
   /** Called when a snapshot is complete. */
   readonly snapshotReceived?: TransportHandler["snapshotReceived"];
+  readonly watcher?: ConnectionWatcher;
   readonly cluster?: string;
   readonly incarnation?: string;
   readonly transport?: Transport;
@@ -117,7 +123,8 @@ const running = new WeakMap<World, Set<Member>>();
 export async function start(world: World, id: NodeId, options: MemberOptions = {}): Promise<Member> {
   const notes = new Notes();
   const { admit = () => E.right(undefined) } = options;
-  const handler: TransportHandler = {
+  const handler: WatchingHandler = {
+    [WATCH_CONNECTIONS]: () => options.watcher,
     admit: (peer) => {
       notes.asked.push(peer);
       return admit(peer);

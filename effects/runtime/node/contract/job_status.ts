@@ -97,6 +97,8 @@ export interface JobReport {
   readonly run?: { readonly term: number; readonly since: number };
   /** Why the process has led for some time without starting a run. */
   readonly obstacle?: string;
+  /** For how many more milliseconds an aborted run may take to return. Absent once it has returned. */
+  readonly graceMs?: number;
   readonly isStuck?: boolean;
   readonly failures?: Setbacks;
   readonly aborts?: Setbacks;
@@ -111,6 +113,7 @@ const Setbacks: t.Type<Setbacks> = t.intersection([
 export const JobReport: t.Type<JobReport> = t.partial({
   run: t.type({ term: t.number, since: t.number }),
   obstacle: t.string,
+  graceMs: t.number,
   isStuck: t.boolean,
   failures: Setbacks,
   aborts: Setbacks,

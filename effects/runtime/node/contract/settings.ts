@@ -153,8 +153,8 @@ export interface NodeSettings<Command, Reply, Query, Answer> extends LeaseOption
 export interface LeaseOptions {
   /**
    * Whether this node's lease for leader work also ends when its connections close, so that the work moves right after a
-   * crash. If a proxy closes the connections unnoticed, two runs can overlap for up to `electionMs`. Even a leader that
-   * notices has no time for cleanup. Choose it if the job uses its fence, changes only the store, or is idempotent. It
+   * crash. If a proxy resets the connections unnoticed and refuses new ones, two runs can overlap for up to `electionMs`.
+   * Even a leader that notices has no time for cleanup. Choose it if the job uses its fence, or is idempotent. It
    * needs `tcpTransport` and `fastFailover`, and has no effect with `leaseReads`. Default: false.
    */
   readonly leaseEndsOnDisconnect?: boolean;

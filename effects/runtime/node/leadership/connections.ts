@@ -83,7 +83,14 @@ export class Connections implements ConnectionWatcher {
     });
   }
 
+  /** A short promise ends with the report, so the leader that holds one is reported only once it has `exited`. */
   closed(peer: NodeId): void {
+    const { engine } = this.#parts;
+    engine.runNow(); // the peer's last heartbeat may ask for a promise
+    if (engine.node.election.shortPromise?.to !== peer) this.exited(peer);
+  }
+
+  exited(peer: NodeId): void {
     const { engine, probes } = this.#parts;
     probes.setInbound(peer, false);
     engine.runNow(() => probes.report(peer));

@@ -26,10 +26,12 @@ import {
   type Setbacks,
 } from "../contract/job_status.ts";
 import { leaderOf } from "../state/engine.ts";
+import type { EarlierRuns } from "./earlier_runs.ts";
 import type { LeaderWork } from "./leader_work.ts";
 import { LostRuns, type LostRunsParts } from "./lost_runs.ts";
 
 interface JobRecordParts extends LostRunsParts {
+  readonly earlierRuns: Pick<EarlierRuns, "isWaiting">;
   readonly leaderWork: Pick<LeaderWork, "leaseEndsAt" | "measure" | "wasBlocked" | "wasDisconnected">;
 }
 
@@ -50,6 +52,8 @@ const VANISHED = "No member has the job any more. Unless you removed it on purpo
 interface Run {
   readonly term: number;
   readonly startedAt: number;
+  /** How long it may take to return after its abort. */
+  readonly graceMs: number;
   endedAt?: number;
   hasReturned?: boolean;
   hasOverrun?: boolean;
@@ -89,9 +93,9 @@ export class JobRecord {
     this.counters ??= { jobRuns: 0, jobFailures: 0, jobAborts: 0 };
   }
 
-  started(): void {
+  started(graceMs: number): void {
     const { clock, engine } = this.#parts;
-    this.#run = { term: engine.node.term, startedAt: clock.now() };
+    this.#run = { term: engine.node.term, startedAt: clock.now(), graceMs };
     if (this.counters) this.counters.jobRuns++;
   }
 
@@ -186,12 +190,13 @@ export class JobRecord {
       const count = setbacks.filter(({ at }) => now - at <= RECENT_MS).length;
       return { ...last, at: toDate(last.at), ageMs: Math.round(now - last.at), count };
     };
-    const { endedAt = -Infinity, hasReturned = this.#run === undefined } = this.#run ?? {};
+    const { endedAt = -Infinity, graceMs = 0, hasReturned = this.#run === undefined } = this.#run ?? {};
     const run = this.#isClosing && !hasReturned ? this.#run : this.#activeRun;
     const isLate = !run && node.role === "leader" && now - Math.max(endedAt, this.#followedAt) > START_GRACE_MS;
     return {
       run: run && { term: run.term, since: toDate(run.startedAt) },
       obstacle: isLate ? this.#obstacle(hasReturned) : undefined,
+      ...!hasReturned && now < endedAt + graceMs && { graceMs: Math.ceil(endedAt + graceMs - now) },
       ...!run && !hasReturned && now - endedAt >= ABORT_GRACE_MS && { isStuck: true },
       failures: summarize(this.#failures),
       aborts: summarize(this.#aborts),
@@ -203,6 +208,7 @@ export class JobRecord {
   #obstacle(hasReturned: boolean): string {
     const { clock, engine: { node }, leaderWork } = this.#parts;
     if (!hasReturned) return "waits for its aborted run to return";
+    if (this.#parts.earlierRuns.isWaiting) return "waits for its predecessor's run to return";
     if (!isFit(node)) return "has a disk or state machine that is not working";
     const hasLease = leaderWork.leaseEndsAt > clock.now();
     return hasLease || node.applied < node.log.lastIndex

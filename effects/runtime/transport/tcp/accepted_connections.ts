@@ -29,19 +29,24 @@ interface Peer {
 
 const NO_CONNECTIONS: Peer = { messages: null, snapshot: null };
 
+interface PeerEvents {
+  admitted(peer: Introduction): void;
+  /** The peer has closed or reset the connection that carries its messages. */
+  closed(peer: Introduction): void;
+}
+
 export class AcceptedConnections {
   readonly #context: TransportContext;
-  readonly #onAdmitted: (peer: Introduction) => void;
+  readonly #events: PeerEvents;
   // Connections with an incomplete handshake, oldest first, each with the function that cancels its timeout.
   readonly #handshaking = new Map<AcceptedConnection, Cancel>();
   readonly #peers = new Map<NodeId, Peer>();
   readonly #pumps = new Set<Promise<void>>();
   #isClosed = false;
 
-  /** `onAdmitted` receives the introduction of each admitted peer. */
-  constructor(context: TransportContext, onAdmitted: (peer: Introduction) => void) {
+  constructor(context: TransportContext, events: PeerEvents) {
     this.#context = context;
-    this.#onAdmitted = onAdmitted;
+    this.#events = events;
   }
 
   accept(socket: Socket): void {
@@ -88,7 +93,7 @@ export class AcceptedConnections {
     const older = this.#peers.get(peer.from) ?? NO_CONNECTIONS;
     this.#peers.set(peer.from, { ...older, [peer.kind]: accepted });
     older[peer.kind]?.connection.close("the peer reconnected");
-    this.#onAdmitted(peer);
+    this.#events.admitted(peer);
     return peer.kind === "messages"
       ? new MessageReceiver(this.#context, peer.from, accepted.connection)
       : new InboundSnapshot(this.#context, peer.from, accepted.connection);
@@ -105,7 +110,8 @@ export class AcceptedConnections {
       if (rest.messages === null && rest.snapshot === null) this.#peers.delete(id);
       else this.#peers.set(id, rest);
       // The peer's last messages came on this connection, so the report cannot overtake them.
-      if (messages === accepted && accepted.connection.isClosedByPeer) this.#context.watcher?.closed(id);
+      const { connection, peer } = accepted;
+      if (messages === accepted && connection.isClosedByPeer && peer !== null) this.#events.closed(peer);
     }
   }
 
@@ -135,6 +141,8 @@ export class AcceptedConnection {
   readonly #socket: Pick<Socket, "write" | "close" | "certifies" | "remote">;
   readonly #events: AcceptedConnectionEvents;
   readonly connection: Connection;
+  /** Null until the peer is admitted. */
+  peer: Introduction | null = null;
   #service: ConnectionService | null = null;
   #peerName = "unknown";
 
@@ -183,6 +191,7 @@ export class AcceptedConnection {
     this.connection.open();
     connection.out.packet({ type: "Welcome", introduction: mine });
     connection.out.flush();
+    this.peer = theirs;
     this.#service = this.#events.admitted(this, theirs);
   }
 

@@ -2,6 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import { codeOf } from "../../../base/input/file_error.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
@@ -29,7 +30,17 @@ export interface DialTarget {
 export interface DialFailure {
   /** Whether the peer was reached but either node refused the other. */
   readonly refused: boolean;
+  /** Whether nothing listens at the address: its host, or a proxy in front of it, has refused or ended the connection. */
+  readonly isGone?: boolean;
   readonly reason: string;
+}
+
+/** A timeout or a missing route says nothing about the peer. A container that has ended loses its name. */
+const GONE_CODES: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "ENOTFOUND"];
+
+/** Of several addresses, some may be unusable from this machine. */
+function showsPeerGone(error: unknown): boolean {
+  return error instanceof AggregateError ? error.errors.some(showsPeerGone) : GONE_CODES.includes(codeOf(error));
 }
 
 /** One outbound connection, including the attempt to establish it. */
@@ -92,7 +103,7 @@ export class DialedConnection {
   #failed(error: unknown): void {
     const refused = error instanceof HandshakeFailure;
     if (refused) this.#context.counters.violations++;
-    this.#failure = { refused, reason: reasonOf(error) };
+    this.#failure = { refused, isGone: showsPeerGone(error), reason: reasonOf(error) };
   }
 
   async #runHandshake(socket: Socket): Promise<void> {
@@ -152,7 +163,7 @@ export class DialedConnection {
   }
 
   #closed(reason: string): void {
-    if (!this.#failure.refused) this.#failure = { refused: false, reason };
+    if (!this.#failure.refused) this.#failure = { refused: false, isGone: this.#connection?.isClosedByPeer, reason };
     this.#service?.closed(reason);
   }
 }

@@ -36,6 +36,8 @@ export class Link implements LinkState {
   /** When the first of the current failures to connect occurred. */
   #failingSince: number | undefined;
   #isClosed = false;
+  /** Whether the next loss of the connection skips the backoff. */
+  #isCheckPending = false;
   refusal: string | undefined;
 
   /** Dials immediately. */
@@ -95,6 +97,15 @@ export class Link implements LinkState {
       this.#service.close("the peer restarted");
       this.#connect();
     }
+  }
+
+  /**
+   * Call when the peer has closed its own connection. Dials as soon as this one has closed too, to learn whether the
+   * peer has exited. Closing this one would make a live peer suspect this node in turn.
+   */
+  checkPeer(): void {
+    if (O.isSome(this.#retry)) this.#connect();
+    else this.#isCheckPending = true;
   }
 
   /** Reconnects at a new address. */
@@ -157,12 +168,13 @@ export class Link implements LinkState {
     this.#service = service;
     this.refusal = this.#failingSince = undefined;
     this.#openedAt = context.local.clock.now();
+    context.exits.answered(peer);
     context.reachability.restored(id);
     context.local.logger.log("info", "Connected to a peer.", { peer: id, address: this.#target });
     return service;
   }
 
-  #failed({ refused, reason }: DialFailure): void {
+  #failed({ isGone, reason, refused }: DialFailure): void {
     const { id } = this;
     const { log, limits, local: { clock } } = this.#context;
     this.#failingSince ??= clock.now();
@@ -174,6 +186,7 @@ export class Link implements LinkState {
     // A process that has just been added soon has its id. It knows only the founders, so it may never dial this node.
     const isLasting = refused && reason !== DISCOVERING;
     this.#connectLater(isLasting ? limits.refusedBackoffMs : limits.longestBackoffMs);
+    if (refused || isGone) this.#context.exits.gone(id);
   }
 
   #lost(service: MessageSender, reason: string): void {
@@ -187,7 +200,9 @@ export class Link implements LinkState {
     if (this.#isClosed) return;
     logger.log("info", "Lost the connection to a peer.", { peer: id, address: this.#target, reason });
     this.#context.reachability.lost(this.id);
-    this.#connectLater(limits.longestBackoffMs);
+    if (this.#isCheckPending && this.#context.exits.isSuspect(id)) this.#connect();
+    else this.#connectLater(limits.longestBackoffMs);
+    this.#isCheckPending = false;
     this.#context.watcher?.outboundClosed(id);
   }
 

@@ -48,7 +48,10 @@ export class OpenTcpTransport implements OpenTransport {
     this.#network = network;
     this.#listener = listener;
     this.address = listener.address;
-    this.#inbound = new AcceptedConnections(context, (peer) => this.#onAdmitted(peer));
+    this.#inbound = new AcceptedConnections(context, {
+      admitted: (peer) => this.#onAdmitted(peer),
+      closed: (peer) => this.#onClosed(peer),
+    });
     const accept = (socket: Socket) => this.#inbound.accept(socket);
     listener.start(accept);
     this.#former = O.isSome(former) ? new FormerAddress(context, network, former.value, accept) : null;
@@ -157,11 +160,21 @@ export class OpenTcpTransport implements OpenTransport {
   }
 
   // An unlisted peer is dialed back at the address it advertises.
-  #onAdmitted({ from, address, session }: Introduction): void {
+  #onAdmitted(peer: Introduction): void {
+    const { from, address, session } = peer;
     if (this.#closing.signal.aborted) return;
+    if (peer.kind === "messages") this.#context.exits.reconnected(peer);
     if (!this.#peers.has(from) && O.isSome(address)) this.#reach(from, address.value);
     this.#links.get(from)?.wake(session);
     this.#former?.onAdmitted(from);
+  }
+
+  #onClosed(peer: Introduction): void {
+    const { exits } = this.#context;
+    const link = this.#links.get(peer.from);
+    exits.closed(peer);
+    if (link === undefined) exits.gone(peer.from);
+    else if (exits.isSuspect(peer.from)) link.checkPeer();
   }
 
   #reach(id: NodeId, address: Address): void {
@@ -175,6 +188,7 @@ export class OpenTcpTransport implements OpenTransport {
     const link = this.#links.get(id);
     this.#links.delete(id);
     this.#inbound.end(id);
+    this.#context.exits.gone(id);
     if (link !== undefined) this.#endLink(link, 0);
   }
 

@@ -11,6 +11,7 @@ import { type ConnectionWatcher, WATCH_CONNECTIONS, type WatchingHandler } from 
 import { Counters, Reachability } from "../peer_state.ts";
 import type { TransportLimits } from "../limits.ts";
 import type { LocalNode, TransportHandler } from "../transport.ts";
+import { ExitWatch } from "./exit_watch.ts";
 import type { ConnectionKind, Introduction } from "./handshake.ts";
 
 /** The local node, its handler, and the transport's limits and counters. */
@@ -18,6 +19,7 @@ export interface TransportContext {
   readonly local: LocalNode;
   readonly handler: TransportHandler;
   readonly watcher: ConnectionWatcher | undefined;
+  readonly exits: ExitWatch;
   readonly limits: TransportLimits;
   readonly counters: Counters;
   readonly reachability: Reachability;
@@ -37,10 +39,12 @@ const REPEAT_MS = 600_000;
 /** Creates a context. The address is filled in once the listener is bound. */
 export function newContext(local: LocalNode, handler: WatchingHandler, limits: TransportLimits): TransportContext {
   const { clock, logger } = local;
+  const watcher = handler[WATCH_CONNECTIONS]?.();
   return {
     local,
     handler,
-    watcher: handler[WATCH_CONNECTIONS]?.(),
+    watcher,
+    exits: new ExitWatch(watcher),
     limits,
     counters: new Counters(),
     reachability: new Reachability(clock, limits.unreachableEveryMs, (peer) => handler.unreachable(peer)),

@@ -49,7 +49,11 @@ export class ConnectionReports {
     for (const [watcher, observer] of this.#watchers) {
       if (observer === id || (!isPrompt && this.#random.next() < 0.5)) continue;
       const delayMs = (isPrompt ? 10 : MAX_LATE_MS) ** this.#random.next();
-      this.#clock.after(delayMs, () => this.#watchers.has(watcher) && watcher.closed(id));
+      this.#clock.after(delayMs, () => {
+        if (!this.#watchers.has(watcher)) return;
+        watcher.closed(id);
+        watcher.exited(id);
+      });
     }
   }
 }

@@ -209,6 +209,7 @@ function gatedHandler(
       const watcher = handler[WATCH_CONNECTIONS]?.();
       return watcher && {
         closed: (peer) => alive(() => watcher.closed(peer)),
+        exited: (peer) => alive(() => watcher.exited(peer)),
         outboundClosed: (peer) => alive(() => watcher.outboundClosed(peer)),
       };
     },

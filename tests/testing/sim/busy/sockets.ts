@@ -71,7 +71,9 @@ export class Sockets {
   }
 
   #dial(from: Port, to: Port | undefined): Promise<Socket> {
-    if (to?.accept === undefined) return Promise.reject(new Error("connection refused"));
+    if (to?.accept === undefined) {
+      return Promise.reject(Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" }));
+    }
     const [near, far] = Pipe.pair();
     const latencyMs = 0.2 + 2 * this.world.random.next();
     const openedAt = this.world.clock.now();

@@ -41,6 +41,8 @@ export interface Reset {
   readonly seenBy: "node" | "peers" | "both" | "nobody";
   /** The time until every end has closed and can reconnect. */
   readonly ms: number;
+  /** How new connections fail meanwhile. Default: they are refused. */
+  readonly code?: string;
 }
 
 export class JobCluster implements AsyncDisposable {
@@ -106,12 +108,12 @@ export class JobCluster implements AsyncDisposable {
     await this.clock.waitFor(node.close({ transferLeadership: false }).then(() => store.close()));
   }
 
-  reset(id: NodeId, { direction, ms, peers, seenBy }: Reset): void {
+  reset(id: NodeId, { code, direction, ms, peers, seenBy }: Reset): void {
     for (const peer of peers) {
       const seeing: readonly NodeId[] = { node: [id], peers: [peer], both: [id, peer], nobody: [] }[seenBy];
       const reset = (from: NodeId, to: NodeId): void => {
         if (seeing.includes(to) && !seeing.includes(from)) this.#unseen.push({ id: from, at: this.clock.now() });
-        this.#wires.reset(from, to, seeing, ms);
+        this.#wires.reset(from, to, seeing, ms, code);
       };
       if (direction !== "inbound") reset(id, peer);
       if (direction !== "outbound") reset(peer, id);

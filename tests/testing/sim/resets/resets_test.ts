@@ -49,7 +49,14 @@ describe("leaseEndsOnDisconnect", LANDING, () => {
     });
   }
 
-  it("is the only way for an unseen reset to make runs overlap", LANDING, async () => {
+  it("starts no second run after an unseen reset, unless new connections are refused", async () => {
+    await using cluster = await settled();
+    const { followers: peers, runner } = cluster;
+    cluster.reset(runner, { peers, direction: "both", seenBy: "peers", ms: 600, code: "EHOSTUNREACH" });
+    assertEquals(await (await cluster.settle()).check(), []);
+  });
+
+  it("is the only way for an unseen reset and a refusal to make runs overlap", LANDING, async () => {
     for (const leaseEndsOnDisconnect of [undefined, true]) {
       await using cluster = await settled({ leaseEndsOnDisconnect });
       cluster.reset(cluster.runner, { peers: cluster.followers, direction: "both", seenBy: "peers", ms: 600 });

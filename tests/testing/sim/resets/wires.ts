@@ -22,8 +22,8 @@ export function addressOf(id: NodeId): string {
 export class Wires {
   readonly #wires = new Set<Wire>();
   readonly #listeners = new Map<NodeId, (socket: Socket) => void>();
-  /** Until when dials fail, by dialer and target. */
-  readonly #blockedUntil = new Map<string, number>();
+  /** Until when dials fail, and with which code, by dialer and target. */
+  readonly #blocks = new Map<string, { readonly until: number; readonly code: string }>();
 
   /** `latencyMs` draws the one-way delay of a new connection. */
   constructor(readonly clock: Clock, readonly latencyMs: () => number) {}
@@ -49,11 +49,11 @@ export class Wires {
   }
 
   /**
-   * Breaks the connection that `from` has dialed to `to`, and refuses new ones for `ms`. The nodes in `seenBy` see it
+   * Breaks the connection that `from` has dialed to `to`, and fails new ones with `code` for `ms`. The nodes in `seenBy` see it
    * close now, and the others after that time. What is in flight to those still arrives.
    */
-  reset(from: NodeId, to: NodeId, seenBy: readonly NodeId[], ms: number): void {
-    this.#blockedUntil.set(`${from} ${to}`, this.clock.now() + ms);
+  reset(from: NodeId, to: NodeId, seenBy: readonly NodeId[], ms: number, code = "ECONNREFUSED"): void {
+    this.#blocks.set(`${from} ${to}`, { until: this.clock.now() + ms, code });
     for (const wire of this.#wires) {
       if (wire.from !== from || wire.to !== to) continue;
       this.#wires.delete(wire);
@@ -73,8 +73,10 @@ export class Wires {
 
   #dial(from: NodeId, to: NodeId): Promise<Socket> {
     const accept = this.#listeners.get(to);
-    const isBlocked = this.clock.now() < (this.#blockedUntil.get(`${from} ${to}`) ?? -Infinity);
-    if (accept === undefined || isBlocked) return Promise.reject(new Error("connection refused"));
+    const block = this.#blocks.get(`${from} ${to}`);
+    const fail = (code: string): Promise<never> => Promise.reject(Object.assign(new Error(code), { code }));
+    if (block !== undefined && this.clock.now() < block.until) return fail(block.code);
+    if (accept === undefined) return fail("ECONNREFUSED");
     const [near, far] = Pipe.pair();
     const latencyMs = this.latencyMs();
     near.transit = far.transit = (arrive) => void this.clock.after(latencyMs, arrive);
