@@ -117,12 +117,17 @@ async function watchNode(options: BackupOptions, { ask, clock }: BackupParts, si
   }
 }
 
+/** At the node, only the wait for the leader has a deadline. */
+const NO_MAJORITY = "no leader with a majority has confirmed in time that this node has every acknowledged write. " +
+  "Start the other members, or ask another node. If they are lost, stop this node and copy its data directory.";
+
 /** A missing or invalid token counts as invalid usage. */
 async function errorFromResponse(address: Address, response: Response): Promise<Problem> {
   const { status } = response;
   const text = await response.text().catch(() => "");
   const prefix = `Cannot take a backup from ${address}:`;
   if (status === 401) return new BadInput(`${prefix} the token is missing or invalid. ${TOKEN_ADVICE}`);
+  if (status === 504) return new Failure(`${prefix} ${NO_MAJORITY}`);
   if (status === 200) return new Failure(`${prefix} the response is not from a raftfold node.`);
   return new Failure(`${prefix} it answered ${status}. ${errorMessageOf(text)}`.trim());
 }

@@ -9,7 +9,6 @@ import { readOptions } from "../http/front_end.ts";
 import type { HttpProblem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { streamReply } from "../http/reply.ts";
-import type { ReadError } from "../node/contract/raft_node.ts";
 import { MAY_STREAM } from "../node/replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
 import { callNode, type NodeCall } from "./service.ts";
@@ -27,20 +26,10 @@ export function getBackup(call: NodeCall): TE.TaskEither<HttpProblem, Response> 
         : callNode(
           call,
           "read",
-          (node) => node.backup({ timeoutMs, ...STREAMED }).then(E.mapLeft(explainTimeout)),
+          (node) => node.backup({ timeoutMs, ...STREAMED }),
           (file) => E.right(fileReply(file)),
         )),
   );
-}
-
-/** Only the wait for the leader has a deadline. */
-function explainTimeout(error: ReadError): ReadError {
-  if (error.type !== "Timeout") return error;
-  return {
-    type: "Unknown",
-    message: "No leader with a majority has confirmed in time that this node has every acknowledged write. " +
-      "Start the other members, or ask another node. If they are lost, stop this node and copy its data directory.",
-  };
 }
 
 function fileReply(file: SnapshotFile): Response {

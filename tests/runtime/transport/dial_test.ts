@@ -26,7 +26,10 @@ describe("name resolution", () => {
     });
     const target = { id: 2, address: "db2:7001", kind: "messages", network: network() } as const;
     const { answered } = new DialedConnection(context, target, () => assertEquals(0, 1) as never);
-    assertEquals(await clock.waitFor(answered), E.left({ refused: false, reason: "dialed 10.0.0.2:7001" }));
+    assertEquals(
+      await clock.waitFor(answered),
+      E.left({ refused: false, isGone: false, reason: "dialed 10.0.0.2:7001" }),
+    );
     const probed = probe(context, network(), { address: "db2:7001", payload: "", closing: signal });
     assertEquals(await clock.waitFor(probed), E.left("dialed 10.0.0.2:7001"));
   });

@@ -4,6 +4,7 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { codeOf } from "../../../base/input/file_error.ts";
 import { reasonOf } from "../../../base/problem.ts";
+import { isInstance } from "../../../base/realm.ts";
 import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { Connection, type ConnectionService, pump } from "./connection.ts";
@@ -40,7 +41,7 @@ const GONE_CODES: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "
 
 /** Of several addresses, some may be unusable from this machine. */
 function showsPeerGone(error: unknown): boolean {
-  return error instanceof AggregateError ? error.errors.some(showsPeerGone) : GONE_CODES.includes(codeOf(error));
+  return isInstance(error, AggregateError) ? error.errors.some(showsPeerGone) : GONE_CODES.includes(codeOf(error));
 }
 
 /** One outbound connection, including the attempt to establish it. */
