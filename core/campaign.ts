@@ -59,11 +59,15 @@ export function defaultCampaign(node: Node): CampaignKind {
 }
 
 /**
- * Turns `node` into a candidate or pre-candidate, or returns the reason why it is not eligible.
+ * Turns `node` into a candidate or pre-candidate, or returns the reason why it is not eligible. Without
+ * `kind`, the node is the one that `step` returns for `Campaign`.
  *
  * @category Reducer
  */
-export function campaign(node: Node, kind: CampaignKind): Either<WhyNot, PreCandidate | Candidate> {
+export function campaign(
+  node: Node,
+  kind: CampaignKind = defaultCampaign(node),
+): Either<WhyNot, PreCandidate | Candidate> {
   return pipe(
     checkEligible(node, kind),
     E.map((eligible) => kind === "preVote" ? becomePreCandidate(eligible) : becomeCandidate(eligible)),

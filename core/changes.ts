@@ -1,6 +1,6 @@
 // Derives `Persist`, `Apply` and `RoleChanged` effects by comparing the node before and after a step, so that no
 // handler can forget them.
-import { NO_ENTRIES, sameId } from "./entry.ts";
+import { sameId } from "./entry.ts";
 import { O } from "./fp_ts.ts";
 import { type Handled, persistThen } from "./handled.ts";
 import type { Message } from "./message.ts";
@@ -35,7 +35,7 @@ function hasSameSources(before: Node, after: Node): boolean {
 function toPersist(before: Node, after: Node, begun: Persist | null): Persist | null {
   const voted = after.term !== before.term || !sameId(after.vote, before.vote);
   const moved = voted || after.commit !== before.commit;
-  const entries = after.log === before.log ? NO_ENTRIES : after.log.written;
+  const entries = after.log.entriesSince(before.log);
   const snapshot = after.pendingSnapshot === before.pendingSnapshot ? O.none : after.pendingSnapshot;
   const sync = voted || entries.length > 0 || O.isSome(snapshot);
   if (!moved && !sync) return begun;
@@ -53,7 +53,7 @@ function hardStateOf({ term, vote, commit }: Node): HardState {
  * afterwards the snapshot is restored first.
  */
 function toApply(before: Node, after: Node): Outbox {
-  if (O.isSome(after.pendingSnapshot)) return NO_EFFECTS;
+  if (O.isSome(after.pendingSnapshot)) return [];
   if (O.isNone(before.pendingSnapshot)) return applyAfter(applicable(before), after);
   const snapshot = before.pendingSnapshot.value;
   return [{ type: "RestoreSnapshot", snapshot }, ...applyAfter(snapshot.index, after)];
@@ -61,7 +61,7 @@ function toApply(before: Node, after: Node): Outbox {
 
 function applyAfter(index: number, node: Node): Outbox {
   const last = applicable(node);
-  return index < last ? [{ type: "Apply", entries: node.log.slice(index + 1, last) }] : NO_EFFECTS;
+  return index < last ? [{ type: "Apply", entries: node.log.slice(index + 1, last) }] : [];
 }
 
 function applicable({ commit, stable }: Node): number {

@@ -47,11 +47,11 @@ export interface ConfChange {
  *
  * @category Reducer membership
  */
-export const NO_CHANGE: ConfChange = {
+export const NO_CHANGE: ConfChange = /* @__PURE__ */ Object.freeze({
   transition: "auto",
-  changes: [{ type: "updateNode", id: 0 }],
+  changes: /* @__PURE__ */ Object.freeze([/* @__PURE__ */ Object.freeze({ type: "updateNode", id: 0 })]),
   context: NO_BYTES,
-};
+});
 
 /** Why a change cannot be applied to a configuration. */
 export type ConfChangeError =

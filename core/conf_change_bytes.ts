@@ -8,8 +8,8 @@
 // An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Change, ChangeType, ConfChange, Transition } from "./conf_change.ts";
-import { type Bytes, NO_BYTES, type Proposal, proposal } from "./entry.ts";
-import { E } from "./fp_ts.ts";
+import { type Bytes, isConfChange, isWhole, NO_BYTES, type Proposal, proposal } from "./entry.ts";
+import { E, pipe } from "./fp_ts.ts";
 
 const TYPES: readonly ChangeType[] = ["addNode", "removeNode", "updateNode", "addLearnerNode"];
 const TRANSITIONS: readonly Transition[] = ["auto", "jointImplicit", "jointExplicit"];
@@ -23,7 +23,7 @@ const FIXED32 = 5;
 export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValue" | "NotAConfChange";
 
 /**
- * Encodes `change` as a proposal.
+ * Encodes `change` as a proposal. Throws a `RangeError` for an id, a type or a transition that has no encoding.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -38,15 +38,21 @@ export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValu
  */
 export function proposeConfChange(change: ConfChange): Proposal {
   const bytes: number[] = [];
-  if (change.transition !== "auto") field(bytes, 1, TRANSITIONS.indexOf(change.transition));
+  if (change.transition !== "auto") field(bytes, 1, codeOf("transition", change.transition, TRANSITIONS));
   for (const { type, id } of change.changes) {
+    if (!isWhole(id)) throw new RangeError(`The id of a change must be a non-negative integer, got ${id}.`);
     const single: number[] = [];
-    if (type !== "addNode") field(single, 1, TYPES.indexOf(type));
+    if (type !== "addNode") field(single, 1, codeOf("type", type, TYPES));
     if (id !== 0) field(single, 2, id);
     block(bytes, 2, single);
   }
   if (change.context.length > 0) block(bytes, 3, change.context);
   return proposal(bytes.length === 0 ? NO_BYTES : Uint8Array.from(bytes), "confChangeV2");
+}
+
+function codeOf(field: string, name: string, names: readonly string[]): number {
+  if (names.includes(name)) return names.indexOf(name);
+  throw new RangeError(`The ${field} of a change must be one of ${names.join(", ")}, got ${name}.`);
 }
 
 /**
@@ -55,17 +61,8 @@ export function proposeConfChange(change: ConfChange): Proposal {
  * @category Reducer membership
  */
 export function decodeConfChange(entry: Proposal): Either<UnreadableConfChange, ConfChange> {
-  const fields = decodeFields(entry.data);
-  if (E.isLeft(fields)) return fields;
-  switch (entry.type) {
-    case "confChange":
-      return decodeSingle(fields.right);
-    case "confChangeV2":
-      return decodeV2(fields.right);
-    case "normal":
-    case "empty":
-      return E.left("NotAConfChange");
-  }
+  if (!isConfChange(entry)) return E.left("NotAConfChange");
+  return pipe(decodeFields(entry.data), E.flatMap(entry.type === "confChange" ? decodeSingle : decodeV2));
 }
 
 function decodeSingle(fields: readonly Field[]): Either<UnreadableConfChange, ConfChange> {

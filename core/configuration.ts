@@ -1,5 +1,5 @@
 // Cluster membership: voters and learners (§6).
-import type { NodeId } from "./entry.ts";
+import { type NodeId, NONE } from "./entry.ts";
 
 /** The voters and learners of a cluster. A configuration is joint while `votersOutgoing` is not empty. */
 export interface ConfigurationIds {
@@ -30,21 +30,21 @@ export interface Configuration extends ConfigurationIds {
  *
  * @category Reducer membership
  */
-export const NO_MEMBERS: ConfigurationIds = {
-  voters: [],
-  votersOutgoing: [],
-  learners: [],
-  learnersNext: [],
+export const NO_MEMBERS: ConfigurationIds = /* @__PURE__ */ Object.freeze({
+  voters: NONE,
+  votersOutgoing: NONE,
+  learners: NONE,
+  learnersNext: NONE,
   autoLeave: false,
-};
+});
 
 /**
- * A configuration with only these voters.
+ * A configuration with only these voters. An id that is repeated counts once.
  *
  * @category Reducer membership
  */
 export function ofVoters(...voters: readonly NodeId[]): Configuration {
-  return configuration({ ...NO_MEMBERS, voters });
+  return configuration({ ...NO_MEMBERS, voters: [...new Set(voters)] });
 }
 
 /**

@@ -67,14 +67,14 @@ export interface Entry extends EntryId {
  *
  * @category Reducer state
  */
-export const NO_BYTES: Bytes = new Uint8Array(0);
+export const NO_BYTES: Bytes = /* @__PURE__ */ Object.freeze(new Uint8Array(0));
 
 /**
  * The position before the first entry of a log that was never compacted.
  *
  * @category Reducer state
  */
-export const ORIGIN: EntryId = { index: 0, term: 0 };
+export const ORIGIN: EntryId = /* @__PURE__ */ Object.freeze({ index: 0, term: 0 });
 
 /**
  * Creates a proposal and computes its encoded size. Empty data is omitted from the encoding.
@@ -109,8 +109,11 @@ export function entryAt(proposal: Proposal, index: number, term: number): Entry 
   return { index, term, type, data, size: size + 2 + varintSize(index) + varintSize(term) };
 }
 
+/** The empty list of anything. Like every constant that becomes part of a state or an outbox, it is frozen. */
+export const NONE: readonly never[] = /* @__PURE__ */ Object.freeze([]);
+
 /** An empty entry list. */
-export const NO_ENTRIES: readonly Entry[] = [];
+export const NO_ENTRIES: readonly Entry[] = NONE;
 
 /**
  * Whether the entry changes the configuration when it is applied (§6).

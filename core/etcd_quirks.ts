@@ -1,19 +1,22 @@
 // Lets a replay take the steps of etcd-io/raft and of earlier releases where today's reducer takes better ones. Those
-// implementations have two kinds of quirks:
+// implementations have three kinds of quirks:
 //
 // - Stalls: situations without progress, which raftfold shared up to 0.4.0.
 // - Trust: etcd acts on some messages that no correct peer sends, and so did raftfold up to 0.8.0.
+// - Reads: with a single voter, etcd confirms a read that may be stale, and so did raftfold up to 0.16.0.
 //
-// The reducer corrects both for every host, so these are not public options. Only the readers of recordings from those
-// implementations set them, because a replay must take exactly the recorded steps.
+// The reducer corrects them for every host, so these are not public options. Only the readers of recordings from those
+// implementations set them, because a replay must take exactly the recorded steps. Each mark implies the later ones.
 import type { Options } from "./options.ts";
 
 /** The options of a node that may come from a recording. */
 export interface ReplayOptions extends Options {
-  /** Whether the node stalls where etcd-io/raft does. It implies `etcdTrust`. Default: false. */
+  /** Whether the node stalls where etcd-io/raft does. Default: false. */
   readonly etcdStalls?: boolean;
   /** Whether the node trusts its peers as far as etcd-io/raft does. Default: false. */
   readonly etcdTrust?: boolean;
+  /** Whether a leader confirms every read at once if there is a single voter. Default: false. */
+  readonly etcdReads?: boolean;
 }
 
 /** Whether the node avoids etcd's stalls, which are listed in docs/reference/reducer.md. */
@@ -26,17 +29,28 @@ export function checksPeers(options: ReplayOptions): boolean {
   return avoidsStalls(options) && options.etcdTrust !== true;
 }
 
-/** The options for replaying a node that had etcd's stalls and trust. */
+/** Whether a leader needs a current commit index for a read even if there is a single voter. */
+export function checksEveryRead(options: ReplayOptions): boolean {
+  return checksPeers(options) && options.etcdReads !== true;
+}
+
+/** The options for replaying a node that had all of etcd's quirks. */
 export function withEtcdStalls(options: Options): ReplayOptions {
   return { ...options, etcdStalls: true };
 }
 
-/** The options for replaying a node that had only etcd's trust. */
+/** The options for replaying a node that had etcd's trust and reads. */
 export function withEtcdTrust(options: Options): ReplayOptions {
   return { ...options, etcdTrust: true };
 }
 
+/** The options for replaying a node that had only etcd's reads. */
+export function withEtcdReads(options: Options): ReplayOptions {
+  return { ...options, etcdReads: true };
+}
+
 /** The public options alone. */
-export function withoutMarks({ etcdStalls: _stalls, etcdTrust: _trust, ...options }: ReplayOptions): Options {
+export function withoutMarks(marked: ReplayOptions): Options {
+  const { etcdStalls: _stalls, etcdTrust: _trust, etcdReads: _reads, ...options } = marked;
   return options;
 }

@@ -1,5 +1,4 @@
 // What a message handler takes and returns, and helpers that build its result.
-import { NO_ENTRIES } from "./entry.ts";
 import { O } from "./fp_ts.ts";
 import type { Acknowledgement, Fact, Message, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
@@ -29,7 +28,7 @@ export type Handled = readonly [node: Node, effects: Outbox];
 
 /** A result without explicit effects. Derived effects are still added. */
 export function noEffects(node: Node): Handled {
-  return [node, NO_EFFECTS];
+  return [node, []];
 }
 
 /** A result with one effect. */
@@ -57,7 +56,7 @@ export function persistThen(node: Node, ack: Acknowledgement | null): Persist {
   return {
     type: "Persist",
     hardState: O.none,
-    entries: NO_ENTRIES,
+    entries: [],
     snapshot: O.none,
     sync: false,
     then: messagesAfterWrite(node, ack),

@@ -1,7 +1,8 @@
 // The window of unacknowledged `Append`s to a peer (thesis §10.2.2).
 //
-// It is a persistent FIFO queue of two linked lists. Messages are added to `back` and removed from `front`; `back` is
-// reversed when `front` is empty.
+// The messages are a plain array, which each change copies. `maxInflightMsgs` bounds its length, and unlike a linked
+// queue, it has only one form for given messages, so equal windows compare as equal.
+import { NONE } from "./entry.ts";
 
 /** One unacknowledged message. */
 export interface Inflight {
@@ -9,8 +10,6 @@ export interface Inflight {
   readonly index: number;
   /** Payload bytes of its entries. */
   readonly bytes: number;
-  /** The next newer message in `front`, or the next older one in `back`. */
-  readonly next: Inflight | null;
 }
 
 /** The unacknowledged messages to one peer. */
@@ -19,50 +18,33 @@ export interface Inflights {
   readonly count: number;
   /** Payload bytes in flight. */
   readonly bytes: number;
-  /** The older messages, oldest first. */
-  readonly front: Inflight | null;
-  /** The newer messages, newest first. */
-  readonly back: Inflight | null;
+  /** The messages, oldest first. */
+  readonly messages: readonly Inflight[];
 }
 
 /** An empty window. */
-export const NO_INFLIGHTS: Inflights = { count: 0, bytes: 0, front: null, back: null };
+export const NO_INFLIGHTS: Inflights = /* @__PURE__ */ Object.freeze({ count: 0, bytes: 0, messages: NONE });
 
 /** Adds a message whose last entry is at `index`. */
-export function addInflight(inflights: Inflights, index: number, bytes: number): Inflights {
-  const { count, bytes: sum, front, back } = inflights;
-  const inflight: Inflight = { index, bytes, next: front === null ? null : back };
-  return front === null
-    ? { count: 1, bytes, front: inflight, back: null }
-    : { count: count + 1, bytes: sum + bytes, front, back: inflight };
+export function addInflight({ bytes: total, count, messages }: Inflights, index: number, bytes: number): Inflights {
+  const added = new Array<Inflight>(count + 1);
+  for (let i = 0; i < count; i++) added[i] = messages[i];
+  added[count] = { index, bytes };
+  return { count: count + 1, bytes: total + bytes, messages: added };
 }
 
 /** Removes the messages whose last index is at most `to`. */
 export function freeInflights(inflights: Inflights, to: number): Inflights {
-  let { count, bytes, front, back } = inflights;
-  if (front === null || front.index > to) return inflights;
-  while (front !== null && front.index <= to) {
-    count--;
-    bytes -= front.bytes;
-    front = front.next;
-    if (front === null) {
-      front = reverse(back);
-      back = null;
-    }
-  }
-  return front === null ? NO_INFLIGHTS : { count, bytes, front, back };
+  const { count, messages } = inflights;
+  let freed = 0;
+  let freedBytes = 0;
+  for (; freed < count && messages[freed].index <= to; freed++) freedBytes += messages[freed].bytes;
+  if (freed === 0) return inflights;
+  if (freed === count) return NO_INFLIGHTS;
+  return { count: count - freed, bytes: inflights.bytes - freedBytes, messages: messages.slice(freed) };
 }
 
-/** The index and bytes of every message, oldest first. */
-export function listInflights(inflights: Inflights): readonly (readonly [index: number, bytes: number])[] {
-  const list: [number, number][] = [];
-  for (let i = inflights.front; i !== null; i = i.next) list.push([i.index, i.bytes]);
-  for (let i = reverse(inflights.back); i !== null; i = i.next) list.push([i.index, i.bytes]);
-  return list;
-}
-
-function reverse(list: Inflight | null): Inflight | null {
-  let reversed: Inflight | null = null;
-  for (let i = list; i !== null; i = i.next) reversed = { index: i.index, bytes: i.bytes, next: reversed };
-  return reversed;
+/** The index and bytes of every message, oldest first, as the stored formats have them. */
+export function listInflights({ messages }: Inflights): readonly (readonly [index: number, bytes: number])[] {
+  return messages.map(({ index, bytes }) => [index, bytes]);
 }

@@ -106,12 +106,16 @@ function withShortPromise({ shortPromise: _, ...others }: ElectionState, next: O
 
 /**
  * For how many milliseconds after the last `TimeElapsed` no other node can be elected, or 0 if the node holds no lease.
- * With a `share` below 1, only that part of each promise counts. With `leaseEndsOnDisconnect`, this holds only as long
- * as no connection closes.
+ * With `leaseEndsOnDisconnect`, this holds only as long as no connection closes.
  *
  * @category Reducer
  */
-export function leaseMs(node: Node, share = 1): number {
+export function leaseMs(node: Node): number {
+  return partialLeaseMs(node, 1);
+}
+
+/** What remains of the lease if only `share` of each promise counts. `share` is at most 1. */
+export function partialLeaseMs(node: Node, share: number): number {
   if (node.role !== "leader" || !makesPromises(node.options)) return 0;
   if (O.isSome(node.own.transfer) || isLeaseRevoked(node)) return 0;
   const remainingMs = (member: NodeId): number => {

@@ -22,7 +22,7 @@
  *    node before and after the step, and adds the new term and vote to that write. The host delivers `then` only when
  *    the write is durable, so a node that crashes cannot forget a vote on which anyone relies.
  * 4. **Node 2 votes.** The request has a higher term, which node 2 adopts with `adoptTerm` in `term.ts` (§5.1).
- *    `grantVote` in `vote.ts` refuses if the node has voted for another candidate in this term, already knows its
+ *    `stepRequestVote` in `vote.ts` refuses if the node has voted for another candidate in this term, already knows its
  *    leader, or has a more up-to-date log than the candidate (§5.4.1). None of that holds here, so it records the vote.
  *    The response again waits in a `Persist`.
  * 5. **Node 1 counts.** `countVote` in `candidate.ts` records each response, including the node's own. `tally` in

@@ -107,7 +107,7 @@ export interface OptionsError {
  *
  * @category Reducer
  */
-export const DEFAULT_OPTIONS: Required<Options> = {
+export const DEFAULT_OPTIONS: Required<Options> = /* @__PURE__ */ Object.freeze({
   electionTick: 10,
   heartbeatTick: 1,
   maxSizePerMsg: Infinity,
@@ -128,7 +128,7 @@ export const DEFAULT_OPTIONS: Required<Options> = {
   autoTransfer: false,
   exchangeCommit: false,
   stallProbation: false,
-};
+});
 
 /**
  * The rules that `startNode` runs with, at its default of 100 ms per tick. Proposal forwarding is off because a running
@@ -136,7 +136,7 @@ export const DEFAULT_OPTIONS: Required<Options> = {
  *
  * @category Reducer
  */
-export const NODE_OPTIONS: Required<Options> = /* @__PURE__ */ withDefaults({
+export const NODE_OPTIONS: Required<Options> = /* @__PURE__ */ Object.freeze(/* @__PURE__ */ withDefaults({
   checkQuorum: true,
   preVote: true,
   disableProposalForwarding: true,
@@ -149,14 +149,14 @@ export const NODE_OPTIONS: Required<Options> = /* @__PURE__ */ withDefaults({
   autoTransfer: true,
   exchangeCommit: true,
   stallProbation: true,
-});
+}));
 
 /** A bundler can drop an unused call, but not an unused spread. */
 function withDefaults(settings: Partial<Options>): Required<Options> {
-  const given = [...Object.keys(DEFAULT_OPTIONS), ...Object.keys(settings)].map((
-    name,
-  ) => [name, Reflect.get(settings, name)]);
-  return { ...DEFAULT_OPTIONS, ...Object.fromEntries(given.filter(([, value]) => value !== undefined)) };
+  // An option may be inherited or a getter, so the known ones are read by name.
+  const names = [...Object.keys(DEFAULT_OPTIONS), ...Object.keys(settings)];
+  const given = names.map((name) => [name, Reflect.get(settings, name)]).filter(([, value]) => value !== undefined);
+  return { ...DEFAULT_OPTIONS, ...Object.fromEntries(given) };
 }
 
 /**
@@ -220,7 +220,7 @@ export const OPTION_TYPES: OptionTable<Options> = {
 };
 
 /** The state of a replayed node may carry the marks of `etcd_quirks.ts`. */
-const OPTIONS_AND_MARKS: OptionTable = { ...OPTION_TYPES, etcdStalls: BOOLEAN, etcdTrust: BOOLEAN };
+const OPTIONS_AND_MARKS: OptionTable = { ...OPTION_TYPES, etcdStalls: BOOLEAN, etcdTrust: BOOLEAN, etcdReads: BOOLEAN };
 
 /** `options` for a stored state. It skips unknown fields, because a later release may have written them. */
 export function storedOptions(stored: Partial<Options>): Either<OptionsError, Options> {

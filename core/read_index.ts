@@ -8,7 +8,7 @@ import { hasCommittedInTerm } from "./commit.ts";
 import { isSingleton, isVoter } from "./configuration.ts";
 import { type DraftLeader, draftLeader } from "./draft.ts";
 import type { NodeId } from "./entry.ts";
-import { avoidsStalls, checksPeers } from "./etcd_quirks.ts";
+import { avoidsStalls, checksEveryRead, checksPeers } from "./etcd_quirks.ts";
 import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse, withEffect } from "./handled.ts";
 import { asksForShortPromises, leaseMs } from "./lease.ts";
@@ -19,9 +19,11 @@ import { quorumMatch, voteResult } from "./quorum.ts";
 import { Replication } from "./replicate.ts";
 import { send } from "./send.ts";
 
-/** Handles a read request on the leader. With a single voter it answers at once (see `mayServeReads`). */
+/** Handles a read request on the leader. A sole voter needs nobody's confirmation. */
 export function stepReadIndex(leader: Leader, request: ReadRequest): Handled {
-  if (isSingleton(leader.configuration)) return withEffect(leader, answer(leader, request, leader.commit));
+  if (isSingleton(leader.configuration) && (mayServeReads(leader) || !checksEveryRead(leader.options))) {
+    return withEffect(leader, answer(leader, request, leader.commit));
+  }
   const after = draftLeader(leader);
   // The commit index may be stale until the leader commits an entry in its term (§8), so defer the read.
   if (!hasCommittedInTerm(leader)) {
@@ -51,8 +53,8 @@ export function stepWitnessedRead(node: Node, { term, ticket, witness }: Witness
 }
 
 /**
- * Whether the node is a leader that knows the cluster's commit index. As in etcd, `ReadIndex` skips this check in a
- * configuration with one voter, so a host must wait for it there.
+ * Whether the node is a leader that knows the cluster's commit index. A sole voter that has restarted may have applied
+ * more than its stored commit index, and a leader that has left a single other voter behind may have been replaced.
  */
 export function mayServeReads(node: Node): boolean {
   const { configuration, id } = node;

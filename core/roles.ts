@@ -1,6 +1,6 @@
 // The role transitions of Figure 4. Their parameter types make any other transition a compile error.
 import type { Option } from "fp-ts/lib/Option.js";
-import type { NodeId } from "./entry.ts";
+import { type NodeId, NONE } from "./entry.ts";
 import { O } from "./fp_ts.ts";
 import type {
   Candidate,
@@ -12,30 +12,33 @@ import type {
   PreCandidate,
   Reads,
   Succession,
-  Votes,
 } from "./node.ts";
 import { ownProgress, unknownProgress } from "./progress.ts";
 
 /** An empty read queue. */
-export const NO_READS: Reads = { confirmed: 0, pending: [], acks: [] };
+export const NO_READS: Reads = /* @__PURE__ */ Object.freeze({ confirmed: 0, pending: NONE, acks: NONE });
 
 /** A new leader's lease. */
-export const NO_LEASE: Lease = { isRevoked: false, rounds: [], grants: [] };
+export const NO_LEASE: Lease = /* @__PURE__ */ Object.freeze({ isRevoked: false, rounds: NONE, grants: NONE });
 
 /** A new leader's knowledge of its successors. */
-export const NO_SUCCESSION: Succession = { commits: [], voters: [], attempt: O.none };
+export const NO_SUCCESSION: Succession = /* @__PURE__ */ Object.freeze({
+  commits: NONE,
+  voters: NONE,
+  attempt: O.none,
+});
 
 /** The election state before any report from the host. With it, none of the rules that depend on facts has any effect. */
-export const NO_FACTS: ElectionState = {
-  status: { corrupt: false, stalled: false, priority: 0, needsLease: false },
-  peers: [],
+export const NO_FACTS: ElectionState = /* @__PURE__ */ Object.freeze({
+  status: /* @__PURE__ */ Object.freeze({ corrupt: false, stalled: false, priority: 0, needsLease: false }),
+  peers: NONE,
   lost: O.none,
   clusterExists: false,
   announced: O.none,
   promisedMs: 0,
   isPromiseRenewed: false,
   timeoutNow: O.none,
-};
+});
 
 /** Follows `lead` in `term` and resets the election timer. A new term clears the vote (§5.1). */
 export function becomeFollower(node: Node, term: number, lead: Option<NodeId>): Follower {
@@ -45,7 +48,7 @@ export function becomeFollower(node: Node, term: number, lead: Option<NodeId>): 
 
 /** Starts a pre-vote. The term, the vote and the timer stay unchanged (thesis §9.6). */
 export function becomePreCandidate(node: Follower | PreCandidate | Candidate): PreCandidate {
-  return { ...node, role: "preCandidate", own: NO_VOTES, lead: O.none };
+  return { ...node, role: "preCandidate", own: NONE, lead: O.none };
 }
 
 /** Starts an election: increments the term, votes for itself and resets the election timer (§5.2). */
@@ -53,7 +56,7 @@ export function becomeCandidate(node: Follower | PreCandidate | Candidate): Cand
   return {
     ...node,
     role: "candidate",
-    own: NO_VOTES,
+    own: NONE,
     term: node.term + 1,
     vote: O.some(node.id),
     lead: O.none,
@@ -78,5 +81,3 @@ export function becomeLeader(node: Candidate): Leader {
   };
   return { ...node, role: "leader", own, lead: O.some(id), electionElapsed: 0, timeout: O.none };
 }
-
-const NO_VOTES: Votes = [];

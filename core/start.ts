@@ -2,14 +2,14 @@
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type ConfChangeError, restoreConfiguration } from "./conf_change.ts";
-import { type ConfigurationIds, NO_MEMBERS } from "./configuration.ts";
+import { type Configuration, type ConfigurationIds, NO_MEMBERS } from "./configuration.ts";
 import { isWhole, type NodeId } from "./entry.ts";
-import { E, O } from "./fp_ts.ts";
+import { E, O, pipe } from "./fp_ts.ts";
 import { NO_FACTS } from "./roles.ts";
 import { makesPromises } from "./lease.ts";
 import { Log } from "./log.ts";
 import type { Follower, Node } from "./node.ts";
-import type { Options } from "./options.ts";
+import { DEFAULT_OPTIONS, type Options, type OptionsError, storedOptions } from "./options.ts";
 import { type Effect, type HardState, NO_EFFECTS } from "./outbox.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { Step } from "./step.ts";
@@ -39,8 +39,11 @@ export interface Durable {
   readonly configuration: ConfigurationIds;
 }
 
-/** Why a node cannot start: its ID is invalid or its stored state is inconsistent. */
+/** Why a node cannot start: its ID or an option is invalid, or its stored state is inconsistent. */
 export type StartError =
+  | OptionsError
+  | { readonly type: "DuplicateId"; readonly id: NodeId }
+  | { readonly type: "InvalidHardState"; readonly hardState: HardState }
   | { readonly type: "InvalidId"; readonly id: number }
   | { readonly type: "NotAWholeNumber"; readonly applied: number }
   | { readonly type: "LogHasGap"; readonly index: number }
@@ -51,47 +54,31 @@ export type StartError =
 /**
  * Creates a follower from stored state. The outbox applies any committed entries that are not yet applied.
  *
- * It does not validate `settings.options`, so create them with `options()` instead of spreading `DEFAULT_OPTIONS`. With
- * `electionTick: NaN`, for example, a node would start but never campaign.
- *
  * @category Reducer
  */
-export function start(settings: Settings, durable: Durable): Either<StartError, Step> {
-  const { id, options } = settings;
-  const { hardState, log, snapshot } = durable;
-  if (!isWhole(durable.applied)) return E.left({ type: "NotAWholeNumber", applied: durable.applied });
+export function start({ id, options }: Settings, durable: Durable): Either<StartError, Step> {
   if (!Number.isSafeInteger(id) || id <= 0) return E.left({ type: "InvalidId", id });
-  const configuration = restoreConfiguration(durable.configuration);
-  for (let index = log.first; index <= log.lastIndex; index++) {
-    const entry = log.at(index);
-    if (entry === undefined || entry.index !== index) return E.left({ type: "LogHasGap", index });
-  }
-  if (E.isLeft(configuration)) {
-    const error = listsIdZero(durable.configuration) ? "InvalidId" : configuration.left;
-    return E.left({ type: "InvalidConfiguration", error });
-  }
-  const first = log.snapshot.index;
-  const last = log.lastIndex;
-  const stored = O.isSome(hardState) ? hardState.value : { term: 0, vote: O.none, commit: first };
-  // Applied entries are committed, even if the commit index was not persisted before a crash. They may since have been
-  // compacted.
-  if (Math.max(stored.commit, durable.applied) < first || stored.commit > last) {
-    return E.left({ type: "CommitOutOfRange", commit: stored.commit, first, last });
-  }
-  const applied = durable.applied === 0 ? first : durable.applied;
-  if (applied < first || applied > last) return E.left({ type: "AppliedOutOfRange", applied, first, last });
-  const commit = Math.max(stored.commit, applied);
+  const checkedOptions = checkOptions(options);
+  if (E.isLeft(checkedOptions)) return checkedOptions;
+  const { log, snapshot } = durable;
+  const gap = firstGapIn(log);
+  if (gap !== null) return E.left({ type: "LogHasGap", index: gap });
+  const configuration = checkConfiguration(durable.configuration);
+  if (E.isLeft(configuration)) return configuration;
+  const progress = checkProgress(durable);
+  if (E.isLeft(progress)) return progress;
+  const { applied, commit, term, vote } = progress.right;
   const node: Follower = {
     role: "follower",
     id,
-    options,
+    options: checkedOptions.right,
     configuration: configuration.right,
     snapshot,
-    term: stored.term,
-    vote: stored.vote,
+    term,
+    vote,
     lead: O.none,
     log,
-    stable: last,
+    stable: log.lastIndex,
     pendingSnapshot: O.none,
     commit,
     applied,
@@ -99,16 +86,55 @@ export function start(settings: Settings, durable: Durable): Either<StartError, 
     timeout: O.none,
     heldReads: [],
     // The node may have promised just before it stopped. In term 0, no leader has counted its promise.
-    election: { ...NO_FACTS, isPromiseRenewed: stored.term > 0 && makesPromises(options) },
+    election: { ...NO_FACTS, isPromiseRenewed: term > 0 && makesPromises(options) },
     own: null,
   };
   const apply: Effect = { type: "Apply", entries: log.slice(applied + 1, commit) };
   return E.right([node, applied < commit ? [apply] : NO_EFFECTS]);
 }
 
-/** A configuration is rebuilt from changes, which skip ID 0, so their error would name only a consequence. */
-function listsIdZero({ learners, learnersNext, voters, votersOutgoing }: ConfigurationIds): boolean {
-  return [voters, votersOutgoing, learners, learnersNext].some((ids) => ids.includes(0));
+/** Validates the options, and adds the missing ones. Complete options stay the same object, by which a shell knows them. */
+function checkOptions(given: Options): Either<OptionsError, Options> {
+  const isComplete = Object.keys(DEFAULT_OPTIONS).every((name) => Reflect.get(given, name) !== undefined);
+  return pipe(storedOptions(given), E.map((completed: Options) => isComplete ? given : completed));
+}
+
+function firstGapIn(log: Log): number | null {
+  for (let index = log.first; index <= log.lastIndex; index++) if (!log.has(index)) return index;
+  return null;
+}
+
+/** A configuration is rebuilt from changes. Their errors would not name a repeated ID, or ID 0, which they skip. */
+function checkConfiguration(ids: ConfigurationIds): Either<StartError, Configuration> {
+  for (const list of [ids.voters, ids.votersOutgoing, ids.learners, ids.learnersNext]) {
+    if (list.includes(0)) return E.left({ type: "InvalidConfiguration", error: "InvalidId" });
+    const repeated = list.find((id, i) => list.includes(id, i + 1));
+    if (repeated !== undefined) return E.left({ type: "DuplicateId", id: repeated });
+  }
+  return pipe(
+    restoreConfiguration(ids),
+    E.mapLeft((error: ConfChangeError): StartError => ({ type: "InvalidConfiguration", error })),
+  );
+}
+
+/** The hard state and the applied index with which the node resumes, if they fit its log. */
+function checkProgress(durable: Durable): Either<StartError, HardState & { readonly applied: number }> {
+  const first = durable.log.snapshot.index;
+  const last = durable.log.lastIndex;
+  const hardState = O.isSome(durable.hardState) ? durable.hardState.value : { term: 0, vote: O.none, commit: first };
+  const { commit, term, vote } = hardState;
+  if (!isWhole(durable.applied)) return E.left({ type: "NotAWholeNumber", applied: durable.applied });
+  if (!isWhole(term) || !isWhole(commit) || (O.isSome(vote) && !isWhole(vote.value))) {
+    return E.left({ type: "InvalidHardState", hardState });
+  }
+  // Applied entries are committed, even if the commit index was not persisted before a crash. They may since have been
+  // compacted.
+  if (Math.max(commit, durable.applied) < first || commit > last) {
+    return E.left({ type: "CommitOutOfRange", commit, first, last });
+  }
+  const applied = durable.applied === 0 ? first : durable.applied;
+  if (applied < first || applied > last) return E.left({ type: "AppliedOutOfRange", applied, first, last });
+  return E.right({ term, vote, commit: Math.max(commit, applied), applied });
 }
 
 /**
@@ -126,6 +152,7 @@ function listsIdZero({ learners, learnersNext, voters, votersOutgoing }: Configu
  * @category Reducer
  */
 export function bootstrap(settings: Settings, voters: readonly NodeId[]): Either<StartError, Node> {
+  if (voters.length === 0) return E.left({ type: "InvalidConfiguration", error: "NoVoters" });
   const nothing: Durable = {
     hardState: O.none,
     log: Log.after(),

@@ -6,7 +6,6 @@ import { stepApplied, stepPersisted } from "./durable.ts";
 import { reviewDeposal } from "./early_election.ts";
 import { stepFact } from "./facts.ts";
 import { stepFollower } from "./follower.ts";
-import { isWhole } from "./entry.ts";
 import { type Handled, noEffects, refuse, type RoleMessage } from "./handled.ts";
 import { stepLeader } from "./leader.ts";
 import type { Message, PeerMessage } from "./message.ts";
@@ -15,14 +14,14 @@ import type { Outbox } from "./outbox.ts";
 import { stepLeaseRead, stepWitnessedRead } from "./read_index.ts";
 import { stepApplyConfChange } from "./reconfigure.ts";
 import { stepResign } from "./succession.ts";
-import { adoptTerm, stepStaleTerm } from "./term.ts";
+import { adoptTerm, isAdoptable, stepStaleTerm } from "./term.ts";
 import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 
 /** The next node state and the effects for the host to execute. */
 export type Step = readonly [node: Node, outbox: Outbox];
 
 /**
- * Advances `before` by one `message`: deterministic, without I/O, and without ever throwing. It changes nothing that
+ * Advances `node` by one `message`: deterministic, without I/O, and without ever throwing. It changes nothing that
  * its arguments refer to, so they may be frozen. A message of an unknown type is `Refused`.
  *
  * ```ts
@@ -132,7 +131,7 @@ function stepSameTerm(node: Node, message: PeerMessage): Handled {
 
 function stepOtherTerm(node: Node, message: PeerMessage): Handled {
   if (message.term < node.term) return stepStaleTerm(node, message);
-  if (!isWhole(message.term + 1)) return refuse(node, { type: "NotAWholeNumber" });
+  if (!isAdoptable(message.term)) return refuse(node, { type: "NotAWholeNumber" });
   if (message.type === "RequestVote") return stepRequestVote(node, message);
   if (message.type === "RequestPreVote") return stepRequestPreVote(node, message);
   // A granted pre-vote carries a future term, which the node must not adopt (thesis §9.6).

@@ -1,5 +1,5 @@
 // The term rules (§5.1), which apply before a message is handled.
-import { idOrNone } from "./entry.ts";
+import { idOrNone, isWhole } from "./entry.ts";
 import { O } from "./fp_ts.ts";
 import type { PeerMessage } from "./message.ts";
 import { accepted } from "./append.ts";
@@ -7,6 +7,7 @@ import { stepCommitNotice } from "./commit_notice.ts";
 import type { Follower, Node } from "./node.ts";
 import { ackWhenDurable, type Handled, noEffects } from "./handled.ts";
 import { becomeFollower } from "./roles.ts";
+import { isFromLeader } from "./message_origin.ts";
 
 /** Handles a message from an older term (§5.1). Most such messages are ignored. */
 export function stepStaleTerm(node: Node, message: PeerMessage): Handled {
@@ -25,13 +26,13 @@ export function stepStaleTerm(node: Node, message: PeerMessage): Handled {
   return noEffects(node); // the sender will learn the term from the new leader
 }
 
+/** Whether a node may enter `term`. It must be able to count one further, for its own campaign. */
+export function isAdoptable(term: number): boolean {
+  return isWhole(term + 1);
+}
+
 /** "If one server's current term is smaller than the other's, then it updates its current term" (§5.1). */
 export function adoptTerm(node: Node, message: PeerMessage): Follower {
   const lead = isFromLeader(message) ? idOrNone(message.from) : O.none;
   return becomeFollower(node, message.term, lead);
-}
-
-/** Whether only a leader sends this type of message. */
-function isFromLeader({ type }: PeerMessage): boolean {
-  return type === "Append" || type === "Heartbeat" || type === "InstallSnapshot";
 }

@@ -8,6 +8,7 @@ import { noticeForRefused } from "./commit_notice.ts";
 import type { Configuration } from "./configuration.ts";
 import { isFromDeposedLeader, isRival, outranks } from "./early_election.ts";
 import { type EntryId, idOrNone, type NodeId, sameId } from "./entry.ts";
+import { checksPeers } from "./etcd_quirks.ts";
 import { E, O, pipe } from "./fp_ts.ts";
 import { ackWhenDurable, type Handled, noEffects, refuse } from "./handled.ts";
 import { isPromised } from "./lease.ts";
@@ -16,7 +17,7 @@ import type { Node, PreCandidate, Votes } from "./node.ts";
 import type { Effect } from "./outbox.ts";
 import { type VoteResult, voteResult } from "./quorum.ts";
 import { send } from "./send.ts";
-import { adoptTerm } from "./term.ts";
+import { adoptTerm, isAdoptable } from "./term.ts";
 
 /** Why a vote is refused. */
 export type WhyRefused =
@@ -37,7 +38,11 @@ export type WhyIgnored =
   | WhyUnsupported;
 
 /** Why a vote request gets no vote. */
-export type WhyNoVote = { readonly type: "StaleTerm"; readonly term: number } | WhyIgnored | WhyRefused;
+export type WhyNoVote =
+  | { readonly type: "StaleTerm"; readonly term: number }
+  | { readonly type: "InvalidTerm" }
+  | WhyIgnored
+  | WhyRefused;
 
 type Request = RequestVote | RequestPreVote;
 
@@ -45,10 +50,10 @@ type Request = RequestVote | RequestPreVote;
 export function stepRequestVote(node: Node, request: RequestVote): Handled {
   return unlessIgnored(node, request, (voter) =>
     pipe(
-      grantVote(voter, request),
+      checkVote(voter, request),
       E.match(
         (why) => refuseVote(voter, request, why),
-        (voted) => respond(voted, request, true),
+        () => respond(voteFor(voter, request), request, true),
       ),
     ));
 }
@@ -86,17 +91,30 @@ function yieldToRival(node: Node, request: RequestPreVote): Node {
 }
 
 /**
+ * The node after `step(node, request)` has granted its vote, or the reason why it grants none.
+ *
+ * @category Reducer
+ */
+export function grantVote(node: Node, request: RequestVote): Either<WhyNoVote, Node> {
+  return pipe(willingVoter(node, request), E.map((voter: Node) => voteFor(voter, request)));
+}
+
+/**
  * The reason why `step(node, request)` grants no vote, or none if it grants one.
  *
  * @category Reducer
  */
 export function whyNoVote(node: Node, request: RequestVote | RequestPreVote): Option<WhyNoVote> {
-  if (request.term !== 0 && request.term < node.term) return O.some({ type: "StaleTerm", term: node.term });
-  return pipe(
-    consider(node, request),
-    E.chainW((voter: Node) => checkVote(voter, request)),
-    E.match((why: WhyNoVote): Option<WhyNoVote> => O.some(why), () => O.none),
-  );
+  return pipe(willingVoter(node, request), E.match((why: WhyNoVote): Option<WhyNoVote> => O.some(why), () => O.none));
+}
+
+/** Takes a request through every check of `step`, and returns the node that is about to grant it. */
+function willingVoter(node: Node, request: Request): Either<WhyNoVote, Node> {
+  const { term } = request;
+  if (term === 0 && checksPeers(node.options)) return E.left({ type: "InvalidTerm" });
+  if (term !== 0 && term < node.term) return E.left({ type: "StaleTerm", term: node.term });
+  if (term !== node.term && !isAdoptable(term)) return E.left({ type: "InvalidTerm" });
+  return pipe(consider(node, request), E.tap((voter: Node) => checkVote(voter, request)));
 }
 
 /** The reason against a candidate for `term` whose log ends at `last`, from the facts that the host has reported. */
@@ -149,22 +167,14 @@ function whyLoyal(node: Node, request: Request): Option<WhyIgnored> {
   return isPromised(node) ? O.some({ type: "Promised" }) : O.none;
 }
 
-/**
- * Records a vote for the sender of `request` and resets the election timer, or returns the reason for refusing.
- *
- * @category Reducer
- */
-export function grantVote(node: Node, request: RequestVote): Either<WhyRefused, Node> {
-  return pipe(
-    checkVote(node, request),
-    E.map((): Node => ({ ...node, vote: idOrNone(request.from), electionElapsed: 0 })),
-  );
+/** Records a vote for the sender of `request`, and resets the election timer. */
+function voteFor(node: Node, request: RequestVote): Node {
+  return { ...node, vote: idOrNone(request.from), electionElapsed: 0 };
 }
 
 /**
- * "If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's log" (Figure 2).
- *
- * @category Reducer
+ * "If votedFor is null or candidateId, and candidate's log is at least as up-to-date as receiver's log" (Figure 2). The
+ * node must already have adopted the term of a `RequestVote`.
  */
 export function checkVote(node: Node, request: RequestVote | RequestPreVote): Either<WhyRefused, null> {
   return pipe(
@@ -179,11 +189,13 @@ export function recordVote(votes: Votes, from: NodeId, granted: boolean): Votes 
 }
 
 /**
- * The outcome of an election, or none while it is undecided (§5.2, §6). Votes of non-members are ignored.
+ * The outcome of an election, or none while it is undecided (§5.2, §6). Votes of non-members are ignored, and
+ * without any voter, an election is lost.
  *
  * @category Reducer
  */
 export function tally(votes: Votes, configuration: Configuration): Option<"won" | "lost"> {
+  if (configuration.voters.length === 0) return O.some("lost");
   const byMember = configuration.members.map((id) => votes.find(({ from }) => from === id)?.granted);
   return decided(voteResult(configuration, byMember));
 }

@@ -40,6 +40,8 @@ export function reasonForVote(voter: Node, request: Request): string {
     }
     case "StaleTerm":
       return `it is already in term ${why.term}`;
+    case "InvalidTerm":
+      return `no election has the term ${request.term}`;
     case "LeaderActive": {
       if (why.lead === voter.id) return "it is the leader and recently heard from a majority";
       const when = voter.electionElapsed === 0 ? "just" : many(voter.electionElapsed, "tick");

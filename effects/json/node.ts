@@ -1,12 +1,23 @@
 // The JSON codec of a node's state.
 import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../core/configuration.ts";
-import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust, withoutMarks } from "../../core/etcd_quirks.ts";
+import {
+  avoidsStalls,
+  checksEveryRead,
+  checksPeers,
+  type ReplayOptions,
+  withEtcdReads,
+  withEtcdStalls,
+  withEtcdTrust,
+  withoutMarks,
+} from "../../core/etcd_quirks.ts";
 import { addInflight, type Inflights, listInflights, NO_INFLIGHTS } from "../../core/inflights.ts";
 import type { Log } from "../../core/log.ts";
 import type { ElectionState, Leadership, Lease, Node, ReadRequest, Succession, Vote } from "../../core/node.ts";
-import { type DEFAULT_OPTIONS, type Options, storedOptions } from "../../core/options.ts";
+import { type DEFAULT_OPTIONS, type Options, type OptionsError, storedOptions } from "../../core/options.ts";
 import type { Progress } from "../../core/progress.ts";
 import type { Message } from "../../core/message.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../core/roles.ts";
@@ -47,26 +58,40 @@ const LATER_OPTIONS = {
 
 const optionFields = t.intersection([
   t.type(FIRST_OPTIONS),
-  t.partial({ ...LATER_OPTIONS, etcdStalls: t.boolean, etcdTrust: t.boolean }),
+  t.partial({ ...LATER_OPTIONS, etcdStalls: t.boolean, etcdTrust: t.boolean, etcdReads: t.boolean }),
 ]);
 
-/** A mark of `core/etcd_quirks.ts` is omitted where it has the value that a reader assumes without it. */
-function optionsCodec(trustsByDefault: boolean): JsonCodec<Options> {
+/** Only the oldest mark of `core/etcd_quirks.ts` counts. Each is omitted where it has the value that a reader assumes. */
+function optionsCodec(hasQuirksByDefault: boolean): JsonCodec<Options> {
+  function decode(fields: ReplayOptions): Either<string, Options> {
+    // States before the recording format 1.5 have the stalls, and lack the field.
+    const { etcdStalls = true, etcdTrust = hasQuirksByDefault, etcdReads = hasQuirksByDefault } = fields;
+    let options = withoutMarks(fields);
+    if (etcdStalls) options = withEtcdStalls(options);
+    else if (etcdTrust) options = withEtcdTrust(options);
+    else if (etcdReads) options = withEtcdReads(options);
+    return pipe(storedOptions(options), E.mapLeft(({ message }: OptionsError) => message));
+  }
+
+  function encode(options: Options): ReplayOptions {
+    const fields = withoutMarks(options);
+    if (!avoidsStalls(options)) return fields;
+    const etcdTrust = !checksPeers(options);
+    const etcdReads = !checksEveryRead(options);
+    return {
+      ...fields,
+      etcdStalls: false,
+      ...etcdTrust !== hasQuirksByDefault && { etcdTrust },
+      ...!etcdTrust && etcdReads !== hasQuirksByDefault && { etcdReads },
+    };
+  }
+
   return mapCodec(
     "options",
     optionFields,
     (value): value is Options => isObjectWith(value, "electionTick"),
-    // Recordings before format 1.5 have the stalls, and lack the field.
-    ({ etcdStalls = true, etcdTrust = trustsByDefault, ...value }) =>
-      E.mapLeft(({ message }: { readonly message: string }) => message)(
-        storedOptions(etcdStalls ? withEtcdStalls(value) : etcdTrust ? withEtcdTrust(value) : value),
-      ),
-    (value) => {
-      const fields = withoutMarks(value);
-      if (!avoidsStalls(value)) return fields;
-      const etcdTrust = !checksPeers(value);
-      return { ...fields, etcdStalls: false, ...etcdTrust !== trustsByDefault && { etcdTrust } };
-    },
+    decode,
+    encode,
   );
 }
 
@@ -165,18 +190,18 @@ function orElse<A>(codec: JsonCodec<A>, absent: A): JsonCodec<A> {
 
 /** What differs between recordings and message logs. */
 export interface NodeParts {
-  /** Whether a state without the field `etcdTrust` has that trust. */
-  readonly trustsByDefault: boolean;
+  /** Whether a state that lacks the field `etcdTrust` or `etcdReads` has that quirk. */
+  readonly hasQuirksByDefault: boolean;
   readonly log: JsonCodec<Log>;
   readonly message: JsonCodec<Message>;
   readonly snapshot: JsonCodec<Snapshot>;
 }
 
-export function nodeCodec({ log, message, snapshot, trustsByDefault }: NodeParts): JsonCodec<Node> {
+export function nodeCodec({ log, message, snapshot, hasQuirksByDefault }: NodeParts): JsonCodec<Node> {
   const request = readRequestCodec(message);
   const common = {
     id: nonNegativeInteger,
-    options: optionsCodec(trustsByDefault),
+    options: optionsCodec(hasQuirksByDefault),
     configuration: members,
     snapshot: option(snapshot),
     term: nonNegativeInteger,

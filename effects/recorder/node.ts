@@ -40,5 +40,5 @@ export const Node: t.Type<Node, unknown> = withFieldPaths(nodeCodec({
   log,
   message: Message,
   snapshot: LOG_CODECS.snapshot,
-  trustsByDefault: false, // a program may run a state that it has stored; in a log, the header's version decides
+  hasQuirksByDefault: false, // a program may run a state that it has stored; in a log, the header's version decides
 }));

@@ -57,7 +57,7 @@ export interface RecordedLog {
  * const node = bootstrap({ id: 1, options }, [1, 2, 3]);
  * if (E.isRight(node)) log.step(node.right, { type: "Campaign" });
  * assertEquals(log.lines, [
- *   '{"version":"1.7","nodes":[1,2,3],"disk":"logged"}',
+ *   '{"version":"1.8","nodes":[1,2,3],"disk":"logged"}',
  *   '{"node":1,"message":{"type":"Campaign"}}',
  * ]);
  * ```

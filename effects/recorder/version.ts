@@ -1,13 +1,21 @@
 // The version in the header of a message log, which selects the behavior of the reducer that wrote the log.
-import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
+import {
+  avoidsStalls,
+  checksEveryRead,
+  checksPeers,
+  withEtcdReads,
+  withEtcdStalls,
+  withEtcdTrust,
+} from "../../core/etcd_quirks.ts";
 import type { Options } from "../../core/options.ts";
 import type { Version } from "../wire/version.ts";
 
 /**
  * The version of the format that this program writes. 1.1 added the optional election rules, 1.3 the flags for fast
- * failover, 1.4 `moveReason`, 1.5 short promises and `among`, and 1.6 `hasLongTimeout`. 1.7 ended etcd's trust.
+ * failover, 1.4 `moveReason`, 1.5 short promises and `among`, and 1.6 `hasLongTimeout`. 1.7 ended etcd's trust, and
+ * 1.8 its stale reads.
  */
-export const LOG_VERSION: Version = { major: 1, minor: 7 };
+export const LOG_VERSION: Version = { major: 1, minor: 8 };
 
 /** Logs up to this version come from releases that had etcd's stalls, and are replayed with them. */
 const LAST_VERSION_WITH_STALLS: Version = { major: 1, minor: 2 };
@@ -15,14 +23,19 @@ const LAST_VERSION_WITH_STALLS: Version = { major: 1, minor: 2 };
 /** The same for etcd's trust. */
 const LAST_VERSION_WITH_TRUST: Version = { major: 1, minor: 6 };
 
+/** The same for etcd's reads with a single voter. */
+const LAST_VERSION_WITH_STALE_READS: Version = { major: 1, minor: 7 };
+
 /** The options with which nodes take the steps of the release that wrote a log of this version. */
 export function optionsInVersion(options: Options, { minor }: Version): Options {
   if (minor <= LAST_VERSION_WITH_STALLS.minor) return withEtcdStalls(options);
-  return minor <= LAST_VERSION_WITH_TRUST.minor ? withEtcdTrust(options) : options;
+  if (minor <= LAST_VERSION_WITH_TRUST.minor) return withEtcdTrust(options);
+  return minor <= LAST_VERSION_WITH_STALE_READS.minor ? withEtcdReads(options) : options;
 }
 
 /** The newest version whose logs replay with the steps of a node that has these options. */
 export function versionFor(options: Options): Version {
   if (!avoidsStalls(options)) return LAST_VERSION_WITH_STALLS;
-  return checksPeers(options) ? LOG_VERSION : LAST_VERSION_WITH_TRUST;
+  if (!checksPeers(options)) return LAST_VERSION_WITH_TRUST;
+  return checksEveryRead(options) ? LOG_VERSION : LAST_VERSION_WITH_STALE_READS;
 }

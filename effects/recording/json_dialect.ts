@@ -57,10 +57,10 @@ const logPosition: JsonCodec<Log> = mapCodec(
   (value) => value.snapshot,
 );
 
-/** A state without the entries of its log. Recordings before format 1.9 have etcd's trust, and lack the field. */
+/** A state without the entries of its log. An older recording has etcd's quirks, and lacks their fields. */
 export const node: JsonCodec<Node> = nodeCodec({
   log: logPosition,
   message,
   snapshot: RECORDING_CODECS.snapshot,
-  trustsByDefault: true,
+  hasQuirksByDefault: true,
 });

@@ -70,7 +70,7 @@ export class LogHash {
     const before = this.#log;
     if (log === before) return;
     this.#log = log;
-    const { written } = log;
+    const written = log.entriesSince(before);
     // Written entries replace the log from their first index on.
     const kept = written.length > 0 ? written[0].index - 1 : log.last.index;
     this.#replaceAfter(before, Math.min(kept, this.#to));

@@ -1,6 +1,13 @@
 // Encodes the reducer's options.
 import * as E from "fp-ts/lib/Either.js";
-import { avoidsStalls, checksPeers, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
+import {
+  avoidsStalls,
+  checksEveryRead,
+  checksPeers,
+  withEtcdReads,
+  withEtcdStalls,
+  withEtcdTrust,
+} from "../../core/etcd_quirks.ts";
 import { type DEFAULT_OPTIONS, type Options, options, type ReadOnlyOption } from "../../core/options.ts";
 import { Enumeration } from "./enumeration.ts";
 import type { Reader } from "./reader.ts";
@@ -49,7 +56,13 @@ const AVOIDS_STALLS = 512;
 /** Recordings before format 1.9 lack this bit. */
 const CHECKS_PEERS = 1024;
 
-const ALL_FLAGS = FLAGS.reduce((bits, [, bit]) => bits | bit, HAS_PROMISE | AVOIDS_STALLS | CHECKS_PEERS);
+/** Recordings before format 1.10 lack this bit. */
+const CHECKS_EVERY_READ = 2048;
+
+const ALL_FLAGS = FLAGS.reduce(
+  (bits, [, bit]) => bits | bit,
+  HAS_PROMISE | AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ,
+);
 
 export function writeOptions(writer: Writer, options: Options): void {
   writer.varint(options.electionTick);
@@ -65,7 +78,7 @@ export function writeOptions(writer: Writer, options: Options): void {
   writer.boolean(options.disableConfChangeValidation);
   const { promiseMs = 0 } = options;
   const derived = (promiseMs > 0 ? HAS_PROMISE : 0) | (avoidsStalls(options) ? AVOIDS_STALLS : 0) |
-    (checksPeers(options) ? CHECKS_PEERS : 0);
+    (checksPeers(options) ? CHECKS_PEERS : 0) | (checksEveryRead(options) ? CHECKS_EVERY_READ : 0);
   writer.varint(FLAGS.reduce((bits, [name, bit]) => options[name] ? bits | bit : bits, derived));
   if (promiseMs > 0) writer.f64(promiseMs);
 }
@@ -93,9 +106,16 @@ export function readOptions(reader: Reader): Options {
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
-  const stalls = (bits & AVOIDS_STALLS) === 0;
-  const trusts = (bits & CHECKS_PEERS) === 0;
-  if (stalls && !trusts) throw reader.failure("invalid reducer options (no release checks peers but stalls)");
-  if (stalls) return withEtcdStalls(read.right);
-  return trusts ? withEtcdTrust(read.right) : read.right;
+  switch (bits & (AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ)) {
+    case 0:
+      return withEtcdStalls(read.right);
+    case AVOIDS_STALLS:
+      return withEtcdTrust(read.right);
+    case AVOIDS_STALLS | CHECKS_PEERS:
+      return withEtcdReads(read.right);
+    case AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ:
+      return read.right;
+    default:
+      throw reader.failure("invalid reducer options (no release has a later fix without the earlier ones)");
+  }
 }

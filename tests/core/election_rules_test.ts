@@ -18,6 +18,7 @@ import {
 } from "../../core/mod.ts";
 import { ClusterViolation, createCluster, type TestCluster } from "../../effects/testing/cluster/mod.ts";
 import { LANDING } from "../support/tiers.ts";
+import { partialLeaseMs } from "../../core/lease.ts";
 
 /** Node 1 leads term 1, and its followers have entry 1 and have just received a heartbeat. */
 function led(raft: Partial<Options> = {}, size = 3): TestCluster {
@@ -88,7 +89,11 @@ describe("A lease", () => {
     const asked = led().step(1, READ).step(1, elapsed(400));
     assertEquals(leaseMs(asked.node(1)), 0);
     const leader = asked.settle().node(1);
-    assertEquals([leaseMs(leader), leaseMs(after(leader, elapsed(10, 100))), leaseMs(leader, 0.5)], [410, 300, 5]);
+    assertEquals([leaseMs(leader), leaseMs(after(leader, elapsed(10, 100))), partialLeaseMs(leader, 0.5)], [
+      410,
+      300,
+      5,
+    ]);
   });
 
   it("uses the best quorum's promises, none that is unknown, and at most the leader's own length", () => {

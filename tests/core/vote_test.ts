@@ -15,7 +15,7 @@ describe("Voting", () => {
       const reasons = [0, 1, 2, 3].map((term) =>
         O.toNullable(whyNoVote(follower({ lead: O.some(3) }), { ...request, term }))?.type
       );
-      assertEquals(reasons, ["LeaderKnown", "StaleTerm", "LeaderKnown", "LeaderActive"]);
+      assertEquals(reasons, ["InvalidTerm", "StaleTerm", "LeaderKnown", "LeaderActive"]);
     }
   });
 

@@ -1,6 +1,6 @@
 // A log of an earlier release replays as that release ran, even where today's reducer takes another step.
 import { assertEquals } from "@std/assert";
-import { withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
+import { withEtcdReads, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
 import { bootstrap, NODE_OPTIONS } from "../../core/mod.ts";
 import { foldLog, Node } from "../../effects/logs/public.ts";
 import { LogReader } from "../../effects/logs/native/log_reader.ts";
@@ -8,7 +8,12 @@ import { LogWriter } from "../../effects/recorder/log_writer.ts";
 import { node as recordedNode } from "../../effects/recording/json_dialect.ts";
 import { right } from "../support/either.ts";
 
-const VERSIONS = { "1.2": withEtcdStalls(NODE_OPTIONS), "1.6": withEtcdTrust(NODE_OPTIONS), "1.7": NODE_OPTIONS };
+const VERSIONS = {
+  "1.2": withEtcdStalls(NODE_OPTIONS),
+  "1.6": withEtcdTrust(NODE_OPTIONS),
+  "1.7": withEtcdReads(NODE_OPTIONS),
+  "1.8": NODE_OPTIONS,
+};
 
 for (const [version, options] of Object.entries(VERSIONS)) {
   const fresh = right(bootstrap({ id: 1, options }, [1]));
@@ -40,6 +45,19 @@ Deno.test("a heartbeat of term 0 lowers a candidate's term only in logs up to ve
       ].map((line) => JSON.stringify(line)).join("\n"),
     )).get(1)?.term;
   assertEquals(["1.3", "1.6", "1.7", undefined].map(termIn), [0, 0, 5, 5]);
+});
+
+Deno.test("a sole voter confirms a read before it has committed in its term only in logs up to version 1.7", () => {
+  const heldReadsIn = (version?: string) =>
+    right(foldLog(
+      [
+        { version, nodes: [1], disk: "logged" },
+        { node: 1, message: { type: "Campaign" } },
+        { type: "RequestVoteResponse", from: 1, to: 1, term: 1, granted: true },
+        { node: 1, message: { type: "ReadIndex" } },
+      ].map((line) => JSON.stringify(line)).join("\n"),
+    )).get(1)?.heldReads.length;
+  assertEquals(["1.2", "1.6", "1.7", "1.8", undefined].map(heldReadsIn), [0, 0, 0, 1, 1]);
 });
 
 Deno.test("a state that a program stored with 0.8.0 gets today's steps, and a recorded one keeps the old steps", () => {

@@ -24,7 +24,7 @@ Deno.test("freshly bootstrapped nodes need only the header", () => {
   const log = recordLog({ now: () => 7 });
   for (const id of [2, 1]) log.step(fresh(id), CAMPAIGN);
   assertEquals(log.lines, [
-    '{"version":"1.7","nodes":[1,2,3],"disk":"logged"}',
+    '{"version":"1.8","nodes":[1,2,3],"disk":"logged"}',
     '{"node":2,"at":7,"message":{"type":"Campaign"}}',
     '{"node":1,"at":7,"message":{"type":"Campaign"}}',
   ]);

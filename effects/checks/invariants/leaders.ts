@@ -18,7 +18,7 @@ export function leaderAppendOnly(): Check {
       if (after.log.last.index < log.last.index) {
         violated(name, `leader ${host.id} truncated its log after ${position(after.log.last)}`);
       }
-      for (const entry of after.log.written) {
+      for (const entry of after.log.entriesSince(before.log)) {
         if (entry.index > log.last.index) break;
         if (entry.index < log.first || isSameEntry(log.at(entry.index), entry)) continue;
         violated(name, `leader ${host.id} has replaced its entry ${quoteEntry(log.at(entry.index))}`);
@@ -93,7 +93,7 @@ export function oneChangeAtATime(): Check {
     stepped({ before, after }) {
       if (after.log === before.log || after.role !== "leader") return;
       // Only an election or a newly appended change can increase the count.
-      if (before.role === "leader" && !after.log.written.some(isConfChange)) return;
+      if (before.role === "leader" && !after.log.entriesSince(before.log).some(isConfChange)) return;
       const { applied, id, log } = after;
       const pending = changesIn(log, Math.max(applied, log.snapshot.index) + 1, log.lastIndex).map((one) =>
         quoteEntry(one)

@@ -41,7 +41,7 @@ export function logMatchingWithin(maxBytes: number): Check {
     name,
     started: ({ id }, { log }) => verify(id, log, log.slice(log.first, log.last.index)),
     stepped({ host, before, after }) {
-      if (before.log !== after.log && after.log.written.length > 0) verify(host.id, after.log, after.log.written);
+      verify(host.id, after.log, after.log.entriesSince(before.log));
     },
   };
 

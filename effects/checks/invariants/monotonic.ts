@@ -66,7 +66,9 @@ export function committedStaysIn(committed: CommitTracker): Check {
       }
       if (log === before.log) return;
       if (log.last.index < commit) reportMismatch(host, log.last.index + 1, "nothing", committed);
-      for (const entry of log.written) if (entry.index <= commit) assertMatchesCommitted(host, entry, committed);
+      for (const entry of log.entriesSince(before.log)) {
+        if (entry.index <= commit) assertMatchesCommitted(host, entry, committed);
+      }
       if (log.snapshot !== before.log.snapshot) checkSnapshot(host, log);
     },
   };

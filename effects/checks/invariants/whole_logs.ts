@@ -1,4 +1,4 @@
-// Checks that compare whole logs entry by entry, for runs with short logs. The other checks trust `Log.written`.
+// Checks that compare whole logs entry by entry, for runs with short logs. The other checks trust `entriesSince`.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, violated } from "./check.ts";
@@ -24,7 +24,7 @@ export function logWritesAreReported(): Check {
     stepped({ host, before, after }) {
       const { log } = after;
       if (before.log === log) return;
-      const written = log.written;
+      const written = log.entriesSince(before.log);
       const last = log.last;
       const end = written.length > 0 ? written[written.length - 1] : log.length > 0 ? before.log.last : log.snapshot;
       if (end.index !== last.index || end.term !== last.term) {

@@ -65,11 +65,9 @@ function withoutLongScans(check: Check): Check {
   };
 }
 
-/** Whether `after` has new entries at the end, directly after the very entry that ended `before`. */
+/** Whether `after` has all entries of `before`, and new ones directly after them. */
 function isExtended(before: Log, after: Log): boolean {
-  const { lastIndex } = before;
-  if (after.written.at(0)?.index !== lastIndex + 1) return false;
-  return before.length === 0 || lastIndex < after.first || before.at(lastIndex) === after.at(lastIndex);
+  return after.entriesSince(before).at(0)?.index === before.lastIndex + 1;
 }
 
 /** Remembers the latest message of each type that the reducer sent on each link. */

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type * as core from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import { becomeLeader } from "../../../core/roles.ts";
-import { bootstrap } from "../../../core/start.ts";
+import { bootstrap, type StartError } from "../../../core/start.ts";
 import type { JsonCodec } from "../../json/values.ts";
 import { expandEntry, NEW_IN_ROLE, STATE_FIELD_NAMES } from "./shorthand.ts";
 import { closestName } from "../../../core/arguments/closest_name.ts";
@@ -23,7 +23,7 @@ interface BootstrapArguments {
 
 /** A freshly bootstrapped node. */
 export function newNode({ id, options, voters }: BootstrapArguments): Either<string, Node> {
-  return pipe(bootstrap({ id, options }, voters), E.mapLeft(({ type }) => describeStartError(id, voters, type)));
+  return pipe(bootstrap({ id, options }, voters), E.mapLeft((error) => describeStartError(id, error)));
 }
 
 /** Returns a codec for partial states such as `{"term":3,"log":["a"]}`. Omitted fields come from the new `node`. */
@@ -49,11 +49,10 @@ export function partialNodeCodec(node: Node): JsonCodec<Node> {
   );
 }
 
-function describeStartError(id: NodeId, voters: readonly NodeId[], type: string): string {
-  const repeated = voters.toSorted((a, b) => a - b).find((voter, i, sorted) => voter === sorted[i + 1]);
-  return repeated === undefined
-    ? `node ${id} cannot start with this configuration (${type})`
-    : `"nodes" lists node ${repeated} twice`;
+function describeStartError(id: NodeId, error: StartError): string {
+  return error.type === "DuplicateId"
+    ? `"nodes" lists node ${error.id} twice`
+    : `node ${id} cannot start with this configuration (${error.type})`;
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -62,7 +61,7 @@ const ROLES: readonly unknown[] = ["follower", "preCandidate", "candidate", "lea
 
 /** Returns an invalid field and the reason, for the mistakes that the codec of a whole state would describe badly. */
 function findProblem(state: Json, fresh: Json): readonly [field: string, why: string] | null {
-  if (isObject(state.log) && "written" in state.log) {
+  if (isObject(state.log) && "tail" in state.log) {
     return ["log", "JSON.stringify cannot serialize a state: write Node.encode(state) instead"];
   }
   const unknown = Object.keys(state).find((name) => !Object.hasOwn(fresh, name));

@@ -69,7 +69,7 @@ function storageEventOf({ after, before, message }: StepEvent) {
   if (message.type === "SnapshotAvailable" && message.index > before.log.snapshot.index) {
     return message.index < before.log.lastIndex ? "own snapshot with a tail" : "own snapshot";
   }
-  const written = after.log === before.log ? undefined : after.log.written.at(0);
+  const written = after.log.entriesSince(before.log).at(0);
   return written !== undefined && written.index <= before.log.lastIndex ? "overwrite" : null;
 }
 

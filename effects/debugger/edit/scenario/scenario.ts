@@ -6,7 +6,7 @@
 // are kept as differences from what a correct host would have done at that point.
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
-import type { NodeId } from "../../../../core/entry.ts";
+import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted, SnapshotAvailable, Tick } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { differencesOf } from "../../../describe/difference.ts";
@@ -124,8 +124,10 @@ export class Outputs {
 }
 
 /** The entries that a leader has created in a step. */
-export function newEntriesOf({ after, before }: TakenStep): Node["log"]["written"] {
-  return after.role === "leader" && after.log.lastIndex > before.log.lastIndex ? after.log.written : [];
+export function newEntriesOf({ after, before }: TakenStep): readonly Entry[] {
+  return after.role === "leader" && after.log.lastIndex > before.log.lastIndex
+    ? after.log.entriesSince(before.log)
+    : [];
 }
 
 /** Whether the action is no delivery of a message that was never sent. A host may send another snapshot than it was asked to. */

@@ -134,7 +134,10 @@ function narrateAppend({ before, after }: Stepped, { prev, from }: Append): Note
   if (log === before.log) return note("routine", `Node ${id} acknowledges an Append without new entries.`);
   const conflict = firstReplaced(before.log, log);
   const deletes = conflict === 0 ? "" : `deletes its conflicting ${range(conflict, before.log.lastIndex)} and `;
-  return note("log", `Node ${id} ${deletes}stores ${range(log.written[0].index, log.lastIndex)} from leader ${from}.`);
+  return note(
+    "log",
+    `Node ${id} ${deletes}stores ${range(log.entriesSince(before.log)[0].index, log.lastIndex)} from leader ${from}.`,
+  );
 }
 
 function narrateCommit({ before, after: { id, role, commit } }: Stepped): Note[] {

@@ -1,6 +1,6 @@
 // The clock behind promises and leases. The rules are in `core/lease.ts`: the reducer knows how long the lease lasts as
 // of the last `TimeElapsed`, and this file measures the time since then.
-import { leaseMs } from "../../../../core/lease.ts";
+import { partialLeaseMs } from "../../../../core/lease.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import { DateJumps } from "../../../base/clock/date_jumps.ts";
 import type { LocalState } from "../peers/local_state.ts";
@@ -74,7 +74,7 @@ export class LeaseClock {
 
   /** The time left in the first `share` of the lease, or 0 if this node holds none. */
   remainingMs(share: number): number {
-    return Math.max(0, leaseMs(this.#parts.engine.node, share) - this.elapsedMs());
+    return Math.max(0, partialLeaseMs(this.#parts.engine.node, share) - this.elapsedMs());
   }
 
   /**

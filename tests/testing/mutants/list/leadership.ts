@@ -66,6 +66,17 @@ export const LEADERSHIP: readonly Mutant[] = [
     expected: ["Recovery", "The cluster recovers"],
   },
   {
+    name: "sole-voter-reads-at-once",
+    area: "protocol",
+    file: "core/read_index.ts",
+    find: " && (mayServeReads(leader) || !checksEveryRead(leader.options))",
+    replace: "",
+    description: "A sole voter confirms a read with the commit index of its disk, which may lack applied entries. " +
+      "etcd-io/raft does this.",
+    detector: { by: "tests", file: "tests/core/properties/laws_test.ts", filter: "a leader confirms a read" },
+    expected: ["a leader confirms a read"],
+  },
+  {
     name: "reads-before-the-first-own-commit",
     area: "protocol",
     file: "core/read_index.ts",
