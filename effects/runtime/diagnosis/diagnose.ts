@@ -74,22 +74,19 @@ export function diagnose(collected: Evidence): readonly Finding[] {
     if (symptom.cause.type !== "NoLeader" || symptom.to < Infinity || unexplained.includes(symptom)) continue;
     findings.push(toFinding({ ...symptom, cause: { type: "NoLeader", isExplained: true } }, []));
   }
-  const reportedLosses: QuorumLoss[] = [];
+  const losses = new Map<Finding, QuorumLoss>();
   for (const root of new Set([...roots, ...causes.values()])) {
     if (root === undefined) continue;
     const own = symptomsOf.get(root) ?? [];
     const elections = electionsOf.get(root) ?? [];
     if (isSignificant(root, evidence) || elections.length > 0) {
-      // The faults of several nodes lose one quorum together, and only the first of their findings says so.
-      const loss = quorumLossesDuring(root, own, faults, evidence)
-        .find((one) => !reportedLosses.some((reported) => isSameLoss(one, reported)));
-      if (loss !== undefined) reportedLosses.push(loss);
-      findings.push(
-        toFinding(withExplanation(root, roots), [
-          ...root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections),
-          ...summarizeSymptoms(own, loss, evidence),
-        ]),
-      );
+      const loss = quorumLossesDuring(root, own, faults, evidence).at(0);
+      const finding = toFinding(withExplanation(root, roots), [
+        ...root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections),
+        ...summarizeSymptoms(own, loss, evidence),
+      ]);
+      findings.push(finding);
+      if (loss !== undefined) losses.set(finding, loss);
     } else unexplained.push(...own);
   }
   for (const symptom of mergeFacts(unexplained, evidence)) {
@@ -102,10 +99,23 @@ export function diagnose(collected: Evidence): readonly Finding[] {
   const impact = ({ effects, from, to }: Finding): number =>
     effects.reduce((sum, effect) => sum + ("ms" in effect ? effect.ms : evidence.timeoutMs), 0) +
     ((to ?? evidence.end) - from) / 10;
-  return findings.sort((a, b) =>
+  findings.sort((a, b) =>
     Number(b.to === null) - Number(a.to === null) || Number(isPlannedMove(a)) - Number(isPlannedMove(b)) ||
     impact(b) - impact(a)
   );
+  return withEachLossOnce(findings, losses);
+}
+
+/** The faults of several nodes lose one quorum together. Only the first of their findings says so, which a summary keeps. */
+function withEachLossOnce(findings: readonly Finding[], losses: ReadonlyMap<Finding, QuorumLoss>): readonly Finding[] {
+  const reported: QuorumLoss[] = [];
+  return findings.map((finding) => {
+    const loss = losses.get(finding);
+    if (loss === undefined) return finding;
+    const isRepeated = reported.some((earlier) => isSameLoss(loss, earlier));
+    reported.push(loss);
+    return isRepeated ? { ...finding, effects: finding.effects.filter(({ type }) => type !== "NoQuorum") } : finding;
+  });
 }
 
 /** A node's recorded decision is the cause of an election that no fault accounts for. */
