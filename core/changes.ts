@@ -5,7 +5,7 @@ import { O } from "./fp_ts.ts";
 import { type Handled, persistThen } from "./handled.ts";
 import type { Message } from "./message.ts";
 import type { Node } from "./node.ts";
-import { type Effect, type HardState, NO_EFFECTS, type Outbox, type Persist } from "./outbox.ts";
+import type { Effect, HardState, Outbox, Persist } from "./outbox.ts";
 import { isRoleChanged, roleChanged } from "./role_changed.ts";
 
 /** Completes a handler's result with the effects that follow from its change of state. */

@@ -2,7 +2,7 @@
 import { O } from "./fp_ts.ts";
 import type { Acknowledgement, Fact, Message, Persisted } from "./message.ts";
 import type { Node } from "./node.ts";
-import { type Effect, type FaultReason, NO_EFFECTS, type Outbox, type Persist, type RefusedReason } from "./outbox.ts";
+import type { Effect, FaultReason, Outbox, Persist, RefusedReason } from "./outbox.ts";
 
 /** The messages that all roles handle in the same way. */
 type SharedType =

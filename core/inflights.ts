@@ -1,15 +1,20 @@
 // The window of unacknowledged `Append`s to a peer (thesis §10.2.2).
 //
-// The messages are a plain array, which each change copies. `maxInflightMsgs` bounds its length, and unlike a linked
-// queue, it has only one form for given messages, so equal windows compare as equal.
-import { NONE } from "./entry.ts";
+// It is a persistent FIFO queue of two linked lists. Messages are added to `back`, and removed from `front`.
+//
+// Where `front` ends depends only on the messages, so that equal windows are deeply equal. Of the indexes after the
+// oldest message and up to the newest, take the one that is a multiple of the highest power of two. The messages from
+// that index on are in `back`. For the indexes 5 to 11, it is 8. It moves so rarely that, on average, an operation takes
+// constant time.
 
 /** One unacknowledged message. */
 export interface Inflight {
-  /** Index of its last entry. */
+  /** The index of its last entry. */
   readonly index: number;
   /** Payload bytes of its entries. */
   readonly bytes: number;
+  /** The next newer message in `front`, or the next older one in `back`. */
+  readonly next: Inflight | null;
 }
 
 /** The unacknowledged messages to one peer. */
@@ -18,33 +23,73 @@ export interface Inflights {
   readonly count: number;
   /** Payload bytes in flight. */
   readonly bytes: number;
-  /** The messages, oldest first. */
-  readonly messages: readonly Inflight[];
+  /** The older messages, oldest first. It is null only if the window is empty. */
+  readonly front: Inflight | null;
+  /** The newer messages, newest first. It is null only if the window has at most one message. */
+  readonly back: Inflight | null;
 }
 
 /** An empty window. */
-export const NO_INFLIGHTS: Inflights = /* @__PURE__ */ Object.freeze({ count: 0, bytes: 0, messages: NONE });
+export const NO_INFLIGHTS: Inflights = /* @__PURE__ */ Object.freeze({ count: 0, bytes: 0, front: null, back: null });
 
 /** Adds a message whose last entry is at `index`. */
-export function addInflight({ bytes: total, count, messages }: Inflights, index: number, bytes: number): Inflights {
-  const added = new Array<Inflight>(count + 1);
-  for (let i = 0; i < count; i++) added[i] = messages[i];
-  added[count] = { index, bytes };
-  return { count: count + 1, bytes: total + bytes, messages: added };
+export function addInflight(inflights: Inflights, index: number, bytes: number): Inflights {
+  const { front, back } = inflights;
+  const count = inflights.count + 1;
+  const total = inflights.bytes + bytes;
+  if (front === null) return { count, bytes, front: { index, bytes, next: null }, back: null };
+  if (back === null || commonBits(front.index, index) === commonBits(front.index, back.index)) {
+    return { count, bytes: total, front, back: { index, bytes, next: back } };
+  }
+  // The message has passed a higher power of two, so all earlier ones belong to `front`.
+  return { count, bytes: total, front: oldestFirst(inflights), back: { index, bytes, next: null } };
 }
 
 /** Removes the messages whose last index is at most `to`. */
 export function freeInflights(inflights: Inflights, to: number): Inflights {
-  const { count, messages } = inflights;
-  let freed = 0;
-  let freedBytes = 0;
-  for (; freed < count && messages[freed].index <= to; freed++) freedBytes += messages[freed].bytes;
-  if (freed === 0) return inflights;
-  if (freed === count) return NO_INFLIGHTS;
-  return { count: count - freed, bytes: inflights.bytes - freedBytes, messages: messages.slice(freed) };
+  let { count, bytes, front, back } = inflights;
+  if (front === null || front.index > to) return inflights;
+  if ((back ?? front).index <= to) return NO_INFLIGHTS;
+  while (front !== null && front.index <= to) {
+    count--;
+    bytes -= front.bytes;
+    front = front.next;
+    if (front === null && back !== null) [front, back] = split(back);
+  }
+  return { count, bytes, front, back };
 }
 
-/** The index and bytes of every message, oldest first, as the stored formats have them. */
-export function listInflights({ messages }: Inflights): readonly (readonly [index: number, bytes: number])[] {
-  return messages.map(({ index, bytes }) => [index, bytes]);
+/** The index and bytes of every message, oldest first. */
+export function listInflights(inflights: Inflights): readonly (readonly [index: number, bytes: number])[] {
+  const list: [number, number][] = [];
+  for (let one = oldestFirst(inflights); one !== null; one = one.next) list.push([one.index, one.bytes]);
+  return list;
+}
+
+/** Divides messages, which are given newest first, into a `front` and a `back`. */
+function split(newest: Inflight): readonly [front: Inflight | null, back: Inflight | null] {
+  let oldest = newest;
+  while (oldest.next !== null) oldest = oldest.next;
+  const bits = commonBits(oldest.index, newest.index);
+  let older = newest;
+  while (older.next !== null && commonBits(oldest.index, older.index) === bits) older = older.next;
+  return [reverseOnto(null, older), reverseOnto(null, reverseOnto(null, newest, older))];
+}
+
+function oldestFirst({ front, back }: Inflights): Inflight | null {
+  return reverseOnto(reverseOnto(null, back), reverseOnto(null, front));
+}
+
+/** The messages of `list` before `end` in reverse order, followed by `rest`. */
+function reverseOnto(rest: Inflight | null, list: Inflight | null, end: Inflight | null = null): Inflight | null {
+  let reversed = rest;
+  for (let one = list; one !== null && one !== end; one = one.next) {
+    reversed = { index: one.index, bytes: one.bytes, next: reversed };
+  }
+  return reversed;
+}
+
+/** The number of leading bits in which two indexes agree. A window is far too short for bits beyond 32 to matter. */
+function commonBits(a: number, b: number): number {
+  return Math.clz32(a ^ b);
 }

@@ -37,6 +37,8 @@ interface Body {
 export class Log {
   /** The entries of the latest append, which `slice` returns without a copy. Deep equality ignores `#` fields. */
   readonly #latest: readonly Entry[];
+  /** The tail of the log to whose end `#latest` was appended. It identifies that log, but does not keep it alive. */
+  readonly #previousTail: Chunk | null;
 
   private constructor(
     private readonly body: Body,
@@ -45,9 +47,11 @@ export class Log {
     /** The index of the last entry, or of the snapshot if the log is empty. */
     readonly lastIndex: number,
     private readonly lastTerm: number,
-    latest: readonly Entry[],
+    latest: readonly Entry[] = [],
+    previousTail: Chunk | null = null,
   ) {
     this.#latest = latest;
+    this.#previousTail = previousTail;
   }
 
   /** An empty log that starts after `snapshot`. */
@@ -58,7 +62,7 @@ export class Log {
     const compacted: readonly Chunk[] = Array.from({ length: chunkOf(firstSlot) }, () => []);
     const blocks = compacted.length === 0 ? [] : [compacted];
     const tail = Array.from({ length: firstSlot % CHUNK_SIZE }, () => null);
-    return new Log({ snapshot: { index, term }, base: index + 1 - firstSlot, blocks }, tail, index, term, []);
+    return new Log({ snapshot: { index, term }, base: index + 1 - firstSlot, blocks }, tail, index, term);
   }
 
   /** A log of `entries`, which follow `snapshot` without gaps. `start` refuses a log that has a gap. */
@@ -154,7 +158,8 @@ export class Log {
 
   /** The entries that were appended to `before` to make this log: the first one that `before` lacks, and all later ones. */
   entriesSince(before: Log): readonly Entry[] {
-    return this === before ? [] : this.slice(this.firstNotIn(before), this.lastIndex);
+    if (this === before) return [];
+    return this.#previousTail === before.tail ? this.#latest : this.slice(this.firstNotIn(before), this.lastIndex);
   }
 
   /** The length of the prefix of `entries` that this log already contains. The rest conflict or are new (§5.3). */
@@ -195,7 +200,7 @@ export class Log {
     const blocks = this.body.blocks.slice(droppedBlocks)
       .map((block, i) => i === 0 ? block.map((chunk) => withoutEntriesUpTo(index, chunk)) : block);
     const tail = withoutEntriesUpTo(index, this.tail);
-    return new Log({ snapshot, base, blocks }, tail, this.lastIndex, this.lastTerm, []);
+    return new Log({ snapshot, base, blocks }, tail, this.lastIndex, this.lastTerm);
   }
 
   /** An empty log that starts after a received snapshot (§7). */
@@ -217,7 +222,8 @@ export class Log {
       tail = tail.slice(full);
     }
     const body = blocks === this.body.blocks ? this.body : { snapshot, base, blocks };
-    return new Log(body, tail, first + entries.length - 1, entries[entries.length - 1].term, entries);
+    const previousTail = first > this.lastIndex ? this.tail : null;
+    return new Log(body, tail, first + entries.length - 1, entries[entries.length - 1].term, entries, previousTail);
   }
 
   /** The first index of this log that `other` has neither compacted nor filled with the same entry. */

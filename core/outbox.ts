@@ -1,6 +1,6 @@
 // The reducer's outputs: effects as data, which the host executes in order.
 import type { Option } from "fp-ts/lib/Option.js";
-import { type Bytes, type Entry, type NodeId, NONE } from "./entry.ts";
+import type { Bytes, Entry, NodeId } from "./entry.ts";
 import type { ConfChangeError } from "./conf_change.ts";
 import type { MessageType, PeerMessage, Persisted, Tagged, Ticket } from "./message.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -224,6 +224,3 @@ export type Effect =
  * @category Reducer effects
  */
 export type Outbox = readonly Effect[];
-
-/** An empty outbox. */
-export const NO_EFFECTS: Outbox = NONE;

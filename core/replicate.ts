@@ -1,7 +1,7 @@
 // The leader's side of replication (§5.3): chooses the next message for each peer.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { DraftLeader } from "./draft.ts";
-import { NO_ENTRIES, payloadSize } from "./entry.ts";
+import { payloadSize } from "./entry.ts";
 import { avoidsStalls } from "./etcd_quirks.ts";
 import { O } from "./fp_ts.ts";
 import { type Handled, refuse } from "./handled.ts";
@@ -44,7 +44,7 @@ export class Replication {
     if (!log.knows(next - 1)) return this.#snapshotTo(position, progress);
     // With a full window, send an empty `Append`: its response frees the window even if all earlier ones were lost.
     const full = progress.state === "replicate" && isFull(progress.inflights, options);
-    const entries = full || next > log.lastIndex ? NO_ENTRIES : log.page(next, options.maxSizePerMsg);
+    const entries = full || next > log.lastIndex ? [] : log.page(next, options.maxSizePerMsg);
     if (entries.length === 0 && !evenIfEmpty) return false;
     const to = configuration.members[position];
     this.#send({ type: "Append", from, to, term, prev: log.idAt(next - 1), entries, commit });

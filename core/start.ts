@@ -10,7 +10,7 @@ import { makesPromises } from "./lease.ts";
 import { Log } from "./log.ts";
 import type { Follower, Node } from "./node.ts";
 import { DEFAULT_OPTIONS, type Options, type OptionsError, storedOptions } from "./options.ts";
-import { type Effect, type HardState, NO_EFFECTS } from "./outbox.ts";
+import type { Effect, HardState } from "./outbox.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { Step } from "./step.ts";
 
@@ -90,7 +90,7 @@ export function start({ id, options }: Settings, durable: Durable): Either<Start
     own: null,
   };
   const apply: Effect = { type: "Apply", entries: log.slice(applied + 1, commit) };
-  return E.right([node, applied < commit ? [apply] : NO_EFFECTS]);
+  return E.right([node, applied < commit ? [apply] : []]);
 }
 
 /** Validates the options, and adds the missing ones. Complete options stay the same object, by which a shell knows them. */

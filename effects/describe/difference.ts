@@ -150,7 +150,7 @@ function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 function isInflights(value: object): value is Parameters<typeof listInflights>[0] {
-  return "messages" in value && "count" in value && "bytes" in value;
+  return "front" in value && "back" in value && "count" in value && "bytes" in value;
 }
 
 function valueAtPath(node: Node, path: string): unknown {

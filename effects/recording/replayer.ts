@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, MessageType } from "../../core/message.ts";
 import type { Node } from "../../core/node.ts";
-import { NO_EFFECTS, type Outbox } from "../../core/outbox.ts";
+import type { Outbox } from "../../core/outbox.ts";
 import { type Step, step } from "../../core/step.ts";
 import { sameHash } from "../wire/hash.ts";
 import { Keyframe } from "./keyframe.ts";
@@ -233,5 +233,5 @@ const NO_CHECKSUM = -1;
 
 /** The startup outbox that applies the log up to index `applies`. */
 function startOutbox({ applied, log }: Node, applies: number): Outbox {
-  return applies > applied ? [{ type: "Apply", entries: log.slice(applied + 1, applies) }] : NO_EFFECTS;
+  return applies > applied ? [{ type: "Apply", entries: log.slice(applied + 1, applies) }] : [];
 }

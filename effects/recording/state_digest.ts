@@ -207,11 +207,11 @@ function hashProgress(hasher: Hasher, progress: Progress): void {
   }
 }
 
-// Hashes only the totals and the oldest message, so that the cost does not grow with the window.
-function hashInflights(hasher: Hasher, { count, bytes, messages }: Inflights): void {
+// Hashes the totals and the oldest element, which do not depend on the queue's internal layout.
+function hashInflights(hasher: Hasher, { count, bytes, front }: Inflights): void {
   hasher.number(count);
   hasher.number(bytes);
-  if (count > 0) hashPair(hasher, messages[0].index, messages[0].bytes);
+  if (front !== null) hashPair(hasher, front.index, front.bytes);
 }
 
 function hashPair(hasher: Hasher, first: number, second: number): void {

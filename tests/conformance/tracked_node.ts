@@ -4,7 +4,6 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { draft } from "../../core/draft.ts";
 import { type Effect, type Message, type Node, type Outbox, type Step, step as coreStep } from "../../core/mod.ts";
-import { NO_EFFECTS } from "../../core/outbox.ts";
 import { isInstance } from "../../effects/base/realm.ts";
 import { compareOutbox, comparePanic, findRefusal } from "./compare_outbox.ts";
 import { compareInit, compareNode } from "./compare_node.ts";
@@ -33,7 +32,7 @@ export type StepFunction = (node: Node, message: Message) => Step;
 /** One node under comparison. */
 export class TrackedNode {
   /** The effects of the last transition. Empty if it ran no step. */
-  outbox: Outbox = NO_EFFECTS;
+  outbox: Outbox = [];
   /** The inputs of the last transition. Empty if they cannot be represented. */
   input: readonly Message[] = [];
   /** The number of entries that the last transition committed, according to the recording. */
@@ -75,7 +74,7 @@ export class TrackedNode {
   }
 
   transition(line: TransitionLine): LineResult {
-    this.outbox = NO_EFFECTS;
+    this.outbox = [];
     this.input = [];
     this.committed = 0;
     const before = this.node;

@@ -85,3 +85,26 @@ function assertAgrees({ inflights, model }: Version): void {
   assertEquals(listInflights(inflights), model);
   assertEquals([inflights.count, inflights.bytes], [model.length, model.reduce((sum, [, bytes]) => sum + bytes, 0)]);
 }
+
+Deno.test("a window holds its messages in order, and equals any other window that holds them", () => {
+  const edits = fc.array(fc.record({ add: fc.array(fc.integer({ min: 1, max: 9 })), free: fc.nat(40) }));
+  fc.assert(
+    fc.property(fc.constantFrom(0, 2 ** 31 - 20, 2 ** 32 - 20), edits, (start, edits) => {
+      let window = NO_INFLIGHTS;
+      let messages: [index: number, bytes: number][] = [];
+      let last = start;
+      for (const { add, free } of edits) {
+        for (const entries of add) {
+          last += entries;
+          messages.push([last, entries]);
+          window = addInflight(window, last, entries);
+        }
+        messages = messages.filter(([index]) => index > last - free);
+        window = freeInflights(window, last - free);
+        assertEquals(listInflights(window), messages);
+        assertEquals(window, messages.reduce((built, message) => addInflight(built, ...message), NO_INFLIGHTS));
+      }
+    }),
+    { seed: 1, numRuns: 50 },
+  );
+});

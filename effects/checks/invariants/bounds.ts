@@ -94,12 +94,12 @@ function unappliedCount(commit: number, applied: number, snapshot: number): numb
   return commit - Math.max(applied, snapshot);
 }
 
-function checkWindow(leader: Leader, { count, bytes, messages }: Inflights): void {
+function checkWindow(leader: Leader, { count, bytes, front, back }: Inflights): void {
   const { maxInflightMsgs, maxInflightBytes } = leader.options;
   assertWithinLimit(leader, "messages in flight to a peer", count, maxInflightMsgs);
-  // Only the last message may exceed the limit.
-  const last = messages.at(-1);
-  if (last !== undefined && count > 1 && bytes - last.bytes >= maxInflightBytes) {
+  // The last message may exceed the limit. If it is not at the head of a list, it was checked when it was added.
+  const last = back ?? (count === 1 ? front : null);
+  if (last !== null && count > 1 && bytes - last.bytes >= maxInflightBytes) {
     violated(NAME, `node ${leader.id} sent more to a peer that already had ${bytes - last.bytes} bytes in flight`);
   }
 }

@@ -8,6 +8,7 @@
 // on a follower at an earlier, unknown time.
 import { isSingleton } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
+import { checksEveryRead } from "../../../core/etcd_quirks.ts";
 import type { ReadIndex } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Check, type HostView, type Stepped, violated } from "./check.ts";
@@ -16,8 +17,8 @@ import { CommittedEntries } from "./committed.ts";
 /** Options for {@linkcode readsAreLinearizable}. */
 export interface ReadOptions {
   /**
-   * Whether to check reads in single-voter configurations, which the reducer serves without confirmation and which can
-   * be stale. Default: false.
+   * Whether to check the reads of a single voter also in a replay of release 0.16.0 or older, in which they could be
+   * stale. Default: false.
    */
   readonly loneVoters?: boolean;
   /** A commit tracker to share with other checks. Default: a new one. */
@@ -61,7 +62,8 @@ export function readsAreLinearizable(
   }
 
   function verify(by: Node, read: string, index: number): void {
-    if (!loneVoters && by.role === "leader" && isSingleton(by.configuration)) floors.set(read, 0);
+    const wasUnchecked = by.role === "leader" && isSingleton(by.configuration) && !checksEveryRead(by.options);
+    if (wasUnchecked && !loneVoters) floors.set(read, 0);
     const floor = floors.get(read);
     if (floor === undefined) return violated(name, `node ${by.id} served a read that was never requested: ${read}`);
     assertFreshRead(by.id, index, floor);

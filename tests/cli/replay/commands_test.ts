@@ -252,7 +252,7 @@ landingTest("export draws a range of steps as a diagram, and writes JSON Lines",
     assertEquals((await run("export", `${folder}/cut`, "--to", "mermaid", "--out", file)).code, 0);
     assertEquals((await Deno.readTextFile(file)).split("\n")[0], "sequenceDiagram");
     const lines = await run("export", `${folder}/cut/1.jsonl`);
-    assertEquals([lines.code, lines.out.split("\n")[0]], [0, '{"recording":{"major":1,"minor":9}}']);
+    assertEquals([lines.code, lines.out.split("\n")[0]], [0, '{"recording":{"major":1,"minor":10}}']);
     for (const args of [["--to", "svg"], ["--to", "mermaid", "--from", "999"], ["--to", "mermaid", "--from", "x"]]) {
       assertEquals((await run("export", `${folder}/cut`, ...args)).code, 2);
     }

@@ -26,33 +26,28 @@ describe("Vote requests wait until the candidate's term and log are durable", ()
   });
 });
 
-describe("A read in a single-voter configuration can be stale", () => {
+describe("A read in a single-voter configuration waits", () => {
   // A leader must commit an entry in its term and confirm a quorum before a read (thesis §6.4). With a single voter,
-  // the reducer skips both, as etcd does.
+  // etcd skips both, and these reads are stale.
 
-  it("before the leader commits an entry in its term", () => {
-    const violation = violationOf(() => {
-      const scenario = new Scenario({ ...PLAIN, voters: 1, durableApplies: false }, [
-        readsAreLinearizable({ loneVoters: true }),
-      ]);
-      scenario.act({ type: "campaign", node: 1 }, { type: "flush", node: 1, count: 2 });
-      scenario.act({ type: "crash", node: 1, restart: true }, { type: "campaign", node: 1 });
-      scenario.act({ type: "flush", node: 1, count: 1 }, { type: "read", node: 1 });
-    });
-    assertEquals(violation.sentence, "node 1 served a read at index 0, but index 1 was committed before the request");
+  it("until the leader commits an entry in its term", () => {
+    const scenario = new Scenario({ ...PLAIN, voters: 1, durableApplies: false }, [readsAreLinearizable()]);
+    scenario.act({ type: "campaign", node: 1 }, { type: "flush", node: 1, count: 2 });
+    scenario.act({ type: "crash", node: 1, restart: true }, { type: "campaign", node: 1 });
+    scenario.act({ type: "flush", node: 1, count: 1 }, { type: "read", node: 1 });
+    assertEquals(scenario.world.host(1).node?.heldReads.length, 1);
+    assertEquals(scenario.settle(2).world.host(1).node?.heldReads, []);
   });
 
   it("on a removed leader that has not stepped down", () => {
     const remove: ConfChange = { transition: "auto", changes: [{ type: "removeNode", id: 1 }], context: NO_BYTES };
-    const violation = violationOf(() => {
-      const scenario = new Scenario({ ...PLAIN, voters: 2 }, [readsAreLinearizable({ loneVoters: true })]);
-      scenario.act({ type: "campaign", node: 1 }).settle(6);
-      scenario.act({ type: "proposeConfChange", node: 1, change: remove }).settle(6);
-      // Node 2, the only remaining voter, elects itself while node 1 is partitioned.
-      scenario.isolate(1).act({ type: "campaign", node: 2 }).settle(2);
-      scenario.act({ type: "read", node: 1 });
-    });
-    assertEquals(violation.sentence, "node 1 served a read at index 2, but index 3 was committed before the request");
+    const scenario = new Scenario({ ...PLAIN, voters: 2 }, [readsAreLinearizable()]);
+    scenario.act({ type: "campaign", node: 1 }).settle(6);
+    scenario.act({ type: "proposeConfChange", node: 1, change: remove }).settle(6);
+    // Node 2, the only remaining voter, elects itself while node 1 is partitioned.
+    scenario.isolate(1).act({ type: "campaign", node: 2 }).settle(2);
+    const removed = scenario.act({ type: "read", node: 1 }).world.host(1).node;
+    assertEquals(removed?.role === "leader" && removed.own.reads.pending.length, 1);
   });
 });
 

@@ -17,7 +17,6 @@ import {
   type PeerMessage,
   proposal,
 } from "../../../core/mod.ts";
-import { NO_EFFECTS } from "../../../core/outbox.ts";
 import { ownProgress, unknownProgress } from "../../../core/progress.ts";
 import { NO_FACTS, NO_LEASE, NO_SUCCESSION } from "../../../core/roles.ts";
 import { type Check, type HostView, Violation } from "../../../effects/testing/invariants/mod.ts";
@@ -43,7 +42,7 @@ export class History {
 
   constructor(readonly check: Check) {}
 
-  start(node: Node, outbox: Outbox = NO_EFFECTS): this {
+  start(node: Node, outbox: Outbox = []): this {
     const host = this.#host(node.id);
     host.incarnation++;
     host.node = node;
@@ -52,7 +51,7 @@ export class History {
   }
 
   /** The node becomes `after`; one that was never started starts first. */
-  step(after: Node, message: Message = { type: "Beat" }, outbox: Outbox = NO_EFFECTS): this {
+  step(after: Node, message: Message = { type: "Beat" }, outbox: Outbox = []): this {
     const host = this.#host(after.id);
     const before = this.#before(host);
     host.node = after;

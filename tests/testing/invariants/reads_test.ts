@@ -1,4 +1,5 @@
 import { describe, it } from "@std/testing/bdd";
+import { withEtcdReads } from "../../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Message, ofVoters, type Outbox } from "../../../core/mod.ts";
 import { readsAreLinearizable } from "../../../effects/testing/invariants/mod.ts";
 import { assertViolation, follower, History, leader, logOf } from "./history.ts";
@@ -67,9 +68,9 @@ describe("Reads are linearizable", () => {
     );
   });
 
-  it("checks a single voter only on request", () => {
+  it("checks a single voter of an earlier release only on request", () => {
     const configuration = ofVoters(1);
-    const lone = leader(1, { term: 1, log: LOG, configuration });
+    const lone = leader(1, { term: 1, log: LOG, configuration, options: withEtcdReads(DEFAULT_OPTIONS) });
     const history = (loneVoters: boolean): History =>
       new History(readsAreLinearizable({ loneVoters })).start(follower(2, { log: LOG, commit: 2 })).step(lone);
     history(false).step(lone, READ, ready(0));
