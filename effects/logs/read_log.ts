@@ -3,7 +3,7 @@
 // Each line is parsed once, into events that are kept in memory in a packed form. The text is not kept: a last pass
 // fetches the lines that the report quotes.
 import type { Either } from "fp-ts/lib/Either.js";
-import type { Bytes, NodeId } from "../../core/entry.ts";
+import type { Bytes } from "../../core/entry.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { describeOtherCompression, gunzipped } from "../base/input/gzip.ts";
 import { MixedEncodings } from "../base/input/text_decoder.ts";
@@ -11,7 +11,6 @@ import { decodeLines, splitLines } from "../base/input/text_lines.ts";
 import { attemptNow, type Problem, reasonOf } from "../base/problem.ts";
 import { isInstance } from "../base/realm.ts";
 import type { Findings } from "./report/findings.ts";
-import type { Node } from "../recorder/mod.ts";
 import type { HooksFor, ReplayedLog } from "./replay_files.ts";
 import type { LogReport } from "./report/report.ts";
 import { type FilePass, type LogSource, runPasses } from "./lines/saved_log.ts";
@@ -21,25 +20,6 @@ export type { LineBatches, LogSource, OpenLines } from "./lines/saved_log.ts";
 
 /** A report compares commands but rarely shows one, so it needs only the hashes of the later ones. */
 export const MAX_PAYLOAD_BYTES: number = 2 ** 20;
-
-/**
- * Runs every message of a log through the reducer and returns the final states. The log may be a string, the bytes of a
- * file, or lines. A `Left` names the first invalid line.
- *
- * ```ts
- * import { assertEquals } from "@std/assert";
- * import * as E from "fp-ts/lib/Either.js";
- * import { foldLog } from "@raftfold/raftfold/log";
- *
- * const nodes = foldLog(`{"nodes":[1]}
- * {"type":"Campaign"}
- * {"type":"Propose","entries":["a","b"]}`);
- * assertEquals(E.isRight(nodes) && nodes.right.get(1)?.commit, 3); // including the leader's no-op entry
- * ```
- */
-export function foldLog(log: string | Bytes | Iterable<string>): Either<Problem, ReadonlyMap<NodeId, Node>> {
-  return attemptNow(() => replayText(log).nodes);
-}
 
 /**
  * Checks a message log of any supported format for violations of Raft's safety rules. The log may be a string, the

@@ -43,6 +43,7 @@ import "../core/properties/figure3_test.ts";
 import "../core/properties/figures_7_and_8_test.ts";
 import "../core/properties/host_duties_test.ts";
 import "../core/properties/immutability_test.ts";
+import "../core/properties/laws_test.ts";
 import "../core/properties/node_rules_test.ts";
 import "../core/properties/peer_messages_test.ts";
 import "../core/properties/progress_test.ts";

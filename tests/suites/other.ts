@@ -39,6 +39,7 @@ import "../examples/prompts_test.ts";
 import "../examples/reducer_page_test.ts";
 import "../examples/runtimes_test.ts";
 import "../examples/scheduler_test.ts";
+import "../examples/shown_output_test.ts";
 import "../frameworks/apps_test.ts";
 import "../frameworks/guide_test.ts";
 import "../host/callbacks_test.ts";

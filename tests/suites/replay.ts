@@ -82,6 +82,7 @@ import "../logs/hints/joined_hosts_test.ts";
 import "../logs/hints/true_hints_test.ts";
 import "../logs/join_test.ts";
 import "../logs/joined_runs_test.ts";
+import "../logs/node_events_test.ts";
 import "../logs/numbered/examples_test.ts";
 import "../logs/numbered/printers_test.ts";
 import "../logs/numbered/saved_forms_test.ts";
