@@ -4,8 +4,9 @@
  * - **Import it.** {@linkcode step} is the reducer, and {@linkcode startHost} runs it on your storage and network.
  * - **Test it with `deno test`.** [`createCluster`](https://jsr.io/@raftfold/raftfold/doc/testing/~/createCluster)
  *   returns a pure cluster, and [`fuzzRaft`](https://jsr.io/@raftfold/raftfold/doc/sim/~/fuzzRaft) injects seeded faults.
- * - **Replay a message log.** [`recordLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/recordLog) records a run,
- *   [`foldLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/foldLog) replays it, and
+ * - **Replay a message log.** [`recordLog`](https://jsr.io/@raftfold/raftfold/doc/host/~/recordLog) records a run,
+ *   [`foldLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/foldLog) replays it,
+ *   [`readLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/readLog) returns its events for your own fold, and
  *   [`checkLog`](https://jsr.io/@raftfold/raftfold/doc/log/~/checkLog) checks its safety.
  *
  * Elections are fp-ts `Option` and `Either` values, and io-ts checks what arrives. It runs in Deno, Node and Bun. Some
@@ -57,7 +58,7 @@
  * assertNotEquals(cluster.leader(), 1);
  * ```
  *
- * `recordLog` of `/log` returns a `step` that logs its messages. This command replays and checks the saved log:
+ * `recordLog` of `/host` returns a `step` that logs its messages. This command replays and checks the saved log:
  *
  * ```sh
  * deno run -R jsr:@raftfold/raftfold/cli replay messages.jsonl

@@ -18,7 +18,7 @@
 // With --record, a node appends each of its inputs to logs/node-ID.jsonl, for `raftfold replay logs`. With --numbered,
 // it records numbered lines, which `replay` also reads after a logger or a rotation has handled them.
 import * as raft from "@raftfold/raftfold/core";
-import { startHost } from "@raftfold/raftfold/host";
+import { recordLog, startHost } from "@raftfold/raftfold/host";
 import { openFile } from "./host/file_storage.ts";
 import { type KeyValueHost, keyValueMachine } from "./host/machine.ts";
 import { portOf, sendToPeer } from "./host/peers.ts";
@@ -29,7 +29,6 @@ const FIRST_VOTERS = [1, 2, 3];
 
 /** Returns a `step` that also logs its input. All runs of a node append to one file, where `replay` sees its restarts. */
 async function recordingStep(id: number, numbered: boolean): Promise<typeof raft.step> {
-  const { recordLog } = await import("@raftfold/raftfold/log");
   await Deno.mkdir("logs", { recursive: true });
   // The write is synchronous, so that a killed process has logged the cause of every message that it has sent.
   const write = (line: string): void => Deno.writeTextFileSync(`logs/node-${id}.jsonl`, `${line}\n`, { append: true });

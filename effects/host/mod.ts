@@ -2,7 +2,7 @@
  * The small shell around the reducer. It needs no permission, and also runs in browsers.
  *
  * {@linkcode startHost} runs a node on your storage and your network, and {@linkcode checkStorage} tests that storage.
- * `docs/guides/own-host.md` and `docs/guides/use-the-reducer.md` show them.
+ * `docs/guides/own-host.md` and `docs/guides/use-the-reducer.md` show them. {@linkcode recordLog} writes a message log.
  *
  * For a handwritten host, there are a codec for what arrives from the network ({@linkcode peerMessageFor}), a codec for
  * what goes to the disk ({@linkcode Persist}), and the fold that recovers a node from it ({@linkcode foldPersists}):
@@ -33,5 +33,6 @@ export type { HostMachine } from "../machine/machine_types.ts";
 export { type HostStorage, type HostWrite, memoryHostStorage } from "./storage/storage.ts";
 export { checkStorage } from "./storage/check_storage.ts";
 export { valueCodec } from "../machine/values/codecs.ts";
+export { type RecordedLog, recordLog, type RecordLogOptions } from "../recorder/record_log.ts";
 export { peerMessageFor, Persist } from "./codecs.ts";
 export { foldPersists } from "./fold_persists.ts";

@@ -51,7 +51,7 @@ export interface RecordedLog {
  * import { assertEquals } from "@std/assert";
  * import * as E from "fp-ts/lib/Either.js";
  * import { bootstrap, DEFAULT_OPTIONS as options } from "@raftfold/raftfold/core";
- * import { recordLog } from "@raftfold/raftfold/log";
+ * import { recordLog } from "@raftfold/raftfold/host";
  *
  * const log = recordLog();
  * const node = bootstrap({ id: 1, options }, [1, 2, 3]);

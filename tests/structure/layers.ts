@@ -28,7 +28,9 @@ const LAYERS = [
  * loads all that it exports, so a room has further entries where `mod.ts` alone would make a program start more slowly.
  */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
-  "effects/recorder/": [],
+  "effects/recorder/": [
+    "record_log.ts", // the entry point `/host` only writes logs
+  ],
   "effects/embedded/": [],
   "effects/history/": [],
   "effects/recording/": [

@@ -40,6 +40,13 @@ describe("the comment of core/mod.ts", { ignore: !isGranted("read") }, () => {
   });
 });
 
+describe("the entry point /host", { ignore: !isGranted("read") }, () => {
+  it("loads recordLog, and no checker", () => {
+    const rooms = loadedBy("effects/host/mod.ts").flatMap((file) => /\/effects\/(\w+)\/[^:]*$/.exec(file)?.[1] ?? []);
+    assertEquals([...new Set(rooms)].sort(), ["base", "host", "json", "machine", "recorder", "wire"]);
+  });
+});
+
 describe("the page of parts", { ignore: !isGranted("read") }, () => {
   it("gives the size of each part", LANDING, async () => {
     const rows = [...read("docs/maintainers/parts.md").matchAll(/^\| `([\w/]+)(\S*)` +\|[^|]+\| +([\d,]+) /gm)];
