@@ -11,12 +11,6 @@ const OWN_RAFT = "declare const Raft: any;";
 
 /** For each page, adds what its text says that the reader has. The blocks of other pages must compile as they are. */
 const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
-  "README.md": (code) =>
-    `${RAFT} import { fileStorage, readHistory, startNode, stateMachineOf } from "@raftfold/raftfold";
-    import type { HostMachine } from "@raftfold/raftfold/host"; import { checkMachine } from "@raftfold/raftfold/log";
-    declare const id: number, cluster: Record<number, string>, transport: raft.Transport;
-    declare const machine: HostMachine<number, { type: "bid"; amount: number }, null>;
-    ${code}`,
   "docs/guides/discovery.md": (code) =>
     `${RAFT} import { discoverCluster, startNode } from "@raftfold/raftfold";
     declare const peers: string[], address: string, storage: raft.Storage, transport: raft.Transport;

@@ -27,7 +27,8 @@ export function filesIn(page: string): Record<string, string> {
   return Object.fromEntries(Array.from(blocks, ([, code, name]) => [name, code]));
 }
 
-function commandsIn(text: string): ShownCommand[] {
+/** The commands of the `console` blocks. */
+export function commandsIn(text: string): ShownCommand[] {
   const blocks = Array.from(text.matchAll(/^```console\n(.*?)^```$/gms), ([, block]) => block);
   return blocks.join("").split(/^\$ /m).slice(1).map((part) => {
     const [command, ...shown] = part.trimEnd().split("\n");

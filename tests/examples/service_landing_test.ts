@@ -1,5 +1,5 @@
 // Compiles the programs of docs/guides/service.md, and runs them as real processes.
-import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
 import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
@@ -7,6 +7,7 @@ import { landingTest, RELEASE, releaseTest, runsReleaseTests, testsIf } from "..
 import { waitFor } from "../support/wait.ts";
 import { bundleForNode, CONFIG, hasNode, IDS, serviceCluster, succeed } from "./service_cluster.ts";
 import { saveServiceGuide } from "./service_guide.ts";
+import { showsOutput } from "./terminal.ts";
 
 const bidOn = (lot: number, amount: unknown): string => `/bid?lot=${lot}&bidder=ann&amount=${amount}`;
 
@@ -112,8 +113,10 @@ releaseTest(
     const lot = await post(1, "/open?seconds=600", "open");
     for (const server of servers) assertEquals((await server.exited).code, 1);
     await succeed(cwd, "cp", "-r", "data/1", "incident");
+    const [shown] = Deno.readTextFileSync("docs/guides/service.md").match(/^The machine fails at.*?(?=^```)/ms)!;
     for (const output of await runTests(cwd, "incident_test.ts", 1)) {
-      assertMatch(output, /fails at entry \d+, \{type: "open".*\.endsAt is .*apply reads the clock with Date\.now/s);
+      // Each test runner indents the error, and puts its name before it.
+      assert(showsOutput(shown.trim().split("\n").map((line) => `…${line.trim()}`), output), output);
     }
     Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
     await runTests(cwd, "incident_test.ts", 0);

@@ -1,4 +1,4 @@
-// The README's election is plain JavaScript that needs nothing of Deno.
+// The README's election needs nothing of Deno.
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { find } from "../examples/programs.ts";
 import { tempDirectory } from "../support/directory.ts";
@@ -13,7 +13,7 @@ releaseTest("the README's election runs in Node and Bun", async () => {
     Deno.writeTextFileSync(`${cwd}/main.mjs`, program);
     const { code, stderr, stdout } = await runProcess(runtime, ["main.mjs"], { cwd });
     assertEquals([code, stderr], [0, ""], runtime);
-    assertMatch(stdout, /Right.*id: \d/s);
+    assertMatch(stdout, /leader.*follower.*follower/s);
     assertStringIncludes(Deno.readTextFileSync(`${cwd}/election.jsonl`), "RequestVote");
   }
 });

@@ -126,6 +126,7 @@ describe("the package from JSR", LANDING, () => {
   });
 
   for (const [i, { place, kind }] of examples.entries()) {
+    if (place.startsWith("README.md")) continue; // they share files, and `shown_output_test.ts` runs them in order
     it(`runs the example at ${place}`, RELEASE, async () => {
       const cwd = `${project}/${i}`;
       if (kind === "workers") return await assertTakeover(cwd);
@@ -154,15 +155,6 @@ describe("the package from JSR", LANDING, () => {
     await run(["test", "storage_test.ts", "election_test.ts"], cwd);
     await run(["run", "-W", "record.ts"], cwd);
     await run([...CLI, "replay", "--strict", "run.jsonl"], cwd);
-  });
-
-  it("replays the log that the README's election saves", async () => {
-    const cwd = `${project}/${examples.findIndex(({ code }) => code.includes("election.jsonl"))}`;
-    const [, leader] = /right: \{ id: (\d)/.exec(await run(["run", "-W", "main.ts"], cwd))!;
-    assertStringIncludes(
-      await run(["run", "-R", "@raftfold/raftfold/cli", "replay", "election.jsonl"], cwd),
-      `node ${leader} becomes leader`,
-    );
   });
 
   it("checks and runs ordinary fp-ts code with the manual's deno.json", RELEASE, async () => {

@@ -116,11 +116,11 @@ test("replay prints only the first and last events of a long log", async () => {
   });
 });
 
-test("the README shows what replay prints for its example", async () => {
-  const readme = await Deno.readTextFile(`${ROOT}/README.md`);
-  const [, file, shown] = /^\$ deno task replay (\S+)\n…\n([^…]+)…/m.exec(readme) ?? [];
-  assertStringIncludes(readme, await Deno.readTextFile(`${ROOT}/${file}`));
-  assertStringIncludes((await run("replay", `${ROOT}/${file}`)).out, shown);
+test("replay shows each step of a short handwritten log, with the reason for a vote", async () => {
+  const { out } = await run("replay", `${ROOT}/docs/examples/votes.jsonl`);
+  assertStringIncludes(out, "line 2: node 3 gets RequestVote and sends RequestVoteResponse to 1, term 1, granted");
+  assertStringIncludes(out, "term 0 → 1, vote none → 1");
+  assertStringIncludes(out, "to 2, term 1, refused: it has voted for node 1 in term 1");
 });
 
 test("explain does not deny an entry to a node whose acknowledgement is in the log", async () => {

@@ -159,7 +159,7 @@ describe("a member without a leader", () => {
   });
 });
 
-describe("the README's three processes", () => {
+describe("three processes", () => {
   it("say once for whom they wait if the last one starts late", LANDING, async () => {
     const { clock, errors, options, run } = simulatedWorld(3);
     for (const ids of [[1, 2], [3]]) {

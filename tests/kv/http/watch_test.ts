@@ -41,6 +41,12 @@ async function listen(
   return text.slice(position.length);
 }
 
+serverTest("a watch sends the event that docs/reference/http.md shows", async (subject) => {
+  addEvent(subject, 17, put("user:1", "Ann"));
+  const [, event] = (await listen(subject, "/watch?after=16", "Ann")).split("\n\n");
+  assertStringIncludes(Deno.readTextFileSync("docs/reference/http.md").replaceAll("\r", ""), `text\n${event}\n\`\`\``);
+});
+
 serverTest("a watch reports changes under its prefix after the given event id", async (subject) => {
   addEvent(subject, 10, put("a1", "before"));
   addEvent(subject, 11, put("a2", "x\ny"));
