@@ -5,6 +5,7 @@ import type { Switch } from "../../core/releases/rollout.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
 import type { Codec } from "./codec.ts";
 import { MachineMisuse } from "./machine_misuse.ts";
+import type { SystemRecord } from "./system_record.ts";
 import { describeMissingVersion } from "./versions/chain.ts";
 
 /**
@@ -30,6 +31,8 @@ export interface ManagedMachine {
   attach(node: ManagingNode): void;
   /** Call at each tick of `ms`. */
   tick(ms: number): void;
+  /** Releases the machine's files, once its node has stopped or has failed to start. Never rejects. */
+  close?(): Promise<void>;
   /** Copies a command or a reply, so that its holders cannot change it for each other. */
   copy<A>(value: A): A;
   /**
@@ -72,8 +75,11 @@ export interface MachineVersions {
   readonly all: readonly number[];
   /** The version that applies the next command. It is 0 until the log has named one. */
   readonly inForce: number;
-  /** Migrates the state. No query or command may overlap with this. */
-  switchTo(change: Switch & { readonly time: number }): Promise<void>;
+  /**
+   * Migrates the state. No query or command may overlap with this. A machine with `durability` stores `entry` in the same
+   * transaction.
+   */
+  switchTo(change: Switch & { readonly time: number }, entry?: SwitchEntry): Promise<void>;
   /**
    * Rejects if `migrate` fails on a copy of the state, or is not deterministic. Resolves with the time for which it has passed,
    * which is that of an earlier trial if the state is still the same.
@@ -83,6 +89,17 @@ export interface MachineVersions {
   codec(): Codec<unknown>;
   /** Whether only the newest version knows this command. */
   isTooNew(command: unknown): boolean;
+}
+
+/**
+ * The log entry of a switch.
+ *
+ * @internal
+ */
+export interface SwitchEntry {
+  readonly index: number;
+  /** The system records that it changes. */
+  readonly records: readonly SystemRecord[];
 }
 
 /**

@@ -156,9 +156,12 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const unusable = managedOf(settings.stateMachine)?.whyUnusable(settings.stateMachine) ?? null;
   if (unusable !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${unusable}` });
   warnOfWildcards(complete);
-  const storage = orThrow(await openStorage(complete)());
+  const opened = await openStorage(complete)();
+  if (E.isLeft(opened)) await managedOf(settings.stateMachine)?.close?.();
+  const storage = orThrow(opened);
   // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
-  const running = orThrow(await closedUnlessStarted(storage, () => startOn(storage, complete, options, internal)())());
+  const starting = () => startOn(storage, complete, options, internal)();
+  const running = orThrow(await closedUnlessStarted(storage, settings.stateMachine, starting)());
   const node = new NodeHandle(running, internal.hasProgramQuery);
   if (monitor === undefined) return node;
   // Liveness probes must pass while a process starts over.
@@ -211,9 +214,10 @@ function openStorage(
   );
 }
 
-/** Closes `storage` if `starting` fails. */
+/** Closes `storage` and the files of `machine` if `starting` fails. */
 function closedUnlessStarted<A>(
   storage: OpenStorage,
+  machine: object,
   starting: TaskEither<StartFailure, A>,
 ): TaskEither<StartFailure, A> {
   return async () => {
@@ -223,7 +227,7 @@ function closedUnlessStarted<A>(
       isStarted = E.isRight(result);
       return result;
     } finally {
-      if (!isStarted) await storage.close().catch(() => {});
+      if (!isStarted) await Promise.all([storage.close().catch(() => {}), managedOf(machine)?.close?.()]);
     }
   };
 }

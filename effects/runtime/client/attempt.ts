@@ -31,6 +31,8 @@ export interface ClientRejected extends Tagged<"Rejected"> {
   readonly reason: WhyNotServed;
   /** A description for people, including the node's URL. */
   readonly message: string;
+  /** For `CommandFailed`, the `code` or else the `name` of the error that `apply` has thrown. */
+  readonly code?: string;
 }
 
 /** The command may have been applied, but the client cannot find out. */
@@ -66,6 +68,7 @@ export interface NodeRequest {
 export interface Failure {
   readonly reason: WhyNotServed;
   readonly message: string;
+  readonly code?: string;
   /** Whether the attempt may have taken effect. */
   readonly executed: "no" | "perhaps";
   /** Whether to retry: on another node, or after a backoff. */
@@ -218,7 +221,7 @@ async function bodyOf(response: Response): Promise<Option<Bytes>> {
 /** Classifies an error response from a node or from a proxy in front of it. */
 export function failureOf(url: string, status: number, body: Bytes): Failure {
   const error = parseError(body);
-  const { executed, message, reason, type } = error;
+  const { code, executed, message, reason, type } = error;
   const retry = status === 429 ? "later" : RETRYABLE_STATUSES.has(status) ? "elsewhere" : "never";
   if (typeof message !== "string") {
     const [reason, what] = STATUS_MEANINGS.get(status) ?? ["NotServed"];
@@ -235,6 +238,7 @@ export function failureOf(url: string, status: number, body: Bytes): Failure {
   return {
     reason: typeof reason === "string" ? reason as WhyNotServed : REJECTION_REASONS.get(String(type)) ?? "NotServed",
     message: `${url}: ${message}${failureLocation(error)}`,
+    ...typeof code === "string" && { code },
     // Nodes report a timed-out read as not executed, but callers must still see a timeout, not a rejection.
     executed: executed === "no" && type !== "Timeout" && type !== "Unknown" ? "no" : "perhaps",
     retry,

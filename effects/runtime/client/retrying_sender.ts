@@ -191,8 +191,8 @@ export function recordFailure(
   // A node's response is more informative than a connection error, and the first timeout more than later, shorter ones.
   const isFromNode = reason !== "Unreachable" && (reason !== "Aborted" || executed === "no");
   const isMoreInformative = last === NOT_SENT || isFromNode || (executed === "perhaps" && last.executed === "no");
-  // Reads have no side effects, so earlier attempts do not matter.
-  const before = path === "read" ? Infinity : uncertainSince;
+  // Reads have no side effects, so earlier attempts do not matter. A failed command is the outcome of all its attempts.
+  const before = path === "read" || reason === "CommandFailed" ? Infinity : uncertainSince;
   return {
     last: isMoreInformative ? failure : last,
     uncertainSince: Math.min(before, executed === "perhaps" ? startedAt : Infinity),
@@ -211,8 +211,9 @@ function isUncertain({ last, uncertainSince }: AttemptHistory): boolean {
 
 /** Builds the final error. `uncertainType` is its type if the outcome is uncertain. */
 export function errorOf(history: AttemptHistory, uncertainType: "Unknown" | "Timeout"): ClientError {
-  const { message, reason } = history.last;
-  return isUncertain(history) ? { type: uncertainType, message } : { type: "Rejected", reason, message };
+  const { code, message, reason } = history.last;
+  if (isUncertain(history)) return { type: uncertainType, message };
+  return { type: "Rejected", reason, message, ...code !== undefined && { code } };
 }
 
 /** The configured URLs, followed by the members that a node last reported. Shared by a client's requests and watches. */

@@ -62,6 +62,8 @@ export interface HttpProblemDetail {
   readonly executed: "no" | "perhaps";
   /** Why the node rejected the request. */
   readonly reason?: WhyRejected;
+  /** For `CommandFailed`, the code of the error. */
+  readonly code?: string;
   /** The current leader, or null if unknown. Set for `Rejected` and `NotLeader`. */
   readonly leader?: LeaderHint | null;
   /** The valid column families. */

@@ -25,7 +25,7 @@ export function nodeProblem(error: ProposeError, kind: RequestKind): HttpProblem
   }
 }
 
-function rejected({ reason, leader, message: detail }: ProposalRejected): HttpProblem {
+function rejected({ code, reason, leader, message: detail }: ProposalRejected): HttpProblem {
   const { status, message, executed = "no" } = REJECTIONS[reason];
   return {
     status,
@@ -34,6 +34,7 @@ function rejected({ reason, leader, message: detail }: ProposalRejected): HttpPr
       message: detail === undefined ? message : `${message} ${detail}`,
       executed,
       reason,
+      ...code !== undefined && { code },
       leader: leaderHintOf(leader),
     },
     headers: status === 429 || status === 503 ? RETRY_AFTER : undefined,
@@ -66,6 +67,7 @@ const REJECTIONS: Readonly<Record<WhyRejected, Rejection>> = {
   TransfereeUnknown: { status: 400, message: "Cannot transfer leadership to a node that is not a member." },
   InvalidChange: { status: 400, message: "Invalid membership change." },
   InvalidRequest: { status: 400, message: "Invalid request." },
+  CommandFailed: { status: 409, message: "The command has failed, and changed nothing." },
   QueryFailed: { status: 500, message: "The state machine's query failed." },
   ConfChangePending: { status: 409, message: "Another membership change is in progress. Retry when it completes." },
   ConfChangeWhileJoint: { status: 409, message: "Cannot change the membership during joint consensus. Retry later." },

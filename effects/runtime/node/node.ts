@@ -268,6 +268,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       applier,
       cluster,
       compaction: this.compaction,
+      isDurable: machine.durability !== undefined,
       probes,
       recordUpdates,
       snapshots,
@@ -757,6 +758,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     } catch {
       // No acknowledged write depends on this metadata, so a disk failure here is ignored.
     }
+    if (this.#managed?.close !== undefined) await this.#managed.close();
     await storage.close().catch(() => {});
     await this.settings.recorder?.close(why);
     events.emit({ type: "Stopped", reason });

@@ -35,6 +35,7 @@ const STATUSES: Readonly<Record<WhyRejected, number>> = {
   AlreadyAcknowledged: 409,
   InvalidChange: 400,
   InvalidRequest: 400,
+  CommandFailed: 409,
   QueryFailed: 500,
 };
 

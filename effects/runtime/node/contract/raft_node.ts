@@ -39,6 +39,8 @@ export type WhyRejected =
   | "InvalidChange"
   /** The command cannot be encoded and decoded, or an option is invalid. See `message`. */
   | "InvalidRequest"
+  /** A machine in SQLite has thrown in `apply`, and has undone the command. See `code` and `message`. */
+  | "CommandFailed"
   /** The state machine's `query` threw. See `message`. */
   | "QueryFailed";
 
@@ -56,6 +58,8 @@ export interface ProposalRejected extends Tagged<"Rejected"> {
   }>;
   /** Details, such as what is invalid or why the node stopped. */
   readonly message?: string;
+  /** For `CommandFailed`, the `code` or else the `name` of the error. Unlike `message`, it is the same for a retry. */
+  readonly code?: string;
 }
 
 /** The request may have taken effect, but this node cannot find out, for example because it stopped. */

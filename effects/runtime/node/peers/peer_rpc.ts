@@ -262,6 +262,7 @@ const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection
   DiskFull: 26,
   NotReleased: 28,
   DirectoryDeleted: 27,
+  CommandFailed: 40, // never sent, because each node applies the command itself
 });
 
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */

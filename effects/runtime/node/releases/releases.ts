@@ -29,9 +29,12 @@ import type { MachineSnapshots } from "../replica/snapshots.ts";
 import type { ClusterClock } from "../requests/time.ts";
 import { memberChange, type SeenMember, supports } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
+import { switchIn } from "../state/switch_entries.ts";
 
 interface ReleasesParts extends NodeContext {
   readonly versions: MachineVersions;
+  /** Whether the machine stores its own state. */
+  readonly isDurable: boolean;
   readonly applier: Pick<Applier<never, never, never, never>, "corruption" | "index" | "isWithheld">;
   readonly cluster: ClusterGuard;
   readonly compaction: Pick<Compaction<never, never, never, never>, "compactThrough">;
@@ -57,6 +60,12 @@ export class Releases {
 
   constructor(parts: ReleasesParts) {
     this.#parts = parts;
+    const { applier, clock, engine: { node: { log } }, isDurable } = parts;
+    // A durable machine resumes after the switches that it has applied, although its log may still have them.
+    for (let index = log.first; isDurable && index <= Math.min(applier.index, log.last.index); index++) {
+      const change = switchIn(log.at(index));
+      if (change !== undefined) this.#switches.push({ ...change, index, at: clock.now() });
+    }
     this.#logged = { awaited: "", failure: "", oldestNeeded: parts.versions.all[0] };
     this.#declare();
   }
@@ -141,8 +150,10 @@ export class Releases {
   }
 
   get #oldestOwn(): number {
-    const { snapshots, versions } = this.#parts;
-    return Math.max(versions.all[0], oldestOwnVersion(this.#switches, snapshots.storedIndex, versions.inForce));
+    const { engine, isDurable, snapshots, versions } = this.#parts;
+    // A durable machine needs no snapshot, but a new member replays whatever the log still has.
+    const start = isDurable ? engine.node.log.snapshot.index : snapshots.storedIndex;
+    return Math.max(versions.all[0], oldestOwnVersion(this.#switches, start, versions.inForce));
   }
 
   #declare(): void {

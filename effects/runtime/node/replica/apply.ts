@@ -429,7 +429,8 @@ export class Applier<Command, Reply, Query, Answer> {
     };
     const { machineSwitch } = update;
     if (machineSwitch !== undefined && machineSwitch.to > before) {
-      return versionsFor(machine, machineSwitch.to).switchTo(machineSwitch).then(() => {
+      const stored = { index: entry.index, records: system.changes() };
+      return versionsFor(machine, machineSwitch.to).switchTo(machineSwitch, stored).then(() => {
         observer.switched?.(entry.index, machineSwitch);
         done();
       });

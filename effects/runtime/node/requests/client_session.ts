@@ -100,7 +100,8 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
       const data = encodeEnvelope({ type: "InSession", session: this.id, sequence, acknowledged, command });
       const timeoutMs = Math.max(0, deadline - clock.now());
       const result = await propose(data, { ...options, timeoutMs });
-      if (E.isRight(result)) {
+      // A failed command has its outcome in the log, like one with a reply.
+      if (E.isRight(result) || (result.left.type === "Rejected" && result.left.reason === "CommandFailed")) {
         this.#acknowledged = sequence;
         return result;
       }

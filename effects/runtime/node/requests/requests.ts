@@ -6,6 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { ClientDirectory } from "../peers/client_directory.ts";
 import { leaderOf, type NodeContext } from "../state/engine.ts";
+import { isFailedCommand } from "../../../machine/failed_command.ts";
 import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
 
 interface RequestsParts extends NodeContext {
@@ -90,7 +91,9 @@ export class Requests {
   readonly reply = <Reply>(outcome: EntryOutcome<Reply>): Either<ProposeError, Reply> => {
     switch (outcome.type) {
       case "Replied":
-        return E.right(outcome.reply);
+        return isFailedCommand(outcome.reply)
+          ? E.left({ ...this.rejected("CommandFailed", outcome.reply.message), code: outcome.reply.code })
+          : E.right(outcome.reply);
       case "SessionExpired":
       case "TooManyKeys":
         return E.left(this.rejected(outcome.type));

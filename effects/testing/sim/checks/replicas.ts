@@ -166,9 +166,9 @@ export class Replicas<Command, Reply, Query, Answer> {
       // A node that holds a command back copies it, which would lose its operation number.
       copy: (value) => isProposed(value) ? value : managed.copy(value),
       versions: versions && overriding(versions, {
-        switchTo: (change) => {
+        switchTo: (change, entry) => {
           this.sequence.switched(id, watched.done, change);
-          return versions.switchTo(change);
+          return versions.switchTo(change, entry);
         },
         codec: () => this.#numbered(id, versions.codec() as Codec<Command>),
       }),

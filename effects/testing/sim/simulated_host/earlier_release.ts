@@ -36,9 +36,9 @@ function hidingLater(
     },
     versions: overriding(versions, {
       all,
-      async switchTo(change) {
+      async switchTo(change, entry) {
         require(change.to);
-        await versions.switchTo(change);
+        await versions.switchTo(change, entry);
       },
     }),
   });
