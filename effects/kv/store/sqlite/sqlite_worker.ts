@@ -7,7 +7,6 @@
  */
 import { existsSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
-import { workerData } from "node:worker_threads";
 import type { Bytes } from "../../../../core/entry.ts";
 import { concatBytes } from "../../../base/bytes.ts";
 import { withoutLinks } from "../../../base/disk/pinned_directory.ts";
@@ -16,6 +15,7 @@ import { accessAdvice, describeFileError, withAccessAdvice } from "../../../base
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
 import { type Restored, StateCorruption } from "../../../machine/state_machine.ts";
 import { fsyncDirectory } from "../../../base/platform/fsync.ts";
+import { serveIfWorker, type WorkerModule } from "../../../base/platform/worker_port.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { SnapshotDecoder, SnapshotEncoder } from "../snapshot_format.ts";
@@ -254,14 +254,20 @@ class DatabaseWorker {
   }
 }
 
-/** This module's URL, or the URL of the bundle that contains it. */
-export const MODULE_URL: string = import.meta.url;
+/** @internal */
+export const STORE_WORKER: WorkerModule = {
+  name: "sqlite_worker",
+  url: import.meta.url,
+  serveAt,
+  warning: "RaftKV runs SQLite on the main thread, which increases latency, because this bundle has no worker. " +
+    'Bundle "@raftfold/raftfold/kv/worker" to sqlite_worker.js in the same directory.',
+};
 
 /**
  * Serves the requests that arrive at `port`, and returns a function that closes the database. After a failure it
  * rejects all requests, so that the files stay unchanged.
  */
-export function serveAt(port: MessagePort): () => void {
+function serveAt(port: MessagePort): () => void {
   const server = new DatabaseWorker();
   let failed: WorkerReply | null = null;
   port.onmessage = ({ data }: MessageEvent<WorkerRequest>) => {
@@ -404,4 +410,4 @@ class SnapshotLoader {
   }
 }
 
-if (workerData?.raftkvPort !== undefined) serveAt(workerData.raftkvPort);
+serveIfWorker(STORE_WORKER);
