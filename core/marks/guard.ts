@@ -7,15 +7,19 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import { type Choice, codeOf, formatChoice, isForCluster } from "./choice.ts";
-import { isCheckable, isSameState, type Mark, type MarkKind, marksToCheck, marksToStore, withMark } from "./mark.ts";
+import { isCheckable, isSameState, type Mark, marksToStore, markToCheck, withMarks } from "./mark.ts";
 import type { ReplayStart } from "./mark.ts";
-import { differenceAmong, isInDoubt, type PeerDifference, type Verdict, verdictOf } from "./peers.ts";
+import { comparableWith, type Comparison, comparisonsAmong, differenceAmong, isInDoubt, verdictOf } from "./peers.ts";
+import type { PeerDifference, Verdict } from "./peers.ts";
 
 /** A split stops a node only after this many periods between marks, so that every peer has learned of it by then. */
 export const SPLIT_PERIODS = 3;
 
 /** A node in doubt serves for this many periods, because the mark that confirms its state is usually on its way. */
 export const DOUBT_PERIODS = 0.4;
+
+/** Without a witness, other replies stop a killed node. So it waits this many periods for one, which may acquit it. */
+export const WITNESS_PERIODS = 2;
 
 /** What a node keeps across restarts. */
 export interface StoredGuard {
@@ -39,11 +43,33 @@ export interface GuardReport {
 export type Refusal =
   | Verdict
   /** The replay from entry `first` has not reproduced the node's own `mark`. */
-  | { readonly type: "ReplayDiffers"; readonly first: number; readonly mark: Mark };
+  | { readonly type: "ReplayDiffers"; readonly first: number; readonly mark: Mark }
+  /** The replay of the tail has given other replies than before, and no peer has confirmed the state. */
+  | { readonly type: "RepliesDiffer"; readonly tail: Tail };
+
+/** The entries that a killed node has applied after its last mark or snapshot. */
+export interface Tail {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** A killed node has replayed its tail. It holds its replies back until a *witness*, a voter that kept running, has decided. */
+export interface Unverified {
+  readonly type: "Unverified";
+  readonly tail: Tail;
+  readonly hasOtherReplies: boolean;
+  /** The marks since then. They are neither stored nor reported, so that killed nodes cannot confirm each other. */
+  readonly marks: readonly Mark[];
+  /** When it stops waiting for a witness. The first comparison sets this. */
+  readonly until: Option<number>;
+}
 
 export type Standing =
-  /** The replay has yet to reach these marks, of which there is at least one. The node answers nothing. */
-  | { readonly type: "Checking"; readonly first: number; readonly pending: readonly Mark[] }
+  /** The replay from entry `first` has yet to reach `mark`. The node answers nothing. */
+  | { readonly type: "Checking"; readonly first: number; readonly mark: Mark; readonly next: Standing }
+  /** The replay has yet to reach the end of the tail. The node answers nothing. */
+  | { readonly type: "Replaying"; readonly tail: Tail }
+  | Unverified
   /** The node answers nothing until it has the state of `donor`. */
   | { readonly type: "Copying"; readonly donor: NodeId }
   | { readonly type: "Serving" }
@@ -55,8 +81,6 @@ export interface Guard extends StoredGuard {
   readonly id: NodeId;
   /** A name that all members of the cluster share. */
   readonly cluster: string;
-  /** The kind of the marks that peers compare. */
-  readonly kind: MarkKind;
   readonly choice: Option<Choice>;
   readonly standing: Standing;
   /** Since when a voter has another state, without a majority on this node's side. */
@@ -66,8 +90,10 @@ export interface Guard extends StoredGuard {
 }
 
 export type GuardEvent =
-  /** The replay has reached the first pending mark. A state that cannot be hashed has no `hash`. */
-  | { readonly type: "Checked"; readonly hash: Option<string>; readonly replies: string }
+  /** The replay has reached the mark. A state that cannot be hashed in that way has no `hash`. */
+  | { readonly type: "Checked"; readonly hash: Option<string> }
+  /** The replay has reached the end of the tail. Replies that a second replay does not repeat do not count as other ones. */
+  | { readonly type: "Replayed"; readonly hasOtherReplies: boolean }
   | { readonly type: "Marked"; readonly mark: Mark }
   /** A peer's snapshot has replaced the state. `from` is set if this node has asked for it. */
   | { readonly type: "Restored"; readonly from: Option<NodeId> }
@@ -79,6 +105,9 @@ export type GuardEvent =
     readonly voters: readonly NodeId[];
     readonly now: number;
     readonly periodMs: number;
+    /** How long a witness may take to report a mark. The wait begins anew while this node `isHashing` for that comparison. */
+    readonly waitMs: number;
+    readonly isHashing: boolean;
   };
 
 export type GuardAction =
@@ -86,8 +115,6 @@ export type GuardAction =
   | { readonly type: "Store" }
   /** Take a snapshot, because no replay could rebuild this state. A failure does not cancel the later actions. */
   | { readonly type: "TakeSnapshot" }
-  /** The replay has given the same state but other replies. Forget them, so that no retry gets another one. */
-  | { readonly type: "ForgetReplies" }
   | { readonly type: "Stop"; readonly refusal: Refusal };
 
 export type GuardStep = readonly [Guard, readonly GuardAction[]];
@@ -96,19 +123,20 @@ export interface GuardStart extends ReplayStart {
   readonly id: NodeId;
   readonly cluster: string;
   readonly choice: Option<Choice>;
+  /** The end of the stored trail, or 0. */
+  readonly lastReplied: number;
 }
 
 const SERVING: Standing = { type: "Serving" };
 const STORE: GuardAction = { type: "Store" };
 
 export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
-  const { applied, cluster, commit, id, kinds } = start;
+  const { applied, cluster, commit, id, lastReplied } = start;
   const choice = pipe(start.choice, O.filter((given) => isForCluster(given, cluster)));
   const guard: Guard = {
     ...stored,
     id,
     cluster,
-    kind: kinds.running,
     choice,
     standing: SERVING,
     doubtSince: O.none,
@@ -123,8 +151,11 @@ export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
   if (verdict !== null && !(verdict.type === "Outvoted" && isCheckable(verdict.mark, start))) {
     return refuseUnlessChosen(guard, verdict);
   }
-  const pending = verdict === null ? marksToCheck(stored.marks, start) : [verdict.mark];
-  const standing: Standing = pending.length === 0 ? SERVING : { type: "Checking", first: applied + 1, pending };
+  const mark = verdict === null ? markToCheck(stored.marks, start) : verdict.mark;
+  const tail: Tail = { first: (mark?.index ?? applied) + 1, last: lastReplied };
+  // After a verdict, the stored replies are those of the wrong state.
+  const next: Standing = tail.first > tail.last || verdict !== null ? SERVING : { type: "Replaying", tail };
+  const standing: Standing = mark === null ? next : { type: "Checking", first: applied + 1, mark, next };
   return [{ ...guard, marks: [], standing }, []];
 }
 
@@ -132,26 +163,33 @@ export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
   if (guard.standing.type === "Refused") return [guard, []];
   switch (event.type) {
     case "Checked":
-      return check(guard, event.hash, event.replies);
+      return check(guard, event.hash);
+    case "Replayed":
+      return endReplay(guard, event.hasOtherReplies);
     case "Marked":
-      return takesMarks(guard) ? [{ ...guard, marks: withMark(guard.marks, event.mark) }, [STORE]] : [guard, []];
+      return addMark(guard, event.mark);
     case "Restored":
       return restore(guard, event.from);
     case "Heard":
       return [{ ...guard, reports: new Map(guard.reports).set(event.from, event.report) }, []];
     case "Compare":
-      return takesMarks(guard) ? compare(guard, event) : [guard, []];
+      if (guard.standing.type === "Unverified") return verify(guard, guard.standing, event);
+      return isVouching(guard) ? compare(guard, event) : [guard, []];
   }
 }
 
 /** Whether the state has a history that the node vouches for. */
-export function takesMarks({ standing }: Guard): boolean {
+export function isVouching({ standing }: Guard): boolean {
   return standing.type === "Serving" || standing.type === "Suspended";
+}
+
+export function takesMarks(guard: Guard): boolean {
+  return isVouching(guard) || guard.standing.type === "Unverified";
 }
 
 /** Whether time, or a change of the members, may change the standing without any new mark. */
 export function isWaiting({ doubtSince, standing }: Guard): boolean {
-  return standing.type === "Suspended" || O.isSome(doubtSince);
+  return standing.type === "Suspended" || standing.type === "Unverified" || O.isSome(doubtSince);
 }
 
 export function storedOf({ marks, obeyed, verdict }: Guard): StoredGuard {
@@ -159,7 +197,7 @@ export function storedOf({ marks, obeyed, verdict }: Guard): StoredGuard {
 }
 
 export function reportOf(guard: Guard): GuardReport {
-  const marks = takesMarks(guard) ? guard.marks.filter(({ kind }) => kind === guard.kind) : [];
+  const marks = isVouching(guard) ? guard.marks : [];
   return { marks, choice: pipe(guard.choice, O.match(() => "", formatChoice)) };
 }
 
@@ -168,35 +206,65 @@ export function differenceOf(guard: Guard): PeerDifference | null {
   return differenceAmong(guard.id, marksOf(guard, () => true));
 }
 
-/** The code that lets this node pass one refusal. It is the same at every start that ends in this refusal. */
-export function codeFor({ cluster, id }: Pick<Guard, "cluster" | "id">, refusal: Refusal): string {
-  const evidence = refusal.type === "Split" ? refusal.index : `${refusal.mark.index} ${refusal.mark.hash}`;
-  return codeOf(cluster, `${id} ${evidence}`);
+/** The states of this node and its peers, which settle a difference in their replies. */
+export function comparisonsOf(guard: Guard): readonly Comparison[] {
+  return comparisonsAmong(guard.id, marksOf(guard, () => true));
 }
 
-function check(guard: Guard, hash: Option<string>, replies: string): GuardStep {
+/** The code that lets this node pass one refusal. It is the same at every start that ends in this refusal. */
+export function codeFor({ cluster, id }: Pick<Guard, "cluster" | "id">, refusal: Refusal): string {
+  return codeOf(cluster, `${id} ${evidenceOf(refusal)}`);
+}
+
+function evidenceOf(refusal: Refusal): string {
+  switch (refusal.type) {
+    case "Split":
+      return `${refusal.index}`;
+    case "RepliesDiffer":
+      return `${refusal.tail.first} to ${refusal.tail.last}`;
+    case "Outvoted":
+    case "ReplayDiffers":
+      return `${refusal.mark.index} ${refusal.mark.hash}`;
+  }
+}
+
+function check(guard: Guard, hash: Option<string>): GuardStep {
   if (guard.standing.type !== "Checking") return [guard, []];
-  const { first, pending: [mark, ...pending] } = guard.standing;
+  const { first, mark, next } = guard.standing;
   const verdict = O.toNullable(guard.verdict);
   // A state that cannot be hashed is no evidence of a change, but it cannot refute the peers either.
-  const isMatch = pipe(hash, O.match(() => verdict === null, (found) => isSameState(found, mark.hash)));
-  if (!isMatch) return refuseUnlessChosen(guard, verdict ?? { type: "ReplayDiffers", first, mark });
+  if (O.isNone(hash)) return verdict === null ? [{ ...guard, standing: next }, []] : refuseUnlessChosen(guard, verdict);
+  if (!isSameState(hash.value, mark.hash)) {
+    return refuseUnlessChosen(guard, verdict ?? { type: "ReplayDiffers", first, mark });
+  }
   // This release may have changed one part of the hash, and the next release is compared with this one.
-  const renewed: Mark = { ...mark, hash: pipe(hash, O.getOrElse(() => mark.hash)) };
-  const standing: Standing = pending.length === 0 ? SERVING : { type: "Checking", first, pending };
-  const next: Guard = { ...guard, marks: [...guard.marks, renewed], verdict: O.none, standing };
-  const hasOtherReplies = mark.replies !== "" && mark.replies !== replies;
-  const isChanged = pending.length === 0 && (verdict !== null || renewed.hash !== mark.hash);
-  return [next, [...hasOtherReplies ? [{ type: "ForgetReplies" } as const] : [], ...isChanged ? [STORE] : []]];
+  const checked: Guard = { ...guard, marks: [{ ...mark, hash: hash.value }], verdict: O.none, standing: next };
+  return [checked, verdict !== null || hash.value !== mark.hash ? [STORE] : []];
+}
+
+function endReplay(guard: Guard, hasOtherReplies: boolean): GuardStep {
+  if (guard.standing.type !== "Replaying") return [guard, []];
+  const { tail } = guard.standing;
+  const refusal: Refusal = { type: "RepliesDiffer", tail };
+  if (isChosen(guard, refusal)) return refuseUnlessChosen(guard, refusal);
+  return [{ ...guard, standing: { type: "Unverified", tail, hasOtherReplies, marks: [], until: O.none } }, []];
+}
+
+function addMark(guard: Guard, mark: Mark): GuardStep {
+  const { standing } = guard;
+  if (standing.type === "Unverified") {
+    return [{ ...guard, standing: { ...standing, marks: withMarks(standing.marks, [mark]) } }, []];
+  }
+  return isVouching(guard) ? [{ ...guard, marks: withMarks(guard.marks, [mark]) }, [STORE]] : [guard, []];
+}
+
+function isChosen(guard: Guard, refusal: Refusal): boolean {
+  return pipe(guard.choice, O.exists(({ code, node }) => node === guard.id && code === codeFor(guard, refusal)));
 }
 
 function refuseUnlessChosen(guard: Guard, refusal: Refusal): GuardStep {
-  const isChosen = pipe(
-    guard.choice,
-    O.exists(({ code, node }) => node === guard.id && code === codeFor(guard, refusal)),
-  );
   // The snapshot fixes the chosen state, for the next start and for members that are added later.
-  if (isChosen) return [startOver(guard), [{ type: "TakeSnapshot" }, STORE]];
+  if (isChosen(guard, refusal)) return [startOver(guard), [{ type: "TakeSnapshot" }, STORE]];
   return [{ ...guard, standing: { type: "Refused", refusal } }, [{ type: "Stop", refusal }]];
 }
 
@@ -217,9 +285,7 @@ type Compare = Extract<GuardEvent, { type: "Compare" }>;
 function compare(before: Guard, event: Compare): GuardStep {
   const { members, now, periodMs, voters } = event;
   const guard: Guard = { ...before, reports: new Map([...before.reports].filter(([id]) => members.includes(id))) };
-  // Nodes get a choice one after the other. Those that lack it so far must not stop the chosen node, which they will copy.
-  const { choice } = reportOf(guard);
-  const verdict = verdictOf(guard.id, marksOf(guard, (report) => choice === "" || report.choice === choice), voters);
+  const verdict = verdictOf(guard.id, decisiveMarks(guard), voters);
   if (verdict === null) return [withoutVerdict(guard, event), []];
   if (verdict.type === "Outvoted") return convict(guard, verdict, []);
   const since = (guard.standing.type === "Suspended" ? O.toNullable(guard.standing.splitSince) : null) ?? now;
@@ -239,9 +305,44 @@ function withoutVerdict(guard: Guard, { now, periodMs, voters }: Compare): Guard
   return { ...guard, doubtSince, standing: isDisputed ? { type: "Suspended", splitSince: O.none } : SERVING };
 }
 
+/** One witness with the same state acquits the node. Without any witness, its own stored replies decide. */
+function verify(guard: Guard, standing: Unverified, event: Compare): GuardStep {
+  const { isHashing, now, periodMs, voters } = event;
+  const others = voters.filter((voter) => voter !== guard.id);
+  const testimonies = standing.marks.map((own) => ({
+    own,
+    witnesses: [...comparableWith(own, decisiveMarks(guard))].filter(([id]) => others.includes(id)),
+  }));
+  const acquitted: GuardStep = [{ ...guard, marks: withMarks(guard.marks, standing.marks), standing: SERVING }, [
+    STORE,
+  ]];
+  if (testimonies.some(({ own, witnesses }) => witnesses.some(([, { hash }]) => isSameState(hash, own.hash)))) {
+    return acquitted;
+  }
+  const waitMs = Math.max(event.waitMs, standing.hasOtherReplies ? WITNESS_PERIODS * periodMs : 0);
+  const until = isHashing || O.isNone(standing.until) ? now + waitMs : standing.until.value;
+  const isOver = now >= until || others.length === 0;
+  const against = testimonies.findLast(({ witnesses }) => witnesses.length > 0);
+  if (against !== undefined && (isOver || against.witnesses.length === others.length)) {
+    const [[, { hash }]] = against.witnesses;
+    const majority = against.witnesses.filter(([, mark]) => isSameState(mark.hash, hash)).map(([id]) => id);
+    return convict(guard, { type: "Outvoted", mark: { ...against.own, hash }, majority }, []);
+  }
+  if (!isOver) return [{ ...guard, standing: { ...standing, until: O.some(until) } }, []];
+  return standing.hasOtherReplies
+    ? refuseUnlessChosen(guard, { type: "RepliesDiffer", tail: standing.tail })
+    : acquitted;
+}
+
 function convict(guard: Guard, refusal: Verdict, first: readonly GuardAction[]): GuardStep {
   const convicted: Guard = { ...guard, marks: [], verdict: O.some(refusal), standing: { type: "Refused", refusal } };
   return [convicted, [...first, STORE, { type: "Stop", refusal }]];
+}
+
+/** Nodes get a choice one after the other. Those that lack it so far must not stop the chosen node, which they will copy. */
+function decisiveMarks(guard: Guard): ReadonlyMap<NodeId, readonly Mark[]> {
+  const { choice } = reportOf(guard);
+  return marksOf(guard, (report) => choice === "" || report.choice === choice);
 }
 
 /** The marks of this node, and of the peers whose reports count. */

@@ -6,24 +6,24 @@ import type { Log } from "../log.ts";
 /**
  * What was hashed. Marks are stored and compared across releases, so another way to hash needs a new kind.
  *
- * - `part`: a sample of a state that has no codec of its own. For a small state, that is all of it.
- * - `full`: all of such a state.
- * - `decoded`: the bytes of a snapshot, and the value that the `stateCodec` decodes from them.
- * - `digested`: all of a state without a codec, or else the bytes of a snapshot, and the machine's `digest`.
- * - `sample`, `whole` and `digest` were stored by 0.15.0. A start checks them, but no node takes them.
+ * - `value`: a state that has no codec of its own.
+ * - `encoded`: the bytes of a snapshot, and the value that the `stateCodec` decodes from them.
+ * - `valueDigested`: a state without a codec, and the machine's `digest`.
+ * - `digested`: the bytes of a snapshot, and the machine's `digest`.
+ *
+ * 0.16.0 stored `part`, `full` and `decoded`, and also `digested` for a state without a codec. A start checks those, but no
+ * node takes them.
  */
-export type MarkKind = "part" | "full" | "decoded" | "digested" | "sample" | "whole" | "digest";
+export type MarkKind = "value" | "encoded" | "valueDigested" | "digested" | "part" | "full" | "decoded";
 
 export interface Mark extends EntryId {
   readonly kind: MarkKind;
-  /** The two hashes of a `decoded` or `digested` mark are separated by a colon. */
+  /** If there are two hashes, a colon separates them. */
   readonly hash: string;
   /** The `appVersion` of the code that computed the state. */
   readonly appVersion: number;
   /** The entries up to `index` that were still in the log, and that `skipEntries` listed. */
   readonly skipped: readonly number[];
-  /** A hash of the replies that retries get, or "" if there are none. */
-  readonly replies: string;
 }
 
 /** How many marks a node keeps in memory, for peers that are behind. */
@@ -39,26 +39,21 @@ export interface Hashable {
   readonly hasDigest: boolean;
 }
 
-export interface MarkKinds {
-  /** The kind that a node takes while it runs, and compares with its peers. */
-  readonly running: MarkKind;
-  readonly closing: MarkKind;
-  /** The kinds that it can compute, to check a stored mark. */
-  readonly known: readonly MarkKind[];
+/** The kind that a node takes. It is null for a machine whose state cannot be hashed. */
+export function markKindOf({ hasDigest, state }: Hashable): MarkKind | null {
+  switch (state) {
+    case "plain":
+      return hasDigest ? "valueDigested" : "value";
+    case "encoded":
+      return hasDigest ? "digested" : "encoded";
+    case "hidden":
+      return hasDigest ? "digested" : null;
+  }
 }
 
-/** Returns null for a machine whose state cannot be hashed. */
-export function markKinds({ hasDigest, state }: Hashable): MarkKinds | null {
-  const ofState: readonly MarkKind[] = state === "plain"
-    ? ["part", "full", "sample", "whole"]
-    : state === "encoded"
-    ? ["decoded"]
-    : [];
-  if (hasDigest) return { running: "digested", closing: "digested", known: ["digested", "digest", ...ofState] };
-  if (state === "hidden") return null;
-  return state === "plain"
-    ? { running: "part", closing: "full", known: ofState }
-    : { running: "decoded", closing: "decoded", known: ofState };
+/** Whether the mark includes the machine's `digest`, which may change with `appVersion`. */
+export function isDigested(kind: MarkKind): boolean {
+  return kind === "digested" || kind === "valueDigested";
 }
 
 /**
@@ -74,13 +69,13 @@ export function hasMark(marks: readonly Mark[], index: number, kind: MarkKind): 
   return marks.some((mark) => mark.index === index && mark.kind === kind);
 }
 
-/** Adds the latest mark. The last complete one stays, however many samples follow it. */
-export function withMark(marks: readonly Mark[], mark: Mark): readonly Mark[] {
-  return latestAndComplete([...marks, mark], MAX_MARKS);
+/** Adds the latest marks. */
+export function withMarks(marks: readonly Mark[], latest: readonly Mark[]): readonly Mark[] {
+  return [...marks, ...latest].slice(-MAX_MARKS);
 }
 
 export function marksToStore(marks: readonly Mark[]): readonly Mark[] {
-  return latestAndComplete(marks, STORED_MARKS);
+  return marks.slice(-STORED_MARKS);
 }
 
 /** Where a starting node stands. */
@@ -90,28 +85,20 @@ export interface ReplayStart {
   readonly applied: number;
   /** The replay reaches this index without any peer. */
   readonly commit: number;
-  readonly kinds: MarkKinds;
   readonly skipEntries: readonly number[];
 }
 
 /** A mark at the snapshot's own index is checked too, because a faulty `decode` changes the state without any command. */
-export function isCheckable(mark: Mark, { applied, commit, kinds, log, skipEntries }: ReplayStart): boolean {
-  const { index, kind, skipped, term } = mark;
+export function isCheckable(mark: Mark, { applied, commit, log, skipEntries }: ReplayStart): boolean {
+  const { index, skipped, term } = mark;
   // After a recovery or a repair of the log, an index may be missing or belong to another entry.
   const isReplayed = applied <= index && index <= commit && log.matches(index, term);
   // An operator who skips an entry has decided to change the history from there on.
   const followsNewSkip = skipEntries.some((entry) => applied < entry && entry <= index && !skipped.includes(entry));
-  return kinds.known.includes(kind) && isReplayed && !followsNewSkip;
+  return isReplayed && !followsNewSkip;
 }
 
-/** The stored marks that a replay must reproduce, in the order of the log. Each delays the start, so there are at most two. */
-export function marksToCheck(stored: readonly Mark[], start: ReplayStart): readonly Mark[] {
-  const ordered = stored.filter((mark) => isCheckable(mark, start)).sort((a, b) => a.index - b.index);
-  return latestAndComplete(ordered, 1);
-}
-
-/** The last `count` marks, and the last one that covers the whole state. */
-function latestAndComplete(marks: readonly Mark[], count: number): readonly Mark[] {
-  const complete = marks.findLast(({ kind }) => kind !== "part" && kind !== "sample");
-  return marks.filter((mark, i) => i >= marks.length - count || mark === complete);
+/** The latest stored mark that a replay can reproduce, or null. It covers the whole state, so earlier ones add nothing. */
+export function markToCheck(stored: readonly Mark[], start: ReplayStart): Mark | null {
+  return stored.filter((mark) => isCheckable(mark, start)).sort((a, b) => a.index - b.index).at(-1) ?? null;
 }

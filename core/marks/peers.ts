@@ -1,6 +1,6 @@
 // Compares the hashes that several nodes have for the same log entry, and decides whether one of them may serve.
 import type { NodeId } from "../entry.ts";
-import { isSameState, type Mark } from "./mark.ts";
+import { isDigested, isSameState, type Mark } from "./mark.ts";
 
 /** A node's hashes by log index. */
 export type Hashes = ReadonlyMap<number, string>;
@@ -8,9 +8,15 @@ export type Hashes = ReadonlyMap<number, string>;
 /** The hashes of several nodes for one entry. */
 export type Votes = ReadonlyMap<NodeId, string>;
 
+/** The votes for an entry at which the node itself has a hash. */
+export type Comparison = readonly [index: number, votes: Votes];
+
 /** Why a node must not serve its state. */
 export type Verdict =
-  /** A majority of the voters has the state of `mark`, and this node has another. */
+  /**
+   * A majority of the voters has the state of `mark`, and this node has another. For a node that was killed, the voters
+   * that kept running count as that majority.
+   */
   | { readonly type: "Outvoted"; readonly mark: Mark; readonly majority: readonly NodeId[] }
   /** No state can reach a majority, even with the voters that have no hash at `index`. */
   | { readonly type: "Split"; readonly index: number };
@@ -47,7 +53,7 @@ export function tallyVotes(own: string, votes: Votes, voters: readonly NodeId[])
 }
 
 /**
- * Judges each of the node's marks, the latest first. A later match settles nothing, because a sample may have missed the
+ * Checks each of the node's marks, the latest first. A later match settles nothing, because clients may have seen the
  * difference. Returns null if the node may keep running.
  */
 export function verdictOf(
@@ -86,6 +92,11 @@ export function differenceAmong(id: NodeId, marks: ReadonlyMap<NodeId, readonly 
   return null;
 }
 
+/** The votes for each of the node's marks, the latest first. */
+export function comparisonsAmong(id: NodeId, marks: ReadonlyMap<NodeId, readonly Mark[]>): readonly Comparison[] {
+  return (marks.get(id) ?? []).toReversed().map((own) => [own.index, votesOf(comparableWith(own, marks))]);
+}
+
 /** The nodes' hashes at each index, the latest index first. */
 export function byIndex(nodes: ReadonlyMap<NodeId, Hashes>): readonly (readonly [number, Votes])[] {
   const all = new Map<number, Map<NodeId, string>>();
@@ -103,10 +114,10 @@ export function groupsOf(votes: Votes): readonly (readonly NodeId[])[] {
 }
 
 /** Each node's mark for the same entry, if it was computed in the same way. A `digest` may change with `appVersion`. */
-function comparableWith(own: Mark, marks: ReadonlyMap<NodeId, readonly Mark[]>): ReadonlyMap<NodeId, Mark> {
+export function comparableWith(own: Mark, marks: ReadonlyMap<NodeId, readonly Mark[]>): ReadonlyMap<NodeId, Mark> {
   const isComparable = ({ appVersion, index, kind, term }: Mark): boolean =>
     index === own.index && term === own.term && kind === own.kind &&
-    (kind !== "digested" || appVersion === own.appVersion);
+    (!isDigested(kind) || appVersion === own.appVersion);
   const ordered = [...marks].sort(([a], [b]) => a - b);
   return new Map(ordered.flatMap(([id, ofNode]) => ofNode.filter(isComparable).map((mark) => [id, mark])));
 }

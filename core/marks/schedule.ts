@@ -5,7 +5,7 @@
 const MARKS_PER_CHECK = 12;
 
 /** Hashing may take at most this share of the time. */
-const MAX_DUTY = 0.01;
+export const MAX_DUTY = 0.01;
 
 /** One mark stretches the period at most by this power of two, because its process may merely have been paused. */
 const MAX_GROWTH = 4;
@@ -51,8 +51,8 @@ export function isMarkDue(
       return crossesPeriod(occasion.from, occasion.to, periodMs) && now - last.at >= MIN_GAP_PERIODS * periodMs;
     case "Quiet":
       return occasion.quietMs >= IDLE_PERIODS * baseMs && now - last.at >= periodMs;
-    case "Reconfigured":
-      return true;
+    case "Reconfigured": // always for a state that is cheap to hash
+      return now - last.at >= MIN_GAP_PERIODS * (periodMs - baseMs);
   }
 }
 

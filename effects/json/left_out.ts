@@ -1,5 +1,5 @@
 // The JSON codecs of the length and the hash of a command that a recording has left out.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../core/fp_ts.ts";
 import * as t from "io-ts";
 import { integerBetween } from "../base/input/json.ts";
 import { type Hash, hexadecimal, parseHash } from "../wire/hash.ts";

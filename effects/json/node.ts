@@ -1,7 +1,6 @@
 // The JSON codec of a node's state.
-import * as E from "fp-ts/lib/Either.js";
+import { E, pipe } from "../../core/fp_ts.ts";
 import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../core/configuration.ts";
 import {

@@ -60,9 +60,12 @@ export interface Origin {
 
 /** @internal */
 export interface Marking {
+  /** How the version in force stores its state. */
   readonly state: Hashable["state"];
   /** Captures the state before it returns, and resolves with null if it cannot hash it. */
   hash(kind: MarkKind, index: number): Promise<string | null>;
+  /** Returns another machine with the same rules and no state yet, for a second replay of the log. */
+  twin(): object;
 }
 
 /**

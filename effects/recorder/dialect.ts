@@ -1,7 +1,5 @@
 // The JSON dialect of message logs: fields have defaults, bytes are text, and an entry may be just its command.
-import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
+import { E, O, pipe } from "../../core/fp_ts.ts";
 import * as t from "io-ts";
 import type { ConfChange } from "../../core/conf_change.ts";
 import { proposeConfChange } from "../../core/conf_change_bytes.ts";

@@ -1,6 +1,5 @@
 // Writes a message log, line by line.
-import * as E from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
+import { E, pipe } from "../../core/fp_ts.ts";
 import type { NodeId } from "../../core/entry.ts";
 import { withoutMarks } from "../../core/etcd_quirks.ts";
 import { DEFAULT_OPTIONS, type Options } from "../../core/options.ts";

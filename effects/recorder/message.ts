@@ -1,6 +1,5 @@
 // The public JSON codec of messages.
-import { pipe } from "fp-ts/lib/function.js";
-import * as E from "fp-ts/lib/Either.js";
+import { E, pipe } from "../../core/fp_ts.ts";
 import * as t from "io-ts";
 import type * as core from "../../core/message.ts";
 import { MESSAGE_TYPES } from "../wire/message_table.ts";

@@ -1,5 +1,5 @@
 // The public JSON codec of a node's state.
-import * as E from "fp-ts/lib/Either.js";
+import { E } from "../../core/fp_ts.ts";
 import type * as t from "io-ts";
 import type { Entry, EntryId } from "../../core/entry.ts";
 import { Log } from "../../core/log.ts";

@@ -16,6 +16,7 @@ import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
 import { defaultLogger } from "../base/logging/writers.ts";
 import { beginAt, managedOf } from "../machine/managed.ts";
+import { hardStateAfterTrail } from "./node/replica/stored_trail.ts";
 import { readChoice } from "../machine/marks/keep_state.ts";
 import { TOO_LATE } from "../machine/versions/chain.ts";
 import { containObservers } from "./node/contract/observers.ts";
@@ -351,10 +352,12 @@ async function writeStart(
 
 /** Restarts the reducer from the stored state. */
 function startReducer(
-  { hardState, log, snapshot }: Found,
+  found: Found,
   { id, options }: { readonly id: NodeId; readonly options: Options },
   { applied, system }: { readonly applied: number; readonly system: SystemState },
 ): Either<StartFailure, Step> {
+  const { log, snapshot } = found;
+  const hardState = hardStateAfterTrail(found);
   // A snapshot is useful to peers only if the log continues from it.
   const usable = pipe(snapshot, O.filter(({ index }) => index >= log.snapshot.index));
   const { configuration } = system;

@@ -2,7 +2,7 @@
 //
 // Two 32-bit lanes consume one word at a time. Each round is a bijection in both the state and the word, so sequences
 // that differ in a single word never collide.
-import * as O from "fp-ts/lib/Option.js";
+import { O } from "../../core/fp_ts.ts";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId } from "../../core/entry.ts";
 import type { PeerMessage } from "../../core/message.ts";

@@ -74,7 +74,7 @@ Deno.test("forward: its messages keep their format, and a host without the optio
   const batches = cluster.sent.filter(({ type }) => type.includes("Batch")).sort((a, b) => a.type < b.type ? -1 : 1);
   const sender = Reflect.get(batches[0], "sender");
   const header = { term, sender, storageIds: cluster.writes.at(-1)?.write.hardState.storageIds };
-  const [there, back] = [{ from: 2, to: 1, ...header }, { from: 1, to: 2, ...header, keepsValues: true }];
+  const [there, back] = [{ from: 2, to: 1, ...header }, { from: 1, to: 2, ...header }];
   assertEquals<unknown>(batches, [
     { type: "ProposeBatch", ...there, number: 1, commands: ['"a"'] },
     { type: "ProposeBatchResponse", ...back, number: 1, answer: index },

@@ -1,5 +1,5 @@
 // The work of `startHost` grows linearly with its load. These tests count bytes and calls.
-import { assertEquals, assertGreater, assertLess, assertRejects } from "@std/assert";
+import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type HostWrite, memoryHostStorage } from "../../effects/host/mod.ts";
@@ -91,13 +91,14 @@ Deno.test("startHost: a turn resumes one waiting batch, however many there are",
   assertGreater(resumptions, 2 * 1_000);
 });
 
-landingTest("startHost: a state that cannot be saved stops the host only after 10,000 entries", async () => {
+landingTest("startHost: a host whose state cannot be saved warns, keeps its log, and keeps serving", async () => {
   using warnings = captureWarnings();
   const host = await soleLeader({ machine: { initial: "", apply: () => [/a/ as never, 0] } });
   for (let i = 0; i < 34; i++) right(await host.propose("x".repeat(2 ** 20)));
   assertEquals(warnings.map((text) => text.includes("state is an instance of RegExp")), [true]);
-  for (let i = 0; i < 10_000; i++) host.propose("a");
-  await assertRejects(() => host.stopped, Error, "state is an instance of RegExp");
+  (await Promise.all(Array.from({ length: 10_000 }, () => host.propose("a")))).forEach(right);
+  assertEquals(warnings.map((text) => text.includes("cannot take a snapshot")), [true]);
+  assertEquals(host.node.log.first, 1);
 });
 
 landingTest("startHost: once the state can be saved again, large commands cause snapshots again", async () => {

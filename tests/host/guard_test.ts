@@ -67,9 +67,10 @@ Deno.test("guard: a busy host marks common indexes, so a kill does not hide a ch
     await cluster.write();
     await cluster.clock.advance(100);
   }
-  const marks = [1, 2, 3].map((id) => cluster.writes.findLast((one) => one.id === id)?.write.hardState.marks);
+  const marksIn = (text?: string) => JSON.stringify(JSON.parse(text || "[]").filter(Array.isArray));
+  const marks = [1, 2, 3].map((id) => marksIn(cluster.writes.findLast((one) => one.id === id)?.write.hardState.marks));
   assertEquals(new Set(marks).size, 1);
-  assertLessOrEqual(new Set(cluster.writes.map(({ write }) => write.hardState.marks)).size, 6);
+  assertLessOrEqual(new Set(cluster.writes.map(({ write }) => marksIn(write.hardState.marks))).size, 6);
   cluster.crash(2);
   assertEquals(await cluster.deploy(2, CHANGED), false);
 });

@@ -74,6 +74,19 @@ export class HostCluster implements AsyncDisposable {
     return cluster;
   }
 
+  /** Founds the cluster, and then stops `absent` before it has any entry. */
+  async foundWithout(absent: number): Promise<void> {
+    const { delaysOf } = this;
+    this.delaysOf = ({ from, to, type }) => {
+      const isVote = type.endsWith("VoteResponse") ? from === absent : type.endsWith("Vote") && to === absent;
+      return isVote || (from !== absent && to !== absent) ? [1] : [];
+    };
+    for (const id of this.voters) await this.start(id);
+    assert(await this.clock.runUntil(() => this.leader() !== undefined, 60_000), "no leader was elected");
+    this.crash(absent);
+    this.delaysOf = delaysOf;
+  }
+
   host(id: number): TextHost {
     const host = this.running.get(id);
     assert(host !== undefined, `node ${id} is not running`);

@@ -18,7 +18,7 @@ async function sendSnapshot(bytes: number, link: LinkOptions, seed = 1) {
     apply: (text: string, command: string) => [command === "grow" ? "x".repeat(bytes) : text, 0] as const,
   };
   await using cluster = new HostCluster([1, 2, 3], () => ({ ...HEALTHY, machine }), seed);
-  for (const id of [1, 2]) await cluster.start(id);
+  await cluster.foundWithout(3);
   const { id, term } = right(await cluster.until(cluster.host(1).waitForLeader()));
   for (const command of ["small", "grow"]) {
     right(await cluster.until(cluster.host(id).propose(command)));
@@ -46,8 +46,8 @@ landingTest("parts, PART-3 and PART-4: a slow or reordering link gets no copies,
     const link of [{ megabits: 0.6 }, { megabits: 1 }, { megabits: 3 }, { megabits: 10, latencyMs: [1, 60] as const }]
   ) {
     const { time, traffic } = await sendSnapshot(2e6, link);
-    assertLess(time, 1.3, `${link.megabits} Mbit/s`);
-    assertLess(traffic, 1.1, `${link.megabits} Mbit/s`);
+    assertLess(time, 1.3, `${time} at ${link.megabits} Mbit/s`);
+    assertLess(traffic, 1.1, `${traffic} at ${link.megabits} Mbit/s`);
   }
 });
 

@@ -198,7 +198,7 @@ async function catchesUpOnSlowLink(seed: number) {
     return [linkFreeAt - now + latencyMs];
   };
   cluster.writeMs = (id) => id === 3 ? diskMs : 1;
-  for (const id of [1, 2]) await cluster.start(id);
+  await cluster.foundWithout(3);
   const leader = cluster.host(right(await cluster.until(cluster.host(1).waitForLeader())).id);
   cluster.isolated.add(3);
   await cluster.clock.advance(2_000); // a leader that has not met node 3 postpones snapshots for an election timeout

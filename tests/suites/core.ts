@@ -36,6 +36,7 @@ import "../core/lease_test.ts";
 import "../core/log_test.ts";
 import "../core/marks/guard_test.ts";
 import "../core/marks/marks_test.ts";
+import "../core/marks/replies_test.ts";
 import "../core/options_test.ts";
 import "../core/properties/conf_change_bytes_test.ts";
 import "../core/properties/determinism_test.ts";

@@ -89,6 +89,7 @@ export class Driver {
     this.stalls = new Stalls(settings, network, warn);
     this.guard = HostGuard.start(node, stored.marks, {
       network,
+      node: () => this.node,
       replica,
       settings,
       warn,
@@ -113,6 +114,11 @@ export class Driver {
   /** False while the guard doubts the state. */
   get isServing(): boolean {
     return this.guard?.isServing ?? true;
+  }
+
+  /** Whether the guard waits for a comparison of the states. */
+  get isHolding(): boolean {
+    return this.guard?.isHolding ?? false;
   }
 
   get leader(): O.Option<HostLeader> {
@@ -194,7 +200,7 @@ export class Driver {
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
     if (this.guard?.endTurn(this.node, this.applied)) this.hasNewState = true;
-    if (!this.isServing) return;
+    if (!this.isServing || this.isHolding) return;
     // After a restart, forwarding can tell a removed node from a new one only by the entries that a snapshot would replace.
     const needsLog = this.#settings.forward && this.#wasMember && !isMember(this.node);
     const data = this.snapshots.saveIfDue(this.node, this.applied.index, needsLog);
@@ -227,7 +233,7 @@ export class Driver {
         break;
       case "RestoreSnapshot": // it replaces the state, and can then be sent to other peers (rule 5)
         if (!this.guard?.isCopying) this.replica.restore(effect.snapshot.data);
-        this.guard?.restored();
+        this.guard?.restored(effect.snapshot);
         this.applied = machineOf(effect.snapshot);
         this.hasNewState = true;
         this.snapshots.restored();
@@ -271,7 +277,7 @@ export class Driver {
     if (!this.#catchUp.shouldSend(this.node, message)) return;
     if (message.type === "InstallSnapshot" && !this.isServing) return;
     this.stalls.sent(this.node, message);
-    this.#network.send(message, this.guard?.reportFor(message, this.node));
+    this.#network.send(message, this.guard?.reportFor(message, this.node), this.guard?.noteFor(message));
   }
 
   #applyUntilPause(): void {
@@ -288,10 +294,9 @@ export class Driver {
     const hasData = change === null && entry.data.length > 0 && !this.guard?.isCopying;
     const isCommand = hasData && !equalBytes(entry.data, EXACT_INITIAL);
     if (hasData && !isCommand) this.replica.beginExactly();
-    this.results.set(entry.index, {
-      entry,
-      reply: isCommand ? this.copies.reply(this.replica.apply(entry)) : undefined,
-    });
+    const reply = isCommand ? this.replica.apply(entry) : undefined;
+    if (isCommand) this.guard?.replied(entry.index, reply);
+    this.results.set(entry.index, { entry, reply: this.copies.reply(reply) });
     this.applied = applied;
     this.hasNewState ||= isCommand;
     this.snapshots.applied(entry);
@@ -313,6 +318,7 @@ export class Driver {
   /** Replaces all stored writes by one, in which a snapshot stands for the applied entries (rule 7). */
   #storeSnapshot(data: Bytes): void {
     const snapshot: Snapshot = { ...this.applied, data };
+    this.guard?.anchor(snapshot.index);
     const entries = this.node.log.slice(snapshot.index + 1, this.node.log.lastIndex);
     this.writes.add({ type: "Persist", hardState: O.none, snapshot: O.some(snapshot), entries, sync: true, then: [] });
     this.give({ type: "SnapshotAvailable", ...snapshot });

@@ -70,7 +70,7 @@ export class Identities {
     json.storageIds = ids.size > MAX_LISTED_IDS ? formatIds(selectFor(ids, node, message.to)) : this.text;
     if (isRenewed) json.isRenewed = true;
     // Without this field from its leader, a host of 0.16.0 would write only plain JSON.
-    if (node.role === "leader") json.keepsValues = true;
+    if (node.role === "leader" && !this.arrayFields.areKept) json.keepsValues = true;
     const keepsFields = this.arrayFields.fieldFor(message);
     if (keepsFields !== undefined) json.keepsFields = keepsFields;
   }

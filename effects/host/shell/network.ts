@@ -12,6 +12,7 @@ import type { RefusedReason } from "../../../core/outbox.ts";
 import { deepestError, pathOf } from "../../json/errors.ts";
 import { isObject } from "../../json/struct.ts";
 import { formatValue } from "../../../core/arguments/format_value.ts";
+import { MAX_NOTE_LENGTH } from "../../machine/marks/reply_exchange.ts";
 import { peerMessageFor } from "../codecs.ts";
 import { type Identities, type Identity, identityIn, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";
@@ -31,6 +32,9 @@ const ALTERED_PART = `A Part has been altered. ${PASS_JSON}`;
 /** A host also answers ids that are not members, so the errors for them must not accumulate. */
 const MAX_ERRORS = 1_000;
 
+/** The field `replies`, with its name. */
+const MAX_NOTE_BYTES = MAX_NOTE_LENGTH + ',"replies":""'.length;
+
 export type Received =
   /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
   | {
@@ -40,6 +44,8 @@ export type Received =
     readonly identity: Identity;
     /** See guard/reports.ts. */
     readonly marks: unknown;
+    /** See machine/marks/reply_exchange.ts. */
+    readonly replies: unknown;
   }
   /** A request for the state that an operator has chosen, or the response to one. */
   | { readonly type: "State"; readonly message: StateMessage; readonly identity: Identity }
@@ -74,10 +80,11 @@ export class Network {
   }
 
   /** Never throws. The network may lose any message (rule 3), so an error is only remembered. */
-  send(message: WholeMessage, marks?: string): void {
+  send(message: WholeMessage, marks?: string, replies?: string): void {
     try {
       const json = this.#encode(message);
       if (marks !== undefined) json.marks = marks;
+      if (replies !== undefined) json.replies = replies;
       if (this.#mayNeedParts(message)) this.parts.send(message.to, JSON.stringify(json));
       else this.#transmit(message.to, json);
     } catch (error) {
@@ -92,7 +99,8 @@ export class Network {
     if (message.type === "InstallSnapshot" || message.type === "StateResponse") return true;
     if (message.type !== "Append" && message.type !== "ProposeBatch") return false;
     const payloads = message.type === "Append" ? message.entries.map(({ data }) => data) : message.commands;
-    return this.parts.hasTransfer(message.to) || maxBytesOf(payloads) + MAX_IDENTITY_BYTES > maxMessageBytes;
+    return this.parts.hasTransfer(message.to) ||
+      maxBytesOf(payloads) + MAX_IDENTITY_BYTES + MAX_NOTE_BYTES > maxMessageBytes;
   }
 
   /** The bytes of its JSON, for a warning. */
@@ -131,7 +139,8 @@ export class Network {
       if (message.from === id) return this.#drop("Its sender has this node's id.");
       const identity = identityIn(Object(json));
       if (!isShellMessage(message)) {
-        return { type: "Message", message, isOffer: OFFER.is(json), identity, marks: Object(json).marks };
+        const { marks, replies } = Object(json);
+        return { type: "Message", message, isOffer: OFFER.is(json), identity, marks, replies };
       }
       if (message.type === "StateRequest" || message.type === "StateResponse") {
         return { type: "State", message, identity };

@@ -91,7 +91,6 @@ export function* answerReads({ copies }: Driver, batch: Batch): Procedure<unknow
 
 /** Returns an index that includes every command that was acknowledged before the batch closed. */
 export function* confirmRead(driver: Driver, batch: Batch): Procedure<number> {
-  while (isNewLeader(driver)) yield "term begun"; // a sole voter would confirm the read before it knows the commit index (rule 11)
   if (!isLeader(driver)) return failure("NotLeader");
   batch.phase = "closed"; // a later read may follow a write that this index does not include
   driver.give({ type: "ReadIndex", ticket: batch.ticket, context: NO_BYTES });

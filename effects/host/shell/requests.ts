@@ -84,6 +84,8 @@ interface RequestHost {
   leader(): O.Option<HostLeader>;
   /** False while the guard doubts the state. */
   isServing(): boolean;
+  /** Whether the results of requests must wait for a comparison of the states. */
+  isHolding(): boolean;
   /** The last error of `send`. */
   sendFailure(): { readonly cause: unknown } | undefined;
   /** Whether proposals and reads wait only in case this removed node is added again. */
@@ -104,6 +106,8 @@ export class Requests {
   /** Each turn visits these, and an array is faster to iterate than a `Map`. */
   readonly #queuesInOrder = [...this.#queues].map(([wait, queue]) => ({ wait, queue }));
   readonly #signals = new WeakMap<AbortSignal, { readonly firstTick: number; calls: number }>();
+  /** The requests that have left their batch, and whose results the guard holds back. */
+  readonly #held = new Map<Request, Outcome<unknown>>();
   readonly #defaultTimeoutMs: number;
   readonly #maxBatchBytes: number;
   #lastDeadline?: Deadline<Request>;
@@ -189,8 +193,15 @@ export class Requests {
     }
   }
 
+  /** Call at the end of each turn. */
+  releaseHeld(): void {
+    if (this.#held.size === 0 || this.#host.isHolding()) return;
+    for (const [request, outcome] of this.#held) request.finish(outcome);
+  }
+
   stop(): void {
     this.#isStopped = true;
+    for (const request of this.#held.keys()) request.finish(failure("Stopped"));
     const batches = [...this.#queues.values()].flatMap((queue) => [...queue.keys()]);
     for (const batch of batches.sort((a, b) => a.ticket - b.ticket)) finishAll(batch, failure("Stopped"));
   }
@@ -250,14 +261,17 @@ export class Requests {
   #wait<A>(batch: Batch, data: Bytes, select: Select | undefined, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
       const finish = (result: Outcome<A>): void => {
-        if (!request.batch.requests.has(request)) return;
-        const outcome = batch.needsState && E.isRight(result) && !this.#host.isServing()
-          ? failure("Suspended")
-          : result;
-        this.#leaveBatch(request);
+        const wasHeld = this.#held.size > 0 && this.#held.delete(request);
+        if (!wasHeld && !request.batch.requests.has(request)) return;
+        const showsState = batch.needsState && E.isRight(result);
+        const outcome = showsState && !this.#host.isServing() ? failure("Suspended") : result;
+        if (!wasHeld) {
+          this.#leaveBatch(request);
+          this.futileWork.hasReplied ||= data.length > 0 && E.isRight(outcome);
+          request.batch.onFinish?.(request, outcome);
+        }
+        if (showsState && this.#host.isHolding()) return void this.#held.set(request, result);
         deadline.remove(request);
-        this.futileWork.hasReplied ||= data.length > 0 && E.isRight(outcome);
-        request.batch.onFinish?.(request, outcome);
         resolve(this.#complete(outcome, request.batch.phase));
       };
       const request: Request = { data, select, limits: deadline.limits, madeAt: this.ticks, batch, finish };

@@ -76,6 +76,7 @@ export class Turns {
     this.requests = new Requests(settings, {
       leader: () => this.leader,
       isServing: () => this.driver.isServing,
+      isHolding: () => this.driver.isHolding,
       sendFailure: () => this.#network.sendFailure,
       isProbablyRemoved: () => this.forwarding?.sender.isProbablyRemoved ?? false,
       requestTurn: () => queueMicrotask(() => this.#accept({ type: "Requested" })),
@@ -150,6 +151,7 @@ export class Turns {
     requests.resume();
     driver.endTurn();
     if (driver.snapshots.refusal !== null) requests.resume(); // `takeSnapshot` need not wait for the next input
+    requests.releaseHeld();
     // The write starts last, so that it includes everything that this turn has produced.
     driver.writes.flush(this.#written, this.#fail);
     this.#reportState();
@@ -187,11 +189,12 @@ export class Turns {
     if (limits !== null) this.warn(describeFutileWork(`raft.maxUncommittedSize to ${limits.cluster}`));
   }
 
-  #handleMessage({ identity, isOffer, marks, message }: Received & { readonly type: "Message" }): void {
+  #handleMessage({ identity, isOffer, marks, message, replies }: Received & { readonly type: "Message" }): void {
     if (!this.#network.admits(message, identity)) return;
     // Dropping the message bounds the memory of a host whose storage is stalled. Raft repeats what is lost.
     if (this.driver.writes.isFull) return;
     if (isFromLeader(message)) this.forwarding?.sender.hear(message, isOffer);
+    if (typeof replies === "string") this.driver.guard?.hearNote(message.from, replies);
     const [first] = this.driver.receive(message, identity);
     if (first?.type === "Refused") this.#network.reportRefusal(message, first.reason);
     else if (typeof marks === "string") this.driver.guard?.hear(marks, this.driver.node);
@@ -224,7 +227,7 @@ export class Turns {
   }
 
   #reportState(): void {
-    if (!this.driver.hasNewState || !this.driver.isServing || !this.#isRunning) return;
+    if (!this.driver.hasNewState || !this.driver.isServing || this.driver.isHolding || !this.#isRunning) return;
     this.driver.hasNewState = false;
     this.#watchCallback(this.#settings.onStateChange(this.driver.replica.state));
   }

@@ -48,6 +48,11 @@ export class StagedMachine implements MachineVersions {
     return this.#stage ??= this.#newStage(this.#link, this.#beginning);
   }
 
+  /** The version in force, or the oldest one until the log has named a version. */
+  get link(): Link {
+    return this.#link;
+  }
+
   get inForce(): number {
     return this.#isUnborn ? 0 : this.#link.version;
   }

@@ -69,8 +69,11 @@ export function stateMachineOf<
     },
   };
   let marking: Marking | null = {
-    state: chain.every((link) => link.machine.stateCodec === undefined) ? "plain" : "encoded",
+    get state() {
+      return staged.link.machine.stateCodec === undefined ? "plain" : "encoded";
+    },
     hash: (kind, index) => hashStage(staged, kind, index),
+    twin: () => stateMachineOf(machine, options),
   };
   const managed: ManagedMachine = {
     whyUnusable(wrapper: Partial<typeof snapshotMethods>) {
@@ -138,8 +141,10 @@ function alreadyUsed(applied: number): string {
 
 async function hashStage(staged: StagedMachine, kind: MarkKind, index: number): Promise<string | null> {
   if (staged.isUnborn) return null;
-  const { link, replica } = staged.stage;
-  const steps = hashReplica(replica, link.machine.stateCodec, kind, index);
+  const { link: { machine: { stateCodec } }, replica, snapshots } = staged.stage;
+  const steps = hashReplica(replica, stateCodec, kind, index);
+  if (stateCodec === undefined) return await snapshots.reader.read(steps, staged.node);
+  // The later steps read only a copy, so commands need not wait for them.
   const slice = staged.node?.newSlice();
   for (let step = steps.next();; step = steps.next()) {
     if (step.done) return step.value;

@@ -3,7 +3,8 @@ import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { isSameState } from "../../../core/marks/mark.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import { hashAtOnce } from "../marks/state_marks.ts";
+import { finish } from "../../base/steps.ts";
+import { hashReplica } from "../marks/state_marks.ts";
 import { capture } from "./capture.ts";
 import { Copy, type Given, isComparedAsStored, type Subject, subjectOf } from "./copy.ts";
 import { type Difference, findDifference } from "./difference.ts";
@@ -167,11 +168,11 @@ class Releases {
     const codec = this.#next.machine.stateCodec;
     // A release that adds or removes the codec cannot check the old marks.
     if ((oldCodec === undefined) !== (codec === undefined)) return null;
-    const kind = codec === undefined ? "full" : "decoded";
+    const kind = codec === undefined ? "value" : "encoded";
     const { replica: old } = restoredCopy(this.#previous, oldSnapshot);
-    const mark = hashAtOnce(old, oldCodec, kind, 0);
+    const mark = finish(hashReplica(old, oldCodec, kind, 0));
     for (const { replica } of copies) {
-      const hash = hashAtOnce(replica, codec, kind, 0);
+      const hash = finish(hashReplica(replica, codec, kind, 0));
       if (mark === null || hash === null || isSameState(mark, hash)) continue;
       const found = findDifference(capture(old.state).root, capture(replica.state).root);
       const { path, ...values } = found ?? { path: "", keys: null, expected: `the hash ${mark}`, actual: hash };

@@ -21,13 +21,19 @@ export const RUNBOOK = "See docs/guides/troubleshooting.md#replicas-differ.";
 export const MARKS_ADVICE: string = "A node whose state has no majority stops, and its error says how to continue. " +
   `If a voter is down, start it with the old code, because the others may refuse requests until it decides. ${RUNBOOK}`;
 
+const UNDO = "To undo a change, start the old code with the old options.";
+
+const AFTER_KILL =
+  "It was killed, and no running peer has confirmed its state. Start the old code once, and close it " +
+  "gracefully. A release that only rewords replies then starts.";
+
 /** The first sentence says what differs. `explain` recognizes it in a log. */
 export function describeRefusal(guard: Guard, refusal: Refusal, { failingTest, options }: RefusalContext): string {
   const changedOptions = options === undefined ? "" : `a change of ${options}, `;
   return [
     `Integrity problem on node ${guard.id}: ${describeEvidence(refusal)}.`,
     "The node has stopped, so that it serves no wrong data.",
-    ...refusal.type === "Split" ? [] : ["To undo a change, start the old code with the old options."],
+    ...refusal.type === "Split" ? [] : [refusal.type === "RepliesDiffer" ? AFTER_KILL : UNDO],
     "The likely causes are a release that has changed what a logged command does, the initial state or a codec, " +
     `${changedOptions}a clock or a random number in \`apply\`, a read that changes the state, or another version of the ` +
     "runtime, whose `Math` may round differently.",
@@ -56,6 +62,8 @@ function describeEvidence(refusal: Refusal): string {
       const work = first > index ? `loading the snapshot at index ${index}` : `replaying entries ${first} to ${index}`;
       return `${work} gave another state than before the restart`;
     }
+    case "RepliesDiffer":
+      return `replaying entries ${refusal.tail.first} to ${refusal.tail.last} gave other replies than before the restart`;
     case "Outvoted":
       return `at index ${refusal.mark.index}, the state differs from that of ${nodeList(refusal.majority)}`;
     case "Split":
@@ -71,7 +79,7 @@ function describeChoices(guard: Guard, refusal: Refusal): readonly string[] {
   const isStale = O.isSome(guard.choice) && guard.choice.value.node === guard.id;
   return [
     ...refusal.type === "Outvoted"
-      ? [`To copy the majority's state, start this node with ${variable(refusal.majority[0])} in its environment.`]
+      ? [`To copy that state, start this node with ${variable(refusal.majority[0])} in its environment.`]
       : [],
     `To give every node the state of this one, restart all nodes with ${variable(guard.id)} in their environment.`,
     ...refusal.type === "Split" ? [] : ["That is the state which its present code replays."],

@@ -1,378 +1,197 @@
-// Hashes a state, or a sample of it, for the marks of `core/marks/`. It ignores what healthy replicas of 0.15.0 may differ in:
-// the order of keys, fields that are undefined, the sign of zero, null prototypes, and which objects are shared.
+// Hashes a whole state, for the marks of `core/marks/`.
 //
-// Hashes are stored, and compared across releases. Never change a result, not even through a constant: add a kind of mark.
+// It ignores what healthy replicas may differ in, because one of them has restored a snapshot: the order of an object's
+// keys, members that are undefined, the sign of zero, null prototypes, and which objects are shared. The order of a `Map`
+// and a `Set` counts.
 //
-// A sample hands a budget of values down the tree. A collection with more items than its budget allows picks some of them,
-// and the log index seeds that choice. So all nodes pick the same items, and successive samples pick different ones.
+// Hashes are stored, and compared across releases. Never change a result: add a kind of mark.
 import { isInstance } from "../../base/realm.ts";
+import { finish } from "../../base/steps.ts";
+import { checksum } from "../../wire/checksum.ts";
+import { kindOf } from "../values/format.ts";
+import { isLikeCollection, isOpaque } from "../values/instances.ts";
+import { Members } from "../values/members.ts";
 import { ObjectMap } from "../values/object_map.ts";
+import { hashChars, hashNumber, hashPrimitive, mix } from "./hash_words.ts";
 
-/** A sample visits about this many values. A state with no more than these is hashed completely. */
-const SAMPLE_VALUES = 100_000;
-/** A large collection picks so few items that each gets this budget, which is enough for a typical record. */
-const VALUES_PER_ITEM = 32;
-/** Hashing this many characters costs about as much as visiting one value. */
+/** The hash of an object is remembered if computing it again would take this much work, in values. */
+const MIN_REMEMBERED_WORK = 32;
+const WORK_PER_STEP = 10_000;
+/** Hashing this many characters or bytes costs about as much as visiting one value. */
 const CHARS_PER_VALUE = 16;
-/** A string of at most this length is always hashed completely, and counts as one value. */
-const SHORT_STRING = 64;
-/** A deeper state probably has a cycle. The limit keeps the result independent of the size of the stack. */
-const MAX_DEPTH = 500;
-/** Listing the keys of a large object is the slowest step, so lists of at least this length are reused. */
-const MIN_CACHED_KEYS = 1_000;
-
-/** Shared objects can unfold to a tree of any size. Beyond this many objects, it is hashed as a graph. */
-const MAX_TREE_OBJECTS = 2 ** 25;
-/** A longer array has holes, as if its indexes are times. It is hashed by its keys, because visiting them all could take minutes. */
-const MAX_DENSE_LENGTH = 2 ** 27;
-/** The hash of an object in a graph covers what is within this many steps of it. */
+/** In a state with a cycle, the hash of an object covers what is within this many steps of it. */
 const GRAPH_ROUNDS = 4;
 
-const TAG = {
-  null: 1,
-  true: 2,
-  false: 3,
-  number: 4,
-  string: 5,
-  array: 6,
-  object: 7,
-  date: 8,
-  other: 9,
-  omitted: 10,
-  undefined: 11,
-  bigint: 12,
-  map: 13,
-  set: 14,
-  bytes: 15,
-  graph: 16,
-};
+const TAG = { object: 7, array: 6, date: 8, map: 13, set: 14, bytes: 15, graph: 16, collection: 17 };
 
-const FLOAT = new DataView(new ArrayBuffer(8));
+/** Called with each instance of another class than those that the default codec keeps, and with each function. */
+type OnForeign = (value: object) => void;
 
-type Fields = Readonly<Record<string, unknown>>;
-type Collection = Map<unknown, unknown> | Set<unknown>;
-
-/** The methods that `ReadonlyMap` and `ReadonlySet` share. */
-const COLLECTION_METHODS = ["entries", "forEach", "has", "keys", "values", Symbol.iterator];
-
-/**
- * Sees into every value that the default codec keeps, into the entries of other collections, and into the public fields of any
- * other instance. It ignores the order of a collection's entries too. Returns null if a getter throws.
- */
-export function hashValue(state: unknown, kind: "sample" | "whole", index: number): string | null {
+/** Returns null if a getter throws. The state must not change between the steps. */
+export function* hashInSteps(state: unknown, onForeign?: OnForeign): Generator<void, string | null> {
+  const root = [state];
   try {
-    return hashTree(new Walk(mix(0, index), true), state, kind);
-  } catch (error) {
-    return error instanceof NotATree ? orNull(() => hashGraph(state)) : null;
-  }
-}
-
-/** The hash in the marks of 0.15.0, which sees only JSON and dates. Returns null for a cycle, or if a getter throws. */
-export function hashState(state: unknown, kind: "sample" | "whole", index: number): string | null {
-  return orNull(() => hashTree(new Walk(mix(0, index), false), state, kind));
-}
-
-/** Whether `value` has no cycle, and at most `maxValues` values if its shared objects are unfolded. */
-export function isTreeWithin(value: unknown, maxValues: number): boolean {
-  return new Walk(0, true).budgetAfter(value, maxValues, 0) >= 0;
-}
-
-/** The state has a cycle, or is too deep or too large as a tree. That does not depend on which objects are shared. */
-class NotATree extends Error {}
-
-function hashTree(walk: Walk, state: unknown, kind: "sample" | "whole"): string {
-  const isComplete = kind === "whole" || walk.budgetAfter(state, SAMPLE_VALUES, 0) >= 0;
-  return (walk.hash(state, isComplete ? Infinity : SAMPLE_VALUES, 0) >>> 0).toString(16);
-}
-
-/** Each round hashes every object with the last hashes of its members. Equal hashes count once, so sharing has no effect. */
-export function hashGraph(root: unknown): string {
-  const objects: object[] = [];
-  const positions = new ObjectMap<number>();
-  let hashes: readonly number[] = [];
-  const hashOfMember = (object: object): number => {
-    const position = positions.get(object);
-    if (position === undefined) positions.add(object, objects.push(object) - 1);
-    return hashes[position ?? -1] ?? 0;
-  };
-  hashOfMember(Object(root));
-  const walk = new Walk(0, true, hashOfMember);
-  for (let round = 0; round < GRAPH_ROUNDS; round++) {
-    const next: number[] = [];
-    for (const object of objects) next.push(walk.hash(object, Infinity, 0)); // the first round also finds the objects
-    hashes = next;
-  }
-  const distinct = Int32Array.from(hashes).sort().filter((hash, i, all) => hash !== all[i - 1]);
-  return (distinct.reduce(mix, mix(TAG.graph, hashes[0])) >>> 0).toString(16);
-}
-
-function orNull(hash: () => string): string | null {
-  try {
-    return hash();
+    const hash = (yield* hashTree(root, onForeign)) ?? (yield* hashGraph(root, onForeign));
+    return (hash >>> 0).toString(16);
   } catch {
     return null;
   }
 }
 
-/** It blocks the node, so it uses plain loops. */
-class Walk {
-  readonly #seed: number;
-  /** False for the hash of 0.15.0. */
-  readonly #isExact: boolean;
-  /** If set, the walk takes the hashes of nested objects from it. */
-  readonly #hashOfMember: ((object: object) => number) | undefined;
-  readonly #keys = new Map<Fields, readonly string[]>();
-  readonly #converted = new Map<object, Collection>();
-  /** A sample may reach one large collection many times, for example through a parent in each record. */
-  readonly #picks = new Map<object, Map<number, readonly unknown[]>>();
-  /** The objects from the root to the current one. */
-  readonly #path: object[] = [];
-  #objects = 0;
+export function hashValue(state: unknown): string | null {
+  return finish(hashInSteps(state));
+}
 
-  constructor(seed: number, isExact: boolean, hashOfMember?: (object: object) => number) {
-    this.#seed = seed >>> 0;
-    this.#isExact = isExact;
-    this.#hashOfMember = hashOfMember;
+/** Whether a value that `hashInSteps` has reported may hold data that the hash does not cover. */
+export function mayHideData(foreign: object): boolean {
+  return typeof foreign === "function" || (!isLikeCollection(foreign) && isOpaque(foreign));
+}
+
+/** The hash of one object, while its members are added. It is a sum, so their order counts only through their positions. */
+class PartialHash {
+  readonly object: object;
+  /** The work of hashing this object again. */
+  work = 1;
+  /** Null for a date or bytes. */
+  readonly #members: Members | null = null;
+  readonly #tag: number;
+  #sum = 0;
+  /** The hash of the last key of a library's collection. */
+  #keyHash = 0;
+
+  constructor(object: object, onForeign: OnForeign | undefined) {
+    this.object = object;
+    const kind = kindOf(object);
+    if (kind === "Object" || kind === "Dictionary") this.#tag = TAG.object;
+    else if (Array.isArray(object)) this.#tag = mix(TAG.array, object.length);
+    else if (kind === "Map" || kind === "Set") this.#tag = kind === "Map" ? TAG.map : TAG.set;
+    else if (isInstance(object, Date)) {
+      this.#tag = mix(TAG.date, hashNumber(object.getTime()));
+      return;
+    } else if (ArrayBuffer.isView(object) || isInstance(object, ArrayBuffer)) {
+      this.#tag = hashBinary(object);
+      this.work += object.byteLength / CHARS_PER_VALUE;
+      return;
+    } else this.#tag = isLikeCollection(object) ? TAG.collection : TAG.object;
+    if (kind === null) onForeign?.(object);
+    this.#members = new Members(object, Array.isArray(object) ? "Array" : kind);
   }
 
-  /** Subtracts the values in `value` from `budget`, and stops counting once the result is negative. */
-  budgetAfter(value: unknown, budget: number, depth: number): number {
-    let left = budget - (isLongString(value) ? Math.ceil(value.length / CHARS_PER_VALUE) : 1);
-    if (typeof value !== "object" || value === null) return left;
-    if (this.#isExact && depth >= MAX_DEPTH) return -1;
-    checkDepth(depth);
-    const collection = this.#isExact ? this.#asCollection(value) : null;
-    if (Array.isArray(value)) {
-      if (value.length > left) return -1;
-      for (let i = 0; i < value.length && left >= 0; i++) left = this.budgetAfter(value[i], left, depth + 1);
-    } else if (this.#isExact && isBinary(value)) {
-      left -= Math.floor(value.byteLength / CHARS_PER_VALUE);
-    } else if (collection !== null) {
-      if (collection.size > left) return -1;
-      for (const member of collection) if (left >= 0) left = this.budgetAfter(member, left, depth + 1);
-    } else if (this.#isExact || isPlain(value)) {
-      const keys = this.#keysOf(value as Fields);
-      for (let i = 0; i < keys.length && left >= 0; i++) {
-        const field = (value as Fields)[keys[i]];
-        if (field !== undefined) left = this.budgetAfter(field, left, depth + 1);
-      }
+  get result(): number {
+    return mix(this.#tag, this.#sum);
+  }
+
+  /** Adds the members up to the next one that is an object, and returns that. Returns null at the end, or after much work. */
+  nextObject(onForeign: OnForeign | undefined): object | null {
+    const members = this.#members;
+    const maxWork = this.work + WORK_PER_STEP;
+    while (members !== null && !members.isDone && this.work < maxWork) {
+      const value = members.next();
+      this.work += typeof value === "string" ? 1 + value.length / CHARS_PER_VALUE : 1;
+      if (!this.#counts(members, value)) continue;
+      if (typeof value === "object" && value !== null) return value;
+      // Some libraries of decimal numbers store the constructor in each instance.
+      if (typeof value === "function" && members.lastKey !== "constructor") onForeign?.(value);
+      this.add(hashPrimitive(value));
     }
-    return left;
+    return null;
   }
 
-  hash(value: unknown, budget: number, depth: number): number {
-    if (typeof value === "string") return this.#hashString(value, budget);
-    if (typeof value === "number") return hashNumber(value);
-    if (typeof value === "boolean") return value ? TAG.true : TAG.false;
-    if (this.#isExact && typeof value === "bigint") return mix(TAG.bigint, hashChars(value.toString(16), 0, 1));
-    if (this.#isExact && value === undefined) return TAG.undefined;
-    if (typeof value !== "object" || value === null) return TAG.null;
-    if (budget < 1) return TAG.omitted;
-    if (depth > 0 && this.#hashOfMember !== undefined) return this.#hashOfMember(value);
-    if (!this.#isExact) checkDepth(depth);
-    else if (budget === Infinity) this.#checkTree(value, depth);
-    else if (depth >= MAX_DEPTH) return TAG.omitted;
-    if (Array.isArray(value)) {
-      if (!this.#isExact || value.length <= MAX_DENSE_LENGTH) return this.#hashArray(value, budget, depth + 1);
-      return mix(mix(TAG.array, value.length), this.#hashObject(Object(value), budget, depth + 1));
+  get isDone(): boolean {
+    return this.#members?.isDone ?? true;
+  }
+
+  /** Adds the hash of the member that was read last. */
+  add(hash: number): void {
+    const members = this.#members;
+    if (members === null) return;
+    const key = members.lastKey;
+    let place: number;
+    if (key !== null) place = members.kind === "Array" ? Number(key) : hashChars(key);
+    else if (this.#tag !== TAG.collection) place = members.count - 1;
+    // The order of a library's collection, such as a map of Immutable.js, depends on its history. A list has its indexes as keys.
+    else if (members.count % 2 === 1) return void (this.#keyHash = hash);
+    else place = this.#keyHash;
+    this.#sum = this.#sum + mix(place, hash) | 0;
+  }
+
+  /** The snapshots of 0.16.0 have dropped the named fields of an array, such as those of the result of `RegExp.exec`. */
+  #counts({ kind, lastKey }: Members, value: unknown): boolean {
+    if (lastKey === null) return value !== undefined || kind !== "Array";
+    return value !== undefined && (kind !== "Array" || !Number.isNaN(Number(lastKey)));
+  }
+}
+
+/** Returns null if the state has a cycle. */
+function* hashTree(root: object, onForeign: OnForeign | undefined): Generator<void, number | null> {
+  const remembered = new ObjectMap<number>();
+  const path = [new PartialHash(root, onForeign)];
+  for (let work = 0;;) {
+    if (work >= WORK_PER_STEP) {
+      work = 0;
+      yield;
     }
-    if (isPlain(value)) return this.#hashObject(value, budget, depth + 1);
-    if (isInstance(value, Date)) return mix(TAG.date, hashNumber(value.getTime()));
-    if (!this.#isExact) return TAG.other;
-    if (isBinary(value)) return this.#hashBinary(value, budget);
-    const collection = this.#asCollection(value);
-    if (collection !== null) return this.#hashCollection(collection, budget, depth + 1);
-    return this.#hashObject(value as Fields, budget, depth + 1);
-  }
-
-  /**
-   * The fields of a library's collection, such as a map of Immutable.js, depend on its history, and so differ after a restore.
-   * It therefore counts as a `Map` of its entries. The keys of a list are its indexes, so its order still matters.
-   */
-  #asCollection(value: object): Collection | null {
-    if (isInstance(value, Map) || isInstance(value, Set)) return value;
-    if (!isLikeCollection(value)) return null;
-    const map = this.#converted.get(value) ?? new Map(value.entries());
-    if (map.size >= MIN_CACHED_KEYS) this.#converted.set(value, map);
-    return map;
-  }
-
-  /** The budget of each member. The exact walk also pays for the collection, or it would follow a cycle to its full depth. */
-  #share(budget: number, sharers: number): number {
-    return (this.#isExact ? budget - 1 : budget) / sharers;
-  }
-
-  /** A walk that enters a cycle repeats it, so it soon meets the object that it had at half the depth. */
-  #checkTree(object: object, depth: number): void {
-    const isCycle = depth > 0 && this.#path[depth >> 1] === object;
-    this.#path[depth] = object;
-    if (this.#hashOfMember !== undefined) return;
-    if (isCycle || depth >= MAX_DEPTH || ++this.#objects > MAX_TREE_OBJECTS) throw new NotATree();
-  }
-
-  /** Floats are hashed as numbers, because the bits of a NaN depend on the processor. */
-  #hashBinary(binary: ArrayBuffer | ArrayBufferView, budget: number): number {
-    const view = ArrayBuffer.isView(binary) ? binary : new DataView(binary);
-    const bytes = new Uint8Array(view.buffer, view.byteOffset, view.byteLength);
-    const items = isInstance(view, Float32Array) || isInstance(view, Float64Array) ? view : bytes;
-    const stride = Math.max(1, Math.ceil(items.length / (budget * CHARS_PER_VALUE)));
-    // The tag of a `Buffer` is that of a `Uint8Array`, which a browser restores in its place.
-    let hash = mix(TAG.bytes, hashChars(Object.prototype.toString.call(binary), 0, 1));
-    for (let i = this.#seed % stride; i < items.length; i += stride) {
-      hash = items === bytes ? Math.imul(hash ^ items[i], 0x01000193) : mix(hash, hashNumber(items[i]));
+    const current = path[path.length - 1];
+    work -= current.work;
+    const member = current.nextObject(onForeign);
+    work += current.work;
+    if (member !== null) {
+      const known = remembered.get(member);
+      if (known !== undefined) current.add(known);
+      // A walk that enters a cycle repeats it, so it soon meets the object that it had at half the depth.
+      else if (path[path.length >> 1]?.object === member) return null;
+      else path.push(new PartialHash(member, onForeign));
+    } else if (current.isDone) {
+      path.pop();
+      const parent = path.at(-1);
+      if (parent === undefined) return current.result;
+      parent.add(current.result);
+      if (current.work >= MIN_REMEMBERED_WORK) remembered.add(current.object, current.result);
+      else parent.work += current.work;
     }
-    return mix(hash, items.length);
   }
+}
 
-  #hashCollection(collection: Collection, budget: number, depth: number): number {
-    const map = isInstance(collection, Map) ? collection : null;
-    const count = maxItems(budget);
-    const keys = collection.size <= count
-      ? [...collection.keys()]
-      : this.#pick(collection, count, () => [...collection.keys()], (key) => this.#hashShallow(key), () => true);
-    let sharers = 0;
-    for (const key of keys) sharers += Number(needsBudget(key)) + Number(needsBudget(map?.get(key)));
-    let sum = 0;
-    for (const key of keys) {
-      sum = sum +
-          mix(
-            this.hash(key, this.#share(budget, sharers), depth),
-            this.hash(map?.get(key), this.#share(budget, sharers), depth),
-          ) | 0;
+/** Each round hashes every object with the last hashes of its members. Equal hashes count once, so sharing has no effect. */
+function* hashGraph(root: object, onForeign: OnForeign | undefined): Generator<void, number> {
+  const objects = [root];
+  const positions = new ObjectMap<number>();
+  let hashes: readonly number[] = [];
+  let work = 0;
+  for (let round = 0; round < GRAPH_ROUNDS; round++) {
+    const next: number[] = [];
+    for (const object of objects) { // the first round also finds the objects
+      const partial = new PartialHash(object, onForeign);
+      do {
+        work -= partial.work;
+        const member = partial.nextObject(onForeign);
+        work += partial.work;
+        if (member !== null) {
+          const position = positions.get(member);
+          if (position === undefined) positions.add(member, objects.push(member) - 1);
+          partial.add(hashes[position ?? -1] ?? 0);
+        }
+        if (work >= WORK_PER_STEP) {
+          work = 0;
+          yield;
+        }
+      } while (!partial.isDone);
+      next.push(partial.result);
     }
-    return mix(mix(map === null ? TAG.set : TAG.map, collection.size), sum);
+    hashes = next;
   }
+  const distinct = Int32Array.from(hashes).sort().filter((hash, i, all) => hash !== all[i - 1]);
+  return distinct.reduce(mix, mix(TAG.graph, hashes[0]));
+}
 
-  /** Ranks a key of a collection by its primitive fields. Ranking by nested values could take exponential time. */
-  #hashShallow(key: unknown): number {
-    if (typeof key !== "object" || key === null || isBinary(key) || isInstance(key, Date)) return this.hash(key, 1, 0);
-    let sum = 0;
-    for (const field of Object.values(key)) if (field !== undefined) sum = sum + this.hash(field, 0, 0) | 0;
-    return sum;
-  }
-
-  #hashString(text: string, budget: number): number {
-    const maxChars = Math.max(SHORT_STRING, budget * CHARS_PER_VALUE);
-    if (text.length <= maxChars) return hashChars(text, 0, 1);
-    const stride = Math.ceil(text.length / maxChars);
-    return hashChars(text, this.#seed % stride, stride);
-  }
-
-  #hashArray(items: readonly unknown[], budget: number, depth: number): number {
-    const stride = Math.max(1, Math.ceil(items.length / maxItems(budget)));
-    const first = this.#seed % stride;
-    let sharers = 0;
-    for (let i = first; i < items.length; i += stride) if (needsBudget(items[i])) sharers++;
-    let hash = mix(TAG.array, items.length);
-    for (let i = first; i < items.length; i += stride) {
-      hash = mix(hash, this.hash(items[i], this.#share(budget, sharers), depth));
-    }
+/** Floats are hashed as numbers, because the bits of a NaN depend on the processor. */
+function hashBinary(binary: ArrayBuffer | ArrayBufferView): number {
+  // The tag of a `Buffer` is that of a `Uint8Array`, which a browser restores in its place.
+  let hash = mix(mix(TAG.bytes, hashChars(Object.prototype.toString.call(binary))), binary.byteLength);
+  if (isInstance(binary, Float32Array) || isInstance(binary, Float64Array)) {
+    for (let i = 0; i < binary.length; i++) hash = mix(hash, hashNumber(binary[i]));
     return hash;
   }
-
-  #hashObject(fields: Fields, budget: number, depth: number): number {
-    const all = this.#keysOf(fields);
-    const count = maxItems(budget);
-    const keys = all.length <= count
-      ? all
-      : this.#pick(fields, count, () => all, (key) => hashChars(key, 0, 1), (key) => fields[key] !== undefined);
-    let sharers = 1;
-    if (budget < Infinity) sharers = keys.reduce((count, key) => count + Number(needsBudget(fields[key])), 0);
-    let sum = 0; // A sum does not depend on the order of the keys.
-    for (const key of keys) {
-      const field = fields[key];
-      if (field !== undefined) {
-        sum = sum + mix(hashChars(key, 0, 1), this.hash(field, this.#share(budget, sharers), depth)) | 0;
-      }
-    }
-    return mix(TAG.object, sum);
-  }
-
-  /**
-   * The `count` defined members whose keys have the lowest ranks, and any that tie with the last. Counting the defined
-   * fields of a large object would take as long as the rest of the sample, so the result does not depend on their number.
-   */
-  #pick<Key>(
-    collection: object,
-    count: number,
-    listKeys: () => readonly Key[],
-    hashOf: (key: Key) => number,
-    isDefined: (key: Key) => boolean,
-  ): readonly Key[] {
-    const known = this.#picks.get(collection) ?? new Map<number, readonly unknown[]>();
-    if (known.has(count)) return known.get(count) as readonly Key[];
-    const keys = listKeys();
-    // Ranks are uniform, so the first limit admits about twice as many keys as needed.
-    for (let limit = 2 ** 32 * 2 * count / keys.length;; limit *= 2) {
-      const admitted: { readonly key: Key; readonly rank: number }[] = [];
-      for (const key of keys) {
-        const rank = mix(this.#seed, hashOf(key)) >>> 0;
-        if (rank < limit && isDefined(key)) admitted.push({ key, rank });
-      }
-      if (admitted.length < count && limit < 2 ** 32) continue;
-      const maxRank = admitted.sort((a, b) => a.rank - b.rank).at(count - 1)?.rank ?? Infinity;
-      const picked = admitted.filter(({ rank }) => rank <= maxRank).map(({ key }) => key);
-      if (keys.length >= MIN_CACHED_KEYS) this.#picks.set(collection, known.set(count, picked));
-      return picked;
-    }
-  }
-
-  #keysOf(fields: Fields): readonly string[] {
-    const keys = this.#keys.get(fields) ?? Object.keys(fields);
-    if (keys.length >= MIN_CACHED_KEYS) this.#keys.set(fields, keys);
-    return keys;
-  }
-}
-
-/** How many items of a collection `budget` pays for. It is at least 1. */
-function maxItems(budget: number): number {
-  return Math.floor(Math.max(Math.min(budget, VALUES_PER_ITEM), budget / VALUES_PER_ITEM));
-}
-
-function isLikeCollection(value: object): value is ReadonlyMap<unknown, unknown> {
-  return COLLECTION_METHODS.every((name) => typeof Reflect.get(value, name) === "function") &&
-    Number.isSafeInteger(Reflect.get(value, "size"));
-}
-
-function isBinary(value: object): value is ArrayBuffer | ArrayBufferView {
-  return ArrayBuffer.isView(value) || isInstance(value, ArrayBuffer);
-}
-
-function needsBudget(value: unknown): boolean {
-  return (typeof value === "object" && value !== null) || isLongString(value);
-}
-
-function isLongString(value: unknown): value is string {
-  return typeof value === "string" && value.length > SHORT_STRING;
-}
-
-/** Also true for an object of another realm. */
-function isPlain(value: object): value is Fields {
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-
-function checkDepth(depth: number): void {
-  if (depth >= MAX_DEPTH) throw new RangeError("The state is too deep to hash.");
-}
-
-function hashNumber(value: number): number {
-  if (Number.isNaN(value)) return TAG.number; // Its bits depend on the processor.
-  FLOAT.setFloat64(0, value + 0); // The addition turns -0 into 0.
-  return mix(mix(TAG.number, FLOAT.getInt32(0)), FLOAT.getInt32(4));
-}
-
-/** FNV-1a over every `stride`th UTF-16 code unit, and the length. */
-function hashChars(text: string, first: number, stride: number): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let i = first; i < text.length; i += stride) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return mix(hash, text.length + TAG.string);
-}
-
-/** Adds a word to a hash, and spreads it over all bits with the finalizer of MurmurHash3. */
-function mix(hash: number, word: number): number {
-  let mixed = Math.imul(hash, 0x9e3779b1) + word | 0;
-  mixed = Math.imul(mixed ^ mixed >>> 16, 0x85ebca6b);
-  mixed = Math.imul(mixed ^ mixed >>> 13, 0xc2b2ae35);
-  return mixed ^ mixed >>> 16;
+  const view = ArrayBuffer.isView(binary) ? binary : new DataView(binary);
+  return mix(hash, checksum(new Uint8Array(view.buffer, view.byteOffset, view.byteLength)));
 }

@@ -1,16 +1,18 @@
-// Computes the hash of a mark for a state that raftfold holds. `state_hash.ts` has the hash functions of values.
+// Computes the hash of a mark for a state that raftfold holds. `state_hash.ts` has the hash function of values.
 import type { MarkKind } from "../../../core/marks/mark.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import { checksum } from "../../wire/checksum.ts";
 import { logCodec, orThrow } from "../machine_codecs.ts";
 import type { HostMachine } from "../machine_types.ts";
 import type { Replica } from "../replica.ts";
-import { hashState, hashValue } from "./state_hash.ts";
+import { formerHash } from "./former_hash.ts";
+import { hashInSteps, mayHideData } from "./state_hash.ts";
 
 type StateCodec = HostMachine<unknown, unknown, unknown>["stateCodec"];
 
 /**
- * Returns null for a state that cannot be hashed in this way. It captures the state in its first step, and yields between
- * the steps that may take long, so that a caller can let other work run.
+ * Returns null for a state that cannot be hashed in this way, as after a release has added or removed the codec. With a codec,
+ * the first step captures the state. Without one, the state must not change until the last step.
  */
 export function* hashReplica(
   replica: Replica,
@@ -18,38 +20,35 @@ export function* hashReplica(
   kind: MarkKind,
   index: number,
 ): Generator<void, string | null> {
-  switch (kind) {
-    case "part":
-    case "full":
-      return hashValue(replica.state, kind === "part" ? "sample" : "whole", index);
-    case "sample":
-    case "whole":
-      return hashState(replica.state, kind, index);
-    case "decoded":
-      return yield* hashEncoded(replica, stateCodec, index);
-    case "digest":
-    case "digested":
-      return null;
+  if (stateCodec !== undefined) {
+    return kind === "encoded" || kind === "decoded" ? yield* hashEncoded(replica, stateCodec, kind) : null;
   }
-}
-
-/** Like `hashReplica`, without pauses. */
-export function hashAtOnce(...of: Parameters<typeof hashReplica>): string | null {
-  const hashing = hashReplica(...of);
-  let step = hashing.next();
-  while (!step.done) step = hashing.next();
-  return step.value;
+  if (kind === "value") return yield* hashInSteps(replica.state);
+  if (kind !== "part" && kind !== "full") return null;
+  return formerHash(replica.state, kind === "part" ? "sample" : "whole", index);
 }
 
 /** The decoded value lacks the caches that the codec leaves out, and that may differ between nodes. */
-function* hashEncoded(replica: Replica, stateCodec: StateCodec, index: number): Generator<void, string | null> {
+function* hashEncoded(
+  replica: Replica,
+  stateCodec: StateCodec,
+  kind: "encoded" | "decoded",
+): Generator<void, string | null> {
+  const codec = logCodec<unknown>("stateCodec", stateCodec);
   try {
     const bytes = replica.save();
+    const ofBytes = checksum(bytes).toString(16);
     // `decode` may load the bytes into the running database. After a pause, that would undo the commands applied meanwhile.
-    const decoded = orThrow("The state", logCodec("stateCodec", stateCodec).decode(bytes));
+    const decoded = orThrow("The state", codec.decode(bytes));
     yield;
-    const hashOfValue = hashValue(decoded, "whole", index);
-    return hashOfValue === null ? null : `${checksum(bytes).toString(16)}:${hashOfValue}`;
+    let hidesData = false;
+    const ofValue = kind === "decoded"
+      ? formerHash(decoded, "whole", 0)
+      : yield* hashInSteps(decoded, (foreign) => hidesData ||= mayHideData(foreign));
+    if (ofValue === null) return null;
+    // One equal part suffices, so a part that is blind to some data would hide every difference in it. But the bytes alone
+    // can decide only if equal states give equal bytes, which an encryption with a nonce does not.
+    return hidesData && equalBytes(codec.encode(decoded), bytes) ? ofBytes : `${ofBytes}:${ofValue}`;
   } catch {
     return null; // The next snapshot, or its next load, reports the codec's failure.
   }

@@ -1,6 +1,6 @@
 // The JSON form of marks, in a node's storage and in its reports to peers. See docs/maintainers/layouts.md.
 //
-// A mark is an array `[index, term, kind, hash, appVersion, skipped, replies]`, without the last fields if they are empty.
+// A mark is an array `[index, term, kind, hash, appVersion, skipped]`, without the last field if it is empty.
 // A storage rewrites the marks often, so the form is short.
 import * as t from "io-ts";
 import { O } from "../../../core/fp_ts.ts";
@@ -13,19 +13,27 @@ const NATURAL = t.refinement(t.number, (value) => Number.isSafeInteger(value) &&
 const MARK = t.type({
   index: NATURAL,
   term: NATURAL,
-  kind: t.keyof({ part: null, full: null, decoded: null, digested: null, sample: null, whole: null, digest: null }),
+  kind: t.keyof({
+    value: null,
+    encoded: null,
+    valueDigested: null,
+    digested: null,
+    part: null,
+    full: null,
+    decoded: null,
+  }),
   hash: t.string,
   appVersion: NATURAL,
   skipped: t.readonlyArray(NATURAL),
-  replies: t.string,
 });
 
 const OUTVOTED = t.type({ outvoted: t.unknown, majority: t.readonlyArray(NATURAL) });
 const SPLIT = t.type({ split: NATURAL });
 const OBEYED = t.type({ obeyed: t.string });
+const TRAIL = t.type({ replies: t.string });
 const REPORT = t.type({ marks: t.UnknownArray, choice: t.string });
 
-/** An array of the marks, the oldest first, and of objects for the other fields, which 0.15.0 skips. */
+/** An array of the marks, the oldest first, and of objects for the other fields. */
 export function encodeGuard({ marks, obeyed, verdict }: StoredGuard): readonly unknown[] {
   return [
     ...marks.map(encodeMark),
@@ -44,9 +52,14 @@ export function decodeGuard(stored: unknown): StoredGuard {
   };
 }
 
-/** Peers compare neither replies nor skipped entries. */
+/** A host stores its trail in the same array. Returns "" if there is none. */
+export function trailIn(stored: unknown): string {
+  return Array.isArray(stored) ? stored.find(TRAIL.is)?.replies ?? "" : "";
+}
+
+/** Peers do not compare skipped entries. */
 export function encodeReport({ choice, marks }: GuardReport): unknown {
-  return { marks: marks.map((mark) => encodeMark({ ...mark, skipped: [], replies: "" })), choice };
+  return { marks: marks.map((mark) => encodeMark({ ...mark, skipped: [] })), choice };
 }
 
 /** Returns null if the report is malformed. */
@@ -54,16 +67,15 @@ export function decodeReport(json: unknown): GuardReport | null {
   return REPORT.is(json) ? { marks: decodeMarks(json.marks), choice: json.choice } : null;
 }
 
-function encodeMark({ appVersion, hash, index, kind, replies, skipped, term }: Mark): readonly unknown[] {
-  const optional = replies !== "" ? [skipped, replies] : skipped.length > 0 ? [skipped] : [];
-  return [index, term, kind, hash, appVersion, ...optional];
+function encodeMark({ appVersion, hash, index, kind, skipped, term }: Mark): readonly unknown[] {
+  return [index, term, kind, hash, appVersion, ...skipped.length > 0 ? [skipped] : []];
 }
 
 function decodeMarks(items: readonly unknown[]): readonly Mark[] {
   return items.filter(Array.isArray)
     .slice(-MAX_MARKS - 1)
-    .map(([index, term, kind, hash, appVersion, skipped = [], replies = ""]) => (
-      { index, term, kind, hash, appVersion, skipped, replies }
+    .map(([index, term, kind, hash, appVersion, skipped = []]) => (
+      { index, term, kind, hash, appVersion, skipped }
     ))
     .filter(MARK.is);
 }

@@ -39,7 +39,7 @@ export class TrialRun {
 
   /** Only a hash of the result is kept, so that the two results are not in memory together. */
   ended(state: unknown): void {
-    this.#hash = hashValue(state, "whole", 0);
+    this.#hash = hashValue(state);
   }
 
   /** Throws if the other run has ended with another state. */

@@ -29,6 +29,7 @@ import type { Connections } from "./leadership/connections.ts";
 import type { CloseConnection, NodeContext } from "./state/engine.ts";
 import type { DiskWatch } from "./replica/disk_space.ts";
 import { type Integrity, isRepairSnapshot } from "./replica/integrity.ts";
+import { receiveNote } from "./replica/reply_check.ts";
 import type { JobRecord } from "./leadership/job_record.ts";
 import type { LeaderWork } from "./leadership/leader_work.ts";
 import type { Leadership } from "./leadership/leadership.ts";
@@ -118,10 +119,12 @@ export class Inbound implements WatchingHandler {
   }
 
   /** Passes messages to the reducer. A message that no correct peer sends closes the connection. */
-  receive(from: NodeId, messages: readonly PeerMessage[], violation: CloseConnection): void {
-    const { cluster, connections, engine, network: { rounds }, probes } = this.#parts;
+  receive(from: NodeId, received: readonly PeerMessage[], violation: CloseConnection): void {
+    const { cluster, connections, engine, integrity: { replies }, network: { rounds }, probes } = this.#parts;
     connections.heard(from);
     const refusal = cluster.received(from);
+    const messages = received.filter((one) => one.type !== "ForwardedReadIndex" || !receiveNote(replies, from, one));
+    if (messages.length === 0 && refusal === null) return;
     const wrong = messages.findIndex(isProtocolViolation);
     for (const message of messages) {
       if (message.type === "HeartbeatResponse") rounds.answered(message);

@@ -80,6 +80,7 @@ import { ClusterClock, ExpiryBarrier, Stamping } from "./requests/time.ts";
 import { WriteQueue } from "./requests/write_queue.ts";
 import { EarlyCommands } from "./requests/early_commands.ts";
 import { type ManagedMachine, managedOf } from "../../machine/managed.ts";
+import { ReplyTrail } from "../../machine/marks/reply_trail.ts";
 import { Writes } from "./requests/writes.ts";
 import { bindContext } from "../../base/async_context.ts";
 
@@ -239,12 +240,24 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
     const offers = new SnapshotOffers({ ...context, applier, cluster, disk, machine, probes });
     const onOutrun = (): void => void this.leadership.notify({ type: "SnapshotOutrun" });
+    const trail = new ReplyTrail(applied);
+    const onCapture = (index: number): void => trail.anchor(index, this.snapshots.storedIndex);
     const snapshots = this.snapshots = new MachineSnapshots(
-      { ...context, applier, disk, machine, network, offers, onOutrun },
+      { ...context, applier, disk, machine, network, offers, onCapture, onOutrun },
       node.snapshot,
     );
     this.deletedFiles = new DeletedFiles({ ...context, machine, snapshots });
-    const marks = this.#marks = startMarks({ ...context, applier, cluster, disk, machine, network, snapshots });
+    const marks = this.#marks = startMarks({
+      ...context,
+      applier,
+      cluster,
+      disk,
+      machine,
+      network,
+      snapshots,
+      trail,
+      onChange: () => this.integrity.replies?.review(),
+    });
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
     const integrity = this.integrity = new Integrity({
       ...context,
@@ -254,6 +267,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       marks,
       network,
       snapshots,
+      trail,
+      heldReplies: () => this.writes.heldReplies,
       protocols: () => Object.keys(this.clients.about(identity.id).clients ?? {}),
     });
 
@@ -550,6 +565,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   send(message: PeerMessage): void {
     if (this.cluster.isRefused(message.to)) return;
+    this.integrity.replies?.sendNoteBefore(message);
     if (message.type === "HeartbeatResponse") return this.network.send(this.#promises.guard(message));
     this.network.send(message);
   }
@@ -607,7 +623,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   batchApplied(batch: ApplyBatch<Command, Reply>): void {
     this.history.applied(batch);
-    this.integrity.check.batchApplied(batch);
+    this.integrity.replies?.batchApplied(batch);
   }
 
   applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
@@ -619,6 +635,11 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.confirmation.applied(index);
     this.history.appliedUpTo(index);
     this.compaction.appliedMore(bytes);
+    this.integrity.replies?.appliedUpTo(index);
+  }
+
+  paused(): void {
+    this.#marks?.storeTrail();
   }
 
   switched(index: number, change: MachineSwitch): void {

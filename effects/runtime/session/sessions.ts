@@ -5,11 +5,7 @@
 // time (`log_time.ts`), only the entry and session counts apply.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import type { TimeSlice } from "../../base/clock/clock.ts";
 import { isInstance } from "../../base/realm.ts";
-import { comparableReply } from "../../machine/marks/comparable_reply.ts";
-import { isTagged } from "../../machine/values/format.ts";
-import { checksum } from "../../wire/checksum.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Slab } from "../../wire/slab.ts";
 import { Writer } from "../../wire/writer.ts";
@@ -183,30 +179,6 @@ export class Sessions {
     if (this.#time.now === 0 || this.#sessions.size <= this.limits.sessions) return null;
     for (const { time } of this.#sessions.values()) return this.#time.due(time);
     return null;
-  }
-
-  /**
-   * A hash of the replies that retries would get at the time of the call, or "" if the table is empty. It is stored in marks.
-   * A tagged reply must be decoded, so those are hashed in slices of time.
-   */
-  async hashReplies(slice: Pick<TimeSlice, "isOver" | "pause">): Promise<string> {
-    if (this.#sessions.size === 0) return "";
-    let sum = 0;
-    const add = (reply: Bytes, position: number): void => {
-      sum = sum + Math.imul(checksum(reply) + 1, 2 * position + 1) >>> 0;
-    };
-    const tagged: (readonly [reply: Bytes, position: number])[] = [];
-    for (const { replies, used } of this.#sessions.values()) {
-      for (const { reply, sequence } of replies.values()) {
-        if (isTagged(reply)) tagged.push([reply, used + sequence]);
-        else add(reply, used + sequence);
-      }
-    }
-    for (const [reply, position] of tagged) {
-      add(comparableReply(reply), position);
-      if (slice.isOver) await slice.pause();
-    }
-    return sum.toString(16);
   }
 
   /** Makes retries fail instead of getting a cached reply. Their commands stay deduplicated. */

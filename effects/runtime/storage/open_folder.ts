@@ -49,6 +49,7 @@ import {
   StorageFailure,
 } from "./storage.ts";
 import { DELETE_UNINSTALLED } from "./uninstalled_snapshots.ts";
+import { readTrail, TrailFile } from "./trail_file.ts";
 
 interface StorageSettings {
   /** The maximum size of a log segment. */
@@ -227,7 +228,9 @@ function assemble(folder: Folder, { segmentBytes, recordBytes, pause }: StorageS
   const segments = new Segments(folder, health, segmentBytes, { closed, current });
   const log = new LogWriter(segments, recordBytes, LogMetadata.of(state, opened.log), new SyncMarkWriter(folder));
   const snapshots = new StoredSnapshots({ folder, health, pause }, complete, O.isSome(newest) ? newest.value : ORIGIN);
-  return new OpenFileStorage(foundIn(opened), { folder, health, log, segments, snapshots, unlock });
+  const trail = readTrail(folder, log.owner);
+  const found = { ...foundIn(opened), ...trail !== undefined && { trail } };
+  return new OpenFileStorage(found, { folder, health, log, segments, snapshots, trail: new TrailFile(folder), unlock });
 }
 
 function foundIn({ state, log, snapshots, notices, corruption, former, wasClosed }: Opened): Found {
@@ -251,6 +254,7 @@ interface StorageParts {
   readonly log: LogWriter;
   readonly segments: Segments;
   readonly snapshots: StoredSnapshots;
+  readonly trail: TrailFile;
   /** Releases the directory lock. */
   unlock(): void;
 }
@@ -259,6 +263,8 @@ class OpenFileStorage implements OpenStorage {
   readonly #parts: StorageParts;
   #syncing: Promise<void> | null = null;
   #identified: boolean;
+  /** The fingerprint of the identity, which is too slow to compute for each batch. */
+  #owner: number | undefined;
   #closed = false;
 
   constructor(public found: Found, parts: StorageParts) {
@@ -303,6 +309,12 @@ class OpenFileStorage implements OpenStorage {
 
   rememberPeer(peer: NodeId, incarnation: Option<Incarnation>): void {
     this.#attempt(() => this.#parts.log.peer(peer, incarnation));
+  }
+
+  writeTrail(text: string): void {
+    const { health, log, trail } = this.#parts;
+    this.#owner ??= log.owner;
+    if (health.isHealthy && !this.#closed) trail.write(text, this.#owner);
   }
 
   compact(to: EntryId): void {
@@ -376,12 +388,13 @@ class OpenFileStorage implements OpenStorage {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    const { health, log, snapshots, unlock } = this.#parts;
+    const { health, log, snapshots, trail, unlock } = this.#parts;
     await this.#settled();
     await snapshots.close();
     if (health.isHealthy) await log.finish().catch(() => {});
     health.fail(misuse("Cannot use the storage: it is closed."));
     await log.close();
+    trail.close();
     unlock();
   }
 

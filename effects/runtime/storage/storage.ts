@@ -38,6 +38,8 @@ export interface Found {
   readonly snapshot: Option<Snapshot>;
   /** The last known incarnation of every peer. */
   readonly peers: ReadonlyMap<NodeId, Incarnation>;
+  /** The last text of `writeTrail` that has survived. */
+  readonly trail?: string;
   /** Whether the storage was closed cleanly last time. Undefined if it is new or does not track this. */
   readonly wasClosed?: boolean;
   /**
@@ -113,6 +115,11 @@ export interface OpenStorage {
   sync(): Promise<void>;
   /** Records a peer's incarnation, or forgets it if none is given. Durable after the next `sync`. */
   rememberPeer(peer: NodeId, incarnation: Option<Incarnation>): void;
+  /**
+   * Replaces a short line with the hashes of recent replies. It should survive a kill of the process, but needs no sync.
+   * Without this method, a node cannot check the commands that it applied between its last mark and a kill.
+   */
+  writeTrail?(text: string): void;
   /** Discards the log up to and including `to`. Fully compacted segments are deleted once the compaction is durable. */
   compact(to: EntryId): void;
   /** Starts writing a local snapshot. Several may be in progress. `snapshot.data` is ignored. */

@@ -14,6 +14,7 @@ import {
   SPLIT_PERIODS,
   startGuard,
   storedOf,
+  WITNESS_PERIODS,
 } from "../../../core/marks/guard.ts";
 import type { Mark } from "../../../core/marks/mark.ts";
 import { decodeGuard, encodeGuard } from "../../../effects/machine/marks/stored_marks.ts";
@@ -50,7 +51,7 @@ const CLUSTERS = [1, 2, 3, 4, 5].flatMap((size) => {
 type Cluster = typeof CLUSTERS[number];
 
 const compare = ({ members, voters }: Omit<Cluster, "states">, now = 0): GuardEvent => (
-  { type: "Compare", members, voters, now, periodMs: 1 }
+  { type: "Compare", members, voters, now, periodMs: 1, waitMs: 0.1, isHashing: false }
 );
 const marked = (index: number, hash: string): GuardEvent => ({ type: "Marked", mark: mark(index, { hash }) });
 const heard = (peer: Guard): GuardEvent => ({ type: "Heard", from: peer.id, report: reportOf(peer) });
@@ -198,19 +199,66 @@ landingTest("the printed choice gives every node the chosen state, in whichever 
 const storing = (...marks: readonly Mark[]) => ({ ...NOTHING_STORED, marks });
 
 Deno.test("a replay that misses a mark stops the node, and stores nothing", () => {
-  const start = startGuard(storing(mark(3, { kind: "full" }), mark(5)), START);
-  const outcomes = [["h3"], ["x"], ["h3", "x"], ["h3", "h5"], [null, null]].map((hashes) =>
-    outcome(after(start, ...hashes.map((hash) => checked(hash))))
-  );
-  assertEquals(outcomes, ["Checking", "Refused Stop", "Refused Stop", "Serving", "Serving"]);
-  assertEquals(reportOf(after(start, checked("h3"))[0]).marks, []);
+  const start = startGuard(storing(mark(3), mark(5)), START);
+  const outcomes = ["h3", "h5", null].map((hash) => outcome(after(start, checked(hash))));
+  assertEquals([outcome(start), ...outcomes], ["Checking", "Refused Stop", "Serving", "Serving"]);
+  assertEquals([start, after(start, checked(null))].map(([guard]) => reportOf(guard).marks), [[], []]);
 });
 
-Deno.test("a hash of which one part has changed is stored anew, and other replies are forgotten", () => {
-  const start = startGuard(storing(mark(5, { hash: "a:b", replies: "r" })), START);
-  const renewed = after(start, checked("a:c", "r"));
+Deno.test("a hash of which one part has changed is stored anew", () => {
+  const renewed = after(startGuard(storing(mark(5, { hash: "a:b" })), START), checked("a:c"));
   assertEquals([outcome(renewed), storedOf(renewed[0]).marks[0].hash], ["Serving Store", "a:c"]);
-  assertEquals(outcome(after(start, checked("a:b", "other"))), "Serving ForgetReplies");
+});
+
+/** A node that was killed after its mark at entry 3, and has replayed entry 4. */
+function killed(id: number, state: string, hasOtherReplies: boolean, choice?: Choice): GuardStep {
+  const start = startGuard(storing(mark(3)), { ...START, id, lastReplied: 4, choice: O.fromNullable(choice) });
+  return after(
+    start,
+    checked("h3"),
+    { type: "Replayed", hasOtherReplies },
+    ...state === SILENT ? [] : [marked(4, state)],
+  );
+}
+
+landingTest("whichever peers a killed node hears, the voters that kept running decide, or else its replies", () => {
+  const seen = new Set<string>();
+  for (const { states, ...cluster } of CLUSTERS.filter(({ members }) => members.length <= 4)) {
+    for (const victims of subsets(cluster.members)) {
+      for (const hasOtherReplies of [false, true]) {
+        const guards = cluster.members.map((id) =>
+          victims.includes(id) ? killed(id, states[id - 1], hasOtherReplies)[0] : running(id, states[id - 1])
+        );
+        for (const guard of guards.filter(({ id }) => victims.includes(id))) {
+          const own = states[guard.id - 1];
+          const testimony = cluster.voters.filter((id) => !victims.includes(id)).map((id) => states[id - 1])
+            .filter((state) => state !== SILENT && own !== SILENT);
+          const isAcquitted = testimony.length > 0 ? testimony.includes(own) : !hasOtherReplies;
+          const expected = isAcquitted ? "Serving Store" : testimony.length > 0 ? "Refused Store Stop" : "Refused Stop";
+          // Nothing is stored or reported before the decision, and that never takes longer than the wait for a witness.
+          assertEquals([storedOf(guard).marks, reportOf(guard).marks], [[mark(3)], []]);
+          const early = after([guard, []], ...guards.filter((peer) => peer !== guard).map(heard), compare(cluster));
+          const isOpen = outcome(early) === "Unverified";
+          const found = outcome(isOpen ? after(early, compare(cluster, WITNESS_PERIODS)) : early);
+          if (found !== expected) assertEquals(found, expected, `node ${guard.id} of ${states}, killed ${victims}`);
+          assert(!isOpen || !testimony.includes(own), "a witness with the same state ends the wait at once");
+          seen.add(found);
+        }
+      }
+    }
+  }
+  assertEquals(seen.size, 3);
+});
+
+Deno.test("a killed node waits briefly if its replies are the same, and not at all as the only voter", () => {
+  const three = { members: [1, 2, 3], voters: [1, 2, 3] };
+  const waited = (hasOtherReplies: boolean) =>
+    after(killed(1, "a", hasOtherReplies), compare(three), compare(three, 0.1));
+  const alone = after(killed(1, "a", true), compare({ members: [1, 2], voters: [1] }));
+  assertEquals([waited(false), waited(true), alone].map(outcome), ["Serving Store", "Unverified", "Refused Stop"]);
+  assert(alone[0].standing.type === "Refused", "it is refused");
+  const choice = { node: 1, code: codeFor(alone[0], alone[0].standing.refusal) };
+  assertEquals(outcome(killed(1, SILENT, true, choice)), "Serving TakeSnapshot Store");
 });
 
 Deno.test("a choice passes one error of one node in one cluster", () => {
@@ -238,13 +286,12 @@ Deno.test("a choice passes one error of one node in one cluster", () => {
 
 Deno.test("marks of another kind or entry, and digests of another appVersion, are no evidence", () => {
   const judge = (own: Partial<Mark>, theirs: Partial<Mark>) => {
-    const kinds = { ...START.kinds, running: own.kind ?? "part" };
     const report = { marks: [mark(4, { ...own, hash: "b", ...theirs })], choice: "" };
     const reports = [2, 3].map((from): GuardEvent => ({ type: "Heard", from, report }));
-    const start = after(startGuard(NOTHING_STORED, { ...START, kinds }), { type: "Marked", mark: mark(4, own) });
+    const start = after(startGuard(NOTHING_STORED, START), { type: "Marked", mark: mark(4, own) });
     return after(start, ...reports, compare({ members: [1, 2, 3], voters: [1, 2, 3] }))[0].standing.type;
   };
-  for (const theirs of [{ kind: "sample" }, { term: 2 }, { index: 5 }] as const) {
+  for (const theirs of [{ kind: "part" }, { term: 2 }, { index: 5 }] as const) {
     assertEquals(judge({}, theirs), "Serving");
   }
   assertEquals(judge({ kind: "digested" }, { appVersion: 1 }), "Serving");

@@ -3,10 +3,10 @@ import { NO_BYTES, ORIGIN } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { Log } from "../../../core/log.ts";
 import { type Guard, type GuardEvent, type GuardStart, type GuardStep, stepGuard } from "../../../core/marks/guard.ts";
-import { type Mark, markKinds } from "../../../core/marks/mark.ts";
+import type { Mark } from "../../../core/marks/mark.ts";
 
 export function mark(index: number, rest: Partial<Mark> = {}): Mark {
-  return { index, term: 1, kind: "part", hash: `h${index}`, appVersion: 0, skipped: [], replies: "", ...rest };
+  return { index, term: 1, kind: "value", hash: `h${index}`, appVersion: 0, skipped: [], ...rest };
 }
 
 /** A node with a snapshot at index 2 and six entries, of which five are committed. */
@@ -17,7 +17,7 @@ export const START: GuardStart = {
   log: Log.of(ORIGIN, [1, 2, 3, 4, 5, 6].map((index) => ({ index, term: 1, type: "normal", data: NO_BYTES, size: 0 }))),
   applied: 2,
   commit: 5,
-  kinds: markKinds({ state: "plain", hasDigest: false })!,
+  lastReplied: 0,
   skipEntries: [],
 };
 
@@ -29,8 +29,8 @@ export function after([guard, actions]: GuardStep, ...events: readonly GuardEven
   }, [guard, actions]);
 }
 
-export function checked(hash: string | null, replies = ""): GuardEvent {
-  return { type: "Checked", hash: O.fromNullable(hash), replies };
+export function checked(hash: string | null): GuardEvent {
+  return { type: "Checked", hash: O.fromNullable(hash) };
 }
 
 /** The standing, followed by the actions. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { isSameState, type Mark, markKinds, marksToCheck, marksToStore, withMark } from "../../../core/marks/mark.ts";
+import { isSameState, type Mark, markKindOf, marksToStore, markToCheck, withMarks } from "../../../core/marks/mark.ts";
 import { differenceAmong } from "../../../core/marks/peers.ts";
 import { afterHashing, initialSchedule, isMarkDue, type Occasion } from "../../../core/marks/schedule.ts";
 import { mark, START } from "./guards.ts";
@@ -8,33 +8,29 @@ const indexesOf = (marks: readonly Mark[]): readonly number[] => marks.map(({ in
 
 Deno.test("a digest decides the kind of the marks, and a hidden state without one has none", () => {
   const kinds = (hasDigest: boolean) =>
-    (["plain", "encoded", "hidden"] as const).map((state) => markKinds({ state, hasDigest })?.running);
-  assertEquals([kinds(false), kinds(true)], [["part", "decoded", undefined], ["digested", "digested", "digested"]]);
+    (["plain", "encoded", "hidden"] as const).map((state) => markKindOf({ state, hasDigest }));
+  assertEquals([kinds(false), kinds(true)], [["value", "encoded", null], ["valueDigested", "digested", "digested"]]);
 });
 
 Deno.test("one equal part of a hash suffices, but only in the same position", () => {
   assertEquals(["a:b", "a:x", "x:b", "b:a"].map((hash) => isSameState("a:b", hash)), [true, true, true, false]);
 });
 
-Deno.test("the last marks are kept, and the last one of the whole state", () => {
-  const many = Array.from({ length: 20 }, (_, i) => mark(i + 1, { kind: i < 2 ? "full" : "part" }));
-  const kept = many.reduce(withMark, []);
-  assertEquals([kept, indexesOf(marksToStore(kept))], [[many[1], ...many.slice(4)], [2, 18, 19, 20]]);
+Deno.test("the last marks are kept", () => {
+  const many = Array.from({ length: 20 }, (_, i) => mark(i + 1));
+  const kept = withMarks(many.slice(0, 10), many.slice(10));
+  assertEquals([kept, indexesOf(marksToStore(kept))], [many.slice(4), [18, 19, 20]]);
 });
 
-Deno.test("a start checks the latest mark that it can, and the latest complete one", () => {
-  const useless = [mark(1), mark(5, { kind: "digest" }), mark(5, { term: 2 }), mark(6), mark(7)];
-  const check = (...marks: readonly Mark[]) => indexesOf(marksToCheck([...useless, ...marks], START));
-  assertEquals([check(), check(mark(2)), check(mark(4), mark(3))], [[], [2], [4]]);
-  assertEquals([check(mark(3, { kind: "whole" }), mark(4), mark(5)), check(mark(3), mark(4, { kind: "full" }))], [[
-    3,
-    5,
-  ], [4]]);
+Deno.test("a start checks the latest mark that it can", () => {
+  const useless = [mark(1), mark(5, { term: 2 }), mark(6), mark(7)];
+  const check = (...marks: readonly Mark[]) => markToCheck([...useless, ...marks], START)?.index;
+  assertEquals([check(), check(mark(2)), check(mark(4), mark(3))], [undefined, 2, 4]);
 });
 
 Deno.test("a mark after a newly skipped entry is not checked", () => {
-  const check = (...marks: readonly Mark[]) => indexesOf(marksToCheck(marks, { ...START, skipEntries: [1, 4] }));
-  assertEquals([check(mark(3), mark(4)), check(mark(3), mark(5, { skipped: [4] }))], [[3], [5]]);
+  const check = (...marks: readonly Mark[]) => markToCheck(marks, { ...START, skipEntries: [1, 4] })?.index;
+  assertEquals([check(mark(3), mark(4)), check(mark(3), mark(5, { skipped: [4] }))], [3, 5]);
 });
 
 Deno.test("a mark is due at common indexes, and less often for a state that is slow to hash", () => {
@@ -49,7 +45,8 @@ Deno.test("a mark is due at common indexes, and less often for a state that is s
     [crossing(10_000), 1_000, false, false],
     [quiet(1_000), 5_000, true, false],
     [quiet(999), 10_000, false, false],
-    [{ type: "Reconfigured" }, 0, true, true],
+    [{ type: "Reconfigured" }, 0, true, false],
+    [{ type: "Reconfigured" }, 1_250, true, true],
   ];
   for (const [occasion, now, ...expected] of rows) {
     assertEquals([cheap, slow].map((one) => isMarkDue(one, occasion, 2, now)), expected, JSON.stringify(occasion));

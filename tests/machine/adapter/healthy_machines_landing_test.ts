@@ -32,7 +32,7 @@ for (const shell of SHELLS) {
 }
 
 Deno.test("a library's collection is hashed by its entries, of which a list's include the indexes", () => {
-  const hashOf = (value: unknown) => hashValue({ value }, "whole", 1);
+  const hashOf = (value: unknown) => hashValue({ value });
   const rows = (): object[] => Array.from({ length: 20 }, (_, n) => ({ n }));
   assertEquals(hashOf(Immutable.Set(rows())), hashOf(Immutable.Set(rows().reverse())));
   const different = [

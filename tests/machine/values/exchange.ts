@@ -8,7 +8,7 @@ import { encodeValue } from "../../../effects/machine/values/encode.ts";
 export function exchange(encoded: readonly string[]): readonly string[] {
   return encoded.map((text) => {
     const value = decodeValue(fromBase64(text));
-    return `${hashValue(value, "whole", 1)} ${toBase64(encodeValue(value, STATE_ENCODING))}`;
+    return `${hashValue(value)} ${toBase64(encodeValue(value, STATE_ENCODING))}`;
   });
 }
 

@@ -1,13 +1,17 @@
 // Reports events to the guard of core/marks/, and carries out its actions. A stop is an exception, like any failure of a host.
-import type { Bytes, EntryId } from "../../../../core/entry.ts";
+import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import { O } from "../../../../core/fp_ts.ts";
 import * as guards from "../../../../core/marks/guard.ts";
-import { hasMark, type Mark, type MarkKinds, markKinds } from "../../../../core/marks/mark.ts";
+import { hasMark, type Mark, type MarkKind } from "../../../../core/marks/mark.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { describeDifference, describeRefusal, MARKS_ADVICE } from "../../../machine/marks/describe_refusal.ts";
 import { readChoice } from "../../../machine/marks/keep_state.ts";
-import { decodeGuard, encodeGuard } from "../../../machine/marks/stored_marks.ts";
+import { formatNote, parseNote, ReplyExchange } from "../../../machine/marks/reply_exchange.ts";
+import { hashReply } from "../../../machine/marks/reply_hash.ts";
+import { ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
+import { decodeGuard, encodeGuard, trailIn } from "../../../machine/marks/stored_marks.ts";
+import { TrailCheck } from "../../../machine/marks/trail_check.ts";
 import type { Replica } from "../../../machine/replica.ts";
 import type { Network } from "../network.ts";
 import type { Settings, Warn } from "../settings.ts";
@@ -15,12 +19,14 @@ import type { StateMessage } from "../shell_messages.ts";
 import { snapshotIndex } from "../snapshots.ts";
 import { Marker } from "./marker.ts";
 import { Reports } from "./reports.ts";
+import { replayAgain } from "./second_replay.ts";
 import { StateCopy } from "./state_copy.ts";
 
 const FAILING_TEST = "For a failing test, pass your commands to checkMachine, with the last release as `previous`.";
 
 export interface GuardParts {
   readonly network: Network;
+  readonly node: () => Node;
   readonly replica: Replica;
   readonly settings: Settings;
   readonly warn: Warn;
@@ -31,12 +37,22 @@ export interface GuardParts {
 }
 
 export class HostGuard {
-  /** The field `marks` of the hard state. */
-  text: string;
+  /** Whether replies, reads, callbacks and snapshots wait for a comparison of the states. */
+  isHolding = false;
   readonly #parts: GuardParts;
-  readonly #kinds: MarkKinds;
+  readonly #kind: MarkKind;
   readonly #marker: Marker;
   readonly #reports = new Reports();
+  readonly #trail: ReplyTrail;
+  readonly #trailCheck: TrailCheck;
+  readonly #exchange: ReplyExchange;
+  /** The index of the mark that the replay checks, or 0. */
+  readonly #markedIndex: number;
+  /** The field `marks` of the hard state, and its parts. */
+  #text: string;
+  #storedGuard: readonly unknown[];
+  #storedTrail: { readonly text: string; readonly last: number };
+  #applied: EntryId | null = null;
   #guard: guards.Guard;
   #copy: StateCopy | null = null;
   #isCompareDue = false;
@@ -46,36 +62,52 @@ export class HostGuard {
   /** Returns null for a host that takes no marks. Throws if a stored verdict stops the host. */
   static start(node: Node, stored: unknown, parts: GuardParts): HostGuard | null {
     const { machine, strictReplay } = parts.settings;
-    const kinds = markKinds({ state: machine?.stateCodec === undefined ? "plain" : "encoded", hasDigest: false });
-    if (machine === undefined || !strictReplay || kinds === null) return null;
-    return new HostGuard(node, typeof stored === "string" ? stored : "", kinds, parts);
+    if (machine === undefined || !strictReplay) return null;
+    return new HostGuard(node, typeof stored === "string" ? stored : "", parts);
   }
 
-  private constructor(node: Node, text: string, kinds: MarkKinds, parts: GuardParts) {
+  private constructor(node: Node, text: string, parts: GuardParts) {
     const { network, replica, settings, warn } = parts;
     const { commit, id, log } = node;
-    this.text = text;
+    const json: unknown = O.toNullable(O.tryCatch(() => JSON.parse(text)));
+    const stored = decodeGuard(json);
+    const start = { log, commit, applied: snapshotIndex(node), skipEntries: [] };
     this.#parts = parts;
-    this.#kinds = kinds;
-    this.#marker = new Marker(settings, replica, commit, kinds.running);
-    const [guard, actions] = guards.startGuard(decodeGuard(O.toNullable(O.tryCatch(() => JSON.parse(text)))), {
+    this.#kind = settings.machine?.stateCodec === undefined ? "value" : "encoded";
+    this.#trail = new ReplyTrail(start.applied);
+    this.#trailCheck = new TrailCheck(trailIn(json), start);
+    this.#text = text;
+    this.#storedTrail = { text: trailIn(json), last: Math.max(start.applied, this.#trailCheck.last) };
+    this.#storedGuard = encodeGuard(stored);
+    this.#marker = new Marker(settings, replica, commit, this.#kind, (index) => this.anchor(index));
+    this.#exchange = new ReplyExchange(this.#trail, commit, {
+      node: parts.node,
+      now: () => this.#marker.now,
+      waitMs: () => settings.raft.electionTick * settings.tickMs,
+      onDifference: () => this.#review(),
+    });
+    const [guard, actions] = guards.startGuard(stored, {
+      ...start,
       id,
-      log,
-      commit,
-      kinds,
-      applied: snapshotIndex(node),
-      skipEntries: [],
+      lastReplied: this.#trailCheck.last,
       cluster: settings.voters.toSorted((a, b) => a - b).join(),
       choice: readChoice(),
     });
     this.#guard = guard;
+    this.#markedIndex = guard.standing.type === "Checking" ? guard.standing.mark.index : 0;
     this.#execute(actions);
     if (guard.standing.type === "Copying") this.#copy = new StateCopy(guard.standing.donor, network, warn);
   }
 
-  /** Whether answers, callbacks and snapshots may come from the state. */
+  /** The field `marks` of the hard state. */
+  get text(): string {
+    if (this.#trail.last > this.#storedTrail.last && guards.isVouching(this.#guard)) this.#store();
+    return this.#text;
+  }
+
+  /** Whether requests are accepted. */
   get isServing(): boolean {
-    return this.#guard.standing.type === "Serving";
+    return this.#guard.standing.type === "Serving" || this.#guard.standing.type === "Unverified";
   }
 
   /** Whether the machine must get no entry and no snapshot, because a copy will replace its state. */
@@ -83,27 +115,56 @@ export class HostGuard {
     return this.#copy !== null;
   }
 
-  /** Call after the stored snapshot has been loaded, and after each entry. */
-  applied(entry: EntryId): void {
-    if (guards.takesMarks(this.#guard)) return this.#add(this.#marker.applied(entry));
-    for (let mark = this.#pendingAt(entry); mark !== null; mark = this.#pendingAt(entry)) {
-      const hash = O.fromNullable(this.#marker.markNow(entry, mark.kind)?.hash);
-      this.#give({ type: "Checked", hash, replies: "" });
-    }
+  /** Call with the reply of each command, before `applied`. */
+  replied(index: number, reply: unknown): void {
+    this.#trail.add(index, summandOf(index, hashReply(reply)));
   }
 
-  /** Call after the leader's snapshot has been loaded. */
-  restored(): void {
+  /** Call after the stored snapshot has been loaded, and after each entry. */
+  applied(entry: EntryId): void {
+    this.#applied = entry;
+    if (entry.index <= this.#trailCheck.last) this.#trailCheck.reached(entry.index, this.#trail);
+    if (!guards.takesMarks(this.#guard)) return this.#checkReplay(entry);
+    this.#exchange.compare(entry.index);
+    this.#markIfNamed();
+    this.#add(this.#marker.applied(entry));
+  }
+
+  /** Call at each mark and snapshot. */
+  anchor(index: number): void {
+    this.#trail.anchor(index, snapshotIndex(this.#parts.node()));
+  }
+
+  /** Call after the leader's snapshot at `entry` has been loaded. */
+  restored(entry: EntryId): void {
     this.#marker.cancel();
-    this.#give({ type: "Restored", from: O.none });
+    this.#restarted(entry, O.none);
   }
 
   tick(node: Node, applied: EntryId): void {
-    const mayMark = guards.takesMarks(this.#guard) && !this.#hasMark(applied, "running");
+    const mayMark = guards.takesMarks(this.#guard) && !this.#hasMark(applied);
     this.#add(this.#marker.tick(applied, mayMark));
     this.#reports.tick(node);
     this.#copy?.tick(node);
     this.#isCompareDue ||= guards.isWaiting(this.#guard);
+    this.#review();
+  }
+
+  /** The field `replies` for an outgoing message. It is one string, so that it fits any schema. */
+  noteFor(message: PeerMessage): string | undefined {
+    const note = this.#exchange.noteFor(message);
+    return note === null ? undefined : formatNote(note);
+  }
+
+  /** Call before the reducer gets the message that has this field `replies`. */
+  hearNote(from: NodeId, text: string): void {
+    const note = parseNote(text);
+    if (note === null || this.#applied === null || !guards.takesMarks(this.#guard)) return;
+    const [, , , , wanted] = note;
+    if (wanted > 0) this.#reports.forget(from); // It may have restarted, and an idle cluster has no new mark for it.
+    this.#exchange.hear(from, note);
+    this.#exchange.compare(this.#applied.index);
+    this.#markIfNamed();
   }
 
   reportFor(message: PeerMessage, node: Node): string | undefined {
@@ -121,7 +182,7 @@ export class HostGuard {
     if (message.type === "StateResponse") return this.#copy?.receive(message);
     const { network, trySave } = this.#parts;
     const to = message.from;
-    if (!guards.takesMarks(this.#guard) || !configuration.members.includes(to) || network.parts.hasTransfer(to)) return;
+    if (!guards.isVouching(this.#guard) || !configuration.members.includes(to) || network.parts.hasTransfer(to)) return;
     const data = trySave();
     if (data !== null) network.send({ type: "StateResponse", from: id, to, term, index: applied.index, data });
   }
@@ -132,7 +193,7 @@ export class HostGuard {
     const isCopied = copy !== null && copy.finish(this.#parts.replica, node, applied.index);
     if (isCopied) {
       this.#copy = null;
-      this.#give({ type: "Restored", from: O.some(copy.donor) });
+      this.#restarted(applied, O.some(copy.donor));
     }
     // The snapshot and the new marks go into one write.
     if (isCopied || this.#isSnapshotDue) this.#parts.replaceLog();
@@ -144,17 +205,62 @@ export class HostGuard {
   /** Marks all of the state, for the next start. */
   close(applied: EntryId): void {
     if (this.#isSnapshotDue) this.#parts.replaceLog();
-    if (!guards.takesMarks(this.#guard) || this.#hasMark(applied, "closing")) return;
-    this.#add(this.#marker.markNow(applied, this.#kinds.closing));
+    if (guards.isVouching(this.#guard)) this.#markNow(applied);
   }
 
-  #hasMark({ index }: EntryId, occasion: "running" | "closing"): boolean {
-    return index === 0 || hasMark(this.#guard.marks, index, this.#kinds[occasion]);
+  #restarted(entry: EntryId, from: O.Option<NodeId>): void {
+    this.#applied = entry;
+    this.#trail.restart(entry.index);
+    this.#exchange.restored(entry.index);
+    this.#give({ type: "Restored", from });
+    this.#review();
   }
 
-  #pendingAt({ index }: EntryId): Mark | null {
+  #checkReplay(entry: EntryId): void {
+    const checking = this.#guard.standing;
+    if (checking.type === "Checking" && checking.mark.index === entry.index) {
+      this.#give({ type: "Checked", hash: O.fromNullable(this.#marker.markNow(entry, checking.mark.kind)?.hash) });
+    }
     const { standing } = this.#guard;
-    return standing.type === "Checking" && standing.pending[0].index === index ? standing.pending[0] : null;
+    const { node, settings: { machine } } = this.#parts;
+    if (standing.type !== "Replaying" || standing.tail.last !== entry.index || machine === undefined) return;
+    const isChanged = this.#trailCheck.compare(this.#markedIndex) === "Changed";
+    const second = isChanged ? replayAgain(machine, node(), entry.index) : null;
+    this.#give({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second) });
+    this.#compare(node());
+  }
+
+  #hasMark({ index }: EntryId): boolean {
+    return index === 0 || hasMark(this.#guard.marks, index, this.#kind);
+  }
+
+  #markNow(entry: EntryId): void {
+    if (this.#hasMark(entry)) return;
+    this.anchor(entry.index);
+    this.#add(this.#marker.markNow(entry, this.#kind));
+  }
+
+  /** Takes the mark that the leader has named, if the state is at that entry. */
+  #markIfNamed(): void {
+    if (this.#exchange.hashAt === 0 || this.#applied?.index !== this.#exchange.hashAt) return;
+    this.#exchange.hashed();
+    this.#markNow(this.#applied);
+  }
+
+  /** Holds or releases the replies. */
+  #review(): void {
+    const { standing } = this.#guard;
+    const isAlone = this.#parts.node().configuration.members.length <= 1;
+    if (standing.type === "Unverified" && !isAlone) this.#exchange.want(standing.tail.last);
+    const mustHold = this.#exchange.review(this.#applied?.index ?? 0, () => guards.comparisonsOf(this.#guard), false);
+    this.isHolding = standing.type === "Unverified" || (mustHold && standing.type === "Serving");
+    this.#markIfNamed();
+  }
+
+  /** Until a host vouches for its state, it keeps the trail of its last run, which its next start needs again. */
+  #store(): void {
+    if (guards.isVouching(this.#guard)) this.#storedTrail = { text: this.#trail.text, last: this.#trail.last };
+    this.#text = JSON.stringify([...this.#storedGuard, { replies: this.#storedTrail.text }]);
   }
 
   #add(mark: Mark | null): void {
@@ -165,7 +271,12 @@ export class HostGuard {
 
   #compare({ configuration: { members, voters } }: Node): void {
     this.#isCompareDue = false;
-    this.#give({ type: "Compare", members, voters, now: this.#marker.now, periodMs: this.#marker.periodMs });
+    const { now, periodMs } = this.#marker;
+    const { raft, tickMs } = this.#parts.settings;
+    // A host blocks while it hashes, and its time stands still meanwhile.
+    const waitMs = raft.electionTick * tickMs / 2;
+    this.#give({ type: "Compare", members, voters, now, periodMs, waitMs, isHashing: false });
+    this.#review();
     const difference = guards.differenceOf(this.#guard);
     if (difference !== null && !this.#hasWarned) {
       this.#parts.warn(`has found an integrity problem: ${describeDifference(difference)}. ${MARKS_ADVICE}`);
@@ -183,13 +294,12 @@ export class HostGuard {
     for (const action of actions) {
       switch (action.type) {
         case "Store":
-          this.text = JSON.stringify(encodeGuard(guards.storedOf(this.#guard)));
+          this.#storedGuard = encodeGuard(guards.storedOf(this.#guard));
+          this.#store();
           this.#reports.repeat(this.#guard.id);
           break;
         case "TakeSnapshot":
           this.#isSnapshotDue = true;
-          break;
-        case "ForgetReplies": // a host keeps none
           break;
         case "Stop":
           // A state that cannot be saved must not hide the reason for the stop.

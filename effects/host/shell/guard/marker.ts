@@ -1,9 +1,10 @@
-// Hashes the state when core/host/mark_schedule.ts says so. A `stateCodec` makes that slow, so each tick does only one step.
+// Hashes the state when core/host/mark_schedule.ts says so. A `stateCodec` makes that slow, so its copy of the state is hashed a tick later.
 import type { EntryId } from "../../../../core/entry.ts";
 import * as schedules from "../../../../core/host/mark_schedule.ts";
 import type { Mark, MarkKind } from "../../../../core/marks/mark.ts";
 import { systemClock } from "../../../base/clock/clock.ts";
-import { hashAtOnce, hashReplica } from "../../../machine/marks/state_marks.ts";
+import { finish } from "../../../base/steps.ts";
+import { hashReplica } from "../../../machine/marks/state_marks.ts";
 import type { Replica } from "../../../machine/replica.ts";
 import type { Settings } from "../settings.ts";
 
@@ -19,10 +20,13 @@ export class Marker {
   readonly #settings: Settings;
   readonly #kind: MarkKind;
   readonly #replica: Replica;
+  readonly #onBegin: (index: number) => void;
   #schedule: schedules.HostSchedule;
   #work: Work | null = null;
 
-  constructor(settings: Settings, replica: Replica, applied: number, kind: MarkKind) {
+  /** `onBegin` gets the index of each mark that the schedule begins. */
+  constructor(settings: Settings, replica: Replica, applied: number, kind: MarkKind, onBegin: (index: number) => void) {
+    this.#onBegin = onBegin;
     this.#settings = settings;
     this.#kind = kind;
     this.#replica = replica;
@@ -43,7 +47,7 @@ export class Marker {
   tick(applied: EntryId, mayBegin: boolean): Mark | null {
     this.now += this.#settings.tickMs;
     this.#schedule = schedules.afterTick(this.#schedule, applied.index, this.now);
-    if (this.#work !== null) return this.#continue(this.#work);
+    if (this.#work !== null) return this.#finish(this.#work);
     return mayBegin && schedules.isDueAtTick(this.#schedule, this.now) ? this.#begin(applied) : null;
   }
 
@@ -54,27 +58,35 @@ export class Marker {
 
   /** Hashes the state at once, whatever the schedule says. */
   markNow(at: EntryId, kind: MarkKind): Mark | null {
-    return markOf(at, kind, hashAtOnce(this.#replica, this.#settings.machine?.stateCodec, kind, at.index));
+    return markOf(at, kind, finish(hashReplica(this.#replica, this.#settings.machine?.stateCodec, kind, at.index)));
   }
 
   #begin(at: EntryId): Mark | null {
-    const hashing = hashReplica(this.#replica, this.#settings.machine?.stateCodec, this.#kind, at.index);
-    this.#work = { at, hashing, durationMs: 0 };
-    return this.#continue(this.#work);
+    const stateCodec = this.#settings.machine?.stateCodec;
+    const work: Work = { at, hashing: hashReplica(this.#replica, stateCodec, this.#kind, at.index), durationMs: 0 };
+    this.#onBegin(at.index);
+    if (stateCodec === undefined) return this.#finish(work);
+    this.#timed(work, () => work.hashing.next()); // If the codec fails, the next step returns no hash.
+    this.#work = work;
+    return null;
   }
 
-  #continue(work: Work): Mark | null {
-    const began = systemClock.now();
-    const step = work.hashing.next();
-    // Under a simulated clock, the schedule must not depend on the speed of the machine.
-    if (this.#settings.clock === systemClock) work.durationMs += systemClock.now() - began;
-    if (!step.done) return null;
+  #finish(work: Work): Mark | null {
+    const hash = this.#timed(work, () => finish(work.hashing) ?? null);
     this.#work = null;
     this.#schedule = schedules.afterMark(this.#schedule, { index: work.at.index, at: this.now }, work.durationMs);
-    return markOf(work.at, this.#kind, step.value);
+    return markOf(work.at, this.#kind, hash);
+  }
+
+  #timed<A>(work: Work, step: () => A): A {
+    const began = systemClock.now();
+    const result = step();
+    // Under a simulated clock, the schedule must not depend on the speed of the machine.
+    if (this.#settings.clock === systemClock) work.durationMs += systemClock.now() - began;
+    return result;
   }
 }
 
 function markOf({ index, term }: EntryId, kind: MarkKind, hash: string | null): Mark | null {
-  return hash === null ? null : { index, term, kind, hash, appVersion: 0, skipped: [], replies: "" };
+  return hash === null ? null : { index, term, kind, hash, appVersion: 0, skipped: [] };
 }

@@ -27,6 +27,11 @@ export class Reports {
     if (++this.#ticks % options.electionTick === 0) this.#told.clear();
   }
 
+  /** Call when `peer` may have lost all reports. */
+  forget(peer: NodeId): void {
+    this.#told.delete(peer);
+  }
+
   /** Call when the report of `member` has changed. */
   repeat(member: NodeId): void {
     for (const [peer, told] of this.#told) if (peer !== member) told.delete(member);

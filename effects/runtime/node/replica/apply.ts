@@ -53,6 +53,8 @@ export interface ApplyObserver<Command, Reply> {
   applied(id: EntryId, outcome: EntryOutcome<Reply>): void;
   /** Called between batches. `bytes` is the size of the entries applied since the last call. */
   appliedUpTo(index: number, bytes: number): void;
+  /** Called when applying pauses or has caught up. The callers of the last batches get their replies only afterwards. */
+  paused?(): void;
   reconfigured(configuration: ConfigurationIds, index: number): void;
   /** Called when the machine has migrated its state, before `reconfigured`. */
   switched?(index: number, change: MachineSwitch): void;
@@ -89,6 +91,7 @@ export class Applier<Command, Reply, Query, Answer> {
   #replay: ReplayCheck | null = null;
   #busy = false;
   #holds = 0;
+  #isUndecided = false;
   #stopped = false;
   #index: number;
   #time: number;
@@ -102,6 +105,8 @@ export class Applier<Command, Reply, Query, Answer> {
   awaitedIndex = 0;
   /** The last load of a snapshot, if it has filled the volume. */
   failedLoad: FailedLoad | null = null;
+  /** An index at which a batch must end, because the state is hashed there. */
+  batchEnd = 0;
   /** The size of the queued entries. */
   backlogBytes = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
@@ -141,13 +146,24 @@ export class Applier<Command, Reply, Query, Answer> {
 
   /** Whether clients must not see the state. */
   get isWithheld(): boolean {
-    return this.#replay !== null || this.dispute !== null;
+    return this.#replay !== null || this.dispute !== null || this.#isUndecided;
   }
 
   setDispute(reason: string | null): void {
     if (reason === this.dispute) return;
     this.dispute = reason;
-    if (reason !== null) return this.#gate.close();
+    this.#withheldChanged();
+  }
+
+  /** While the guard waits for a decision, applying continues, but queries and `whenAtRest` wait, and so do snapshots. */
+  setUndecided(isUndecided: boolean): void {
+    if (isUndecided === this.#isUndecided) return;
+    this.#isUndecided = isUndecided;
+    this.#withheldChanged();
+  }
+
+  #withheldChanged(): void {
+    if (this.isWithheld) this.#gate.close();
     this.#atRest.push(() => this.#publish());
     this.#parts.engine.wake();
   }
@@ -246,7 +262,7 @@ export class Applier<Command, Reply, Query, Answer> {
   stop(): Promise<void> {
     this.#stopped = true;
     this.#gate.stop();
-    if (this.#replay !== null) this.flush(); // releases the work that waits for the check
+    if (this.#replay !== null || this.#isUndecided) this.flush(); // releases the work that waits for the guard
     return this.#busy ? new Promise((resolve) => this.#atRest.push(resolve)) : Promise.resolve();
   }
 
@@ -261,9 +277,11 @@ export class Applier<Command, Reply, Query, Answer> {
   #run(): void {
     try {
       for (;;) {
-        const replay = this.#stopped || this.corruption !== null || this.isRestoring ? null : this.#replay;
+        const isGuarded = !this.#stopped && this.corruption === null && !this.isRestoring;
+        const replay = isGuarded ? this.#replay : null;
         if (replay?.indexes[0] === this.#index) return this.#wait(this.#check(replay));
-        for (const work of replay === null ? this.#atRest.splice(0) : []) work();
+        const mustWait = replay !== null || (isGuarded && this.#isUndecided);
+        if (!mustWait && this.#atRest.length > 0) { for (const work of this.#atRest.splice(0)) work(); }
         const step = this.#nextStep();
         if (step === null || this.isHeld) return;
         if (this.#slice.isOver) return this.#wait(this.#slice.pause());
@@ -273,6 +291,8 @@ export class Applier<Command, Reply, Query, Answer> {
       }
     } catch (error) {
       this.#fail(error);
+    } finally {
+      this.#parts.observer.paused?.();
     }
   }
 
@@ -340,7 +360,7 @@ export class Applier<Command, Reply, Query, Answer> {
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
       this.#head++;
-      if (entry.index === this.#replay?.indexes[0]) break;
+      if (entry.index === this.#replay?.indexes[0] || entry.index === this.batchEnd) break;
       // A codec may decode a command to undefined, so only the length shows whether there is one.
       const { commands } = batch;
       if (commands.length > 0 && machine.endsBatch?.(commands[commands.length - 1])) break;

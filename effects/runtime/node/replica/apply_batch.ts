@@ -68,6 +68,11 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     return this.#indexes;
   }
 
+  /** The reply to the command at `position`, once the batch is settled. */
+  replyAt(position: number): Reply | undefined {
+    return this.#replies?.[position];
+  }
+
   /** The indexes of non-empty entries that do not reach the state machine: duplicates, rejected or skipped entries. */
   get unchanged(): readonly number[] {
     return this.#unchanged;
@@ -151,13 +156,6 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
         (remedy === undefined ? "" : `${remedy}. `) +
         "If that stops every node, start one with `skipEntries: []`: it names the entry.",
     );
-  }
-
-  /** Returns the last command's index and encoded reply, or null if the batch has no command. */
-  lastReply(): { readonly index: number; readonly bytes: Bytes } | null {
-    const last = this.#plans.findLastIndex(({ type }) => type === "Reply");
-    if (last < 0 || this.#replies === null) return null;
-    return { index: this.#entries[last].index, bytes: this.#encoded(this.#replies[this.#commands.length - 1]) };
   }
 
   /** Visits the outcome of each entry. */

@@ -18,15 +18,3 @@ export async function digestOf(chunks: AsyncIterable<Bytes>): Promise<string> {
   }
   return `${hash.toString(16)}-${length}`;
 }
-
-const BYTE_HASHES = Uint32Array.from(
-  { length: 256 },
-  (_, byte) => Math.imul(checksum(Uint8Array.of(byte)), 2 * byte + 1),
-);
-
-/** Ignores byte order, because a restored replica may legitimately list fields or set members in another order. */
-export function replyDigest(bytes: Bytes): string {
-  let sum = 0;
-  for (let i = 0; i < bytes.length; i++) sum = (sum + BYTE_HASHES[bytes[i]]) >>> 0;
-  return sum.toString(16);
-}

@@ -18,10 +18,11 @@ import type { LogFields } from "../../../base/logging/logger.ts";
 import { writeEntries } from "../../../wire/entry.ts";
 import { encode } from "../../../wire/writer.ts";
 import type { IntegrityStatus } from "../contract/raft_node.ts";
-import { describeDivergence, LIKELY_CAUSE } from "./describe_difference.ts";
+import { describeDivergence, describeOtherReplies, LIKELY_CAUSE } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
 import { type Divergence, ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
+import { ReplyCheck, type ReplyCheckParts } from "./reply_check.ts";
 import { StateRepair, type StateRepairParts } from "./state_repair.ts";
 
 /** The code of each alarm in the log. */
@@ -35,7 +36,7 @@ const CONNECT_MS = 3_000;
 
 const DISPUTED = "This node serves no requests until it is repaired, because its state differs from that of its peers.";
 
-type IntegrityParts = ReplicaCheckParts & StateRepairParts & {
+type IntegrityParts = ReplicaCheckParts & StateRepairParts & Omit<ReplyCheckParts, "check"> & {
   readonly applier: Pick<Applier<never, never, never, never>, "awaitedIndex" | "checkReplay" | "setDispute">;
   /** The names of this node's client addresses, which show how the operator can start a repair. */
   readonly protocols: () => readonly string[];
@@ -58,6 +59,8 @@ interface IntegrityAlarm {
 export class Integrity {
   readonly check: ReplicaCheck;
   readonly repair: StateRepair;
+  /** Null for raftfold's own machines, whose rules never change, and without checks. */
+  readonly replies: ReplyCheck | null;
   readonly #parts: IntegrityParts;
   readonly #log: LogRepair;
   #status: IntegrityStatus | undefined;
@@ -70,6 +73,8 @@ export class Integrity {
     this.check = new ReplicaCheck(parts);
     this.repair = new StateRepair(parts);
     this.#log = new LogRepair(parts);
+    const hasReplyCheck = parts.settings.integrityCheckMs > 0 && !hasFixedRules(parts.machine);
+    this.replies = hasReplyCheck ? new ReplyCheck({ ...parts, check: this.check }) : null;
     if (parts.marks === null || parts.marks.donor === null) return;
     // The log is replayed first, so that the node knows the current members, and saves all of its own state.
     parts.applier.checkReplay({
@@ -125,8 +130,10 @@ export class Integrity {
 
   /** Call when a snapshot has replaced the state. */
   restored(snapshot: Snapshot, isRepair: boolean): void {
-    const { logger, marks } = this.#parts;
+    const { logger, marks, trail } = this.#parts;
     const donor = this.repair.restored(snapshot);
+    trail.restart(snapshot.index);
+    this.replies?.restored(snapshot.index);
     this.check.restored();
     marks?.restored(donor);
     if (isRepair) logger.log("warn", "The state was repaired from a peer's snapshot", { index: snapshot.index });
@@ -145,6 +152,7 @@ export class Integrity {
     if (marks === null && (settings.strictReplay || hasFixedRules(machine))) {
       applier.setDispute(this.check.isDisputed && applier.corruption === null ? DISPUTED : null);
     }
+    this.replies?.tick();
     // The leader's snapshot replaces an outdated state. A repair is needed only if the leader sends entries instead,
     // because it is new or because it believes that the snapshot was loaded.
     const reached = applier.isRestoring ? applier.index : applier.dequeued;
@@ -198,19 +206,24 @@ export class Integrity {
     this.#status = { problem, message: `${message}.` };
   }
 
-  /** One mistake can show in the marks and the replies at once, so only the best evidence is reported. */
   #differenceAlarm(): IntegrityAlarm | null {
-    const { marks, protocols } = this.#parts;
+    const { identity: { id }, marks, protocols } = this.#parts;
     if (marks?.difference) {
       const { groups, index } = marks.difference;
       const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
       return { ...this.#peerAlarm(smallest.flat(), index, describeDifference(marks.difference)), advice: MARKS_ADVICE };
     }
     const { divergence } = this.check;
-    if (divergence === null) return null;
-    const { differing, index } = divergence;
-    const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
-    return this.#peerAlarm(differing, index, `at index ${index}, ${this.#describe(divergence)}${cause}`);
+    if (divergence !== null) {
+      const { differing, index } = divergence;
+      const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
+      return this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
+    }
+    const replies = this.replies?.difference ?? null;
+    if (replies === null) return null;
+    const { index, majority, peers } = replies;
+    const what = `at index ${index}, ${describeOtherReplies(id, replies)}. ${LIKELY_CAUSE}`;
+    return this.#peerAlarm(majority.length > 0 ? peers : [id], index, what);
   }
 
   /** Names this node if it is among the `suspects`, so that no single peer gets the blame for all. */
@@ -223,26 +236,22 @@ export class Integrity {
       code: "ReplicasDiffer",
       advice: replicaAdvice(protocols()),
       fields: { check: "peers", index },
-      // Marks and replies show the same mistake at different times and on different nodes.
+      // Successive marks show the same mistake at different indexes.
       episode: marks === null ? undefined : "ReplicasDiffer",
     };
   }
 
-  #describe(divergence: Divergence): string {
-    return describeDivergence(divergence, this.#parts.machine.digest === undefined ? "reply" : "state");
-  }
-
   #repairIfOutvoted(divergence: Divergence): void {
-    const { applier, clock, engine: { node }, logger, machine } = this.#parts;
+    const { applier, clock, engine: { node }, logger } = this.#parts;
     const { differing, digests, index, majority } = divergence;
-    const isOutvoted = machine.digest !== undefined && majority.length > 0 && differing.includes(node.id);
+    const isOutvoted = majority.length > 0 && differing.includes(node.id);
     if (!isOutvoted || applier.corruption !== null || clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS) return;
     this.#divergedAt = clock.now();
     logger.log("warn", "A majority of independent voters has outvoted this node's state", {
       index,
       digests: [...digests].map(([id, digest]) => `${id}=${digest}`).join(" "),
     });
-    this.repair.replace(`At index ${index}, ${this.#describe(divergence)}.`, majority);
+    this.repair.replace(`At index ${index}, ${describeDivergence(divergence)}.`, majority);
   }
 }
 

@@ -1,6 +1,6 @@
 // Which marks a node's state machine has, and how their hashes are computed.
 import { crc32 } from "node:zlib";
-import { type MarkKind, type MarkKinds, markKinds } from "../../../../core/marks/mark.ts";
+import { isDigested, type MarkKind, markKindOf } from "../../../../core/marks/mark.ts";
 import { managedOf } from "../../../machine/managed.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 
@@ -12,10 +12,12 @@ export type MarkedMachine = Pick<StateMachine<never, never>, "digest" | "durabil
  */
 export const HAS_FIXED_RULES: unique symbol = Symbol("raftfold.hasFixedRules");
 
-/** Returns null if the machine has no marks. One with `durability` resumes from its own state, and replays no log. */
-export function markKindsOf(machine: MarkedMachine): MarkKinds | null {
+/**
+ * The kind for the version in force, or null if the machine has no marks. One with `durability` resumes from its own state, and replays no log.
+ */
+export function markKindFor(machine: MarkedMachine): MarkKind | null {
   if (machine.durability !== undefined || hasFixedRules(machine)) return null;
-  return markKinds({
+  return markKindOf({
     state: managedOf(machine)?.marking?.state ?? "hidden",
     hasDigest: machine.digest !== undefined,
   });
@@ -28,11 +30,12 @@ export function hasFixedRules(machine: object): boolean {
 /** Captures the state before its first `await`. Resolves with null if the state cannot be hashed. */
 export async function hashMachine(machine: MarkedMachine, kind: MarkKind, index: number): Promise<string | null> {
   const marking = managedOf(machine)?.marking;
-  if (kind !== "digest" && kind !== "digested") return await marking?.hash(kind, index) ?? null;
+  if (!isDigested(kind)) return await marking?.hash(kind, index) ?? null;
+  const isPlain = marking?.state === "plain";
+  if (machine.digest === undefined || (kind === "valueDigested" && !isPlain)) return null;
   const digest = async (): Promise<string> => String(await machine.digest?.());
-  if (kind === "digest") return await digest();
   // The bytes of the default codec show which objects are shared, and healthy replicas may differ in that.
-  const hashing = marking?.state === "plain" ? marking.hash("full", index) : hashSnapshot(machine);
+  const hashing = isPlain ? marking.hash(kind === "digested" ? "full" : "value", index) : hashSnapshot(machine);
   const [ofState, ofDigest] = await Promise.all([hashing, digest()]);
   // A digest may be long, may contain a colon, and may even be the user's data.
   return ofState === null ? null : `${ofState}:${crc32(ofDigest).toString(16)}`;

@@ -5,11 +5,13 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { roomAbove } from "../../../../core/disk/reserve.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import {
+  comparisonsOf,
   differenceOf,
   type Guard,
   type GuardAction,
   type GuardEvent,
   type GuardStep,
+  isVouching,
   isWaiting,
   type Refusal,
   reportOf,
@@ -18,42 +20,51 @@ import {
   storedOf,
   takesMarks,
 } from "../../../../core/marks/guard.ts";
-import { hasMark, type Mark, type MarkKind, type MarkKinds } from "../../../../core/marks/mark.ts";
-import type { PeerDifference } from "../../../../core/marks/peers.ts";
-import { afterHashing, initialSchedule, isMarkDue } from "../../../../core/marks/schedule.ts";
+import { hasMark, type Mark, type MarkKind } from "../../../../core/marks/mark.ts";
+import type { Comparison, PeerDifference } from "../../../../core/marks/peers.ts";
+import { afterHashing, initialSchedule, isMarkDue, MAX_DUTY } from "../../../../core/marks/schedule.ts";
 import type { Occasion, Schedule } from "../../../../core/marks/schedule.ts";
-import { TimeSlice } from "../../../base/clock/clock.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { describeRefusal } from "../../../machine/marks/describe_refusal.ts";
 import { KEEP_STATE, readChoice } from "../../../machine/marks/keep_state.ts";
 import { decodeGuard, encodeGuard } from "../../../machine/marks/stored_marks.ts";
+import type { ReplyTrail } from "../../../machine/marks/reply_trail.ts";
+import { TrailCheck } from "../../../machine/marks/trail_check.ts";
 import { FAILING_TEST } from "../../findings/difference_advice.ts";
 import type { NodeMetadata } from "../state/metadata.ts";
 import type { Applier } from "./apply.ts";
 import type { DiskWatch } from "./disk_space.ts";
 import { ask, decodeMarksReport, encodeMarksReport, type PeerParts, peersOf } from "./integrity_requests.ts";
-import { hashMachine, type MarkedMachine, markKindsOf } from "./mark_hashes.ts";
+import { hashMachine, type MarkedMachine, markKindFor } from "./mark_hashes.ts";
+import { replayAgain } from "./second_replay.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
+import { encodeTrail, storedPoints } from "./stored_trail.ts";
 
 interface MarksParts extends PeerParts {
   readonly machine: MarkedMachine;
   readonly applier: Pick<
     Applier<never, never, never, never>,
-    "checkReplay" | "corruption" | "dequeued" | "index" | "setDispute" | "suspendIfCorrupt"
+    "checkReplay" | "corruption" | "dequeued" | "index" | "isChecking" | "setDispute" | "suspendIfCorrupt"
   >;
   readonly disk: Pick<DiskWatch, "measure">;
-  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "keepsOlderFiles" | "make">;
+  readonly snapshots: Pick<
+    MachineSnapshots<never, never, never, never>,
+    "failed" | "keepsOlderFiles" | "make" | "storedIndex"
+  >;
+  readonly trail: ReplyTrail;
+  /** Called after each step of the guard. */
+  readonly onChange: () => void;
 }
 
 const SUSPENDED = "This node serves no requests, because its state differs from that of its peers. See its log.";
 
 /** Returns null if the machine has no marks, or the settings turn them off. */
 export function startMarks(parts: MarksParts): Marks | null {
-  const { cluster: { local }, machine, settings } = parts;
-  const kinds = settings.strictReplay && settings.integrityCheckMs > 0 ? markKindsOf(machine) : null;
-  if (kinds !== null) return new Marks(parts, kinds);
+  const { cluster: { local }, machine, settings, storage } = parts;
+  if (settings.strictReplay && settings.integrityCheckMs > 0 && markKindFor(machine) !== null) return new Marks(parts);
   // Without marks, the history may change unnoticed, and the old ones would then stop a later start.
   local.save({ ...local.metadata, marks: undefined });
+  if (storage.found.trail) storage.writeTrail?.("");
   return null;
 }
 
@@ -63,10 +74,15 @@ export class Marks {
   /** The error with which the guard stops the node. */
   error: string | null = null;
   readonly #parts: MarksParts;
-  readonly #kinds: MarkKinds;
+  readonly #trailCheck: TrailCheck;
+  /** The index of the snapshot from which the replay has started, and that of the mark which it checks, or 0. */
+  readonly #replay: { readonly from: number; readonly marked: number };
   #guard: Guard;
   #schedule: Schedule;
-  #isHashing = false;
+  /** The number of hashes in flight. */
+  #hashing = 0;
+  /** The last entry in the stored trail. */
+  #storedEnd = 0;
   #hasFailed = false;
   /** Counts the snapshots that have replaced the state, which makes a hash in flight obsolete. */
   #restores = 0;
@@ -74,25 +90,29 @@ export class Marks {
   #quiet: { readonly index: number; readonly since: number };
   #exchangedAt: number;
 
-  constructor(parts: MarksParts, kinds: MarkKinds) {
-    const { applier, clock, cluster, engine: { node: { commit, id, log } }, logger, settings } = parts;
+  constructor(parts: MarksParts) {
+    const { applier, clock, cluster, engine: { node: { commit, id, log } }, logger, settings, storage } = parts;
     this.#parts = parts;
-    this.#kinds = kinds;
     this.#schedule = initialSchedule(settings.integrityCheckMs);
     this.#quiet = { index: applier.index, since: clock.now() };
     this.#exchangedAt = clock.now();
     cluster.hasMarks = true;
     const choice = readChoice();
-    const start = { applied: applier.index, commit, kinds, log, skipEntries: settings.skipEntries ?? [] };
+    const start = { applied: applier.index, commit, log, skipEntries: settings.skipEntries ?? [] };
     const stored = decodeGuard(cluster.local.metadata.marks);
-    const [guard, actions] = startGuard(stored, { ...start, choice, cluster: cluster.local.name, id });
+    const trailCheck = this.#trailCheck = new TrailCheck(storedPoints(storage.found), start);
+    const lastReplied = this.#storedEnd = trailCheck.last;
+    const [guard, actions] = startGuard(stored, { ...start, choice, cluster: cluster.local.name, id, lastReplied });
     this.#guard = guard;
     if (O.isSome(choice) && O.isNone(guard.choice)) {
       logger.log("warn", `${KEEP_STATE} is ignored, because its code is not from an error of this cluster`);
     }
     const { standing } = guard;
-    if (standing.type === "Checking") {
-      applier.checkReplay({ indexes: standing.pending.map(({ index }) => index), check: () => this.#checkNext() });
+    const marked = standing.type === "Checking" ? [standing.mark.index] : [];
+    this.#replay = { from: applier.index, marked: marked[0] ?? 0 };
+    if (standing.type === "Checking" || standing.type === "Replaying") {
+      const indexes = [...new Set([...marked, ...trailCheck.indexes])].sort((a, b) => a - b);
+      applier.checkReplay({ indexes, check: () => this.#checkReplay(applier.index === indexes.at(-1)) });
     } else if (actions.length > 0) {
       // The node is not running yet. The applier calls this first, and answers nothing before.
       applier.checkReplay({ indexes: [applier.index], check: () => Promise.resolve(this.#take([guard, actions])) });
@@ -103,6 +123,34 @@ export class Marks {
   get donor(): NodeId | null {
     const { standing } = this.#guard;
     return standing.type === "Copying" ? standing.donor : null;
+  }
+
+  /** The last entry of the tail, while a killed node waits for a witness. Otherwise null. */
+  get unverified(): number | null {
+    const { standing } = this.#guard;
+    return standing.type === "Unverified" ? standing.tail.last : null;
+  }
+
+  get isHashing(): boolean {
+    return this.#hashing > 0;
+  }
+
+  comparisons(): readonly Comparison[] {
+    return comparisonsOf(this.#guard);
+  }
+
+  /** Takes a mark whatever the schedule says. Call between batches. */
+  hashNow(): void {
+    // The peers may lack a mark that this node has already.
+    void this.#mark().then((isNew) => isNew || this.#exchange());
+  }
+
+  /** Call before replies leave. An unverified node keeps the trail of its last run, which its next start needs again. */
+  storeTrail(): void {
+    const { applier, engine, storage, trail } = this.#parts;
+    if (trail.last <= this.#storedEnd || applier.isChecking || !isVouching(this.#guard)) return;
+    this.#storedEnd = trail.last;
+    storage.writeTrail?.(encodeTrail(trail, engine.node.log));
   }
 
   /** Call while the state is still at the previous index. */
@@ -128,6 +176,7 @@ export class Marks {
   /** Call when a peer's snapshot has replaced the state. `from` is the donor of a repair. */
   restored(from: Option<NodeId>): void {
     this.#restores++;
+    this.#storedEnd = 0;
     this.#schedule = initialSchedule(this.#parts.settings.integrityCheckMs);
     this.#step({ type: "Restored", from });
     this.#exchange(); // so that the peers forget the marks of the replaced state
@@ -147,7 +196,7 @@ export class Marks {
    */
   async metadataAtClose(): Promise<NodeMetadata> {
     const { metadata } = this.#parts.cluster.local;
-    const mark = this.#isAtRest && this.#hasRoom() ? await this.#newMark(this.#kinds.closing) : null;
+    const mark = this.#isAtRest && isVouching(this.#guard) && this.#hasRoom() ? await this.#newMark() : null;
     if (mark === null) return metadata;
     const [guard] = stepGuard(this.#guard, { type: "Marked", mark });
     return { ...metadata, marks: encodeGuard(storedOf(guard)) };
@@ -168,11 +217,12 @@ export class Marks {
     this.#guard = guard;
     this.#parts.applier.setDispute(type === "Suspended" || type === "Refused" ? SUSPENDED : null);
     if (actions.length > 0) this.#execute(actions).catch((error) => this.#parts.snapshots.failed(error));
+    this.#parts.onChange();
   }
 
   /** It is synchronous up to the first snapshot. */
   async #execute(actions: readonly GuardAction[]): Promise<void> {
-    const { cluster: { local }, logger, signal, snapshots, system } = this.#parts;
+    const { cluster: { local }, logger, signal, snapshots } = this.#parts;
     for (const action of actions) {
       if (signal.aborted) return;
       switch (action.type) {
@@ -180,13 +230,9 @@ export class Marks {
           local.save({ ...local.metadata, marks: encodeGuard(storedOf(this.#guard)) });
           break;
         case "TakeSnapshot":
-          if (takesMarks(this.#guard)) logger.log("warn", `This node keeps its state, as ${KEEP_STATE} asks`);
+          if (isVouching(this.#guard)) logger.log("warn", `This node keeps its state, as ${KEEP_STATE} asks`);
           else snapshots.keepsOlderFiles = true;
           await snapshots.make();
-          break;
-        case "ForgetReplies":
-          logger.log("warn", "The replay has given other replies than before, so retries of those commands fail");
-          system.sessions.forgetReplies();
           break;
         case "Stop":
           this.#stop(action.refusal);
@@ -195,62 +241,85 @@ export class Marks {
   }
 
   #stop(refusal: Refusal): void {
-    const context = { options: "`sessions` or `skipEntries`", failingTest: FAILING_TEST };
+    const context = { options: "`skipEntries`", failingTest: FAILING_TEST };
     this.error = describeRefusal(this.#guard, refusal, context);
     this.#parts.engine.stop({ type: "StateMachineFailed", message: this.error }); // The stop logs the message.
   }
 
   #markIfDue(occasion: Occasion): void {
     const { applier, clock, signal } = this.#parts;
-    if (this.#isHashing || signal.aborted || !isMarkDue(this.#schedule, occasion, applier.index, clock.now())) return;
-    void this.#newMark(this.#kinds.running).then((mark) => {
-      if (mark === null || signal.aborted) return;
-      const [guard, actions] = stepGuard(this.#guard, { type: "Marked", mark });
-      this.#take([guard, this.#hasRoom() ? actions : []]);
-      this.#exchange(); // The responses lead to a comparison, so the peers have this mark before it stops the node.
-    });
+    if (this.isHashing || signal.aborted || !isMarkDue(this.#schedule, occasion, applier.index, clock.now())) return;
+    void this.#mark();
+  }
+
+  /** Captures the current state before it returns. Resolves with whether that state has got a new mark. */
+  async #mark(): Promise<boolean> {
+    const mark = await this.#newMark();
+    if (mark === null || this.#parts.signal.aborted) return false;
+    const [guard, actions] = stepGuard(this.#guard, { type: "Marked", mark });
+    this.#take([guard, this.#hasRoom() ? actions : []]);
+    this.#exchange(); // The responses lead to a comparison, so the peers have this mark before it stops the node.
+    return true;
   }
 
   /** Captures the current state before it returns. Resolves with null if that state gets no mark. */
-  async #newMark(kind: MarkKind): Promise<Mark | null> {
-    const { applier: { corruption, index }, clock, engine: { node: { log } }, settings } = this.#parts;
-    if (!takesMarks(this.#guard) || hasMark(this.#guard.marks, index, kind)) return null;
+  async #newMark(): Promise<Mark | null> {
+    const { applier: { corruption, index }, clock, engine: { node: { log } }, machine, settings, snapshots, trail } =
+      this.#parts;
+    const kind = markKindFor(machine);
+    if (kind === null || !takesMarks(this.#guard) || hasMark(this.#guard.marks, index, kind)) return null;
     // Below the compaction point the term is unknown, and a leader's snapshot is about to replace the state.
     if (corruption !== null || index === 0 || index < log.snapshot.index) return null;
     const term = log.termAt(index);
     const restores = this.#restores;
-    const { hash, ms, replies } = await this.#hash(kind);
+    const began = clock.now();
+    trail.anchor(index, snapshots.storedIndex);
+    const hash = await this.#hash(kind);
     if (restores !== this.#restores) return null;
-    this.#schedule = afterHashing(this.#schedule, { index, at: clock.now() }, ms);
+    this.#schedule = afterHashing(this.#schedule, { index, at: clock.now() }, clock.now() - began);
     const skipped = (settings.skipEntries ?? []).filter((entry) => log.snapshot.index < entry && entry <= index);
-    return hash === null ? null : { index, term, kind, hash, appVersion: settings.appVersion, skipped, replies };
+    return hash === null ? null : { index, term, kind, hash, appVersion: settings.appVersion, skipped };
   }
 
-  /** Captures the state before it returns, and never rejects. `hash` is null if the state cannot be hashed. */
-  async #hash(
-    kind: MarkKind,
-  ): Promise<{ readonly hash: string | null; readonly replies: string; readonly ms: number }> {
-    const { applier, clock, logger, machine, system } = this.#parts;
-    const began = clock.now();
-    const hashingReplies = system.sessions.hashReplies(new TimeSlice(clock));
-    this.#isHashing = true;
-    const hash = await hashMachine(machine, kind, applier.index).catch((error) => {
+  /** Captures the state before it returns, and never rejects. Resolves with null if the state cannot be hashed. */
+  async #hash(kind: MarkKind): Promise<string | null> {
+    const { applier, logger, machine } = this.#parts;
+    this.#hashing++;
+    try {
+      return await hashMachine(machine, kind, applier.index);
+    } catch (error) {
       if (this.#hasFailed || applier.suspendIfCorrupt(error)) return null;
       this.#hasFailed = true;
       logger.log("warn", "The state has no marks, because its digest or snapshot failed", { error: reasonOf(error) });
       return null;
-    });
-    const replies = await hashingReplies;
-    this.#isHashing = false;
-    return { hash, replies, ms: clock.now() - began };
+    } finally {
+      this.#hashing--;
+    }
   }
 
-  /** Compares the state with the first pending mark, at whose index the applier waits. */
-  async #checkNext(): Promise<void> {
+  /** The applier waits at the stored mark, or at a point of the stored trail. */
+  async #checkReplay(isLast: boolean): Promise<void> {
+    const { applier: { index }, trail } = this.#parts;
     const { standing } = this.#guard;
-    if (standing.type !== "Checking") return;
-    const { hash, replies } = await this.#hash(standing.pending[0].kind);
-    this.#step({ type: "Checked", hash: O.fromNullable(hash), replies });
+    this.#trailCheck.reached(index, trail);
+    if (standing.type === "Checking" && standing.mark.index === index) {
+      this.#step({ type: "Checked", hash: O.fromNullable(await this.#hash(standing.mark.kind)) });
+    }
+    if (isLast && this.#guard.standing.type !== "Refused") await this.#checkReplies();
+  }
+
+  async #checkReplies(): Promise<void> {
+    const { logger, system } = this.#parts;
+    const { from, marked } = this.#replay;
+    const replies = this.#trailCheck.compare(marked);
+    if (replies !== "Same" && system.sessions.size > 0) {
+      logger.log("warn", "The replay has given other replies than before, so retries of those commands fail");
+      system.sessions.forgetReplies();
+    }
+    if (this.#guard.standing.type !== "Replaying") return;
+    const second = replies === "Changed" ? await replayAgain(this.#parts, from, this.#trailCheck.last) : null;
+    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second) });
+    this.#compare();
   }
 
   #exchange(): void {
@@ -258,7 +327,7 @@ export class Marks {
     this.#exchangedAt = clock.now();
     const report = encodeMarksReport(reportOf(this.#guard));
     for (const peer of peersOf(this.#parts)) {
-      // The hashes of 0.15.0 differ for the same state, so such a peer has no vote.
+      // A peer that has restarted without marks no longer vouches for its earlier ones.
       if (!cluster.peerHasMarks(peer)) this.#step({ type: "Heard", from: peer, report: { marks: [], choice: "" } });
       else void this.#ask(peer, report);
     }
@@ -279,9 +348,13 @@ export class Marks {
   }
 
   #compare(): void {
-    const { applier, clock, engine: { node: { configuration: { members, voters } } } } = this.#parts;
+    const { applier, clock, engine: { node: { configuration: { members, voters } } }, settings } = this.#parts;
     if (applier.corruption !== null) return; // A repair is about to replace the state and its marks.
-    this.#step({ type: "Compare", members, voters, now: clock.now(), periodMs: this.#schedule.baseMs });
+    const { baseMs, periodMs } = this.#schedule;
+    // A witness takes about as long to hash its state as this node, which is at most a hundredth of the period.
+    const waitMs = settings.electionMs / 2 + (periodMs - baseMs) * MAX_DUTY;
+    const { isHashing } = this;
+    this.#step({ type: "Compare", members, voters, now: clock.now(), periodMs: baseMs, waitMs, isHashing });
     this.difference = differenceOf(this.#guard);
   }
 

@@ -3,14 +3,12 @@
 // A state that came from a peer's snapshot shares that peer's faults, so it is not a second witness. It counts again once
 // it has matched every voter: any later difference has arisen after the copy.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { byIndex, groupsOf, type Hashes, tallyVotes } from "../../../../core/marks/peers.ts";
+import { byIndex, type Comparison, groupsOf, type Hashes, tallyVotes } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
-import { comparableReply } from "../../../machine/marks/comparable_reply.ts";
+import { managedOf } from "../../../machine/managed.ts";
 import type { Applier } from "./apply.ts";
-import type { ApplyBatch } from "./apply_batch.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
-import { replyDigest } from "./digest.ts";
 import type { Marks } from "./marks.ts";
 import type { MachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
@@ -20,7 +18,6 @@ import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report
 const SCHEME_VERSION = 8;
 
 const MAX_DIGESTS = 32;
-const MAX_REPLY_SAMPLES_PER_SECOND = 4;
 
 /** Comparing is cheap, so it runs several times per check period to pick up the peers' results promptly. */
 const POLLS_PER_PERIOD = 12;
@@ -31,7 +28,7 @@ export interface ReplicaCheckParts extends PeerParts {
     Applier<never, never, never, never>,
     "corruption" | "dequeued" | "index" | "isRestoring" | "suspendIfCorrupt" | "whenAtRest"
   >;
-  /** Marks include the `digest`, so a node that has them compares only its replies here. */
+  /** Marks include the `digest`, so a node that has them compares nothing here. */
   readonly marks: Marks | null;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "scrub">;
 }
@@ -49,8 +46,10 @@ export class ReplicaCheck {
   #periodMs: number;
   #checkedAt = -Infinity;
   #isChecking = false;
+  /** The number of digests in flight. */
+  #hashing = 0;
+  #isComparing = false;
   #poll: { readonly at: number; readonly index: number };
-  #sampling = { second: 0, count: 0 };
 
   constructor(parts: ReplicaCheckParts) {
     this.#parts = parts;
@@ -62,7 +61,29 @@ export class ReplicaCheck {
   get #scheme(): string {
     const { cluster, machine, settings } = this.#parts;
     const { appVersion } = settings.appVersion === TIE_BREAKER_APP_VERSION ? cluster.local.metadata : settings;
-    return `${machine.digest === undefined ? "replies" : "state"} ${SCHEME_VERSION}/${appVersion}`;
+    return `state ${SCHEME_VERSION}/${hasOwnDigest(machine) ? 0 : appVersion}`;
+  }
+
+  get isHashing(): boolean {
+    return this.#hashing > 0;
+  }
+
+  comparisons(): readonly Comparison[] {
+    const { id } = this.#parts.engine.node;
+    return byIndex(digestsIn(new Map(this.#lastDigests).set(id, this.#ownReport))).filter(([, votes]) => votes.has(id));
+  }
+
+  /** Takes a digest whatever the schedule says. Call between batches. */
+  hashNow(): void {
+    void this.#takeDigest().then(() => this.compareNow());
+  }
+
+  /** Asks the peers for their digests, unless that is in progress. */
+  async compareNow(): Promise<void> {
+    if (this.#isComparing || this.#digests.size === 0) return;
+    this.#isComparing = true;
+    await this.#compare();
+    this.#isComparing = false;
   }
 
   /** The response to a peer's `Digests` request. */
@@ -92,17 +113,6 @@ export class ReplicaCheck {
     if (from > 0 && this.#isDue(1 / 4) && crossesPeriod(from, to, this.#periodMs)) void this.#check();
   }
 
-  /** Samples only a batch's last reply: an earlier one may refer to state that later commands have changed. */
-  batchApplied(batch: Pick<ApplyBatch<never, never>, "time" | "lastReply">): void {
-    if (this.#parts.machine.digest !== undefined || this.#periodMs === 0) return;
-    const second = Math.floor(batch.time / 1000);
-    if (second !== this.#sampling.second) this.#sampling = { second, count: 0 };
-    const reply = this.#sampling.count < MAX_REPLY_SAMPLES_PER_SECOND ? batch.lastReply() : null;
-    if (reply === null) return;
-    this.#sampling.count++;
-    this.#record(reply.index, replyDigest(comparableReply(reply.bytes)));
-  }
-
   /** Call when a snapshot has replaced the state. */
   restored(): void {
     this.#digests = new Map();
@@ -128,24 +138,30 @@ export class ReplicaCheck {
 
   /** Must be called between batches. */
   async #check(): Promise<void> {
-    const { applier, clock, logger, machine, settings: { integrityCheckMs: checkMs }, signal, snapshots, system } =
-      this.#parts;
-    const digests = this.#digests;
-    const index = applier.index;
-    const wasComparable = this.#parts.marks === null && supports(system.cluster.version, "integrityChecks");
+    const { clock, settings: { integrityCheckMs: checkMs }, snapshots } = this.#parts;
     this.#isChecking = true;
     this.#checkedAt = clock.now();
+    await this.#takeDigest(); // Even beside marks, it lets an idle machine find its own corruption.
+    await snapshots.scrub().catch((error) => snapshots.failed(error));
+    this.#periodMs = checkPeriodMs(checkMs, clock.now() - this.#checkedAt);
+    this.#isChecking = false;
+  }
+
+  async #takeDigest(): Promise<void> {
+    const { applier, logger, machine, marks, signal, system } = this.#parts;
+    const digests = this.#digests;
+    const index = applier.index;
+    const wasComparable = marks === null && supports(system.cluster.version, "integrityChecks");
+    this.#hashing++;
     try {
-      const digest = await machine.digest?.(); // Even beside marks, it lets an idle machine find its own corruption.
+      const digest = await machine.digest?.();
       if (digest !== undefined && wasComparable && digests === this.#digests) this.#record(index, String(digest));
     } catch (error) {
       if (digests === this.#digests && !signal.aborted && !applier.suspendIfCorrupt(error)) {
         logger.log("warn", "The state machine's digest failed", { error: reasonOf(error) });
       }
     }
-    await snapshots.scrub().catch((error) => snapshots.failed(error));
-    this.#periodMs = checkPeriodMs(checkMs, clock.now() - this.#checkedAt);
-    this.#isChecking = false;
+    this.#hashing--;
   }
 
   #record(index: number, digest: string): void {
@@ -154,7 +170,7 @@ export class ReplicaCheck {
   }
 
   async #compare(): Promise<void> {
-    const { applier, cluster: { local }, engine, machine } = this.#parts;
+    const { applier, cluster: { local }, engine } = this.#parts;
     const own = this.#digests;
     const reports = new Map<NodeId, Report>([[engine.node.id, this.#ownReport]]);
     await Promise.all(
@@ -166,15 +182,14 @@ export class ReplicaCheck {
       }),
     );
     if (own !== this.#digests || this.#parts.signal.aborted) return;
-    if (machine.digest !== undefined) this.#reviewDispute();
+    this.#reviewDispute();
     const { voters, votersOutgoing } = engine.node.configuration;
     const agreedAt = lastAgreement(reports, [engine.node.id, ...voters, ...votersOutgoing]);
     if (this.#copiedAt > 0 && agreedAt >= this.#copiedAt && applier.corruption === null && !applier.isRestoring) {
       for (const index of own.keys()) if (index < agreedAt) own.delete(index);
       local.save({ ...local.metadata, copiedAt: 0 });
     }
-    // Equal states settle earlier differences. Equal replies do not.
-    const found = findDivergence(reports, voters, machine.digest === undefined ? -1 : agreedAt);
+    const found = findDivergence(reports, voters, agreedAt); // Equal states settle earlier differences.
     // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
     const sidesOf = (divergence: Divergence | null) => `${divergence?.differing}/${divergence?.majority}`;
     if (sidesOf(found) !== sidesOf(this.divergence)) this.divergence = found;
@@ -184,9 +199,8 @@ export class ReplicaCheck {
   #reviewDispute(): void {
     const { configuration: { members, voters }, id } = this.#parts.engine.node;
     for (const peer of this.#lastDigests.keys()) if (!members.includes(peer)) this.#lastDigests.delete(peer);
-    const compared = byIndex(digestsIn(new Map(this.#lastDigests).set(id, this.#ownReport)));
     let hasDifference = false;
-    for (const [, votes] of compared) {
+    for (const [, votes] of this.comparisons()) {
       const own = votes.get(id);
       if (own === undefined) continue;
       const { type } = tallyVotes(own, votes, voters);
@@ -195,6 +209,11 @@ export class ReplicaCheck {
     }
     this.isDisputed &&= hasDifference;
   }
+}
+
+/** Whether raftfold computes the digest, which is then the same in every release of the program. */
+export function hasOwnDigest(machine: object): boolean {
+  return managedOf(machine)?.effectOf !== undefined;
 }
 
 export interface Divergence {

@@ -47,6 +47,8 @@ interface SnapshotParts<Command, Reply, Query, Answer> extends NodeContext {
   readonly disk: DiskWatch;
   readonly network: PeerNetwork;
   readonly offers: SnapshotOffers;
+  /** Called when a snapshot of the state at `index` begins. */
+  readonly onCapture: (index: number) => void;
   /** Called if the log was compacted past a member's snapshot while it was made. */
   readonly onOutrun: () => void;
 }
@@ -468,6 +470,7 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     const latest = O.toNullable(this.#latest);
     if (latest?.index === index && storedBytes(this.#parts.storage, latest) > 0) return this.#offer(latest);
     const began = clock.now();
+    this.#parts.onCapture(index);
     try {
       const { stateBytes } = disk;
       const size = disk.snapshotBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));

@@ -32,6 +32,7 @@ import { entryTagger } from "../../session/envelope.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
+import type { HeldReplies } from "../replica/reply_check.ts";
 import { type AppendResult, type Engine, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
@@ -112,6 +113,10 @@ export class Writes<Command, Reply> {
       this.#refused(replaced, "Replaced");
       this.requeueRetries();
     });
+  }
+
+  get heldReplies(): HeldReplies {
+    return this.#appended;
   }
 
   /** Whether anything waits to be submitted. */
@@ -666,14 +671,23 @@ interface AppendedProposal<Reply> {
   readonly other: AppendedProposal<Reply> | null;
 }
 
+interface HeldOutcome<Reply> {
+  readonly pending: PendingProposal<Reply>;
+  readonly index: number;
+  readonly outcome: EntryOutcome<Reply>;
+}
+
 /** Appended proposals that wait to be applied. */
-export class AppendedProposals<Reply> {
+export class AppendedProposals<Reply> implements HeldReplies {
   readonly #replaced: (pending: readonly PendingProposal<Reply>[]) => void;
   /** The last entry that was applied. */
   #last: EntryId = ORIGIN;
   readonly #byIndex = new Map<number, AppendedProposal<Reply>>();
   /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
   readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
+
+  /** The applied proposals whose outcomes the guard holds back, or null if it holds none. */
+  #held: HeldOutcome<Reply>[] | null = null;
 
   /** `replaced` receives overwritten proposals, in order. */
   constructor(replaced: (pending: readonly PendingProposal<Reply>[]) => void) {
@@ -694,7 +708,7 @@ export class AppendedProposals<Reply> {
   add(pending: PendingProposal<Reply>, index: number, term: number): void {
     pending.trace?.appended(index, term);
     const recent = this.#recent.get(index);
-    if (recent?.term === term) return pending.waiter.resolve(recent.outcome);
+    if (recent?.term === term) return this.#resolve(pending, index, recent.outcome);
     if (recent !== undefined || (this.#last.term > term && this.#last.index < index)) return this.#replaced([pending]);
     this.#byIndex.set(index, { term, pending, other: this.#byIndex.get(index) ?? null });
   }
@@ -715,10 +729,28 @@ export class AppendedProposals<Reply> {
     let appended = this.#byIndex.get(id.index) ?? null;
     if (appended !== null) this.#byIndex.delete(id.index);
     for (; appended !== null; appended = appended.other) {
-      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);
+      if (appended.term === id.term) this.#resolve(appended.pending, id.index, outcome);
       else replaced.push(appended.pending);
     }
     if (replaced.length > 0) this.#replaced(replaced);
+  }
+
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  release(failure: string | null): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const { index, outcome, pending: { waiter } } of held) {
+      if (failure === null) waiter.resolve(outcome);
+      else waiter.reject({ type: "Unknown", message: failure, index });
+    }
+  }
+
+  #resolve(pending: PendingProposal<Reply>, index: number, outcome: EntryOutcome<Reply>): void {
+    if (this.#held === null) pending.waiter.resolve(outcome);
+    else this.#held.push({ pending, index, outcome });
   }
 
   /** Keeps an outcome in case a forwarded proposal turns out to have this position. */
@@ -746,6 +778,10 @@ export class AppendedProposals<Reply> {
 
   /** Times out overdue proposals and drops abandoned ones. */
   expire(now: number): void {
+    for (const { index, pending: { waiter } } of this.#held ?? []) {
+      if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
+    }
+    this.#held &&= this.#held.filter(({ pending }) => pending.waiter.waits);
     for (const [index, first] of this.#byIndex) {
       let waits = false;
       for (let appended: AppendedProposal<Reply> | null = first; appended !== null; appended = appended.other) {
@@ -758,6 +794,7 @@ export class AppendedProposals<Reply> {
   }
 
   close(message: string): void {
+    this.release(message);
     for (const index of this.#byIndex.keys()) {
       for (const { waiter } of this.#at(index)) waiter.reject({ type: "Unknown", message, index });
     }

@@ -62,6 +62,8 @@ export const FEATURE_VERSIONS = {
   exactInitial: 10,
   /** The limits of the session table in the cluster record. */
   sessionLimits: 10,
+  /** The notes with which peers compare their replies. A peer that supports this version gets them in any cluster. */
+  replyNotes: 10,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */

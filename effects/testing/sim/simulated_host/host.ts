@@ -9,7 +9,7 @@ import { TOO_LATE } from "../../../machine/versions/chain.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { MIGRATION_FAILED } from "../../../runtime/node/releases/releases.ts";
-import { markKindsOf } from "../../../runtime/node/replica/mark_hashes.ts";
+import { markKindFor } from "../../../runtime/node/replica/mark_hashes.ts";
 import { startNodeHandle } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
@@ -77,7 +77,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   }
 
   get hasMarks(): boolean {
-    return this.#bare !== null && markKindsOf(this.#bare) !== null;
+    return this.#bare !== null && markKindFor(this.#bare) !== null;
   }
 
   get frozen(): boolean {

@@ -305,7 +305,7 @@ Deno.test("before the switch, reads and commands use the query and withTime of p
       withTime: (command) => command,
     }) as never,
   });
-  await using billing = await Billing.running(PLAIN);
+  await using billing = await Billing.running({ ...PLAIN, apply: old.apply } as never);
   await billing.start(1, machine as never, options());
   assertEquals([await billing.send(), await billing.state(1), migrations], ["type,old", "balance 10000", 0] as never);
 });

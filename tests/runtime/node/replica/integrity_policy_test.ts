@@ -1,6 +1,5 @@
-import { assertEquals, assertNotEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { replyDigest } from "../../../../effects/runtime/node/replica/digest.ts";
 import { checkPeriodMs } from "../../../../core/marks/schedule.ts";
 import { findDivergence } from "../../../../effects/runtime/node/replica/replica_check.ts";
 import {
@@ -37,12 +36,6 @@ describe("replica comparison", () => {
 
   it("stretches the period by powers of two", () => {
     assertEquals([0, 600, 601, 5000].map((ms) => checkPeriodMs(60_000, ms) / 60_000), [1, 1, 2, 16]);
-  });
-
-  it("ignores the order of fields in replies", () => {
-    const digest = (reply: unknown) => replyDigest(new TextEncoder().encode(JSON.stringify(reply)));
-    assertEquals(digest({ a: 1, b: 4 }), digest({ b: 4, a: 1 }));
-    assertNotEquals(digest({ a: 1, b: 4 }), digest({ a: 2, b: 3 }));
   });
 
   it("ignores digests from another version and malformed messages", () => {

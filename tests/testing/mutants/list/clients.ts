@@ -42,8 +42,8 @@ export const CLIENTS: readonly Mutant[] = [
     name: "reply-to-another-proposal",
     area: "shell",
     file: "effects/runtime/node/requests/writes.ts",
-    find: "      if (appended.term === id.term) appended.pending.waiter.resolve(outcome);",
-    replace: "      if (appended.term > 0) appended.pending.waiter.resolve(outcome);",
+    find: "      if (appended.term === id.term) this.#resolve(appended.pending, id.index, outcome);",
+    replace: "      if (appended.term > 0) this.#resolve(appended.pending, id.index, outcome);",
     also: [{
       file: "effects/runtime/node/requests/writes.ts",
       find: "      if (index < first.index) continue;",

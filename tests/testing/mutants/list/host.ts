@@ -155,14 +155,6 @@ export const HOST: readonly Mutant[] = [
     ...caughtBy("startHost, rule 10:"),
   },
   {
-    name: "host-reads-too-early",
-    description: "A sole voter reads before it has committed an entry of its term.",
-    file: "effects/host/shell/procedures.ts",
-    find: 'while (isNewLeader(driver)) yield "term begun"; // a sole',
-    replace: "// a sole",
-    ...caughtBy("startHost, rule 11:"),
-  },
-  {
     name: "host-read-joins-earlier-read",
     description: "A read shares a round of heartbeats that began before it.",
     file: "effects/host/shell/procedures.ts",

@@ -96,14 +96,6 @@ export const HOST_FORWARDING: readonly Mutant[] = [
     ...caughtBy("forward, FWD-4:", TESTS),
   },
   {
-    name: "forward-reads-too-early",
-    description: "A sole voter confirms a learner's read before it has committed an entry of its term.",
-    file: "effects/host/shell/procedures.ts",
-    find: 'while (isNewLeader(driver)) yield "term begun"; // a sole',
-    replace: "// a sole",
-    ...caughtBy("forward, FWD-7: a restarted", TESTS),
-  },
-  {
     name: "forward-former-leader-passes-read-on",
     description: "A former leader gives a forwarded read to its reducer, which relays it.",
     file: "effects/host/shell/procedures.ts",

@@ -1,8 +1,8 @@
 // A snapshot cannot keep an object's identity with a constant of the program. So replicas that have restored different
 // snapshots share different objects, and encode equal states and replies as different bytes.
-import { assertEquals, assertNotEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import * as t from "io-ts";
-import { comparableReply } from "../../../../../effects/machine/marks/comparable_reply.ts";
+import { equalReplies } from "../../../../../effects/machine/marks/comparable_reply.ts";
 import * as raft from "../../../../../mod.ts";
 import { right } from "../../../../support/either.ts";
 
@@ -64,15 +64,16 @@ for (const [variant, fields] of Object.entries({ "JSON": {}, "other values": { s
 }
 
 Deno.test("replies are compared by value, also if they have a cycle or unfold to a huge tree", () => {
-  const comparable = (reply: unknown) => comparableReply(raft.valueCodec(t.unknown).encode(reply));
-  assertEquals(comparable({ a: NO_TAGS, b: NO_TAGS, c: undefined, d: -0 }), comparable({ a: [], b: [], d: 0 }));
+  const { encode } = raft.valueCodec(t.unknown);
+  const isEqual = (a: unknown, b: unknown) => equalReplies(encode(a), encode(b));
+  assertEquals(isEqual({ a: NO_TAGS, b: NO_TAGS, c: undefined, d: -0 }, { a: [], b: [], d: 0 }), true);
   const kinds: readonly ((n: number) => unknown)[] = [
     (n) => ({ n, none: undefined }),
     (n) => new Date(n),
     (n) => ((cycle) => Object.assign(cycle, { cycle }))({ n }),
     (n) => Array.from({ length: 50 }).reduce((half) => [half, half], n),
   ];
-  for (const create of kinds) assertNotEquals(comparable(create(1)), comparable(create(2)));
+  for (const create of kinds) assertEquals(isEqual(create(1), create(2)), false);
   const foreign = new TextEncoder().encode("RFV1\nof another codec");
-  assertEquals(comparableReply(foreign), foreign);
+  assertEquals([equalReplies(foreign, foreign), equalReplies(foreign, foreign.subarray(0, -1))], [true, false]);
 });

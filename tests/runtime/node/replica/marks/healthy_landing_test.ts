@@ -31,14 +31,14 @@ Deno.test("an idle node writes nothing", async () => {
   assertEquals(operations, 0);
 });
 
-Deno.test("a node stores its last marks, and the whole state's at a close", async () => {
+Deno.test("a node stores its last marks, and takes one at a close", async () => {
   await using service = await Service.started(fee(2), { appVersion: 7 }, 1);
   await service.write(25, { gapMs: PERIOD_MS });
   const { applied, term } = service.node(1).status();
   await service.close(1);
   const marks = await editMarks(service);
-  assertEquals(marks.map(([, , kind]) => kind), ["part", "part", "full"]);
-  assertEquals(marks[2], [applied, term, "full", marks[2][3], 7]);
+  assertEquals(marks.map(([, , kind]) => kind), ["value", "value", "value"]);
+  assertEquals(marks[2], [applied, term, "value", marks[2][3], 7]);
 });
 
 Deno.test("a node that is killed under load keeps the replies for retries", async () => {

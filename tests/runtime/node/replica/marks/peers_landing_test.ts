@@ -158,7 +158,9 @@ Deno.test("durable replicas without a majority refuse requests, but keep running
 Deno.test("a node with a Redis address is advised the Redis command", async () => {
   const replying = (id: number): Machine => ({ ...fee(2), apply: (state) => [state, id as never] });
   await using service = new Service();
-  for (const id of IDS) await service.start(id, replying(id), { clients: () => ({ resp: `n${id}:6379` }) });
+  for (const id of IDS) {
+    await service.start(id, replying(id), { clients: () => ({ resp: `n${id}:6379` }), strictReplay: false });
+  }
   await service.write(1);
   await service.settle();
   assertMatch(service.alarms[0].message, /RAFT REPAIR/);
@@ -183,6 +185,7 @@ Deno.test("the error names a read that changes the state as a possible cause", a
   for (const id of IDS) {
     await service.start(id, fee(2), { stateMachine: raft.stateMachineOf(fee(2), { query }) as never });
   }
+  await service.write(1);
   await service.state(1);
   await service.write(1);
   assertMatch(await service.refusal(1), /a read that changes the state/);

@@ -94,7 +94,7 @@ for (const end of ["the nodes' own stop", "a power failure"]) {
   });
 }
 
-Deno.test("session limits can change after a snapshot on every node, and stop the nodes without one", async () => {
+Deno.test("session limits can change, with or without a snapshot", async () => {
   for (const compacts of [false, true]) {
     await using service = await Service.started(fee(2), { sessions: { max: 2 } });
     for (const n of [1, 2, 3]) await service.wait(service.node(1).propose(n, { idempotencyKey: `${n}` }));
@@ -103,8 +103,8 @@ Deno.test("session limits can change after a snapshot on every node, and stop th
     for (const id of IDS) await service.close(id);
     for (const id of IDS) await service.start(id, fee(2), { sessions: { max: 100 } });
     await service.settle();
-    assertEquals(service.stopped, compacts ? [] : IDS);
-    if (compacts) assertEquals(Object.keys((await service.state(1)).rows).length, 2);
+    assertEquals(service.stopped, []);
+    assertEquals(Object.keys((await service.state(1)).rows).length, 2);
   }
 });
 

@@ -3,6 +3,7 @@ import { assert } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import process from "node:process";
 import * as raft from "../../../../../effects/mod.ts";
+import { contentOf } from "../../../../../effects/base/disk/content_of.ts";
 import type { HostMachine } from "../../../../../effects/host/mod.ts";
 import { right } from "../../../../support/either.ts";
 
@@ -148,6 +149,25 @@ export class Service implements AsyncDisposable {
   /** Cuts the power. What the closing node still writes goes to the old disk. */
   async kill(...ids: readonly number[]): Promise<void> {
     for (const id of ids) this.disks.set(id, this.disk(id).crash(this.random));
+    await this.wait(Promise.all(ids.map((id) => this.node(id).close({ transferLeadership: false }))));
+    for (const id of ids) this.nodes.delete(id);
+  }
+
+  /** Ends the processes, as `kill -9` does. The page cache survives, so the disks keep what was not synced. */
+  async killProcess(...ids: readonly number[]): Promise<void> {
+    const files: raft.DiskFile[] = [];
+    for (const id of ids) {
+      const [disk, copy] = [this.disk(id), raft.memoryDisk()];
+      copy.makeFolder(FOLDER);
+      for (const path of disk.list(FOLDER).map((name) => `${FOLDER}/${name}`)) {
+        const file = copy.open(path, { create: true });
+        file.write(contentOf(disk.open(path)), 0);
+        files.push(file);
+      }
+      copy.syncFolder(FOLDER);
+      this.disks.set(id, copy);
+    }
+    await Promise.all(files.map((file) => file.sync().then(() => file.close())));
     await this.wait(Promise.all(ids.map((id) => this.node(id).close({ transferLeadership: false }))));
     for (const id of ids) this.nodes.delete(id);
   }

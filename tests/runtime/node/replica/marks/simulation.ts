@@ -17,13 +17,16 @@ export type Mistake = typeof MISTAKES[number];
 export const STYLES = ["plain", "stateCodec", "digest"] as const;
 export type Style = typeof STYLES[number];
 
+/** What the replies show. Only those of the first two kinds are the same on every node. */
+const REPLIES = ["nothing", "the command", "the time", "a random number", "a counter of the process"] as const;
+
 export interface Outcome {
   /** How many nodes the mistake has stopped. */
   readonly stops: number;
   /** How often a node has hashed its state at an index that it had hashed before its restart. */
   readonly replayChecks: number;
-  /** How often a node has hashed a sample at an index at which a peer has too. */
-  readonly commonSamples: number;
+  /** How often a node has hashed its state at an index at which a peer has too. */
+  readonly commonMarks: number;
   readonly events: readonly string[];
   /** Whether the nodes that still answer agree with each other. */
   readonly isConsistent: boolean;
@@ -35,6 +38,7 @@ export interface Outcome {
 interface Code {
   appVersion: number;
   reordersKeys: boolean;
+  wording: number;
   /** Changes the bytes of a `stateCodec`, and a digest. */
   indent: number;
   digestPrefix: string;
@@ -48,10 +52,11 @@ interface Code {
 class Run {
   readonly service: Service;
   readonly events: string[] = [];
-  readonly counts = { replayChecks: 0, commonSamples: 0 };
+  readonly counts = { replayChecks: 0, commonMarks: 0 };
   readonly code: Code = {
     appVersion: 1,
     reordersKeys: false,
+    wording: 0,
     indent: 0,
     digestPrefix: "",
     throwsOn: null,
@@ -61,13 +66,16 @@ class Run {
   };
   /** The release of raftfold on the nodes that have not been upgraded. */
   readonly libraries = new Map<number, typeof raft>();
+  readonly replies: typeof REPLIES[number];
   members = [1, 2, 3];
+  #calls = 0;
   readonly #options: Options;
   /** The nodes that have hashed their state, by kind and index. */
   readonly #hashed = new Map<string, Set<number>>();
 
   constructor(seed: number, readonly style: Style) {
     this.service = new Service({ seed });
+    this.replies = this.pick(REPLIES);
     this.#options = { compaction: this.pick([{}, { entries: 40, keep: 5 }]) };
   }
 
@@ -76,8 +84,16 @@ class Run {
   }
 
   #machine(): Machine {
-    const { indent, knowsSwitch, mistake, reordersKeys, throwsOn } = this.code;
+    const { indent, knowsSwitch, mistake, reordersKeys, throwsOn, wording } = this.code;
     const { clock, random } = this.service;
+    const replyTo = (command: unknown) =>
+      ({
+        "nothing": () => null,
+        "the command": () => ({ text: `stored ${command} (${wording})` }),
+        "the time": () => Math.floor(Date.now() / 86_400_000) + clock.now(),
+        "a random number": () => random.next(),
+        "a counter of the process": () => this.#calls++,
+      })[this.replies]() as null;
     const stateCodec: raft.Codec<State> = {
       encode: (state) => new TextEncoder().encode(JSON.stringify(state, null, indent)),
       decode: (data) =>
@@ -96,7 +112,7 @@ class Run {
         state.rows[command] = reordersKeys
           ? { note, change: -0, fee, amount }
           : { amount, fee, change: 0, ...note && { note } };
-        return [state, null];
+        return [state, replyTo(command)];
       },
     };
   }
@@ -130,7 +146,7 @@ class Run {
   #count(id: number, kind: MarkKind, index: number): void {
     const nodes = this.#hashed.get(`${kind} ${index}`) ?? new Set();
     if (nodes.has(id)) this.counts.replayChecks++;
-    else if (kind !== "full" && nodes.size > 0) this.counts.commonSamples++;
+    else if (nodes.size > 0) this.counts.commonMarks++;
     this.#hashed.set(`${kind} ${index}`, nodes.add(id));
   }
 
@@ -197,6 +213,29 @@ const EVENTS: Readonly<Record<string, (run: Run) => Promise<unknown>>> = {
   async "power failure"(run) {
     await run.service.kill(...run.members);
     await run.startAll();
+  },
+  async "killed process"(run) {
+    const id = run.pick(run.members);
+    await run.service.killProcess(id);
+    await run.start(id);
+  },
+  async "all processes killed"(run) {
+    await run.service.killProcess(...run.members);
+    await run.startAll();
+  },
+  async "reworded replies"(run) {
+    run.code.wording++;
+    await run.deploy();
+  },
+  async "reworded replies, deployed by kills"(run) {
+    await run.deploy(); // A node of 0.16.0 is no witness.
+    run.code.wording++;
+    for (const id of run.members) {
+      await run.service.killProcess(id);
+      await run.start(id);
+      await run.service.state(id);
+      await run.write();
+    }
   },
   async "lagging member"(run) {
     const [{ service }, id] = [run, run.pick(run.members.slice(1))];
@@ -281,12 +320,14 @@ export async function simulateService(
   }
   await run.deploy();
   await service.settle();
-  assertEquals(service.alarms, [], `false alarms of seed ${seed} after ${run.events}`);
-  assertEquals(
-    service.warnings.filter((line) => line.includes("other replies")),
-    [],
-    `seed ${seed} after ${run.events}`,
-  );
+  // 0.16.0 raises an alarm for any other reply.
+  const hasSameReplies = run.replies === "nothing" || (run.replies === "the command" && run.code.wording === 0);
+  const alarms = service.alarms.filter(({ message }) => previous === undefined || !message.includes("the reply"));
+  assertEquals(alarms, [], `false alarms of seed ${seed} after ${run.events}`);
+  if (hasSameReplies) {
+    const warnings = service.warnings.filter((line) => line.includes("other replies"));
+    assertEquals(warnings, [], `seed ${seed} after ${run.events}`);
+  }
   const stateAt = async (id: number) => JSON.parse(JSON.stringify(await service.state(id)));
   for (const id of run.members) assertEquals(await stateAt(id), await stateAt(1), `seed ${seed}`);
   const { rows } = await stateAt(1);

@@ -15,11 +15,11 @@ Deno.test("everyday events stop no node, and a mistake after them is not served"
   for (let seed = 0; seed < times(20 * EVENT_NAMES.length, EVENT_NAMES.length); seed++) {
     const mistake = MISTAKES[(seed + (seed >> 4)) % MISTAKES.length];
     const style = mistake === "faulty decode" ? STYLES[1 + seed % 2] : STYLES[seed % STYLES.length];
-    const { commonSamples, events, isConsistent, isIntact, replayChecks, stops } = await simulateService(seed, {
+    const { commonMarks, events, isConsistent, isIntact, replayChecks, stops } = await simulateService(seed, {
       mistake,
       style,
     });
-    assertGreater(Math.min(commonSamples, replayChecks), 0, `the marks that seed ${seed} has compared`);
+    assertGreater(Math.min(commonMarks, replayChecks), 0, `the marks that seed ${seed} has compared`);
     assertEquals({ isConsistent, isIntact }, { isConsistent: true, isIntact: true }, `seed ${seed} after ${events}`);
     caught.set(mistake, caught.get(mistake)! + Math.sign(stops));
   }

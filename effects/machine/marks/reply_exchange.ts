@@ -1,0 +1,239 @@
+// Compares a node's trail with its peers'. `core/marks/replies.ts` draws the conclusions, and both shells use this class.
+//
+// A short *note* accompanies the ordinary messages between a leader and its followers. It has the hash of the replies since
+// the last note. Notes also arrange a comparison of the states: a node says that it wants one, and the leader names the end
+// of its log, which no node has passed yet. Every node hashes its state when it has applied that entry.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Comparison } from "../../../core/marks/peers.ts";
+import {
+  afterReplies,
+  afterStates,
+  type Agreement,
+  extended,
+  mustHold,
+  type Seat,
+} from "../../../core/marks/replies.ts";
+import { hashBetween } from "../../../core/marks/trail.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import type { ReplyTrail } from "./reply_trail.ts";
+
+export type Note = readonly [
+  /** Changes when the sender restarts, or loads a snapshot. */
+  run: number,
+  /** The replies after `from`, up to and including `to`, have the hash `sum`. */
+  from: number,
+  to: number,
+  sum: number,
+  /** The sender wants the states compared at this index or a later one. 0 if it does not. */
+  wanted: number,
+  /** The last index that a leader has named for that, or 0. */
+  named: number,
+];
+
+const NOTE_TEXT = /^(\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15})$/;
+
+/** The length of the longest text that `parseNote` accepts. */
+export const MAX_NOTE_LENGTH = 95;
+
+/** A node that lags behind keeps this many ranges of each peer. Later ones extend the last. */
+const MAX_PENDING_RANGES = 8;
+
+interface Range {
+  readonly from: number;
+  readonly to: number;
+  readonly sum: number;
+}
+
+/** What has gone to a peer, and come from it. */
+interface Link {
+  sentTo: number;
+  sentNamed: number;
+  run: number;
+  /** The peer's ranges that this node has yet to apply. */
+  readonly pending: Range[];
+}
+
+export interface ExchangeHost {
+  readonly node: () => Node;
+  readonly now: () => number;
+  /** How long replies are held back for a comparison of the states, or 0 if the states cannot be compared. */
+  readonly waitMs: () => number;
+  /** Called with the first difference from a peer. `bits` are those in which the two hashes differ. */
+  readonly onDifference: (peer: NodeId, bits: number) => void;
+}
+
+export class ReplyExchange {
+  readonly agreements: Map<NodeId, Agreement> = new Map();
+  /** The entry after which the shell must hash the state and call `hashed`, or 0. */
+  hashAt = 0;
+  readonly #trail: ReplyTrail;
+  readonly #host: ExchangeHost;
+  readonly #links = new Map<NodeId, Link>();
+  /** The commit index at the start. It suffices, because no replies are compared until a later entry is applied. */
+  #run: number;
+  /** This node needs a hash at this index or a later one. */
+  #needed = 0;
+  #hashedAt = 0;
+  /** The last index that this node has named as leader, and the term to which that and `hashAt` belong. */
+  #named = 0;
+  #term = 0;
+
+  constructor(trail: ReplyTrail, commit: number, host: ExchangeHost) {
+    this.#trail = trail;
+    this.#host = host;
+    this.#run = commit;
+  }
+
+  /** Whether a peer's replies have differed, and the states have not settled that. */
+  get isUnsettled(): boolean {
+    for (const { type } of this.agreements.values()) if (type === "Different" || type === "Diverged") return true;
+    return false;
+  }
+
+  /** Call when a snapshot has replaced the state, and the trail has restarted. */
+  restored(index: number): void {
+    this.#run = index;
+    this.#needed = 0;
+    this.agreements.clear();
+    if (this.hashAt < index) this.hashAt = 0;
+  }
+
+  /** Asks for a comparison of the states at `index` or later. */
+  want(index: number): void {
+    this.#needed = Math.max(this.#needed, index);
+  }
+
+  hashed(): void {
+    this.#hashedAt = this.hashAt;
+    this.hashAt = 0;
+  }
+
+  /** The note that must reach the peer before `message`, or null if there is no news. */
+  noteFor({ to: peer, type }: PeerMessage): Note | null {
+    if (type !== "Append" && type !== "AppendResponse" && type !== "Heartbeat" && type !== "HeartbeatResponse") {
+      return null;
+    }
+    const trail = this.#trail;
+    const link = this.#linkTo(peer);
+    const wanted = this.#wanted();
+    const from = Math.min(Math.max(link.sentTo, trail.first), trail.last);
+    if (from === trail.last && wanted === 0 && link.sentNamed === this.#named) return null;
+    link.sentTo = trail.last;
+    link.sentNamed = this.#named;
+    const sum = hashBetween(trail.pointAt(from), trail.pointAt(trail.last));
+    return [this.#run, from, trail.last, sum, wanted, this.#named];
+  }
+
+  /** Call before the reducer gets the message that the note accompanies, and call `compare` afterwards. */
+  hear(peer: NodeId, [run, from, to, sum, wanted, named]: Note): void {
+    const node = this.#currentNode();
+    if (!node.configuration.members.includes(peer)) return;
+    const link = this.#linkTo(peer);
+    if (link.run !== run) {
+      link.run = run;
+      link.pending.length = 0;
+      this.agreements.delete(peer);
+    }
+    if (from < to) addRange(link.pending, { from, to, sum });
+    if (wanted > 0 && node.role === "leader") {
+      this.#nameIndexFor(wanted, node);
+      link.sentNamed = 0; // The peer may have missed it.
+    }
+    if (named >= node.commit && named > this.#hashedAt && node.role !== "leader") this.hashAt = named;
+  }
+
+  /** Compares the peers' ranges up to `applied`. Call before the replies up to there leave. */
+  compare(applied: number): void {
+    for (const [peer, { pending }] of this.#links) {
+      while (pending.length > 0 && pending[0].to <= applied) {
+        this.#compareRange(peer, pending[0]);
+        pending.shift();
+      }
+    }
+  }
+
+  /** Returns whether the node must hold its replies back. With `isHashing`, it waits longer for the states. */
+  review(applied: number, comparisons: () => readonly Comparison[], isHashing: boolean): boolean {
+    const { configuration: { members, voters }, id } = this.#currentNode();
+    if (this.hashAt < applied) this.hashAt = 0; // It was missed, so this node asks again if it needs one.
+    this.#wanted();
+    for (const peer of this.#links.keys()) {
+      if (members.includes(peer)) continue;
+      this.#links.delete(peer);
+      this.agreements.delete(peer);
+    }
+    if (!this.isUnsettled) return false;
+    const seat: Seat = { id, voters };
+    const now = this.#host.now();
+    const compared = comparisons();
+    for (const [peer, before] of this.agreements) {
+      const agreement = isHashing ? extended(before, now, now + this.#host.waitMs()) : before;
+      this.agreements.set(peer, afterStates(agreement, peer, compared, seat));
+    }
+    return mustHold(this.agreements, seat, now);
+  }
+
+  #compareRange(peer: NodeId, { from, sum, to }: Range): void {
+    const trail = this.#trail;
+    if (from < trail.first) return;
+    const bits = hashBetween(trail.pointAt(from), trail.pointAt(to)) ^ sum;
+    const waitMs = bits === 0 ? 0 : this.#host.waitMs();
+    const before = this.agreements.get(peer);
+    const agreement = afterReplies(before, to, bits === 0, waitMs === 0 ? -Infinity : this.#host.now() + waitMs);
+    this.agreements.set(peer, agreement);
+    if (agreement === before || agreement.type === "Same") return;
+    if (waitMs > 0) this.want(to);
+    this.#host.onDifference(peer, bits);
+  }
+
+  /** The field `wanted` of a note. A leader serves its own need at once. */
+  #wanted(): number {
+    const node = this.#currentNode();
+    if (this.#needed <= Math.max(this.#hashedAt, this.hashAt)) return 0;
+    if (node.role !== "leader") return node.commit;
+    this.#named = 0; // It has missed that one.
+    this.#nameIndexFor(node.commit, node);
+    return 0;
+  }
+
+  #nameIndexFor(wanted: number, { log }: Node): void {
+    if (wanted > this.#named) this.#named = this.hashAt = log.lastIndex;
+  }
+
+  /** An index that an earlier leader has named may never be reached. */
+  #currentNode(): Node {
+    const node = this.#host.node();
+    if (node.term !== this.#term) {
+      this.#term = node.term;
+      this.#named = this.hashAt = 0;
+    }
+    return node;
+  }
+
+  #linkTo(peer: NodeId): Link {
+    let link = this.#links.get(peer);
+    if (link === undefined) {
+      link = { sentTo: 0, sentNamed: 0, run: -1, pending: [] };
+      this.#links.set(peer, link);
+    }
+    return link;
+  }
+}
+
+export function formatNote(note: Note): string {
+  return note.join(" ");
+}
+
+export function parseNote(text: string): Note | null {
+  const match = NOTE_TEXT.exec(text);
+  if (match === null) return null;
+  const [, run, from, to, sum, wanted, named] = match;
+  return [Number(run), Number(from), Number(to), Number(sum), Number(wanted), Number(named)];
+}
+
+function addRange(pending: Range[], range: Range): void {
+  if (pending.length < MAX_PENDING_RANGES) return void pending.push(range);
+  const { from, sum, to } = pending[pending.length - 1];
+  pending[pending.length - 1] = to === range.from ? { from, to: range.to, sum: sum + range.sum >>> 0 } : range;
+}

@@ -1,0 +1,211 @@
+// The shell of `machine/marks/reply_exchange.ts` in a node: hashes the replies, carries the notes, has the state hashed when
+// the leader says so, and holds replies back until the states have decided.
+import * as E from "fp-ts/lib/Either.js";
+import type { NodeId } from "../../../../core/entry.ts";
+import { majorityAt } from "../../../../core/marks/replies.ts";
+import type { ForwardedReadIndex, PeerMessage } from "../../../../core/message.ts";
+import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
+import { type Note, ReplyExchange } from "../../../machine/marks/reply_exchange.ts";
+import { hashReply } from "../../../machine/marks/reply_hash.ts";
+import { type ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
+import { decode, type Reader } from "../../../wire/reader.ts";
+import { encode, type Writer } from "../../../wire/writer.ts";
+import { supports } from "../state/cluster_record.ts";
+import type { Applier } from "./apply.ts";
+import type { ApplyBatch } from "./apply_batch.ts";
+import type { PeerParts } from "./integrity_requests.ts";
+import type { Marks } from "./marks.ts";
+import { hasOwnDigest, type ReplicaCheck } from "./replica_check.ts";
+
+/** With `effectOf`, the replies leave the low bits of a sum alone, so a difference in those shows that the effects differ. */
+const EFFECT_BITS = 16;
+
+/** What happens to the replies of local callers. */
+export interface HeldReplies {
+  hold(): void;
+  /** With a `failure`, the callers get that in place of their replies. */
+  release(failure: string | null): void;
+}
+
+export interface ReplyCheckParts extends PeerParts {
+  readonly machine: Pick<StateMachine<never, never>, "digest">;
+  readonly applier: Pick<
+    Applier<never, never, never, never>,
+    "batchEnd" | "corruption" | "dequeued" | "dispute" | "index" | "setUndecided"
+  >;
+  readonly check: ReplicaCheck;
+  readonly marks: Marks | null;
+  readonly trail: ReplyTrail;
+  readonly heldReplies: () => HeldReplies;
+}
+
+/** A difference that no comparison of the states can settle. */
+export interface ReplyDifference {
+  readonly index: number;
+  readonly peers: readonly NodeId[];
+  /** The voters that have this node's replies, if they are a majority. */
+  readonly majority: readonly NodeId[];
+}
+
+const WRONG_STATE =
+  "The command is committed, but this node's state differs from that of its peers, so its reply may be wrong.";
+
+export class ReplyCheck {
+  readonly #parts: ReplyCheckParts;
+  readonly #managed: ManagedMachine | null;
+  readonly #exchange: ReplyExchange;
+  /** What can compare the states, or null. */
+  readonly #states: Marks | ReplicaCheck | null;
+  /** A `digest` and the replies of a handwritten machine may change with `appVersion`. */
+  readonly #needsSameAppVersion: boolean;
+  #hasOtherEffects = false;
+  #isHolding = false;
+
+  constructor(parts: ReplyCheckParts) {
+    const { check, clock, engine, machine, marks, settings, trail } = parts;
+    this.#parts = parts;
+    this.#managed = managedOf(machine);
+    this.#states = marks ?? (settings.strictReplay && machine.digest !== undefined ? check : null);
+    this.#needsSameAppVersion = marks === null ? !hasOwnDigest(machine) : machine.digest !== undefined;
+    this.#exchange = new ReplyExchange(trail, engine.node.commit, {
+      node: () => engine.node,
+      now: () => clock.now(),
+      waitMs: () => this.#states === null ? 0 : settings.electionMs,
+      onDifference: (peer, bits) => this.#differs(peer, bits),
+    });
+  }
+
+  /** Null if there is none, or if the states will decide. */
+  get difference(): ReplyDifference | null {
+    if (this.#states !== null || !this.#exchange.isUnsettled) return null;
+    const { configuration: { voters }, id } = this.#parts.engine.node;
+    const { agreements } = this.#exchange;
+    const differing = [...agreements].flatMap(([peer, one]) => one.type === "Different" ? [{ ...one, peer }] : []);
+    const index = Math.min(...differing.map(({ index }) => index));
+    const peers = differing.map(({ peer }) => peer).sort((a, b) => a - b);
+    return { index, peers, majority: majorityAt(index, agreements, { id, voters }) };
+  }
+
+  /** Call before the batch's replies leave. */
+  batchApplied<Command, Reply>(batch: ApplyBatch<Command, Reply>): void {
+    const { trail } = this.#parts;
+    const { indexes } = batch;
+    for (let position = this.#firstExactReply(batch); position < indexes.length; position++) {
+      const summand = summandOf(indexes[position], hashReply(batch.replyAt(position)));
+      const effect = this.#managed?.effectOf?.(position);
+      trail.add(
+        indexes[position],
+        effect === undefined ? summand : (summand << EFFECT_BITS) + summandOf(indexes[position], effect),
+      );
+    }
+    this.#exchange.compare(batch.index);
+  }
+
+  /** Call between batches. */
+  appliedUpTo(index: number): void {
+    if (index !== this.#exchange.hashAt || index === 0) return;
+    this.#exchange.hashed();
+    this.#states?.hashNow();
+  }
+
+  /** Call when a snapshot has replaced the state. */
+  restored(index: number): void {
+    this.#exchange.restored(index);
+    this.#hasOtherEffects = false;
+    this.#setHolding(false, WRONG_STATE);
+  }
+
+  /** Call before `message` is sent. Both are flushed together. */
+  sendNoteBefore(message: PeerMessage): void {
+    const note = this.#exchange.noteFor(message);
+    if (note === null || !this.#comparesWith(message.to)) return;
+    const { from, term, to } = message;
+    const context = encode(note, writeNote);
+    // A transport carries only the reducer's messages. Nodes forward no reads in that way, so this type is free.
+    this.#parts.network.transport?.send({ type: "ForwardedReadIndex", from, to, term, context });
+  }
+
+  hear(from: NodeId, note: Note): void {
+    const { applier, cluster } = this.#parts;
+    if (!cluster.isConfirmed(from) || cluster.isRefused(from) || !this.#comparesWith(from)) return;
+    this.#exchange.hear(from, note);
+    this.#exchange.compare(applier.index);
+    this.#followLeader();
+  }
+
+  tick(): void {
+    if (this.#exchange.isUnsettled && this.#states === this.#parts.check) void this.#parts.check.compareNow();
+    this.review();
+  }
+
+  /** Holds or releases the replies. Call when the guard or the digests have news. */
+  review(): void {
+    const { applier, engine: { node }, marks } = this.#parts;
+    const unverified = marks?.unverified ?? null;
+    if (unverified !== null && node.configuration.members.length > 1) this.#exchange.want(unverified);
+    // A digest may take minutes, which a release that only rewords a reply must not cost.
+    const isHashing = (marks !== null || this.#hasOtherEffects) && this.#states?.isHashing === true;
+    const mustHold = this.#exchange.review(applier.index, () => this.#states?.comparisons() ?? [], isHashing);
+    const isWrong = applier.dispute !== null || applier.corruption !== null;
+    this.#setHolding((mustHold || unverified !== null) && !isWrong, isWrong ? WRONG_STATE : null);
+    this.#followLeader();
+  }
+
+  #followLeader(): void {
+    const { applier } = this.#parts;
+    applier.batchEnd = this.#exchange.hashAt;
+    if (applier.index === applier.dequeued && applier.corruption === null) this.appliedUpTo(applier.index);
+  }
+
+  #differs(peer: NodeId, bits: number): void {
+    if (this.#states === null) return;
+    this.#hasOtherEffects ||= this.#managed?.effectOf !== undefined && bits % 2 ** EFFECT_BITS !== 0;
+    this.#parts.logger.log("info", "A peer has given other replies, so the states are compared", { peer });
+    this.review();
+  }
+
+  #setHolding(isHolding: boolean, failure: string | null): void {
+    if (isHolding === this.#isHolding) return;
+    const { applier, heldReplies } = this.#parts;
+    this.#isHolding = isHolding;
+    applier.setUndecided(isHolding);
+    if (isHolding) heldReplies().hold();
+    else heldReplies().release(failure);
+  }
+
+  /**
+   * An earlier reply of a handwritten machine may share objects with the state, which later commands of the batch have
+   * changed, and nodes batch differently. Without a comparison of the states, that would raise a false alarm.
+   */
+  #firstExactReply<Command, Reply>(batch: ApplyBatch<Command, Reply>): number {
+    if (this.#states !== null || this.#managed !== null) return 0;
+    const { indexes } = batch;
+    let first = Math.max(0, indexes.length - 1);
+    while (first > 0 && Object(batch.replyAt(first - 1)) !== batch.replyAt(first - 1)) first--;
+    if (first > 0) this.#parts.trail.skipTo(indexes[first - 1]);
+    return first;
+  }
+
+  #comparesWith(peer: NodeId): boolean {
+    const { cluster, settings } = this.#parts;
+    const versions = cluster.versionsOf(peer);
+    return versions !== undefined && supports(versions.version, "replyNotes") &&
+      (!this.#needsSameAppVersion || versions.appVersion === settings.appVersion);
+  }
+}
+
+/** Returns false if the message is no note. A node without a `check` drops notes. */
+export function receiveNote(check: ReplyCheck | null, from: NodeId, { context }: ForwardedReadIndex): boolean {
+  const note = decode(context, readNote);
+  if (E.isRight(note)) check?.hear(from, note.right);
+  return E.isRight(note);
+}
+
+function writeNote(writer: Writer, note: Note): void {
+  for (const field of note) writer.varint(field);
+}
+
+function readNote(reader: Reader): Note {
+  return [reader.varint(), reader.varint(), reader.varint(), reader.varint(), reader.varint(), reader.varint()];
+}
