@@ -5,8 +5,8 @@ import { posix, relative, resolve } from "node:path";
 
 /** Where `build.ts` has put the modules, as JavaScript. */
 const MODULES = "dist/package";
-/** This module starts a worker from its own URL, which must therefore end in its name. */
-const WORKER = "effects/kv/store/sqlite/sqlite_worker";
+/** These modules start a worker from their own URL, which must therefore end in their name. */
+const WORKERS = ["effects/kv/store/sqlite/sqlite_worker", "effects/machine/sqlite/file/machine_worker"];
 
 /**
  * The entry points that need only a part of the root. Modules of the root share a chunk if the same rows import them.
@@ -17,7 +17,7 @@ const PARTIAL_ENTRIES = {
   client: ["./client"],
   host: ["./host"],
   file: ["./host/file"],
-  worker: ["./kv/worker"],
+  worker: ["./kv/worker", "./sqlite/worker"],
   portable: ["./invariants", "./log", "./recording", "./testing"], // they need no `node:` module
   tools: ["./debugger", "./explore"],
 };
@@ -115,7 +115,8 @@ function groupOf(id, graph) {
 /** Puts a chunk into the part that most of its modules are from, by which `fuzzRaft` filters stack traces. */
 function chunkFileNames({ moduleIds }) {
   const paths = moduleIds.map((id) => relative(MODULES, id).replaceAll("\\", "/"));
-  if (paths.includes(`${WORKER}.js`)) return `${posix.dirname(WORKER)}/chunk/${posix.basename(WORKER)}.js`;
+  const worker = WORKERS.find((one) => paths.includes(`${one}.js`));
+  if (worker !== undefined) return `${posix.dirname(worker)}/chunk/${posix.basename(worker)}.js`;
   const parts = Map.groupBy(paths, (path) => /^(core|effects\/\w+)\//.exec(path)?.[0] ?? "");
   const [[largest] = [""]] = [...parts].sort(([, a], [, b]) => b.length - a.length);
   return `${largest}[name].chunk.js`;

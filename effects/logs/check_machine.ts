@@ -9,6 +9,7 @@ import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from ".
 import { withOldInitial } from "../machine/initial.ts";
 import { type Beginning, MachineReplica, type Replica } from "../machine/replica.ts";
 import { MACHINE, requireMachine } from "../machine/machine_option.ts";
+import { CHECK_ITSELF, type CheckedCommands, isSelfChecking, type SelfChecking } from "../machine/self_checking.ts";
 import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
 import { FUNCTION } from "../base/options/types.ts";
 import type { NodeHistory } from "../history/mod.ts";
@@ -77,10 +78,25 @@ export function checkMachine<State, Command, Reply, Decoded = Command>(
       readonly view?: (state: State) => unknown;
     },
 ): { readonly state: State; readonly commands: number; readonly restores: number; readonly snapshots: number };
-export function checkMachine(
-  untyped: object,
-  options: object,
-): { readonly state: unknown; readonly commands: number; readonly restores: number; readonly snapshots: number } {
+/**
+ * Tests a machine of `defineSqliteMachine`. It runs its migrations and the `commands` twice: with other clocks and random
+ * numbers, and once with every unordered query reversed. See `docs/guides/sqlite.md#test-it`.
+ *
+ * @throws An error with the first step after which the runs differ, or whose SQL is refused.
+ */
+export function checkMachine<Command, Reply>(
+  machine: SelfChecking<Command, Reply>,
+  options: {
+    /** They follow the last migration. Default: none. */
+    readonly commands?: Iterable<NotInferred<Command>>;
+    /** The directory of a node's database, at which the check starts. It is only read. Default: an empty database. */
+    readonly directory?: string;
+    /** What `readHistory` returns, in place of `directory`. Default: none. */
+    readonly history?: NodeHistory;
+  },
+): CheckedCommands<Reply>;
+export function checkMachine(untyped: object, options: object): CheckResult | CheckedCommands<unknown> {
+  if (isSelfChecking(untyped)) return untyped[CHECK_ITSELF](options);
   const machine = untyped as Given["machine"];
   requireMachine(machine);
   const checked = checkOptions(options);

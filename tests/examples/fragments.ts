@@ -1,5 +1,5 @@
 // The manual's `ts ignore` blocks cannot run alone, but users copy them. This completes them for the type checker.
-import { readPages } from "./manual.ts";
+import { readPages, SQLITE_GUIDE } from "./manual.ts";
 
 const RAFT = `import type * as raft from "@raftfold/raftfold";`;
 const machineWith = (fields: string): string =>
@@ -33,7 +33,7 @@ const OF_AUCTION = /deliverSales|first\.auction/;
 
 /** Every `ts ignore` block as a module, with a file name that gives its page and line. */
 export function readFragments(): { name: string; code: string }[] {
-  return readPages().filter(({ path }) => path !== FRAMEWORKS).flatMap(({ path, text }) =>
+  return readPages().filter(({ path }) => path !== FRAMEWORKS && path !== SQLITE_GUIDE).flatMap(({ path, text }) =>
     [...text.matchAll(/^```ts ignore\n(.*?)^```$/gms)].filter(([code]) => !OF_AUCTION.test(code)).map((
       { 1: code, index },
     ) => ({

@@ -26,11 +26,16 @@ function kindOf(code: string): Kind {
 /** The numbered pages have their own test, which also compares their output. */
 const NUMBERED_PAGE = /^# \d+\. /;
 
+/** Its files import each other, and `tests/machine/sqlite/` runs them. */
+export const SQLITE_GUIDE = "docs/guides/sqlite.md";
+
 const RECIPES = "docs/examples/recipes/";
 
 /** Every `ts` block that is a whole program, and the recipes. */
 export function readExamples(): { place: string; code: string; kind: Kind }[] {
-  const blocks = readPages().filter(({ text }) => !NUMBERED_PAGE.test(text)).flatMap(({ path, text }) =>
+  const blocks = readPages().filter(({ path, text }) => !NUMBERED_PAGE.test(text) && path !== SQLITE_GUIDE).flatMap((
+    { path, text },
+  ) =>
     Array.from(text.matchAll(/^```ts\n(.*?)^```$/gms), ({ 1: code, index }) => ({
       place: `${path}:${text.slice(0, index).split("\n").length}`,
       code,

@@ -5,9 +5,9 @@ import project from "../../deno.json" with { type: "json" };
 import { readPages, ROOT } from "../examples/manual.ts";
 import { listFiles } from "./cycles.ts";
 
-/** The entry points for programs, by their paths from the root. The other two are run, not imported. */
+/** The entry points for programs, by their paths from the root. The others are run, not imported. */
 export const ENTRY_POINTS: ReadonlyMap<string, string> = new Map(
-  Object.entries(project.exports).filter(([name]) => name !== "./cli" && name !== "./kv/worker"),
+  Object.entries(project.exports).filter(([name]) => name !== "./cli" && !name.endsWith("/worker")),
 );
 
 export interface Manual {

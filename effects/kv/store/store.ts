@@ -4,7 +4,6 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Durability, Restored, SystemRecord } from "../../machine/state_machine.ts";
-import { Problem, recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Pair, Pairs, StoredFamily } from "./pair.ts";
 
 /**
@@ -94,9 +93,4 @@ export function firstPairs(found: Iterable<Pair>, limit: number): Pairs {
   return { type: "Pairs", pairs, next: O.none };
 }
 
-/** A permanent failure of a store, such as an I/O error. */
-export class StoreFailure extends Problem {
-  /** The name of the error. */
-  override name = "StoreFailure";
-}
-recognizeAcrossCopies(StoreFailure, "StoreFailure");
+export { StoreFailure } from "../../machine/store_failure.ts";

@@ -2,13 +2,6 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import { isInstance } from "../../../base/realm.ts";
 
-const EMPTY: Bytes = new Uint8Array(1).subarray(1);
-
-/** Prepares `bytes` for binding. Node 22 would bind an empty array with an empty buffer as NULL. */
-export function blob(bytes: Bytes): Bytes {
-  return bytes.length === 0 ? EMPTY : bytes;
-}
-
 /** Frees the buffer behind `bytes` now. Large buffers otherwise pile up long before the garbage collector runs. */
 export function free({ buffer }: Bytes): void {
   if (isInstance(buffer, ArrayBuffer)) buffer.transfer(0);

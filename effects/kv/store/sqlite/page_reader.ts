@@ -4,7 +4,7 @@ import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../base/bytes.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { blob } from "./blob.ts";
+import { blob } from "../../../base/platform/sqlite_blob.ts";
 import { successor } from "./pair_reader.ts";
 import { corruptTable, tableName, verifiedValue } from "./row_checksum.ts";
 import { readFacts } from "./schema.ts";

@@ -3,7 +3,7 @@ import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, equalBytes } from "../../../base/bytes.ts";
 import type { Pair } from "../pair.ts";
-import { blob } from "./blob.ts";
+import { blob } from "../../../base/platform/sqlite_blob.ts";
 import { corruptTable, tableName, verifiedKey, verifiedValue } from "./row_checksum.ts";
 
 /** A scan prefetches values up to this size and reads larger ones on demand, which bounds its memory. */

@@ -18,7 +18,7 @@ import { concatBytes } from "../../../base/bytes.ts";
 import { StateCorruption } from "../../../machine/state_machine.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { checksum } from "../../../wire/checksum.ts";
-import { blob } from "./blob.ts";
+import { blob } from "../../../base/platform/sqlite_blob.ts";
 import { PENDING_VERSION, UNCOMPRESSED_VERSION, VERSION } from "./schema.ts";
 import { encodeRecord, forEachSorted, forEachStored } from "./sorted_records.ts";
 

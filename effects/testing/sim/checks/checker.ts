@@ -1,6 +1,7 @@
 // Checks a run by comparing the commands that replicas apply with the responses that clients receive.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
+import { isFailedCommand } from "../../../machine/failed_command.ts";
 import { equalReplies } from "../../../machine/marks/comparable_reply.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { ClientOperation, Write } from "../../history/client_operation.ts";
@@ -77,7 +78,7 @@ export class Checker<Command, Reply, Query, Answer> {
       await checkAgainstReference(reference, sequence.commands, operations, report, sequence.passed);
       await checkFinalStates(this.#world, this.#replicas, reference, report);
     });
-    const sentence = app.judge?.(operations) ?? null;
+    const sentence = app.judge?.(operations.map(asCallerSees)) ?? null;
     if (sentence !== null) report("Application", sentence);
   }
 }
@@ -125,6 +126,12 @@ async function checkRecovery<C, R, Q, A>(
       await world.sleep(world.plan.heartbeatMs);
     }
   }
+}
+
+/** For the checks above, a failed command has a reply. For its caller, it is rejected. */
+function asCallerSees<C, R, Q, A>(operation: ClientOperation<C, R, Q, A>): ClientOperation<C, R, Q, A> {
+  const hasFailed = operation.type === "Write" && operation.replies.some(({ reply }) => isFailedCommand(reply));
+  return hasFailed ? { ...operation, ok: false, replies: [] } : operation;
 }
 
 // ---- Replies ----

@@ -222,6 +222,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     const batch: Batch<Command, Reply> = {
       commands,
       index: given.index,
+      indexes: given.indexes,
       time: given.time,
       stamped: given.stamped,
       records: (replies) => given.records(replies),
@@ -234,7 +235,7 @@ export class Replicas<Command, Reply, Query, Answer> {
         // The machine may keep the command in its state, and update it there.
         const command = decodeAgain?.() ?? commands[i];
         const reply = machine.codec.reply.encode(replies[i]);
-        const index = batch.index - (tagged.length - 1 - i);
+        const index = batch.indexes?.[i] ?? batch.index - (tagged.length - 1 - i);
         this.sequence.apply(watched.done++, { operation, command, reply, index, by: id, time: batch.time ?? 0 });
       }
       watched.done = watched.begun;

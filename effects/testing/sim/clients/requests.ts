@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { FailedCommand } from "../../../machine/failed_command.ts";
 import type { ProposeError, RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { OperationLog, PendingWrite } from "../../history/operation_log.ts";
 import type { ReportViolation } from "../checks/guarantees.ts";
@@ -104,12 +105,13 @@ export class Requests<Command, Reply, Query, Answer> {
     replicas.withdraw(node.id, call.number);
     if (O.isNone(result)) return E.left(null);
     const said = `client ${client}: ${show(command)} (operation ${call.number}) on node ${node.id}:`;
-    if (E.isLeft(result.value)) {
-      const { left } = result.value;
+    const outcome = withFailureAsReply(result.value);
+    if (E.isLeft(outcome)) {
+      const { left } = outcome;
       world.tell(`${said} ${left.type === "Rejected" ? left.reason : left.type}`);
       return E.left(left.type === "Rejected" ? false : null);
     }
-    const reply = result.value.right;
+    const reply = outcome.right;
     world.tell(`${said} ${show(reply)}`);
     call.answered({ node: node.id, reply, bytes: replicas.encodeReply(node.id, reply) });
     return E.right(reply);
@@ -230,4 +232,10 @@ class DeadlineCheck<Command, Reply, Query, Answer> {
   #hostOf(node: RaftNode<Command, Reply, Query, Answer>): { readonly frozen: boolean } | undefined {
     return this.#world.hosts.find(({ raft, gone }) => raft === node && !gone);
   }
+}
+
+/** A failed command has a place in the sequence of applied commands, and every replica must have given it the same code. */
+function withFailureAsReply<Reply>(result: Either<ProposeError, Reply>): Either<ProposeError, Reply> {
+  if (E.isRight(result) || result.left.type !== "Rejected" || result.left.code === undefined) return result;
+  return E.right(new FailedCommand(result.left.code) as Reply);
 }

@@ -7,7 +7,7 @@ const manifest = require("@raftfold/raftfold/package.json");
 
 const alone = () => ({ id: 1, cluster: ["127.0.0.1:0"], dataDir: `${mkdtempSync("data-")}/new` });
 const entries = Object.keys(manifest.exports)
-  .filter((entry) => isBuiltin("node:sqlite") || !entry.startsWith("./kv"));
+  .filter((entry) => isBuiltin("node:sqlite") || !/^\.\/(kv|sqlite)/.test(entry));
 
 test.each(entries)("%s loads", (entry) => {
   expect(Object.keys(require(entry.replace(".", manifest.name)))).not.toEqual([]);

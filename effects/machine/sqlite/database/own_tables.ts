@@ -1,0 +1,84 @@
+// raftfold's own tables in the database. They change in the same transactions as the user's rows.
+import type { DatabaseSync } from "node:sqlite";
+import { blob } from "../../../base/platform/sqlite_blob.ts";
+import type { SystemRecord } from "../../system_record.ts";
+import type { Connection } from "../sql/connection.ts";
+import { corruption } from "../sql/errors.ts";
+import { OWN_PREFIX } from "../sql/rules.ts";
+import { hashSchema } from "./digest.ts";
+
+const POSITION = OWN_PREFIX;
+const RECORDS = `${OWN_PREFIX}_records`;
+
+export interface Position {
+  /** The index of the last applied entry. */
+  readonly index: number;
+  /** The log time at that entry. */
+  readonly time: number;
+}
+
+/** Does nothing unless the database is empty. */
+export function createOwnTables(database: DatabaseSync): void {
+  if (database.prepare("SELECT 1 FROM sqlite_schema").get() !== undefined) return;
+  const statements = [
+    "BEGIN IMMEDIATE",
+    `CREATE TABLE ${POSITION} (applied INTEGER, time REAL, version INTEGER, schema_hash TEXT, syncs INTEGER) STRICT`,
+    `CREATE TABLE ${RECORDS} (key TEXT PRIMARY KEY, value BLOB NOT NULL) STRICT, WITHOUT ROWID`,
+    `INSERT INTO ${POSITION} VALUES (0, 0, 0, '${hashSchema(database)}', 0)`,
+    "COMMIT",
+  ];
+  for (const text of statements) database.prepare(text).run();
+}
+
+interface Stored extends Position {
+  /** The version of the machine that is in force, or 0. */
+  readonly version: number;
+  readonly schemaHash: string;
+}
+
+export function readStored(database: DatabaseSync): Stored {
+  const tables = database.prepare("SELECT 1 FROM sqlite_schema WHERE name IN (?, ?)").all(POSITION, RECORDS);
+  const query = `SELECT applied AS "index", time, version, schema_hash AS schemaHash FROM ${POSITION}`;
+  const rows = tables.length === 2 ? database.prepare(query).all() : [];
+  if (rows.length !== 1) throw corruption(`its table ${POSITION} or ${RECORDS} is missing or was edited`);
+  return rows[0] as unknown as Stored;
+}
+
+/** Whether the schema is the one that the last migration has left. */
+export function isSchemaIntact(database: DatabaseSync): boolean {
+  return readStored(database).schemaHash === hashSchema(database);
+}
+
+export function readRecords(database: DatabaseSync): readonly SystemRecord[] {
+  const rows = database.prepare(`SELECT key, value FROM ${RECORDS}`).all();
+  return rows.map(({ key, value }) => ({ key: JSON.parse(String(key)), value: value as Uint8Array }));
+}
+
+export function storePosition(connection: Connection, { index, time }: Position): void {
+  connection.own(`UPDATE ${POSITION} SET applied = ?, time = ?`).run(BigInt(index), time);
+}
+
+/** A key is stored as JSON, because an idempotency key may contain NUL or half a surrogate pair. */
+export function storeRecords(connection: Connection, records: Iterable<SystemRecord>): void {
+  for (const { key, value } of records) {
+    if (value === null) connection.own(`DELETE FROM ${RECORDS} WHERE key = ?`).run(JSON.stringify(key));
+    else connection.own(`REPLACE INTO ${RECORDS} VALUES (?, ?)`).run(JSON.stringify(key), blob(value));
+  }
+}
+
+export function deleteRecords(connection: Connection): void {
+  connection.own(`DELETE FROM ${RECORDS}`).run();
+}
+
+/** Call at the end of a migration. */
+export function storeVersion(connection: Connection, version: number): void {
+  connection.own(`UPDATE ${POSITION} SET version = ?, schema_hash = ?`).run(
+    BigInt(version),
+    hashSchema(connection.database),
+  );
+}
+
+/** Changes a page and nothing else, so that there is something to commit. */
+export function touch(connection: Connection): void {
+  connection.own(`UPDATE ${POSITION} SET syncs = syncs + 1`).run();
+}

@@ -1,0 +1,137 @@
+// The files in a machine's directory.
+//
+// The database is `state-N.db`. A restore writes a file of its own, and renames it to the next number, so that no WAL and no
+// reader can meet the wrong database. A database that a repair has replaced stays as `replaced-N.db`.
+import fs from "node:fs";
+import { join, resolve } from "node:path";
+import { O } from "../../../../core/fp_ts.ts";
+import { systemDisk } from "../../../base/disk/system_disk.ts";
+import { volumeSpace } from "../../../base/disk/volume.ts";
+import { fsyncDirectory, renameFile } from "../../../base/platform/fsync.ts";
+import { Problem } from "../../../base/problem.ts";
+
+const STATE = /^state-(\d+)\.db$/;
+const REPLACED = /^replaced-(\d+)\.db$/;
+const TEMPORARY = /^temporary-\d+\.db(-wal|-shm|-journal)?$/;
+
+/** The database itself comes first: without it, the others mean nothing. */
+const SUFFIXES: readonly string[] = ["", "-wal", "-shm", "-journal"];
+
+/** The numbers of the files that match, in ascending order. */
+function numbersIn(directory: string, pattern: RegExp): readonly number[] {
+  const names = fs.readdirSync(directory);
+  return names.flatMap((name) => pattern.exec(name)?.[1] ?? []).map(Number).sort((a, b) => a - b);
+}
+
+function statePath(directory: string, number: number): string {
+  return join(directory, `state-${number}.db`);
+}
+
+/** The path of the database in a directory that another process may be using. */
+export function findDatabase(directory: string): string {
+  const number = fs.existsSync(directory) ? numbersIn(directory, STATE).at(-1) : undefined;
+  if (number !== undefined) return statePath(directory, number);
+  throw new Problem(`Cannot find a file state-N.db in ${directory}. Pass the directory that sqliteMachineOf gets.`);
+}
+
+export function sizeOf(path: string): number {
+  return fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+}
+
+/** Deletes a database off the event loop, because a large file takes long. */
+export async function removeDatabase(path: string): Promise<void> {
+  for (const suffix of SUFFIXES) await fs.promises.rm(path + suffix, { force: true });
+}
+
+/** Holds the lock on a directory until `unlock` is called. */
+export class DatabaseFiles {
+  readonly directory: string;
+  readonly unlock: () => void;
+  #number: number;
+  #temporaries = 0;
+
+  constructor(given: string) {
+    const directory = this.directory = resolve(given);
+    const disk = systemDisk(directory);
+    disk.makeFolder("");
+    const lock = disk.lock("sqlite.lock");
+    if (O.isNone(lock)) {
+      throw new Problem(`Cannot open the database in ${given}: it is open already. Stop the node that uses it.`);
+    }
+    this.unlock = lock.value;
+    try {
+      for (const name of fs.readdirSync(directory)) if (TEMPORARY.test(name)) fs.rmSync(join(directory, name));
+      const numbers = numbersIn(directory, STATE);
+      this.#number = numbers.at(-1) ?? this.#nextNumber();
+      // A crash has interrupted a restore, which may have been a repair.
+      for (const number of numbers.slice(0, -1)) this.#keep(number);
+      if (numbers.length === 0) this.#create();
+    } catch (error) {
+      this.unlock();
+      throw error;
+    }
+  }
+
+  get path(): string {
+    return statePath(this.directory, this.#number);
+  }
+
+  get walBytes(): number {
+    return sizeOf(`${this.path}-wal`);
+  }
+
+  /** Infinite if the volume does not report it. */
+  get freeBytes(): number {
+    return volumeSpace(this.directory)?.freeBytes ?? Infinity;
+  }
+
+  get hasReplaced(): boolean {
+    return numbersIn(this.directory, REPLACED).length > 0;
+  }
+
+  /** Creates an empty file, which the next start deletes. */
+  newTemporary(): string {
+    const path = join(this.directory, `temporary-${++this.#temporaries}.db`);
+    createFile(path);
+    return path;
+  }
+
+  /** Sets the closed database aside, and begins an empty one. Returns the new path of the old one. */
+  quarantine(): string {
+    const kept = this.#keep(this.#number);
+    this.#number = this.#nextNumber();
+    this.#create();
+    return kept;
+  }
+
+  /** Replaces the closed database with a synced file. Returns the path of the old one, which `isKept` renames. */
+  replaceWith(incoming: string, isKept: boolean): string {
+    const old = this.#number;
+    this.#number = this.#nextNumber();
+    renameFile(incoming, this.path);
+    fsyncDirectory(this.directory);
+    return isKept ? this.#keep(old) : statePath(this.directory, old);
+  }
+
+  /** A WAL without its database counts too, because SQLite would apply it to a new one of that name. */
+  #nextNumber(): number {
+    return (numbersIn(this.directory, /^(?:state|replaced)-(\d+)\.db/).at(-1) ?? 0) + 1;
+  }
+
+  #create(): void {
+    createFile(this.path);
+    fsyncDirectory(this.directory);
+  }
+
+  #keep(number: number): string {
+    const from = statePath(this.directory, number);
+    const to = join(this.directory, `replaced-${number}.db`);
+    for (const suffix of SUFFIXES) if (fs.existsSync(from + suffix)) renameFile(from + suffix, to + suffix);
+    return to;
+  }
+}
+
+/** SQLite would let others read the file. Its WAL inherits these permissions. */
+function createFile(path: string): void {
+  fs.writeFileSync(path, "", { flag: "wx", mode: 0o600 });
+}

@@ -1,0 +1,163 @@
+// Everything that may take long, or waits for the disk. It runs in a worker thread, on a connection of its own.
+import { backup } from "node:sqlite";
+import { fsyncFile } from "../../../base/platform/fsync.ts";
+import type { Restored } from "../../state_machine.ts";
+import { checkPages, digestOfDatabase } from "../database/digest.ts";
+import { migrate, type Migration } from "../database/migrate.ts";
+import { execute, openMaintainer, openReader } from "../database/open.ts";
+import { deleteRecords, readStored, storePosition, storeRecords, touch } from "../database/own_tables.ts";
+import type { Connection } from "../sql/connection.ts";
+import { isBusy } from "../sql/errors.ts";
+import { interruptibleOn } from "../sql/interruptible.ts";
+import type { SqlRow } from "../sql/values.ts";
+import type { Report } from "../store.ts";
+
+/** A copy is synced in steps, because one large fsync would delay those of the Raft log. */
+const PAGES_PER_COPY_STEP = 4096;
+
+/** A page of a report ends at about this size, so that receiving it does not block the event loop. */
+const PAGE_WEIGHT = 1 << 18;
+const VALUE_WEIGHT = 32;
+
+/** How long a checkpoint waits for the short reads of the event loop, while `apply` waits for the checkpoint. */
+const CHECKPOINT_BUSY_MS = 50;
+const WRITE_BUSY_MS = 30_000;
+
+export interface Synced {
+  /** False if another program holds the write lock. */
+  readonly isDurable: boolean;
+  /** False if a reader needs the WAL. */
+  readonly isWalEmptied: boolean;
+}
+
+export class Jobs {
+  #open: { readonly path: string; readonly connection: Connection } | null = null;
+  /** The main thread sets its first element to end the work of a reader. */
+  #aborted: Int32Array = new Int32Array(1);
+  /** The rows of a report that the main thread has yet to get, the last one first. */
+  #rows: SqlRow[] = [];
+
+  // ---- The jobs of a writer ----
+
+  /** Copies commits from the WAL into the database, while the writer continues. Returns whether it has copied all. */
+  checkpoint(path: string): boolean {
+    return this.#checkpoint(path, "PASSIVE");
+  }
+
+  /** Makes all commits durable, and empties the WAL if no reader needs it. The writer must wait. */
+  sync(path: string): Synced {
+    const isWalEmptied = this.#checkpoint(path, "PASSIVE") && this.#checkpoint(path, "TRUNCATE");
+    try {
+      // This commit syncs the WAL with all earlier ones. The first commit in an empty WAL also syncs its header, which must
+      // not happen on the event loop.
+      touch(this.#writer(path, CHECKPOINT_BUSY_MS));
+      return { isDurable: true, isWalEmptied };
+    } catch (error) {
+      if (!isBusy(error)) throw error;
+      return { isDurable: isWalEmptied, isWalEmptied };
+    }
+  }
+
+  migrate(path: string, migration: Migration): void {
+    try {
+      migrate(this.#writer(path, WRITE_BUSY_MS), migration);
+    } catch (error) {
+      this.close(); // A connection refuses all work after a local failure, but that of a trial stops nothing.
+      throw error;
+    }
+  }
+
+  /** Checks a received snapshot, and durably stores where it stands in the log. */
+  adopt(path: string, { index, records }: Restored): void {
+    const connection = this.#writer(path, WRITE_BUSY_MS);
+    checkPages(connection.database);
+    connection.own("BEGIN IMMEDIATE").run();
+    storePosition(connection, { index, time: readStored(connection.database).time });
+    deleteRecords(connection);
+    storeRecords(connection, records);
+    connection.own("COMMIT").run();
+    // The file is renamed without its WAL.
+    if (!this.#checkpoint(path, "TRUNCATE")) throw new Error(`another program has opened ${path}`);
+    this.close();
+  }
+
+  // ---- The jobs of a reader ----
+
+  /** Opens a read transaction. Until `close`, the other jobs see the database as it is now. */
+  pin(path: string, aborted: Int32Array): void {
+    this.close();
+    this.#aborted = aborted;
+    this.#open = { path, connection: openReader(path) };
+    this.#pinned.own("BEGIN").run();
+    readStored(this.#pinned.database);
+  }
+
+  digest(): string {
+    const { database } = this.#pinned;
+    checkPages(database);
+    return digestOfDatabase(database, () => this.#isAborted);
+  }
+
+  /** Copies the pages, so every rowid stays. It ends the transaction, and then checks the copy, which no peer must get damaged. */
+  async copy(to: string): Promise<void> {
+    const progress = (): void => {
+      this.#checkAborted();
+      fsyncFile(to);
+    };
+    await backup(this.#pinned.database, to, { rate: PAGES_PER_COPY_STEP, progress });
+    this.close();
+    checkPages(this.#writer(to, WRITE_BUSY_MS).database);
+  }
+
+  beginReport({ text, values }: Report): void {
+    const connection = this.#pinned;
+    const rewrite = interruptibleOn(connection.database, () => this.#isAborted);
+    this.#rows = connection.report(text, values, readStored(connection.database).time, rewrite).reverse();
+  }
+
+  /** Returns the next page of the report, which is empty at its end. */
+  nextRows(): SqlRow[] {
+    this.#checkAborted();
+    const rows: SqlRow[] = [];
+    for (let weight = 0; weight < PAGE_WEIGHT;) {
+      const row = this.#rows.pop();
+      if (row === undefined) break;
+      rows.push(row);
+      for (const value of Object.values(row)) weight += VALUE_WEIGHT + (Object(value).length ?? 0);
+    }
+    return rows;
+  }
+
+  close(): void {
+    this.#open?.connection.database.close();
+    this.#open = null;
+    this.#rows = [];
+  }
+
+  get #pinned(): Connection {
+    if (this.#open === null) throw new Error("no transaction is open");
+    return this.#open.connection;
+  }
+
+  get #isAborted(): boolean {
+    return Atomics.load(this.#aborted, 0) !== 0;
+  }
+
+  #checkAborted(): void {
+    if (this.#isAborted) throw new Error("the read was aborted");
+  }
+
+  #writer(path: string, busyMs: number): Connection {
+    if (this.#open?.path !== path) {
+      this.close();
+      this.#open = { path, connection: openMaintainer(path) };
+    }
+    execute(this.#open.connection.database, `PRAGMA busy_timeout = ${busyMs}`);
+    return this.#open.connection;
+  }
+
+  #checkpoint(path: string, mode: "PASSIVE" | "TRUNCATE"): boolean {
+    const result = this.#writer(path, CHECKPOINT_BUSY_MS).own(`PRAGMA wal_checkpoint(${mode})`).get();
+    return result?.busy === 0 && result.log === result.checkpointed;
+  }
+}

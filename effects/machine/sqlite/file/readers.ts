@@ -1,0 +1,70 @@
+// The workers that read a past state of the database, while commands continue: for a snapshot, a digest or a report.
+import { follow } from "../../../base/abortable.ts";
+import { Thread } from "./thread.ts";
+
+/** Starting a worker takes longer than many reports, so one is kept for this long. */
+const IDLE_MS = 5_000;
+
+export class Readers {
+  /** One for each read in progress. */
+  readonly #reads = new Map<AbortController, Promise<void>>();
+  #idle: { readonly thread: Thread; ms: number } | null = null;
+  #isClosed = false;
+
+  get count(): number {
+    return this.#reads.size;
+  }
+
+  /**
+   * Runs `work` on the database at `path`. No commit may happen until `pinned` has settled. An abort rejects `result` at once,
+   * and the worker ends a little later.
+   */
+  start<A>(
+    path: string,
+    work: (thread: Thread) => Promise<A>,
+    signal?: AbortSignal,
+  ): { readonly pinned: Promise<void>; readonly result: Promise<A> } {
+    signal?.throwIfAborted();
+    const thread = this.#idle?.thread ?? new Thread();
+    this.#idle = null;
+    const aborted = new Int32Array(new SharedArrayBuffer(4));
+    const read = new AbortController();
+    const unfollow = follow(read, [signal]);
+    const pinned = thread.run("pin", path, aborted);
+    const finished = pinned.then(() => work(thread)).finally(() => thread.run("close"));
+    const result = new Promise<A>((resolve, reject) => {
+      read.signal.addEventListener("abort", () => {
+        Atomics.store(aborted, 0, 1);
+        reject(read.signal.reason);
+      });
+      finished.then(resolve, reject);
+    });
+    const released = finished.then(() => this.#release(thread), () => thread.end()).then(() => {
+      unfollow();
+      this.#reads.delete(read);
+    });
+    this.#reads.set(read, released);
+    return { pinned, result };
+  }
+
+  abortAll(why: string): void {
+    for (const read of this.#reads.keys()) read.abort(new Error(`The read was aborted, because ${why}.`));
+  }
+
+  tick(ms: number): void {
+    if (this.#idle === null || (this.#idle.ms += ms) < IDLE_MS) return;
+    void this.#idle.thread.end();
+    this.#idle = null;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.abortAll("the node has stopped");
+    await Promise.all([...this.#reads.values(), this.#idle?.thread.end()]);
+  }
+
+  async #release(thread: Thread): Promise<void> {
+    if (this.#isClosed || this.#idle !== null) await thread.end();
+    else this.#idle = { thread, ms: 0 };
+  }
+}

@@ -1,0 +1,27 @@
+// The parts of `node:sqlite` that Node documents and every supported runtime has, but Deno's types still lack.
+import sqlite, { type DatabaseSync, type StatementSync } from "node:sqlite";
+import type { Bytes } from "../../../../core/entry.ts";
+
+type Authorizer = (action: number, first: string | null, second: string | null, database: string | null) => number;
+
+interface CurrentDatabase extends DatabaseSync {
+  setAuthorizer(authorizer: Authorizer): void;
+  serialize(): Bytes;
+  deserialize(image: Bytes): void;
+}
+
+export function current(database: DatabaseSync): CurrentDatabase {
+  return database as CurrentDatabase;
+}
+
+type Action = "CREATE_TABLE" | "CREATE_VIEW" | "CREATE_VTABLE" | "DELETE" | "FUNCTION" | "INSERT" | "READ" | "UPDATE";
+
+/** The codes of an authorizer. */
+export const CODES = sqlite.constants as unknown as Readonly<Record<`SQLITE_${Action | "OK"}`, number>>;
+
+/** Makes a statement return each row as an array, and each integer as a `bigint`. */
+export function withExactArrays(statement: StatementSync): StatementSync {
+  (statement as StatementSync & { setReturnArrays(isEnabled: boolean): void }).setReturnArrays(true);
+  statement.setReadBigInts(true);
+  return statement;
+}

@@ -1,0 +1,36 @@
+// Where a machine's database lives: in a file, or in memory for tests.
+import type { Bytes } from "../../../core/entry.ts";
+import type { ManagingNode } from "../managed.ts";
+import type { Durability, Restored } from "../state_machine.ts";
+import type { SystemRecord } from "../system_record.ts";
+import type { Migration } from "./database/migrate.ts";
+import type { Position } from "./database/own_tables.ts";
+import type { Connection } from "./sql/connection.ts";
+import type { SqlRow } from "./sql/values.ts";
+
+export interface Report {
+  readonly text: string;
+  readonly values: readonly unknown[];
+}
+
+export interface Store {
+  /** The connection for commands and short queries. A restore replaces it. */
+  readonly connection: Connection;
+  /** The version of the schema, or 0 before the first migration. */
+  readonly version: number;
+  readonly durability?: Durability;
+  attach(node: ManagingNode): void;
+  /** Runs the steps of a batch, which must call `applied` in their last one. The event loop may run between two steps. */
+  write<A>(steps: Iterator<void, A>): A | Promise<A>;
+  applied(position: Position, records: () => readonly SystemRecord[]): void;
+  /** Runs `work` and undoes its writes. Returns null if the database is not available now. */
+  rehearse<A>(work: (position: Position) => A): A | null;
+  migrate(migration: Migration): Promise<void>;
+  /** These three capture the state before their first `await`. */
+  snapshot(): AsyncIterable<Bytes>;
+  digest(): Promise<string>;
+  report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;
+  restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
+  tick(ms: number): void;
+  close(): Promise<void>;
+}

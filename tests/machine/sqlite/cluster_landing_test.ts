@@ -1,0 +1,219 @@
+// A machine in SQLite on real files: outcomes, reads, releases, new members and repairs.
+import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
+import fs from "node:fs";
+import { DatabaseSync } from "node:sqlite";
+import * as raft from "../../../effects/mod.ts";
+import { checkMachine } from "../../../effects/logs/public.ts";
+import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
+import { queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
+import { connect } from "../../../effects/runtime/client/mod.ts";
+import { left, right } from "../../support/either.ts";
+import { waitFor } from "../../support/wait.ts";
+import { Cluster, IDS } from "./cluster.ts";
+import { ACCOUNTS, scripted } from "./scripted.ts";
+
+const OPEN = ["insert into accounts values (1, 100)"] as const;
+const charge = (cents: number) =>
+  ["update accounts set cents = cents - ? where id = 1 returning cents", cents] as const;
+const FILL = [
+  "with recursive n(i) as (select 2 union all select i + 1 from n where i < 5000) insert into accounts select i, i from n",
+] as const;
+const ENDLESS = "with recursive n(i) as (select 1 union all select i + 1 from n) select count(*) from n";
+const SHORT_LOG = { compaction: { entries: 20, keep: 2 } };
+
+function failureOf(result: Parameters<typeof left>[0]): readonly unknown[] {
+  const { code, reason } = Object(left(result));
+  return [reason, code];
+}
+
+Deno.test("a failed command is rejected alike for its caller, a retry, a session and a remote client", async () => {
+  await using cluster = await Cluster.running();
+  const events = cluster.node(2).watch({ snapshot: false, after: right(await cluster.node(2).barrier()) })
+    [Symbol.asyncIterator]();
+  await cluster.send([OPEN]);
+  const overdraft = [["insert into accounts values (2, 1)"], charge(101)] as const;
+  const failed = ["CommandFailed", "SQLITE_CONSTRAINT_CHECK"];
+  const [before, first, after] = await Promise.all([
+    cluster.node(1).propose([charge(1)]),
+    cluster.node(1).propose(overdraft, { idempotencyKey: "a\0" }),
+    cluster.node(1).propose([["select ?, cents from accounts", 2n ** 60n]], { idempotencyKey: "b" }),
+  ]);
+  assertEquals([right(before), failureOf(first), right(after)], [[[99]], failed, [[2n ** 60n, 99]]]);
+  assertMatch(Object(left(first)).message, /cents >= 0/);
+  const watched: unknown[] = [];
+  while (watched.length < 3) {
+    const { value } = await events.next();
+    if (value.type === "Applied") watched.push(value.command[0][0]);
+  }
+  await events.return?.();
+  assertEquals(watched, [OPEN[0], charge(1)[0], "select ?, cents from accounts"]);
+
+  await cluster.send([charge(-500)]);
+  await cluster.deploy(scripted());
+  await cluster.send([charge(0)], 3);
+  assertEquals(failureOf(await cluster.node(3).propose(overdraft, { idempotencyKey: "a\0" })), failed);
+  const repeated = await cluster.node(3).propose([["select ?, cents from accounts", 2n ** 60n]], {
+    idempotencyKey: "b",
+  });
+  assertEquals(right(repeated), right(after));
+
+  const session = right(await cluster.node(2).openSession());
+  assertEquals(failureOf(await session.propose([charge(1_000)])), failed);
+  assertEquals(right(await session.propose([charge(1)])), [[598]]);
+
+  const { codec } = scripted();
+  const handler = raft.clientHandler(cluster.node(2), { codec, batches: true, insecure: true });
+  let isLost = true;
+  const fetch = async (url: string, init: RequestInit): Promise<Response> => {
+    const response = await handler(new Request(url, init));
+    if (!isLost) return response;
+    isLost = false;
+    throw new Error("The response was lost.");
+  };
+  const client = connect({ nodes: ["http://127.0.0.1:1"], codec, fetch });
+  assertEquals(failureOf(await client.propose([charge(1_000)])), failed);
+  const batch = await Promise.all(["A", "B", "C"].map((code) => client.propose([["throw", code]])));
+  assertEquals(batch.map((result) => failureOf(result)[1]), ["A", "B", "C"]);
+  assertEquals(right(await queriesOf(scripted(), client).rows("select * from accounts")), [[1, 598]]);
+  client.close();
+  assertEquals((await cluster.digests()).length, 1);
+});
+
+Deno.test("a report sees every earlier write, delays none, and stops when it is aborted", async () => {
+  await using cluster = new Cluster();
+  await cluster.deploy(scripted());
+  const [node, machine] = [cluster.node(2), cluster.machine(2)];
+  await waitFor("a leader", () => node.status().lead._tag === "Some");
+  assertEquals(await cluster.rows(2, "select count(*) from accounts"), [[0]]);
+  await cluster.send([OPEN, FILL]);
+  const rows = right(await machine.report(node, "select * from accounts where id > ? order by id", { values: [1] }));
+  assertEquals([rows.length, rows[4998]], [4999, { id: 5000, cents: 5000 }]);
+
+  const stop = new AbortController();
+  const endless = Array.from({ length: 5 }, () => machine.report(node, ENDLESS, { signal: stop.signal }));
+  for (let i = 0; i < 5; i++) await cluster.send([charge(1)], 2);
+  assertGreater(await node.compact(), 0);
+  stop.abort();
+  for (const result of await Promise.all(endless)) assertEquals(failureOf(result)[0], "Aborted");
+  assertEquals(right(await machine.report(node, "select cents from accounts where id = 1")), [{ cents: 95 }]);
+  for (const text of ["delete from accounts", "select json(iif(id = 4000, '{', id)) from accounts"]) {
+    assertEquals(failureOf(await machine.report(node, text))[0], "QueryFailed");
+  }
+  const unfinished = machine.report(node, ENDLESS);
+  await cluster.send([charge(1)], 2);
+  await cluster.close(2); // It waits for every worker.
+  assertMatch(Object(left(await unfinished)).message, /stopped|closed/);
+});
+
+Deno.test("a release migrates every node at one entry, and a failed one changes nothing", async () => {
+  await using cluster = await Cluster.running();
+  await cluster.send([OPEN, FILL]);
+  await cluster.node(1).compact();
+  const faulty = scripted(ACCOUNTS, "update accounts set cents = 0; create unique index a on accounts (cents)");
+  assertThrows(() => checkMachine(faulty, { directory: cluster.directory(1) }), Error, "UNIQUE constraint failed");
+  await cluster.deploy(faulty);
+  await cluster.logged(/migration to version 2 fails.*UNIQUE/);
+  assertEquals(await cluster.send([charge(1)]), [[99]]);
+  await cluster.deploy(scripted(), [1]);
+
+  const second = scripted(ACCOUNTS, "alter table accounts add column at text; update accounts set at = datetime()");
+  const checked = checkMachine(second, {
+    directory: cluster.directory(2),
+    commands: [[["select count(at) from accounts"]]],
+  });
+  assertEquals(checked.replies, [[[5000]]]);
+  await cluster.deploy(second);
+  await waitFor("the switch", () => IDS.every((id) => cluster.node(id).status().machine?.oldestNeeded === 2));
+  await cluster.deploy(second);
+  assertEquals(await cluster.send([["select count(at), min(at) > '2020' from accounts"]]), [[5000, 1]]);
+  assertEquals((await cluster.digests()).length, 1);
+  await assertRejects(() => cluster.deploy(scripted(), [3]), raft.StartFailure, "too late");
+  await cluster.deploy(second, [3]);
+});
+
+Deno.test("a new member and a lagging one get a snapshot, with its idempotency keys", async () => {
+  await using cluster = await Cluster.running(scripted(), SHORT_LOG);
+  await cluster.close(3);
+  await cluster.send([OPEN, FILL]);
+  right(await cluster.node(1).propose([charge(1)], { idempotencyKey: "a" }));
+  for (let i = 0; i < 60; i++) await cluster.send([charge(1)]);
+  for (const id of [1, 2]) await cluster.node(id).compact();
+  await cluster.deploy(scripted(), [3, 4]);
+  right(await cluster.node(1).changeMembers({ add: new Map([[4, "n4"]]) }, { timeoutMs: 60_000 }));
+  assertEquals((await cluster.digests()).length, 1);
+  await cluster.deploy(scripted(), [4]);
+  await cluster.send([charge(0)], 4);
+  assertEquals(right(await cluster.node(4).propose([charge(1)], { idempotencyKey: "a" })), [[99]]);
+  assertEquals([cluster.files(3), await cluster.rows(4, "select cents from accounts where id = 1")], [["state-2.db"], [[
+    39,
+  ]]]);
+});
+
+const HARMS: Readonly<Record<string, (cluster: Cluster) => void>> = {
+  "a dropped table": (cluster) => cluster.edit(3, "drop table accounts"),
+  "a damaged table": (cluster) => cluster.damage(3, "accounts"),
+  "a damaged index": (cluster) => cluster.damage(3, "rich"),
+  "a damaged header": (cluster) => cluster.damage(3, "sqlite_schema"),
+};
+
+Deno.test("outside edits and damaged pages are repaired from a peer, and the old file is kept", async (t) => {
+  const definition = scripted([ACCOUNTS, "create index rich on accounts (cents) where cents > 1000"]);
+  for (const [name, harm] of Object.entries(HARMS)) {
+    await t.step(name, async () => {
+      await using cluster = await Cluster.running(definition, { ...SHORT_LOG, integrityCheckMs: 500 });
+      await cluster.send([OPEN, FILL]);
+      for (let i = 0; i < 30; i++) await cluster.send([charge(1)], 3);
+      await cluster.node(3).compact();
+      await cluster.close(3);
+      harm(cluster);
+      await cluster.deploy(definition, [3]);
+      assertEquals(await cluster.send([charge(1)]), [[69]]);
+      await waitFor("the repair", () => cluster.files(3).length === 2 && !cluster.files(3).includes("state-1.db"));
+      assertEquals(await cluster.send([charge(1)], 3), [[68]]);
+      assertEquals([cluster.files(3)[0], (await cluster.digests()).length], ["replaced-1.db", 1]);
+    });
+  }
+});
+
+Deno.test("commands wait while another program holds the write lock, and a second node cannot open the directory", async () => {
+  await using cluster = await Cluster.running(scripted(), {}, [1]);
+  assertThrows(() => sqliteMachineOf(scripted(), cluster.directory(1)), Error, "open already");
+  await cluster.node(1).compact();
+  const other = new DatabaseSync(findDatabase(cluster.directory(1)));
+  other.exec("BEGIN IMMEDIATE");
+  const sent = cluster.send([OPEN, charge(1)]);
+  await cluster.logged(/Another program holds the write lock/);
+  other.close();
+  assertEquals(await sent, [[99]]);
+});
+
+Deno.test("deleted rows leave no trace in the files, which shrink", async () => {
+  await using cluster = await Cluster.running(scripted("create table notes (id integer primary key, text text)"), {}, [
+    1,
+  ]);
+  const contents = (): string =>
+    fs.readdirSync(cluster.directory(1)).filter((name) => /\.db(-wal)?$/.test(name))
+      .map((name) => new Deno.Command("cat", { args: [`${cluster.directory(1)}/${name}`] }).outputSync().stdout)
+      .map((bytes) => new TextDecoder("latin1").decode(bytes)).join();
+  await cluster.send([["insert into notes values (1, 'secret'), (2, 'secret' || hex(zeroblob(4e6))), (3, 'kept')"]]);
+  await cluster.node(1).compact();
+  assert(contents().includes("secret"));
+  await cluster.send([["delete from notes where id < 3"]]);
+  await cluster.node(1).compact();
+  assertEquals([contents().includes("secret"), contents().includes("kept")], [false, true]);
+  await waitFor("a small file", async () => {
+    await cluster.node(1).compact();
+    return fs.statSync(findDatabase(cluster.directory(1))).size < 1 << 19;
+  });
+});
+
+Deno.test("on a full disk, only a command that deletes more than it writes is admitted", async () => {
+  await using cluster = await Cluster.running(scripted(), {}, [1]);
+  await cluster.send([OPEN, FILL]);
+  const remove = ["delete from accounts where id > 100"] as const;
+  const commands = [[remove], [["delete from accounts where id = 0"]], [remove, charge(1)], [charge(1)], [
+    OPEN,
+  ]] as const;
+  assertEquals(commands.map((command) => cluster.machine(1).mayGrow?.(command)), [false, false, false, true, true]);
+  assertEquals(await cluster.send([["select count(*), min(cents) from accounts"]]), [[5000, 2]]);
+});
