@@ -1,10 +1,7 @@
 // Starts a node: opens its storage, recovers its state machine, and opens its transport.
 import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { NO_MEMBERS } from "../../core/configuration.ts";
 import type { NodeId } from "../../core/entry.ts";
 import type { Config } from "../../core/forming/state.ts";
@@ -15,23 +12,16 @@ import type { Step } from "../../core/step.ts";
 import { type Clock, dateOf, systemClock } from "../base/clock/clock.ts";
 import { countingLogger } from "../base/logging/recurring.ts";
 import { defaultLogger } from "../base/logging/writers.ts";
-import { beginAt, managedOf } from "../machine/managed.ts";
+import { managedOf } from "../machine/managed.ts";
 import { hardStateAfterTrail } from "./node/replica/stored_trail.ts";
 import { readChoice } from "../machine/marks/keep_state.ts";
 import { TOO_LATE } from "../machine/versions/chain.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
-import { orThrow, reasonOf } from "../base/problem.ts";
+import { reasonOf } from "../base/problem.ts";
 import { type Random, randomName } from "../base/random/random.ts";
 import { whyVersionsAreRefused } from "./node/releases/start_check.ts";
-import {
-  type Found,
-  type Identity,
-  type OpenStorage,
-  type RepairOptions,
-  type Storage,
-  StorageFailure,
-} from "./storage/storage.ts";
+import { type Found, type Identity, type OpenStorage, type Storage, StorageFailure } from "./storage/storage.ts";
 import type { LocalNode } from "./transport/transport.ts";
 import { withInheritedRecord } from "./node/leadership/promise_record.ts";
 import { NodeHandle } from "./node/api.ts";
@@ -60,12 +50,11 @@ import {
   type NodeSettings,
   reducerOptions,
 } from "./node/contract/settings.ts";
-import type { Durability, StateMachine } from "../machine/state_machine.ts";
+import type { Durability } from "../machine/state_machine.ts";
 import { firstSessionLimitsIn } from "./node/state/switch_entries.ts";
 import { SystemState } from "./node/state/system_state.ts";
 import { notifyStart } from "./node/contract/start_phase.ts";
-import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
-import { isStateOutdated } from "./storage/outdated_state.ts";
+import { recoverMachine, repairOptions } from "./recover_machine.ts";
 import { decodeNodeOptions, START_NODE_OPTIONS } from "./node/contract/option_table.ts";
 
 /**
@@ -148,21 +137,9 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const appVersion = appVersionOf(settings);
   const filled = completeSettings({ ...monitored, appVersion, logger, ...containObservers(monitored, logger) });
   const complete = { ...filled, maxBacklogBytes: internal.maxBacklogBytes ?? filled.maxBacklogBytes };
-  const options = orThrow(pipe(
-    checkSettings(complete),
-    E.flatMap(() => E.tryCatch(readChoice, reasonOf)),
-    E.flatMap(() => pipe(reducerOptions(complete), E.mapLeft(({ message }) => message))),
-    E.mapLeft((message) => new StartFailure({ type: "Settings", message })),
-  ));
-  const unusable = managedOf(settings.stateMachine)?.whyUnusable(settings.stateMachine) ?? null;
-  if (unusable !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${unusable}` });
+  const options = checkedOptions(complete);
   warnOfWildcards(complete);
-  const opened = await openStorage(complete)();
-  if (E.isLeft(opened)) await managedOf(settings.stateMachine)?.close?.();
-  const storage = orThrow(opened);
-  // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
-  const starting = () => startOn(storage, complete, options, internal)();
-  const running = orThrow(await closedUnlessStarted(storage, settings.stateMachine, starting)());
+  const running = await openAndRun(complete, options, internal);
   const node = new NodeHandle(running, internal.hasProgramQuery);
   if (monitor === undefined) return node;
   // Liveness probes must pass while a process starts over.
@@ -196,137 +173,122 @@ export async function loadMonitor(settings: MonitorSettings): Promise<Monitor> {
   return new Monitor(settings);
 }
 
-function asStartFailure(cause: unknown): StartFailure {
-  if (cause instanceof StartFailure) return cause;
-  if (!(cause instanceof StorageFailure)) throw cause;
-  return new StartFailure({ type: "Storage", error: cause.reason, message: cause.message });
-}
-
-function openStorage(
-  { stateMachine, storage }: { readonly stateMachine: { readonly durability?: Durability }; readonly storage: Storage },
-): TaskEither<StartFailure, OpenStorage> {
-  return pipe(
-    () => storage.open(repairOptions(stateMachine.durability)),
-    TE.mapLeft((error) => {
-      // The state machine may have renamed files, and a node that does not start logs no notices.
-      const message = [...stateMachine.durability?.notices ?? [], error.message].join(" ");
-      return new StartFailure({ type: "Storage", error, message });
-    }),
+/** Returns the reducer's options, or throws if a setting is invalid. */
+function checkedOptions<Command, Reply, Query, Answer>(
+  settings: CompleteSettings<Command, Reply, Query, Answer>,
+): Options {
+  const options = pipe(
+    checkSettings(settings),
+    E.flatMap(() => E.tryCatch(readChoice, reasonOf)),
+    E.flatMap(() => pipe(reducerOptions(settings), E.mapLeft(({ message }) => message))),
   );
+  if (E.isLeft(options)) throw new StartFailure({ type: "Settings", message: options.left });
+  const unusable = managedOf(settings.stateMachine)?.whyUnusable(settings.stateMachine) ?? null;
+  if (unusable !== null) throw new StartFailure({ type: "Settings", message: `Cannot start: ${unusable}` });
+  return options.right;
 }
 
-/** Closes `storage` and the files of `machine` if `starting` fails. */
-function closedUnlessStarted<A>(
-  storage: OpenStorage,
-  machine: object,
-  starting: TaskEither<StartFailure, A>,
-): TaskEither<StartFailure, A> {
-  return async () => {
-    let isStarted = false;
-    try {
-      const result = await starting();
-      isStarted = E.isRight(result);
-      return result;
-    } finally {
-      if (!isStarted) await Promise.all([storage.close().catch(() => {}), managedOf(machine)?.close?.()]);
-    }
-  };
+/** Opens the storage, and starts the node on it. After a failure, the storage and the machine's files are closed again. */
+async function openAndRun<Command, Reply, Query, Answer>(
+  settings: CompleteSettings<Command, Reply, Query, Answer>,
+  options: Options,
+  internal: InternalSettings,
+): Promise<RunningNode<Command, Reply, Query, Answer>> {
+  const { stateMachine } = settings;
+  let storage: OpenStorage | undefined;
+  try {
+    storage = await openStorage(settings.storage, stateMachine.durability);
+    const [recovered, outbox] = await recover(storage, settings, options, internal);
+    // On a simulated clock, turns are microtasks. Each further `await` lets the node run on before its program can listen.
+    return await run(recovered, outbox);
+  } catch (error) {
+    await Promise.all([storage?.close().catch(() => {}), managedOf(stateMachine)?.close?.()]);
+    if (!(error instanceof StorageFailure)) throw error;
+    throw new StartFailure({ type: "Storage", error: error.reason, message: error.message });
+  }
 }
 
-function startOn<Command, Reply, Query, Answer>(
+async function openStorage(storage: Storage, durability: Durability | undefined): Promise<OpenStorage> {
+  const opened = await storage.open(repairOptions(durability));
+  if (E.isRight(opened)) return opened.right;
+  // The state machine may have renamed files, and a node that does not start logs no notices.
+  const message = [...durability?.notices ?? [], opened.left.message].join(" ");
+  throw new StartFailure({ type: "Storage", error: opened.left, message });
+}
+
+/** Checks that the stored data belongs to this node and this release, and restores the machine and the reducer from it. */
+async function recover<Command, Reply, Query, Answer>(
   storage: OpenStorage,
   settings: CompleteSettings<Command, Reply, Query, Answer>,
   options: Options,
   { commands = OPAQUE_COMMANDS, entry, isTakeover, maxVersion = SUPPORTED_VERSION }: InternalSettings,
-): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
-  const { logger, memoryBytes, stateMachine: { durability } } = settings;
+): Promise<readonly [RecoveredNode<Command, Reply, Query, Answer>, Outbox]> {
+  const { clock, id, logger, memoryBytes, stateMachine } = settings;
+  const { durability } = stateMachine;
   notifyStart(durability, "begun");
   for (const notice of [...durability?.notices ?? [], ...storage.found.notices]) logger.log("warn", notice);
   if (memoryBytes < Infinity) {
     logger.log("info", "The node has a memory budget", { mib: Math.round(memoryBytes / 2 ** 20) });
   }
+
+  const config = formingConfigOf(settings, entry);
+  const identity = identityOf(storage, settings, config);
+  checkVersions(loadMetadata(storage.found), settings);
+  const forming = reportOpened(config, storage, identity);
+  const written = await writeStart(storage, identity, settings);
+
   const system = new SystemState(firstSessionLimitsIn(storage.found.log) ?? settings.sessions);
+  system.setMembers({ ...NO_MEMBERS, voters: [...identity.members.keys()] }, { addresses: identity.members });
+  const applied = await recoverMachine(stateMachine, system, storage, settings);
+  const stored = { found: storage.found, metadata: written };
+  const data = { found: stored.found, applied, record: system.cluster, appVersion: written.appVersion };
+  const refusal = whyVersionsAreRefused(stateMachine, data);
+  if (refusal !== null) throw new StartFailure({ type: "StateMachine", message: `Cannot start. ${refusal}` });
+
+  const isAlone = isTakeover && isSoleMember(id, system.configuration, stored);
+  const { found, metadata } = isAlone ? takeOverAlone(storage, stored, clock, system.time.now) : stored;
+  const [node, outbox] = startReducer(found, { id, options }, { applied, system });
+  // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
+  const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
+  const start = { metadata: withRecord(metadata, system.cluster, applied), last };
+  settings.recorder?.begin(node, outbox);
+  return [{ settings, identity, storage, system, applied, start, node, commands, forming, maxVersion }, outbox];
+}
+
+function formingConfigOf<Command, Reply, Query, Answer>(
+  settings: CompleteSettings<Command, Reply, Query, Answer>,
+  entry: InternalSettings["entry"],
+): Config {
   const { acceptJoins: acceptsJoins, electionMs, join: isAddedByOperator, seeds, waits } = settings;
-  const config = formingConfig({
-    acceptsJoins,
-    electionMs,
-    isAddedByOperator,
-    seeds,
-    waits,
-    mayWait: mayWait(settings),
-    ...entry,
-  }, settings);
-  return pipe(
-    identityOf(storage, settings, config),
-    TE.map((identity) => ({ identity })),
-    TE.tap(() => TE.fromEither(checkVersions(loadMetadata(storage.found), settings))),
-    TE.bindW(
-      "forming",
-      ({ identity }) => TE.fromEither(E.tryCatch(() => reportOpened(config, storage, identity), asStartFailure)),
-    ),
-    TE.bindW("metadata", ({ identity }) => TE.tryCatch(() => writeStart(storage, identity, settings), asStartFailure)),
-    TE.bindW("applied", ({ identity, metadata }) => {
-      const voters = [...identity.members.keys()];
-      system.setMembers({ ...NO_MEMBERS, voters }, { addresses: identity.members });
-      return pipe(
-        () => recoverMachine(settings.stateMachine, system, storage, settings),
-        TE.tapEither((applied) => {
-          const data = { found: storage.found, applied, record: system.cluster, appVersion: metadata.appVersion };
-          const refusal = whyVersionsAreRefused(settings.stateMachine, data);
-          return refusal === null ? E.right(null) : E.left(`Cannot start. ${refusal}`);
-        }),
-        TE.mapLeft((message) => new StartFailure({ type: "StateMachine", message })),
-      );
-    }),
-    TE.bindW("begun", ({ applied, metadata }) => {
-      const { found } = storage;
-      // These are one step, because each step lets a node on a simulated clock start a turn later.
-      const { clock, id } = settings;
-      const isAlone = isTakeover && isSoleMember(id, system.configuration, { found, metadata });
-      return TE.fromEither(pipe(
-        E.tryCatch(
-          () => isAlone ? takeOverAlone(storage, { found, metadata }, clock, system.time.now) : { found, metadata },
-          asStartFailure,
-        ),
-        E.bindW("reducer", ({ found }) => startReducer(found, { id, options }, { applied, system })),
-      ));
-    }),
-    TE.flatMap(({ applied, begun: { metadata, reducer: [node, outbox] }, identity, forming }) => {
-      // Entries lost to corruption are not a rollback, because the node still votes as if it had them.
-      const last = Math.max(node.log.last.index, storage.found.lost?.index ?? 0);
-      const start = { metadata: withRecord(metadata, system.cluster, applied), last };
-      settings.recorder?.begin(node, outbox);
-      return run({ settings, identity, storage, system, applied, start, node, commands, forming, maxVersion }, outbox);
-    }),
-  );
+  const config = { acceptsJoins, electionMs, isAddedByOperator, seeds, waits, mayWait: mayWait(settings), ...entry };
+  return formingConfig(config, settings);
 }
 
 function identityOf<Command, Reply, Query, Answer>(
-  storage: OpenStorage,
+  { found }: OpenStorage,
   { cluster: members, id, join, random }: CompleteSettings<Command, Reply, Query, Answer>,
   config: Config,
-): TaskEither<StartFailure, Identity> {
-  return pipe(
-    TE.fromEither(identify({ id, members, join }, storage.found, random)),
-    TE.mapLeft((message) => reportMisplaced(config, { id, founders: members }, storage.found, message)),
-  );
+): Identity {
+  const identity = identify({ id, members, join }, found, random);
+  if (E.isLeft(identity)) throw reportMisplaced(config, { id, founders: members }, found, identity.left);
+  return identity.right;
 }
 
 /** Refuses a downgrade: the log may hold entries that this program cannot apply. */
 function checkVersions(
   stored: NodeMetadata,
   { appVersion, stateMachine }: { readonly appVersion: number; readonly stateMachine: object },
-): Either<StartFailure, void> {
-  if (stored.version <= SUPPORTED_VERSION && stored.appVersion <= appVersion) return E.right(undefined);
+): void {
+  if (stored.version <= SUPPORTED_VERSION && stored.appVersion <= appVersion) return;
   const problem = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
   const advice = stored.version > SUPPORTED_VERSION || managedOf(stateMachine) === null
     ? "Upgrade the node."
-    : `If that is a version of \`defineMachine\`, the ${TOO_LATE}: start ` +
-      `the release that has it. To undo any other release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
+    : `If that is a version of \`defineMachine\`, the ${TOO_LATE}: start the release that has it. To undo any other ` +
+      `release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
   const message = `Cannot start: the data directory requires ${problem}. ${advice}`;
-  return E.left(new StartFailure({ type: "Identity", message }));
+  throw new StartFailure({ type: "Identity", message });
 }
 
 /** Makes this start durable, together with the node's identity if the data directory is new. */
@@ -355,38 +317,32 @@ function startReducer(
   found: Found,
   { id, options }: { readonly id: NodeId; readonly options: Options },
   { applied, system }: { readonly applied: number; readonly system: SystemState },
-): Either<StartFailure, Step> {
+): Step {
   const { log, snapshot } = found;
   const hardState = hardStateAfterTrail(found);
   // A snapshot is useful to peers only if the log continues from it.
   const usable = pipe(snapshot, O.filter(({ index }) => index >= log.snapshot.index));
   const { configuration } = system;
-  return pipe(
-    start({ id, options }, { hardState, log, snapshot: usable, applied, configuration }),
-    E.mapLeft((error) => {
-      return new StartFailure({
-        type: "Contradiction",
-        error,
-        message: `Cannot start: ${describeContradiction(error)}`,
-      });
-    }),
-  );
+  const started = start({ id, options }, { hardState, log, snapshot: usable, applied, configuration });
+  if (E.isRight(started)) return started.right;
+  const error = started.left;
+  throw new StartFailure({ type: "Contradiction", error, message: `Cannot start: ${describeContradiction(error)}` });
 }
 
 function describeContradiction(error: StartError): string {
-  return error.type === "AppliedOutOfRange" && error.applied > error.last
-    ? `the log ends at ${error.last}, but the state machine has applied entries up to ${error.applied}. Part of the data directory ` +
-      `is missing or was replaced by an old copy: ${REPLACE_NODE_ADVICE}`
-    : `the stored state is inconsistent (${
-      JSON.stringify(error)
-    }). Keep it for a bug report, then ${REPLACE_NODE_ADVICE}`;
+  if (error.type === "AppliedOutOfRange" && error.applied > error.last) {
+    return `the log ends at ${error.last}, but the state machine has applied entries up to ${error.applied}. ` +
+      `Part of the data directory is missing or was replaced by an old copy: ${REPLACE_NODE_ADVICE}`;
+  }
+  return `the stored state is inconsistent (${JSON.stringify(error)}). Keep it for a bug report, ` +
+    `then ${REPLACE_NODE_ADVICE}`;
 }
 
 /** Opens the transport and starts the event loop. */
-function run<Command, Reply, Query, Answer>(
+async function run<Command, Reply, Query, Answer>(
   recovered: RecoveredNode<Command, Reply, Query, Answer>,
   outbox: Outbox,
-): TaskEither<StartFailure, RunningNode<Command, Reply, Query, Answer>> {
+): Promise<RunningNode<Command, Reply, Query, Answer>> {
   const { identity, settings, start: { last, metadata: { starts } }, system } = recovered;
   const { clock, logger, random, recorder, transport } = settings;
   const running = new RunningNode(recovered);
@@ -419,67 +375,12 @@ function run<Command, Reply, Query, Answer>(
     random,
     logger,
   };
-  return pipe(
-    () => transport.open(local, inbound),
-    TE.orElseFirst(() => async () => E.right(await recorder?.close())),
-    TE.match(
-      ({ message }) => E.left(new StartFailure({ type: "Transport", message })),
-      (open) => {
-        notifyStart(settings.stateMachine.durability, "succeeded");
-        running.run(open, outbox);
-        return E.right(running);
-      },
-    ),
-  );
-}
-
-// ---- Recovering the state machine ----
-// Restores the state machine at startup.
-
-/**
- * Restores `machine` and `system` and returns the applied index, or an error message. A durable state machine resumes
- * from its own state, any other from the latest snapshot.
- */
-export async function recoverMachine<Command, Reply, Query, Answer>(
-  machine: StateMachine<Command, Reply, Query, Answer>,
-  system: SystemState,
-  storage: OpenStorage,
-  { clock, logger }: Pick<CompleteSettings<Command, Reply, Query, Answer>, "clock" | "logger">,
-): Promise<Either<string, number>> {
-  const { log, snapshot } = storage.found;
-  const { durability } = machine;
-  if (isStateOutdated(durability?.index ?? 0, storage.found)) return E.right(0); // The node starts it suspended.
-  if (durability !== undefined && durability.index > 0 && durability.index >= log.snapshot.index) {
-    system.restore(durability.records);
-    return E.map(() => durability.index)(E.tryCatch(() => beginAt(machine, system.cluster), reasonOf));
+  const opened = await transport.open(local, inbound);
+  if (E.isLeft(opened)) {
+    await recorder?.close();
+    throw new StartFailure({ type: "Transport", message: opened.left.message });
   }
-  try {
-    beginAt(machine, system.cluster);
-    const parts = { clock, logger, machine, storage, system };
-    const at = O.toNullable(snapshot) ?? (hasLostRestoredSnapshot(parts) ? await rewriteSnapshot(parts) : null);
-    if (at !== null) {
-      const result = await loadAtStart(parts, at);
-      if (result.type === "Loaded") return E.right(at.index);
-      if (result.type === "NoRoom") return E.left(`${reasonOf(result.error).replace(/\.$/, "")}. ${result.message}`);
-    }
-  } catch (error) {
-    return E.left(reasonOf(error));
-  }
-  if (log.snapshot.index === 0) return E.right(0);
-  return E.left(
-    `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks those entries. ` +
-      `Start the node with its original store. If that is lost, ${REPLACE_NODE_ADVICE}`,
-  );
-}
-
-/** Describes the copies of the data from which a corrupt log or snapshot can be rebuilt. */
-export function repairOptions(durability: Durability | undefined): RepairOptions {
-  return {
-    applied: durability?.index ?? 0,
-    isStateLost: durability?.wasCorrupt ?? false,
-    hasPeers: (found) =>
-      [...loadMetadata({ ...found, hardState: O.none }).peers.keys()].some((id) =>
-        id !== O.toNullable(found.identity)?.id
-      ),
-  };
+  notifyStart(settings.stateMachine.durability, "succeeded");
+  running.run(opened.right, outbox);
+  return running;
 }

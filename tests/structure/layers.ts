@@ -104,6 +104,7 @@ const RUNTIME_LAYERS = [
   "client/",
   "status/",
   "monitor/",
+  "recover_machine.ts",
   "start_node.ts",
 ];
 

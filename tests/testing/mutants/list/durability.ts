@@ -177,9 +177,9 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "applies-again-after-a-restart",
     area: "shell",
-    file: "effects/runtime/start_node.ts",
-    find: "E.map(() => durability.index)",
-    replace: "E.map(() => Math.max(log.snapshot.index, durability.index - 3))",
+    file: "effects/runtime/recover_machine.ts",
+    find: "return durability.index;",
+    replace: "return Math.max(log.snapshot.index, durability.index - 3);",
     description: "After a restart, a durable state machine receives entries that it has already applied.",
     detector: DURABLE_MACHINES,
     caughtAt: 3,

@@ -223,8 +223,8 @@ export const ELECTIONS: readonly Mutant[] = [
     replace: "return noEffects(node);",
     preconditions: [{
       file: "effects/runtime/start_node.ts",
-      find: "    start({ id, options }, {",
-      replace: "    start({ id, options: { ...options, preVote: O.isSome(hardState) } }, {",
+      find: "= start({ id, options }, {",
+      replace: "= start({ id, options: { ...options, preVote: O.isSome(hardState) } }, {",
     }],
     description: "A pre-candidate of an earlier term gets no response, so it never learns the current term. If " +
       "nodes enable pre-vote one at a time, no leader is elected. etcd had this bug.",
