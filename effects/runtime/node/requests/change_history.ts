@@ -147,7 +147,7 @@ export class ChangeHistory<Command, Reply> {
   }
 
   #read(index: number): Change<Command, Reply> | null {
-    if (index === 1) return null; // That entry is empty, and the log discards it early.
+    if (index < this.#engine.node.log.first) return null; // This is entry 1, which is empty and discarded early.
     const { codec, due } = this.#machine;
     const stored = this.#replies?.get(index);
     const entry = this.#engine.node.log.at(index);
