@@ -48,7 +48,7 @@ export interface MemberProgress extends RoomReport {
   readonly offered: number;
   /** Whether it has connected since its report. It may have restarted on another volume. */
   readonly isReportDue: boolean;
-  /** Whether it has reported in this term that it lags only because it is applying entries. 0.14.0 never does. */
+  /** Whether it has reported in this term that it lags only because it is applying entries. */
   readonly isApplying: boolean;
 }
 

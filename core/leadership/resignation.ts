@@ -194,7 +194,7 @@ function leave(state: Resignation, view: LeadershipView, leading: Leading): Deci
   }
   const answered = stayingVoters(view, leading).filter(({ id }) => hasAnsweredSince(view, id, departure.since));
   const isOver = answered.length > 0 && view.now - departure.since >= pollMs(answered, view, leading);
-  // A tie-breaker of 0.6.0 returns leadership at once. The leaver then keeps it, until forming has it remove itself.
+  // An unhealthy successor may return leadership at once. The leaver then keeps it, until forming has it remove itself.
   const isLastResort = !answered.some(({ isHealthy }) => isHealthy);
   if (!isOver || (isLastResort && state.hasUsedLastResort)) return [state, []];
   return [{ ...endPoll(state), hasUsedLastResort: isLastResort }, [resignForDeploy(state, answered)]];

@@ -17,11 +17,11 @@ export interface WorkReport {
 export interface Report {
   readonly priority: number;
   readonly applied: number;
-  /** The member's links, by peer. Absent before cluster version 6. */
+  /** The member's links, by peer. */
   readonly links?: ReadonlyMap<NodeId, LinkReport>;
   /** Whether the member's program has ever called `whileLeader`. It is sent only with `links`. */
   readonly hasLeaderWork?: boolean;
-  /** Absent unless the member has leader work now. Releases before 0.6.0 do not send it. */
+  /** Absent unless the member has leader work now. */
   readonly work?: WorkReport | undefined;
 }
 

@@ -50,7 +50,7 @@ export interface PeerIdentity {
   readonly incarnation: Incarnation;
   /** The address that the peer advertises, if any. */
   readonly address: Option<Address>;
-  /** The negotiated minor version of the handshake. A peer that runs 0.15.0 needs it. */
+  /** The negotiated minor version of the handshake. A transport must pass it on. */
   readonly minor?: number;
   /** The index of the peer's last log entry at its startup, if reported. */
   readonly last?: number;

@@ -80,8 +80,8 @@ export interface Setbacks {
   readonly at: number;
   readonly reason: string;
   readonly ranMs: number;
-  /** The time since the latest, on a monotonic clock. Releases before 0.7.0 do not send it. */
-  readonly ageMs?: number;
+  /** The time since the latest, on a monotonic clock. */
+  readonly ageMs: number;
   /** Whether the job had recovered from all earlier setbacks during that run. */
   readonly hadRecovered?: boolean;
 }
@@ -106,8 +106,8 @@ export interface JobReport {
 }
 
 const Setbacks: t.Type<Setbacks> = t.intersection([
-  t.type({ count: t.number, at: t.number, reason: t.string, ranMs: t.number }),
-  t.partial({ ageMs: t.number, hadRecovered: t.boolean }),
+  t.type({ count: t.number, at: t.number, reason: t.string, ranMs: t.number, ageMs: t.number }),
+  t.partial({ hadRecovered: t.boolean }),
 ]);
 
 export const JobReport: t.Type<JobReport> = t.partial({

@@ -59,7 +59,7 @@ interface Run {
   hasOverrun?: boolean;
 }
 
-type Setback = Omit<Setbacks, "count">;
+type Setback = Omit<Setbacks, "ageMs" | "count">;
 type SetbackKind = "failures" | "aborts";
 
 export class JobRecord {
@@ -269,7 +269,7 @@ export class JobRecord {
     if (report === undefined) {
       return leader === node.id || probes.reportOf(leader)?.hasLeaderWork === false
         ? { state: "absent", reason: `leader ${leader} has no job, and ${AWAITS_TAKEOVER}` }
-        : { state: "unknown", reason: `leader ${leader} has not reported on it, which releases before 0.6.0 never do` };
+        : { state: "unknown", reason: `leader ${leader} has not reported on it yet` };
     }
     if (report.run?.term === node.term) {
       return { state: "running", run: { node: leader, since: this.#onOwnClock(leader, report.run.since) } };
@@ -302,8 +302,7 @@ export class JobRecord {
     return { count, isRepeating, recoveryMs, last: { node, at: this.#onOwnClock(node, at), reason } };
   }
 
-  #ageOf(id: NodeId, { ageMs, at }: Setbacks, { date, now }: Instant): number {
-    if (ageMs === undefined) return date - this.#onOwnClock(id, at);
+  #ageOf(id: NodeId, { ageMs }: Setbacks, { now }: Instant): number {
     return ageMs + now - (this.#parts.probes.peers.get(id)?.reportedAt ?? now);
   }
 

@@ -5,7 +5,6 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { isCalm } from "../../../../core/leadership/reach.ts";
 import type { ConnectedMember, LeadershipView, Leading, OtherVoter } from "../../../../core/leadership/view.ts";
 import type { Leader } from "../../../../core/node.ts";
-import { dateOf } from "../../../base/clock/clock.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
@@ -109,11 +108,9 @@ export function connectedMembers(parts: ViewParts): readonly ConnectedMember[] {
 }
 
 function memberOf(parts: ViewParts, id: NodeId): ConnectedMember {
-  const { clock, cluster, engine, isLeaving, probes } = parts;
+  const { cluster, engine, isLeaving, probes } = parts;
   const { healthy = false, priority = 0 } = engine.node.election.peers.find(({ peer }) => peer === id) ?? {};
   const appVersion = cluster.versionsOf(id)?.appVersion ?? 0;
-  // Release 0.6.0 reports only the date, which may come from a wrong clock.
-  const { ageMs, at = -Infinity } = probes.reportOf(id)?.job?.failures ?? {};
   return {
     id,
     isHealthy: healthy,
@@ -121,6 +118,6 @@ function memberOf(parts: ViewParts, id: NodeId): ConnectedMember {
     isLeaving: isLeaving(id),
     isTieBreaker: appVersion === TIE_BREAKER_APP_VERSION,
     appVersion,
-    sinceJobFailedMs: ageMs ?? dateOf(clock) - at,
+    sinceJobFailedMs: probes.reportOf(id)?.job?.failures?.ageMs ?? Infinity,
   };
 }

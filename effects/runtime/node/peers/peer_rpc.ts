@@ -492,7 +492,7 @@ export interface ProbeReport extends Report {
   /** Set if the node has no room for the snapshot that it needs. It is then not eligible. */
   readonly waitsForRoom?: true;
   readonly stalled: StalledComponent | null;
-  /** Absent if the size of the node's volume is unknown, or the node runs an older release. */
+  /** Absent if the size of the node's volume is unknown. */
   readonly disk?: DiskSpace;
   /** The node's runs, if it has a job. It is sent only with `links`. */
   readonly job?: JobReport;

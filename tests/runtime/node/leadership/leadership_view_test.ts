@@ -123,7 +123,9 @@ Deno.test("a leader sees each connected member as it is", () => {
   parts.engine.node = leader({ configuration: WITH_LEARNERS, election: { peers } });
   parts.links.set(4, { connected: true }).set(5, { connected: false }).set(6, { connected: true });
   parts.versions.set(3, { appVersion: TIE_BREAKER_APP_VERSION });
-  parts.reports.set(1, { job: { failures: { at: 80_000 } } }).set(4, { job: { failures: { at: 0, ageMs: 5 } } });
+  parts.reports.set(1, { job: { failures: { at: 0, ageMs: 10_000 } } }).set(4, {
+    job: { failures: { at: 0, ageMs: 5 } },
+  });
   parts.isLeaving = (id) => id === 4;
   assertEquals(connectedMembers(parts as never), [
     successor(1, { priority: 3, sinceJobFailedMs: 10_000 }),
