@@ -47,6 +47,8 @@ const plugin: Deno.lint.Plugin = {
     "no-spread-literal": sourceRule((context) => ({
       SpreadElement(node) {
         if (node.argument.type !== "ObjectExpression") return;
+        // This is how an object gets internal symbol keys that its public type does not declare.
+        if (node.argument.properties.every((field) => field.type === "Property" && field.computed)) return;
         context.report({ node, message: "This spreads an object literal.", hint: "Write its fields in place." });
       },
     })),

@@ -44,9 +44,8 @@ function loadFullSync(): FullSync {
     return (file) => fcntl(file, F_FULLFSYNC) === -1 ? ffi.read.i32(errno) : 0;
   } catch (error) {
     throw new Error(
-      `Bun on macOS needs bun:ffi to flush the drive's cache, and cannot load it (${
-        reasonOf(error)
-      }). Use Deno or Node`,
+      `Bun on macOS needs bun:ffi to flush the drive's cache, and cannot load it ` +
+        `(${reasonOf(error)}). Use Deno or Node`,
     );
   }
 }

@@ -30,9 +30,8 @@ function programOf({ cwd, executable, moduleUrl }: Installation, permissions: st
   const { origin, pathname, protocol } = new URL(`${root}/`);
   if (protocol !== "file:") {
     const isFromJsr = pathname.endsWith(`/@raftfold/raftfold/${VERSION}/`);
-    return `${run} ${
-      isFromJsr ? `jsr:@raftfold/raftfold@${VERSION}/cli` : quoted(`${origin}${pathname}effects/cli.ts`)
-    }`;
+    const program = isFromJsr ? `jsr:@raftfold/raftfold@${VERSION}/cli` : quoted(`${origin}${pathname}effects/cli.ts`);
+    return `${run} ${program}`;
   }
   const directory = decodedPath(pathname);
   return directory === asDirectory(cwd) ? null : `${run} ${quoted(`${directory}effects/cli.ts`)}`;

@@ -190,9 +190,8 @@ function describePlan({ id, commit, last, lastTerm, removed }: RecoveryPlan): re
     `Lost: anything the others committed after index ${last}, term ${lastTerm}, where this node's log ends.`,
     uncommitted === 0
       ? "All of this node's entries are known to be committed."
-      : `Becoming committed: ${uncommitted} entries, ${
-        commit + 1
-      } to ${last}, which may not have been committed before.`,
+      : `Becoming committed: ${uncommitted} entries, ` +
+        `${commit + 1} to ${last}, which may not have been committed before.`,
   ];
 }
 

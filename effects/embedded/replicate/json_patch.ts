@@ -19,7 +19,14 @@
  */
 export type Patch = null | boolean | number | string | Patch[] | { [key: string]: Patch };
 
-export const [SAME, EDIT, ARRAY, RANGE, ELEMENT, MOVED, REPEATED, BARE] = [0, 1, 2, 3, 4, 5, 6, 7];
+export const SAME = 0;
+export const EDIT = 1;
+export const ARRAY = 2;
+export const RANGE = 3;
+export const ELEMENT = 4;
+export const MOVED = 5;
+export const REPEATED = 6;
+export const BARE = 7;
 
 /** An object or array. */
 export type Container = Record<string | number, unknown>;

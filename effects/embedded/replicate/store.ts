@@ -557,9 +557,8 @@ export class Store {
     const version = this.#appVersion;
     if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
-    const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},"patches":[${
-      draft.patches.join(",")
-    }]}`;
+    const changes = `"patches":[${draft.patches.join(",")}]`;
+    const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},${changes}}`;
     const texts = split(text, this.#maxPartLength());
     const { patches, states } = draft;
     // Reads wait for the initial state, so a full disk must not hold it back.

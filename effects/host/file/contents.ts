@@ -72,9 +72,8 @@ function adviceFor(intactBytes: number, size: number): string {
   const forSoleVoter = intactBytes === 0
     ? "A sole voter needs a backup of the file, because cutting it before the damage would leave nothing."
     : `Only a sole voter may instead save a copy, and cut the file to ${intactBytes} bytes, with truncate -s ` +
-      `${intactBytes}. That loses the writes in its last ${
-        size - intactBytes
-      } bytes, which may have been acknowledged.`;
+      `${intactBytes}. That loses the writes in its last ` +
+      `${size - intactBytes} bytes, which may have been acknowledged.`;
   const exception = size === 0
     ? "If this node has never run, just delete the empty file, and pass isNew."
     : "If you have edited the file, try undoing that first.";

@@ -81,10 +81,10 @@ export class Stalls {
     if (stall.ticks === 0) network.errors.delete(to);
     if (!shouldWarn) return;
     const error = network.errors.has(to) ? ` The last error of send was: ${reasonOf(network.errors.get(to))}` : "";
+    const causes = type === "ReadBatch" ? READ_CAUSES : CAUSES;
     this.#warn(
-      `hears from node ${to}, but its ${type} of ${network.sizeOf(message)} bytes as JSON stays unacknowledged. ${
-        type === "ReadBatch" ? READ_CAUSES : CAUSES
-      }${error}`,
+      `hears from node ${to}, but its ${type} of ${network.sizeOf(message)} bytes as JSON stays unacknowledged. ` +
+        `${causes}${error}`,
     );
   }
 }

@@ -46,7 +46,10 @@ function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Step
     asc: () => direction = 1,
     desc: () => direction = -1,
     alpha: () => isAlpha = true,
-    limit: (first, length) => [offset, count] = [Math.max(0, int(first)), int(length)],
+    limit: (first, length) => {
+      offset = Math.max(0, int(first));
+      count = int(length);
+    },
     by: (pattern) => isUnsorted = !(by = asLatin1(pattern)).includes("*") || isUnsorted,
     get: (pattern) => patterns.push(asLatin1(pattern)),
     store: mayStore && ((destination) => destinations[0] = destination),

@@ -8,7 +8,8 @@ export interface Receiver {
 }
 
 /** Incomplete requests and unread replies up to these sizes are not tracked. */
-export const [SMALL_REQUEST_BYTES, SMALL_REPLY_BYTES] = [8_192, 65_536];
+export const SMALL_REQUEST_BYTES = 8_192;
+export const SMALL_REPLY_BYTES = 65_536;
 
 /** How long an incomplete request, and an unread reply, may hold memory that other clients wait for. */
 const REQUEST_STALL_MS = 5_000;

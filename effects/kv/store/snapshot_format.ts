@@ -165,9 +165,8 @@ export class SnapshotDecoder {
     }
     if (bytes[4] > VERSION[0]) {
       throw new StoreFailure(
-        `Cannot restore a snapshot of version ${bytes[4]}.${bytes[5]}: this release supports versions up to ${
-          VERSION.join(".")
-        }.`,
+        `Cannot restore a snapshot of version ${bytes[4]}.${bytes[5]}: this release supports versions up to ` +
+          `${VERSION.join(".")}.`,
       );
     }
     this.#hasHeader = true;

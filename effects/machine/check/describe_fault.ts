@@ -63,9 +63,8 @@ function reachesApply(given: Given, position: number): boolean {
 /** The warning about a comparison that the previous machine has ended. */
 export function describeEnd({ history }: Given, { error, position }: NonNullable<Comparison["end"]>): string {
   if (position === 0) return `Nothing was compared with the previous machine, which cannot start: ${reasonOf(error)}`;
-  return `The comparison with the previous machine ends before ${
-    history.nameOf(position)
-  }, at which that machine fails. ` +
+  return `The comparison with the previous machine ends before ` +
+    `${history.nameOf(position)}, at which that machine fails. ` +
     `That is expected at the command that switches to a release, or at a crash that it fixes. ` +
     `The error is: ${shortened(reasonOf(error))}`;
 }
@@ -103,9 +102,8 @@ function describePlace(given: Given, { matched, position, what }: Fault): string
   const isExact = position - matched <= 1 || what.type === "throws";
   if (!isExact) return `at a command from ${nameOf(matched + 1)} to ${nameOf(position)}`;
   const command = preparedAt(given, position);
-  return `at ${nameOf(position)}${
-    E.isRight(command) ? `, ${show(capture(command.right).root, MAX_COMMAND_CHARS)}` : ""
-  }`;
+  if (E.isLeft(command)) return `at ${nameOf(position)}`;
+  return `at ${nameOf(position)}, ${show(capture(command.right).root, MAX_COMMAND_CHARS)}`;
 }
 
 function describeMismatch({ cause, what }: Fault): string {
@@ -143,13 +141,11 @@ function describeCause(given: Given, fault: Fault): string {
   switch (cause.type) {
     case "clock":
       return `${callerOf(given, position, "clock")} reads the clock with ${listInWords(cause.functions)}. ` +
-        `Put the time into the command instead${
-          given.history.commands[0].time === undefined ? "" : ", with withTime"
-        }.`;
+        "Put the time into the command instead" +
+        (given.history.commands[0].time === undefined ? "." : ", with withTime.");
     case "codecClock":
-      return `the stateCodec reads the clock with ${
-        listInWords(cause.functions)
-      }, so nodes that restart at different times differ. Restore exactly what was saved, and expire data in apply, by a time in the command.`;
+      return `the stateCodec reads the clock with ${listInWords(cause.functions)}, so nodes that restart at ` +
+        "different times differ. Restore exactly what was saved, and expire data in apply, by a time in the command.";
     case "random":
       return `${callerOf(given, position, "random")} uses ${listInWords(cause.functions)}. ` +
         "Put the random value into the command, or derive it from the index.";

@@ -107,10 +107,10 @@ function describeCause(cause: Cause): string {
       return `${cause.lost} of ${cause.of} messages ${describeLinks(cause)} were lost`;
     case "SlowMessages":
       return `Messages ${describeLinks(cause)} were slow`;
-    case "Unheard":
-      return `${capital(nodesInWords(cause.by))} heard nothing from ${cause.leader ? "leader" : "node"} ${cause.node}${
-        repeatCountSuffix(cause)
-      }`;
+    case "Unheard": {
+      const silent = `${cause.leader ? "leader" : "node"} ${cause.node}`;
+      return `${capital(nodesInWords(cause.by))} heard nothing from ${silent}${repeatCountSuffix(cause)}`;
+    }
     case "LostData":
       return `Node ${cause.node} ran on old data`;
     case "Empty":
@@ -119,19 +119,18 @@ function describeCause(cause: Cause): string {
       return `Node ${cause.node} ran as a removed member`;
     case "Crashed":
       if (cause.others !== undefined) {
-        return `${capital(nodesInWords([cause.node, ...cause.others].sort((a, b) => a - b)))} crashed ${
-          cause.times === 1 ? "and were down" : `up to ${cause.times} times each`
-        }`;
+        const nodes = nodesInWords([cause.node, ...cause.others].sort((a, b) => a - b));
+        return `${capital(nodes)} crashed ${cause.times === 1 ? "and were down" : `up to ${cause.times} times each`}`;
       }
       return cause.times === 1
         ? `${nodeOrLeader(cause)} crashed and was down`
         : `Node ${cause.node} crashed ${cause.times} times`;
-    case "Restarted":
-      return `${capital(nodesInWords(cause.nodes))} ${
-        cause.nodes.length === 1 ? "was" : "were"
-      } shut down gracefully and started again${cause.times !== undefined && cause.nodes.length > 1 ? " up to" : ""}${
-        repeatCountSuffix(cause)
-      }`;
+    case "Restarted": {
+      const verb = cause.nodes.length === 1 ? "was" : "were";
+      const upTo = cause.times !== undefined && cause.nodes.length > 1 ? " up to" : "";
+      return `${capital(nodesInWords(cause.nodes))} ${verb} shut down gracefully and started again${upTo}` +
+        repeatCountSuffix(cause);
+    }
     case "Down":
       return `${nodeOrLeader(cause)} was ${cause.recordingEnd === undefined ? "down" : "absent"}`;
     case "HandedOver":
@@ -228,10 +227,10 @@ function detailsOf(cause: Cause): string {
       return cause.entries === 0 ? "" : `: ${cause.entries} entries that it had stored were missing`;
     case "Behind":
       return cause.entries === 1 ? ": 1 entry was missing" : `: ${cause.entries} entries were missing`;
-    case "ClockDiffers":
-      return `: ${cause.from === undefined ? "it" : `that of node ${cause.node}`} is ${
-        durationInWords(Math.abs(cause.byMs))
-      } ${cause.byMs > 0 ? "ahead" : "behind"}`;
+    case "ClockDiffers": {
+      const clock = cause.from === undefined ? "it" : `that of node ${cause.node}`;
+      return `: ${clock} is ${durationInWords(Math.abs(cause.byMs))} ${cause.byMs > 0 ? "ahead" : "behind"}`;
+    }
     case "Alert":
     case "Refused":
       return `: ${cause.what}`;

@@ -74,7 +74,10 @@ function range(preset: { kind?: RangeKind; isReversed?: boolean; stores?: boolea
     let withScores = false;
     parseOptions(words, {
       withscores: !preset.stores && (() => withScores = true),
-      limit: (first, length) => [offset, count] = [int(first), int(length)],
+      limit: (first, length) => {
+        offset = int(first);
+        count = int(length);
+      },
       rev: () => isReversed = isReversed === undefined || fail(SYNTAX_ERROR),
       byscore: () => kind = kind === undefined ? "score" : fail(SYNTAX_ERROR),
       bylex: () => kind = kind === undefined ? "lex" : fail(SYNTAX_ERROR),
@@ -96,7 +99,11 @@ function range(preset: { kind?: RangeKind; isReversed?: boolean; stores?: boolea
         : isReversed
         ? [to - offset - length, to - offset]
         : [from + offset, from + offset + length];
-    } else if (isReversed) [from, to] = [zset.size - to, zset.size - from];
+    } else if (isReversed) {
+      const length = to - from;
+      from = zset.size - to;
+      to = from + length;
+    }
     const members = yield* readRanks(zset, [from, to], isReversed);
     return yield* preset.stores
       ? storeScored(context, args[0], members, "zrangestore")

@@ -180,11 +180,8 @@ async function keyspace(server: ServerContext): Promise<Record<string, string>> 
   if (size?.type !== "Size" || size.count === 0) return {};
   // Log time advances only with entries, so on an idle cluster it lags behind the clocks.
   const lag = Math.max(0, clusterTime(server) - (server.node.status().time ?? Infinity));
-  return {
-    db0: `keys=${size.count},expires=${size.ttls?.count ?? 0},avg_ttl=${
-      Math.max(0, Math.round((size.ttls?.meanMs ?? 0) - lag))
-    }`,
-  };
+  const meanTtlMs = Math.max(0, Math.round((size.ttls?.meanMs ?? 0) - lag));
+  return { db0: `keys=${size.count},expires=${size.ttls?.count ?? 0},avg_ttl=${meanTtlMs}` };
 }
 
 async function expiredKeys(server: ServerContext): Promise<number> {

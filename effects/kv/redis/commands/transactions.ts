@@ -81,9 +81,8 @@ function exec(
   if (refused !== undefined) {
     return answer(
       error(
-        `EXECABORT Transaction discarded: ${
-          refused.fullName.replace("|", " ").toUpperCase()
-        } is not allowed in a transaction`,
+        `EXECABORT Transaction discarded: ` +
+          `${refused.fullName.replace("|", " ").toUpperCase()} is not allowed in a transaction`,
       ),
     );
   }

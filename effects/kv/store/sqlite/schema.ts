@@ -39,11 +39,10 @@ const COLUMN_DEFINITIONS = "(key BLOB PRIMARY KEY, checksum REAL NOT NULL, value
 const SCHEMA = [
   // Client values go into a rowid table, where a new row is appended and only the small key index is written at
   // random. Clustering them by key would rewrite a whole page of values per insert.
-  ...[...STORED_FAMILIES.keys(), RECORDS].map((table) =>
-    `CREATE TABLE ${tableName(table)} ${COLUMN_DEFINITIONS} ${
-      STORED_FAMILIES[table] === "default" ? "" : "WITHOUT ROWID"
-    }`.trim()
-  ),
+  ...[...STORED_FAMILIES.keys(), RECORDS].map((table) => {
+    const create = `CREATE TABLE ${tableName(table)} ${COLUMN_DEFINITIONS}`;
+    return STORED_FAMILIES[table] === "default" ? create : `${create} WITHOUT ROWID`;
+  }),
   "CREATE TABLE facts (name TEXT PRIMARY KEY, value) WITHOUT ROWID",
 ];
 

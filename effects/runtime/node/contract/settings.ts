@@ -333,9 +333,8 @@ function findMachineError(machine: object): string | null {
 function findClusterError({ cluster }: Checked): string | null {
   for (const [member, address] of cluster) {
     if (!isNodeId(member)) {
-      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ${
-        formatValue(member)
-      }.`;
+      return `\`cluster\` must have positive integer ids as keys, as in { 1: "127.0.0.1:7001" }, got ` +
+        `${formatValue(member)}.`;
     }
     if (typeof address !== "string" || address === "") {
       return `\`cluster\` must give an address for node ${member}, got ${formatValue(address)}.`;

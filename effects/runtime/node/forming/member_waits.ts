@@ -11,10 +11,9 @@ export function describeMemberWait(wait: MemberWait, mayLackMajority = true): st
       return "members of an earlier cluster to dial it, before it founds a new one";
     case "Founders": {
       const names = [...wait.founders].map(([id, address]) => `node ${id} at ${address}`).join(" and ");
-      return `${
-        names || "the other founders"
-      }, because a new cluster begins only when all its founders have reached each ` +
-        "other. If you cannot run them all, list fewer in `cluster` with empty data directories, and add the others later";
+      return `${names || "the other founders"}, because a new cluster begins only when all its founders have ` +
+        "reached each other. If you cannot run them all, list fewer in `cluster` with empty data directories, and " +
+        "add the others later";
     }
     case "Successor":
       return "a process that could take over";

@@ -364,11 +364,10 @@ export function explainRejection(
   if (voters.length === 0) return { ...error, message: "A cluster must keep at least one voter." };
   if (changes.force) return error;
   if (awaited.length > 0) {
+    const lagging = awaited.map((id) => `node ${id}`).join(" or ");
     const message = `The change would lose the quorum: the resulting voters (${voters.join(", ")}) depend on ` +
-      `${
-        awaited.map((id) => `node ${id}`).join(" or ")
-      }, which is behind, and may have no room for the snapshot that ` +
-      "it needs. Wait until it has loaded that snapshot, or enlarge its volume, and repeat the change.";
+      `${lagging}, which is behind, and may have no room for the snapshot that it needs. Wait until it has loaded ` +
+      "that snapshot, or enlarge its volume, and repeat the change.";
     return { ...error, message };
   }
   const message = `The change would lose the quorum: the leader cannot reach a majority of the resulting voters ` +

@@ -110,9 +110,8 @@ export async function moveAside(
   const suffix = suffixOf(move, clock);
   // Added processes that started first have only waited for each other, which is part of a healthy deploy.
   const hadNoCluster = cause === "Premature" && !raisesTerm;
-  const message = `${hadNoCluster ? JOINS_INSTEAD : MOVE_MESSAGES[cause]} ${
-    acknowledged > 0 ? DISCARDED : "No action is needed."
-  }`;
+  const advice = acknowledged > 0 ? DISCARDED : "No action is needed.";
+  const message = `${hadNoCluster ? JOINS_INSTEAD : MOVE_MESSAGES[cause]} ${advice}`;
   const fields = { formerData: `*${suffix}`, ...acknowledged > 0 && { acknowledged } };
   logger.log(cause === "Removed" || hadNoCluster ? "info" : "error", message, fields);
   await storage[SET_ASIDE]({ suffix, peers: peerTableWith(stored), term: raisesTerm ? dateOf(clock) : 0 });

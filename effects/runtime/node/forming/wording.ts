@@ -125,9 +125,8 @@ function describeFailure(why: WhyStartFails): string {
       return `Cannot start: the cluster at ${why.address} ${requiresAppVersion(why.gap)}`;
     case "JoinTimedOut":
       return why.isAppended
-        ? `Node ${why.id} was appended to the list of a running cluster, but cannot join it: ${
-          describeWait(why.last)
-        }. ` +
+        ? `Node ${why.id} was appended to the list of a running cluster, but cannot join it: ` +
+          `${describeWait(why.last)}. ` +
           "Check that the members reach this address and accept joining nodes."
         : `Node ${why.id} has lost its data, and cannot rejoin: ${describeWait(why.last)}. Start a majority of the ` +
           "other nodes. If their data is lost too, restore a backup, or empty all data directories to start afresh.";

@@ -247,9 +247,8 @@ export class ClusterGuard {
   /** Sends the profile to each peer for which it has changed. Call on every tick. */
   sendProfiles(): void {
     const { isEmpty, isRecorded, metadata: { lineage, rolledBack } } = this.local;
-    const common = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack} ${
-      JSON.stringify(this.machine)
-    }`;
+    const common = `${isEmpty} ${isRecorded} ${lineage.id} ${lineage.origin} ${rolledBack} ` +
+      `${JSON.stringify(this.machine)}`;
     for (const [id, contact] of this.#contacts) {
       const summary = `${common} ${JSON.stringify(this.observer?.declarationTo(id))}`;
       if (contact.sentProfile !== summary) void this.#sendProfile(contact, summary);

@@ -17,9 +17,8 @@ export function describeRefusal(refusal: Refusal, ownId: NodeId): string {
     case "Outdated":
       return `Node ${node} ${describeGap(refusal.gap)}.`;
     case "OtherHistory":
-      return `Node ${node} (${describeId(refusal.clusterId)}) and node ${ownId} (${
-        describeId(refusal.ownClusterId)
-      }) ` +
+      return `Node ${node} (${describeId(refusal.clusterId)}) and node ${ownId} ` +
+        `(${describeId(refusal.ownClusterId)}) ` +
         "have different histories: they were bootstrapped, restored or recovered separately. Keep the cluster with " +
         "the right data, and add the other nodes to it under new ids with empty data directories.";
   }

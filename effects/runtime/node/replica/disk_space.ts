@@ -281,9 +281,8 @@ export class DiskWatch {
     const isFreed = full.length === 0 && (wasFull || (before.excused.length > 0 && excused.length === 0));
     if (isFreed) logger.log("info", "No disk blocks writes any more", { code: "DiskFreed" });
     for (const member of newlyExcused) {
-      const message = `A voter's disk is nearly full, so it will fall behind until it has room. ${
-        this.#describe(member)
-      }`;
+      const message = `A voter's disk is nearly full, so it will fall behind until it has room. ` +
+        `${this.#describe(member)}`;
       logger.log("error", message, { code: "DiskLow", member });
     }
     if (full.length > 0 && !wasFull) {

@@ -159,9 +159,8 @@ function checkReplies<C, R>(operation: Write<C, R>, sequence: Sequence<C>, repor
     if (position === 0) {
       report("Lasting Writes", `node ${node} acknowledged ${describeOperation(operation)}, but no node has applied it`);
     } else if (!equalReplies(bytes, sequence.commands[position - 1].reply)) {
-      const sentence = `node ${node} replied ${show(reply)} to ${
-        describeOperation(operation)
-      }, but the state machine gave a different reply`;
+      const sentence = `node ${node} replied ${show(reply)} to ` +
+        `${describeOperation(operation)}, but the state machine gave a different reply`;
       report("Right Replies", sentence);
     }
   }
@@ -238,9 +237,8 @@ async function checkFinalStates<C, R, Q, A>(
     for (const { name, machine } of restored) {
       const theirs = await applySingle(machine, decode(), { index, time });
       if (equalReplies(reply, theirs)) continue;
-      const sentence = `at the end of the run, ${name} replies ${show(theirs)} to ${show(command)}, expected ${
-        show(reply)
-      }`;
+      const sentence = `at the end of the run, ${name} replies ${show(theirs)} to ${show(command)}, expected ` +
+        `${show(reply)}`;
       report("Equal Replicas", sentence);
     }
   }

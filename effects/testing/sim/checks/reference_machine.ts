@@ -66,9 +66,8 @@ async function applyAndCompare<C, R, Q, A>(
 ): Promise<void> {
   const reference = await applySingle(machine, command, { index, time });
   if (equalReplies(reference, reply)) return;
-  const sentence = `node ${by} replied ${show(reply)} to command ${count}, ${
-    show(command)
-  }, but the reference machine replied ${show(reference)}`;
+  const sentence = `node ${by} replied ${show(reply)} to command ${count}, ` +
+    `${show(command)}, but the reference machine replied ${show(reference)}`;
   report("Same as One Machine", sentence);
 }
 

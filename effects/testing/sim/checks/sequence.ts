@@ -105,9 +105,8 @@ export class Sequence<Command> {
     if (this.#indexes[at] === index ? known === count : known <= count && count <= next) return;
     this.#report(
       "Equal Replicas",
-      `node ${by} has applied ${count} commands up to index ${index}, but other nodes have applied ${known} up to ${
-        this.#indexes[at]
-      }`,
+      `node ${by} has applied ${count} commands up to index ${index}, but other nodes have applied ${known} up to ` +
+        `${this.#indexes[at]}`,
     );
   }
 
@@ -123,9 +122,8 @@ export class Sequence<Command> {
     if (first.operation !== operation || (operation === 0 && show(first.command) !== show(applied.command))) {
       const before = this.positionOf(operation);
       if (before > 0 && before <= count) return this.#twice(applied, before, count);
-      const sentence = `${which} is ${describeCommand(applied)} on node ${by}, but ${
-        describeCommand(first)
-      } on node ${first.by}`;
+      const sentence = `${which} is ${describeCommand(applied)} on node ${by}, but ` +
+        `${describeCommand(first)} on node ${first.by}`;
       this.#report("Equal Replicas", sentence);
     } else if (!equalReplies(first.reply, reply)) {
       const [ours, theirs] = [reply, first.reply].map((bytes) => show(bytes));
@@ -140,9 +138,8 @@ export class Sequence<Command> {
   }
 
   #twice(applied: AppliedCommand<Command>, before: number, count: number): void {
-    const sentence = `node ${applied.by} applies ${describeCommand(applied)} twice, as commands ${before} and ${
-      count + 1
-    }`;
+    const sentence = `node ${applied.by} applies ${describeCommand(applied)} twice, as commands ${before} and ` +
+      `${count + 1}`;
     this.#report("Exactly Once", sentence);
   }
 

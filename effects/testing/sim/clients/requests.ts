@@ -70,9 +70,8 @@ export class Requests<Command, Reply, Query, Answer> {
     }
     const { right } = answer.value;
     if (pending.seen === null || !deepEqual(pending.seen.answer, right)) {
-      const sentence = `node ${node.id} returned ${
-        show(right)
-      } for ${what()}, but its state machine did not give that answer`;
+      const sentence = `node ${node.id} returned ` +
+        `${show(right)} for ${what()}, but its state machine did not give that answer`;
       report("Right Replies", sentence);
     }
     checkNotExpired(pending, calledAt, report);

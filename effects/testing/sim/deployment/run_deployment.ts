@@ -291,7 +291,9 @@ class DeploymentRun {
       file.read(bytes, 0);
       store.open("backup", { create: true }).write(bytes, 0);
       const options = { id: 1, members: new Map([[1, pod.name]]), random };
-      orThrow(await restoreBackup(orThrow(openBackup(store, "backup", clock)), storageOn(disk, clock), options)());
+      const backup = orThrow(openBackup(store, "backup", clock));
+      const restored = await restoreBackup(backup, storageOn(disk, clock), options)();
+      if (E.isLeft(restored)) throw restored.left;
     } else {
       const { applied: index, configuration } = machine.node;
       disk = await recoveredCopy(machine.disk, clock, random, { index, configuration });

@@ -45,7 +45,8 @@ export async function recoveredCopy(
   applied: KnownConfiguration,
 ): Promise<MemoryDisk> {
   const disk = source.crash(seededRandom(1));
-  const storage = orThrow(await storageOn(disk, clock).open());
+  const opened = await storageOn(disk, clock).open();
+  const storage = orThrow(opened);
   const { snapshot } = storage.found;
   const known = O.isSome(snapshot) && snapshot.value.index > applied.index ? snapshot.value : applied;
   const wallClock = { ...systemClock, date: () => trueDate(clock) };
