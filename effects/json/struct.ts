@@ -1,5 +1,6 @@
 // Object codecs with default values and errors that name the offending field.
 import * as t from "io-ts";
+import { closestName } from "../../core/arguments/closest_name.ts";
 import { E } from "../../core/fp_ts.ts";
 import { type JsonCodec, validatePart } from "./values.ts";
 import { listInWords } from "../base/words.ts";
@@ -82,8 +83,8 @@ function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHan
     }
     const unknown = isHandwritten ? Object.keys(value).find((key) => !Object.hasOwn(members, key)) : undefined;
     if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
-    const others = listInWords(Object.keys(members).filter((key) => key !== "type")) || "nothing else";
-    return fieldFailure(value, context, unknown, `${name} has no such field; it accepts ${others}`, UNKNOWN_FIELD);
+    const why = describeUnknownField(name, unknown, Object.keys(members).filter((key) => key !== "type"));
+    return fieldFailure(value, context, unknown, why, UNKNOWN_FIELD);
   }
 
   function encode(value: A): unknown {
@@ -97,6 +98,12 @@ function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHan
   }
 
   return new t.Type<A, unknown>(name, is, validate, encode);
+}
+
+function describeUnknownField(object: string, unknown: string, known: readonly string[]): string {
+  const closest = closestName(unknown, known);
+  const suggestion = closest === undefined ? "" : ` (did you mean "${closest}"?)`;
+  return `${object} has no such field${suggestion}; it accepts ${listInWords(known) || "nothing else"}`;
 }
 
 function fieldFailure(

@@ -11,6 +11,7 @@
  * const nodes = foldLog(`
  *   {"nodes":[1,2,3]}
  *   {"node":1,"message":{"type":"Campaign"}}
+ *   {"type":"RequestVote","from":1,"to":2,"term":1}
  *   {"type":"RequestVoteResponse","from":2,"to":1,"term":1,"granted":true}`);
  * assertEquals(E.isRight(nodes) && nodes.right.get(1)?.role, "leader");
  * ```

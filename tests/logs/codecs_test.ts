@@ -114,7 +114,7 @@ Deno.test("errors name the invalid field", () => {
   assertStringIncludes(decodeError({ type: "Propose", entries: "a" }), '"entries" is invalid: expected array, got "a"');
   assertStringIncludes(
     decodeError({ type: "Tick", randm: 0.5 }),
-    '"randm" is invalid: a Tick has no such field; it accepts random',
+    '"randm" is invalid: a Tick has no such field (did you mean "random"?); it accepts random',
   );
   const vote = { type: "RequestVoteResponse", from: 1, to: 2, term: 1 };
   assertStringIncludes(decodeError(vote), '"granted" is invalid: it is missing');

@@ -1,11 +1,11 @@
 /** The shorthand of handwritten logs, and their comparison with the reducer. */
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { LogReader } from "../../effects/logs/native/log_reader.ts";
 import { checkLog, foldLog } from "../../effects/logs/public.ts";
 import { createCluster } from "../../effects/testing/cluster/mod.ts";
-import { right } from "../support/either.ts";
+import { left, right } from "../support/either.ts";
 import { LANDING } from "../support/tiers.ts";
 
 const HEADER = '{"nodes":[1,2,3]}';
@@ -169,4 +169,17 @@ describe("the comparison with the reducer", () => {
     ]);
     for (let cut = 1; cut < at; cut++) assertEquals(violations(lines[0], ...lines.slice(cut)), [], `from ${cut}`);
   });
+});
+
+Deno.test("an error suggests the option that was meant, and names only the file's line", () => {
+  const errorIn = (...lines: string[]): string => left(checkLog(lines)).message;
+  assertMatch(errorIn('{"nodes":[1],"options":{"prevote":true}}'), /did you mean "preVote"\?/);
+  assertMatch(errorIn('{"nodes":[1],"prevote":true}'), /Did you mean "options":\{"preVote":/);
+  assertMatch(errorIn('{"nodes":[1]}', '{"node":1,}'), /^log:2: invalid JSON (?!.*line)/);
+});
+
+Deno.test("a response is partial because its request was not delivered, although a line sends it", () => {
+  const response = '{"type":"RequestVoteResponse","from":2,"to":1,"term":1,"granted":true}';
+  const { skippedRules } = right(checkLog(['{"nodes":[1,2,3]}', '{"node":1,"type":"Campaign"}', response]));
+  assertMatch(skippedRules[0].reason, /line 3 is a response, but no line delivers the request to its sender/);
 });

@@ -79,6 +79,7 @@ import "../logs/headers_test.ts";
 import "../logs/hints/find_hints_test.ts";
 import "../logs/hints/host_test.ts";
 import "../logs/hints/joined_hosts_test.ts";
+import "../logs/hints/pace_test.ts";
 import "../logs/hints/true_hints_test.ts";
 import "../logs/join_test.ts";
 import "../logs/joined_runs_test.ts";

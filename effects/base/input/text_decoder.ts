@@ -29,7 +29,10 @@ export class MixedEncodings extends Error {
 // patterns match bytes: ASCII text in the other encoding, at the end of a line or at the start of the file.
 const UTF_16_LINE = /(?:[ -~]\0){4}(?:\r\0)?\n/;
 const UTF_16_START = /^(?:[ -~]\0){8}/;
-const UTF_8_LINE = /[ -~]{16}\r?\n/;
+// Japanese or Chinese text in UTF-16 can be any run of ASCII bytes, including a line feed. So such a run counts as UTF-8
+// only if it ends the file with a line break, or if it has a word that every line with a Raft message has.
+const UTF_8_END = /[ -~]{16}\r?\n$/;
+const UTF_8_MESSAGE = /(?:node|raft|term|type)[ -~]{8}|[ -~]{8}(?:node|raft|term|type)/i;
 /** A match may begin this many bytes before a chunk. */
 const MAX_PATTERN_BYTES = 18;
 
@@ -78,21 +81,21 @@ export class FileDecoder {
     const end = bytes.length - (isEscaped && !isLast ? unfinishedBytes(bytes) : 0);
     const whole = bytes.subarray(0, end);
     const isFirst = this.#decodedBytes === 0;
-    this.#requireEncoding(encoding, whole);
+    this.#requireEncoding(encoding, whole, isLast);
     this.#held = Uint8Array.from(bytes.subarray(end));
     if (!isEscaped) return decoder.decode(whole, { stream: !isLast });
     const text = decodeWithEscapes(whole);
     return isFirst && text.startsWith("\ufeff") ? text.slice(1) : text;
   }
 
-  #requireEncoding(encoding: Encoding, bytes: Uint8Array): void {
+  #requireEncoding(encoding: Encoding, bytes: Uint8Array, isLast: boolean): void {
     // Nearly all text is UTF-8 without zero bytes, which needs no search.
     if (encoding !== "utf-8" || bytes.includes(0) || this.#tail.includes(0)) {
       const recent = ONE_CHAR_PER_BYTE.decode(concatBytes([this.#tail, bytes]));
       const isAtStart = this.#decodedBytes === this.#tail.length;
       const isMixed = encoding === "utf-8"
         ? UTF_16_LINE.test(recent) || (isAtStart && UTF_16_START.test(recent))
-        : UTF_8_LINE.test(recent);
+        : UTF_8_MESSAGE.test(recent) || (isLast && UTF_8_END.test(recent));
       if (isMixed) throw new MixedEncodings(encoding);
     }
     this.#tail = concatBytes([this.#tail, bytes.subarray(-MAX_PATTERN_BYTES)]).subarray(-MAX_PATTERN_BYTES);

@@ -63,6 +63,7 @@ const ADVICE: Readonly<Record<string, Advice>> = {
   "no-heartbeats": ({ network }) => `${network} loses the leader's heartbeats, or the leader's event loop is blocked.`,
   "node-blocked": () => "The node's event loop is blocked, or its storage hangs.",
   "tick": () => "The node's timer does not fire. Check the `clock`, and whether the event loop is blocked.",
+  "tickPace": () => "The node's timer fires faster than at its start. Check the `clock`.",
   "random": () => "`random` must return a fresh number in [0, 1) each time.",
   "firstConfiguration": ({ members }) => `The first nodes must all start with the same \`${members}\`.`,
   "storedConfiguration": ({ members }) => `A node must keep the \`${members}\` of its first start.`,

@@ -63,6 +63,7 @@ export type GapKind =
   | "brokenEntries"
   | "missingElection"
   | "missingRequest"
+  | "undeliveredRequest"
   | "earlierMembership"
   | "membershipChange";
 

@@ -154,6 +154,10 @@ export class Survey {
 
   /** Why the log is partial, or null if it looks complete. People who write a log by hand may omit whole elections. */
   whyPartial(author: "person" | "recorder" | "other"): Gap | null {
+    // A person tends to write the step that sends a request, and then the response.
+    if (this.#gap?.kind === "missingRequest" && author === "person") {
+      return { ...this.#gap, kind: "undeliveredRequest" };
+    }
     if (this.#gap !== null) return this.#gap;
     for (const [term, { leader, requests }] of this.#terms) {
       if (leader === null || this.isKnownComplete) continue;

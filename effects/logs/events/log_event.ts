@@ -212,6 +212,8 @@ export type Remark =
   | { readonly type: "refusedVote"; readonly peer: NodeId; readonly why: RefusalReason }
   /** A request to `peer` failed, or replication to it resumed. */
   | { readonly type: "unreachable" | "reachable"; readonly peer: NodeId }
+  /** As a leader, the node reports that `peer` has rejected an append, or that a snapshot for it has failed. */
+  | { readonly type: "rejectedAppend" | "failedSnapshot"; readonly peer: NodeId }
   /** The node has no leader, but does not campaign because it is not a voter. */
   | { readonly type: "notVoter" }
   /** The node and a peer refuse to talk, because of their cluster IDs or certificates, or because one was removed. */

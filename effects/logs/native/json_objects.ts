@@ -81,7 +81,10 @@ export class JsonObjectSplitter {
     try {
       return { value: parseJson(this.#pending), line: this.#firstLine };
     } catch (error) {
-      throw this.#fail(`invalid JSON (${reasonOf(error)})`, this.#firstLine);
+      // The parser counts lines and columns from the start of the object, which would contradict the file's line.
+      // deno-lint-ignore sentences/no-reading -- the runtime wrote this sentence
+      const reason = reasonOf(error).replace(/ \(line \d+ column \d+\)/, " of the object");
+      throw this.#fail(`invalid JSON (${reason})`, this.#firstLine);
     }
   }
 }

@@ -3,6 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as t from "io-ts";
+import { closestName } from "../../../core/arguments/closest_name.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS, type Options, storedOptions } from "../../../core/options.ts";
 import { reasonOf } from "../../base/problem.ts";
@@ -202,6 +203,9 @@ export function decodeLine<A>(codec: JsonCodec<A>, value: unknown): Either<strin
 function describeForWriter(errors: t.Errors): string {
   const error = deepestError(errors);
   const root = error.context[0]?.actual;
+  const isInHeader = error.context[0]?.type === headerCodec && error.context.length === 2;
+  const option = isInHeader ? closestName(error.context[1].key, Object.keys(DEFAULT_OPTIONS)) : undefined;
+  if (option !== undefined) return `${describeErrors(errors)}. Did you mean "options":{"${option}":…}?`;
   const paperName = isObject(root) && "from" in root ? paperNameOf(pathOf(error)) : undefined;
   return describeErrors(errors) + (paperName === undefined ? "" : ` (the paper calls this field ${paperName})`);
 }

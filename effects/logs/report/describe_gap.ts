@@ -136,6 +136,7 @@ const GAPS: Readonly<Record<GapKind, Wording>> = {
   brokenEntries: [({ place }) => `${place} has entries that lack a term or do not follow the previous index`],
   missingElection: [({ place, term }) => `${place} refers to an entry of term ${term}, whose election is missing`],
   missingRequest: [({ place }) => `${place} answers a request that is missing or not recognized`],
+  undeliveredRequest: [({ place }) => `${place} is a response, but no line delivers the request to its sender`],
   earlierMembership: ["earlier entries may have changed the membership", STATE_THE_VOTERS],
   membershipChange: [({ place }) => `membership may change from ${place} on`, STATE_THE_VOTERS],
 };

@@ -50,6 +50,7 @@ const OMISSIONS: Readonly<Record<GapKind, Omission>> = {
   leaderBeforeElection: "missing-lines",
   missingElection: "missing-lines",
   missingRequest: "missing-lines",
+  undeliveredRequest: "missing-lines",
   unknownMessage: "unreadable-lines",
   possibleSnapshot: "unreadable-lines",
   noMessages: "unreadable-lines",

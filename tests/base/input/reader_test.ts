@@ -36,7 +36,14 @@ function readersOf(file: readonly number[]): readonly (() => string[])[] {
 }
 
 Deno.test("the byte order mark selects the encoding, wherever the chunks end", () => {
-  const lines = ["first line: é", "一上 中文", "", "€ and binary data: a\0b\0", "\0last"];
+  const lines = [
+    "first line: é",
+    "一上 中文",
+    "ごかいとうおねがいし上げます",
+    "",
+    "€ and binary data: a\0b\0",
+    "\0last",
+  ];
   const text = lines.join("\n");
   const marked = [narrow, wide, bigEndian].map((encode) => encode(`\ufeff${text}`));
   for (const file of [narrow(text), ...marked]) {
@@ -53,6 +60,8 @@ Deno.test("a file with mixed encodings is refused with the cause, wherever the c
     [bigEndian(line), "it has UTF-16 text"],
     [[...wide(`\ufeff${line}`), ...narrow(line)], "continues as UTF-8"],
     [[...wide("\ufeff"), ...narrow(line)], "continues as UTF-8"],
+    [[...wide(`\ufeff${line}`), ...narrow(line), ...wide(line)], "continues as UTF-8"],
+    [[...wide(`\ufeff${line}`), ...narrow("any other long line\n")], "continues as UTF-8"],
   ] as const;
   for (const [file, cause] of files) {
     // Without escapes, the bytes of a second mark may be refused first.

@@ -303,3 +303,39 @@ describe("a recorded log in which no message arrives", () => {
     assertEquals(hintsIn(lines), []);
   });
 });
+
+describe("hints from a leader of hashicorp/raft", () => {
+  const PEER = 'peer="{Voter c c:7000}"';
+  const logged = (text: string): string => `2026-01-01T10:00:00.000Z [WARN]  raft: ${text}`;
+  const leads = logged('entering leader state: leader="Node at a:7000 [Leader]"');
+  const failures = [
+    ["appends-rejected", 100, `appendEntries rejected, sending older logs: ${PEER} next=9`],
+    ["appends-rejected", 100, "AppendEntries to {Voter c c:7000} rejected, sending older logs (next: 9)"],
+    ["snapshot-repeated", 5, `failed to send snapshot to: ${PEER} error=EOF`],
+  ] as const;
+
+  it("name a follower that it cannot repair, unless replication resumes", () => {
+    for (const [kind, count, text] of failures) {
+      const lines = [leads, ...repeat(count, () => [logged(text)])];
+      assertEquals(hintsIn(lines), [kind]);
+      assertMatch(right(checkLog(lines)).hints[0].message, /node c:7000/);
+      assertEquals(hintsIn(lines.slice(0, -1)), []);
+      assertEquals(hintsIn([...lines, logged(`pipelining replication: ${PEER}`)]), []);
+    }
+  });
+});
+
+describe("a message that a test of TinyKV makes up", () => {
+  const madeUp = (to: number, from: number, term = "2"): string =>
+    `{MsgType:MsgAppend To:${to} From:${from} Term:${term} LogTerm:0 Index:0 Entries:[] Commit:0 Reject:false}`;
+
+  it("is not missing if it has no receiver", () => {
+    const lines = inTest("PASS", [madeUp(0, 2), madeUp(0, 0), "msg_type:MsgRequestVote from:2 term:2"]);
+    assertEquals(right(checkLog(lines)).causes.filter((cause) => cause !== "limited-format"), []);
+  });
+
+  it("does not make whole lines of the same length look cut", () => {
+    const report = right(checkLog([madeUp(1, 2, "x"), madeUp(1, 2, "y"), madeUp(1, 2)]));
+    assertEquals([report.messages, /cut or wrapped/.test(JSON.stringify(report))], [1, false]);
+  });
+});

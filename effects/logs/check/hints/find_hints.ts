@@ -15,15 +15,18 @@ import {
 import { addReign, type Reign } from "./campaigns.ts";
 import { findCommitHints } from "./follower_commit.ts";
 import { electionFinder } from "./elections.ts";
+import { findFrequentElections } from "./frequent_elections.ts";
 import { findHandlerHints } from "./handlers.ts";
 import type { NumberedGroup } from "./hint.ts";
-import type { FoundHint } from "./hint_facts.ts";
+import type { FoundHint, HintKind } from "./hint_facts.ts";
 import { hintOf, isHandlerHint } from "./kinds.ts";
 import { leaderChangeFinders } from "./leader_changes.ts";
 import { replicationFinders } from "./replication.ts";
-import { findComplaints, findLostDataHints } from "./self_reports.ts";
+import { findComplaints, findFailedRepairs, findLostDataHints } from "./self_reports.ts";
 
 const MAX_HINTS = 4;
+
+const CAUSES_OF_ELECTIONS: readonly HintKind[] = ["campaigns-despite-heartbeats", "no-heartbeats", "leader-campaigns"];
 
 /** What a first pass finds out about a group. */
 interface Outline {
@@ -67,7 +70,9 @@ export function findFacts(group: LogGroup): readonly FoundHint[] {
     mayRestart: (node, after, before) => happens("crash", node, after, before) ?? true,
     compacts: (node, after, before) => happens("compaction", node, after, before) ?? false,
   };
-  const hints: FoundHint[] = isPlain ? [] : [...findLostDataHints(numbered), ...findComplaints(numbered)];
+  const hints: FoundHint[] = isPlain
+    ? []
+    : [findLostDataHints, findComplaints, findFailedRepairs].flatMap((find) => find(numbered));
   if ((isPlain || !events.some(isUnreadable)) && showsAbsence(group)) {
     hints.push(...isPlain ? [] : findHandlerHints(numbered));
     const finders = [
@@ -78,7 +83,10 @@ export function findFacts(group: LogGroup): readonly FoundHint[] {
     events.forEach((event) => {
       if (!isHostInput(event)) { for (const finder of finders) finder.take(event); }
     });
-    hints.push(...finders.flatMap((finder) => finder.finish()));
+    const found = finders.flatMap((finder) => finder.finish());
+    // The finders name the cause of frequent elections, if the messages show it.
+    const hasCause = found.some(({ facts }) => CAUSES_OF_ELECTIONS.includes(facts.kind));
+    hints.push(...hasCause ? [] : findFrequentElections(numbered, reigns), ...found);
     // Restarts leave the same trace, so it counts only where it explains a stalled commit, or nothing else does.
     if (hints.every(({ facts }) => facts.kind === "commit-stalled")) hints.unshift(...findCommitHints(numbered));
   }

@@ -215,6 +215,8 @@ interface FactsByKind
   };
   "append-repeated": Link & { count: number; prev: number; isAckTooLow: boolean; hasOtherTerm: boolean };
   "unreachable-follower": Link & { count: number };
+  "rejections-reported": Link & { count: number };
+  "snapshots-failed": Link & { count: number };
 
   // Commits.
   "proposal-not-sent": { leader: NodeId };

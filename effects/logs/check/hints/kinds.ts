@@ -448,6 +448,30 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
       possible("next-index-not-advanced", (facts) => !facts.isAckTooLow),
     ],
   },
+  "rejections-reported": {
+    name: "appends-rejected",
+    says: ({ count, leader, node }) => `${node} rejects ${count} appends in a row, as ${leader} reports`,
+    causes: [
+      allowed(
+        "long-conflict",
+        "The node has many entries that conflict with the leader's, which goes back by only one for each rejection. " +
+          "That ends by itself if the index in these lines keeps falling.",
+      ),
+      allowed("log-unreadable", "The node cannot read or store its log. Its own output has the error."),
+      DISK_LOST,
+    ],
+  },
+  "snapshots-failed": {
+    name: "snapshot-repeated",
+    says: ({ count, leader, node }) => `${leader} fails to send ${node} a snapshot ${count} times in a row`,
+    causes: [
+      allowed(
+        "snapshot-transfer-fails",
+        "The quoted lines have the error. Check that the node is up and has disk space, and that the transfer fits " +
+          "into the transport's timeout.",
+      ),
+    ],
+  },
   "unreachable-follower": {
     says: ({ count, leader, node }) => `${leader} fails to reach ${node} ${count} times in a row`,
     causes: [

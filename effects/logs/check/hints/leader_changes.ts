@@ -10,9 +10,6 @@ import type { FoundHint, Silence } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";
 import { nodesIn } from "./kinds.ts";
 
-/** Leader changes that are further apart than this, on average, are routine. */
-const MAX_MEAN_TERM_MS = 300_000;
-
 /** Shorter gaps come from a simulation, whose log has the times of the machine and not of the nodes. */
 const MIN_HEARTBEAT_MS = 5;
 
@@ -58,8 +55,8 @@ interface EndedReign extends Reign {
 }
 
 export function leaderChangeFinders(group: LogGroup, reigns: readonly Reign[]): readonly Finder[] {
-  if (isDefaultLog(group)) return [frequentElectionFinder(group, reigns)];
-  return [needlessCampaignFinder(group, reigns), staleLeaderFinder(group)];
+  // A default log shows no heartbeats.
+  return isDefaultLog(group) ? [] : [needlessCampaignFinder(group, reigns), staleLeaderFinder(group)];
 }
 
 function needlessCampaignFinder(group: LogGroup, starts: readonly Reign[]): Finder {
@@ -252,38 +249,4 @@ function staleLeaderFinder(group: LogGroup): Finder {
       }]
     );
   return { take, finish };
-}
-
-/** A default log shows no heartbeats, only the leaders and the warnings between them. */
-function frequentElectionFinder(group: LogGroup, starts: readonly Reign[]): Finder {
-  const reigns = new Map(starts.map((reign) => [reign.line, reign]));
-  let changes: Reign[] = [];
-  let longest = changes;
-  let slow = 0;
-  const take = (event: LogEvent): void => {
-    const { at, happened, line } = event;
-    if (happened.kind === "remark" && happened.remark.type === "slow") slow = line;
-    // Restarts and transfers explain the elections that follow them.
-    if ((happened.kind === "status" && happened.status.isStart) || peerMessageOf(event)?.type === "TimeoutNow") {
-      changes = [];
-    }
-    const reign = reigns.get(line);
-    const first = changes.at(0)?.at ?? null;
-    if (reign === undefined) return;
-    if (at !== null && first !== null && at - first > changes.length * MAX_MEAN_TERM_MS) changes = [];
-    if (changes.push(reign) > longest.length) longest = changes;
-  };
-  return { take, finish: () => findFrequentElections(group, longest, slow) };
-}
-
-/** `slow` is the last line on which a node reports that it is slow, or 0. */
-function findFrequentElections(group: LogGroup, longest: readonly Reign[], slow: number): readonly FoundHint[] {
-  const quotes = longest.slice(0, 3).map((
-    { leader, line, term },
-  ): Quote => [line, `${nodesIn(group, leader)} leads term ${term}`]);
-  if (longest.length < 5) return [];
-  return [{
-    facts: { kind: "frequent-elections", leaders: longest.length, hasSlowNode: slow > 0 },
-    quotes: [...quotes, [slow, "a node is slow"]],
-  }];
 }

@@ -11,22 +11,7 @@ import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf, type NumberedGroup } from "./hint.ts";
 import { type FoundHint, type Loss, LOSSES } from "./hint_facts.ts";
 import { nodesIn } from "./kinds.ts";
-
-/** The number of times in a row that something happened, with its first and last line. */
-class Streak {
-  count = 0;
-  first = 0;
-  last = 0;
-
-  add(line: number): void {
-    if (this.count++ === 0) this.first = line;
-    this.last = line;
-  }
-
-  reset(): void {
-    this.count = this.first = this.last = 0;
-  }
-}
+import { Streak } from "./streak.ts";
 
 interface Shorter {
   readonly end: number;

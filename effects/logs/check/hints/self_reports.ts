@@ -3,6 +3,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { LogEvent, LogGroup, Remark } from "../../events/log_event.ts";
 import { campaignOf, leaderOf } from "./campaigns.ts";
 import type { FoundHint } from "./hint_facts.ts";
+import { Streak } from "./streak.ts";
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { Quote } from "../../events/notes.ts";
 
 type Complaint = "not-a-voter" | "other-cluster" | "bad-certificate" | "removed";
@@ -29,6 +31,40 @@ export function findComplaints(group: LogGroup): readonly FoundHint[] {
     const kind = COMPLAINTS[type];
     return kind === undefined ? [] : [{ facts: { kind, node }, quotes: [[line, "it says so"]] }];
   });
+}
+
+/** A leader goes back one entry for each rejection, so an ordinary conflict already causes several. */
+const FAILED_REPAIRS = {
+  rejectedAppend: { kind: "rejections-reported", minCount: 100 },
+  failedSnapshot: { kind: "snapshots-failed", minCount: 5 },
+} as const;
+
+/** The followers that a leader keeps failing to bring up to date, by its own account, until the log ends. */
+export function findFailedRepairs({ events }: LogGroup): readonly FoundHint[] {
+  const failures = { rejectedAppend: new Map<NodeId, Streak>(), failedSnapshot: new Map<NodeId, Streak>() };
+  /** The leader that has reported the latest failure of each peer. */
+  const leaders = new Map<NodeId, NodeId>();
+  for (const { happened, line, node } of events) {
+    if (happened.kind !== "remark") continue;
+    const { remark } = happened;
+    if (remark.type === "reachable") {
+      for (const streaks of Object.values(failures)) streaks.delete(remark.peer);
+    } else if (remark.type === "rejectedAppend" || remark.type === "failedSnapshot") {
+      entryOf(failures[remark.type], remark.peer, () => new Streak()).add(line);
+      leaders.set(remark.peer, node);
+    }
+  }
+  return (["failedSnapshot", "rejectedAppend"] as const).flatMap((type) =>
+    [...leaders].flatMap(([node, leader]): readonly FoundHint[] => {
+      const { kind, minCount } = FAILED_REPAIRS[type];
+      const streak = failures[type].get(node);
+      if (streak === undefined || streak.count < minCount) return [];
+      return [{
+        facts: { kind, leader, node, count: streak.count },
+        quotes: [[streak.first, "the first failure"], [streak.last, "the last one"]],
+      }];
+    })
+  );
 }
 
 export function findLostDataHints(group: LogGroup): readonly FoundHint[] {

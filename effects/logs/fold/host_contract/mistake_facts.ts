@@ -24,6 +24,7 @@ export interface MistakeFacts extends FailureFacts {
   "no-ticks-while-busy": unknown;
   "no-ticks-for-long": { readonly ms: number };
   "no-ticks-while-leaderless": { readonly rejections: number };
+  "ticks-too-fast": { readonly ticks: number; readonly ms: number; readonly usualMs: number };
   "report-missing": { readonly report: Report; readonly ticks: number; readonly peer: NodeId | null };
 
   "restarts-empty": { readonly term: number; readonly lastIndex: number };

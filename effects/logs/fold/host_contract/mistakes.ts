@@ -98,6 +98,12 @@ const OBSERVATIONS: { readonly [Kind in ObservationKind]: Row<Mistake<Kind>> } =
     says: ({ node, rejections }) => `node ${node} gets no Tick while ${rejections} requests find no leader`,
     causes: [proven("tick")],
   },
+  "ticks-too-fast": {
+    says: ({ ms, node, ticks, usualMs }) =>
+      `the ticks of node ${node} come too fast: ${ticks} in ${Math.round(ms)} ms, ` +
+      `but after its start one every ${Math.round(usualMs)} ms`,
+    causes: [proven("tickPace")],
+  },
   "report-missing": {
     says: ({ node, peer, report, ticks }) =>
       `node ${node} gets no ${REPORTS[report].name} in the ${ticks} ticks after ${REPORTS[report].effect}` +

@@ -1,4 +1,4 @@
-// Finds effects that a host never answers (rules 2 to 5 and 7).
+// Finds effects that a host never answers (rules 2 to 5 and 7), and ticks that only make an answer look late (rule 6).
 //
 // A slow disk looks like a forgotten report until the report arrives. So an effect counts only if it is still
 // unanswered at the end of the log, or if the node restarts and never gets a report of that kind at all.
@@ -11,7 +11,8 @@ import type { Effect } from "../../../../core/outbox.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { Report } from "./mistake_facts.ts";
 import { REPORTS } from "./mistakes.ts";
-import { type Finding, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+import { isTooLong, msBetween, TickClock, toleratedTicks } from "./waiting.ts";
+import type { Finding, HostStep, Watcher } from "./watcher.ts";
 
 /** These concern one peer of a leader, and end with its leadership. */
 const LEADER_REPORTS: readonly Report[] = ["newSnapshot", "snapshotStatus"];
@@ -25,13 +26,15 @@ interface Request {
   readonly subject: number;
   readonly line: number;
   readonly tick: number;
+  readonly at: number | null;
 }
 
 /** One node between two starts. */
 interface Life {
   node: Node;
-  ticks: number;
-  tickLine: number;
+  readonly clock: TickClock;
+  /** The time of its latest step. */
+  at: number | null;
   /** The unanswered requests, oldest first. */
   readonly open: Map<Report, Request[]>;
   /** The kinds of report that the node has had in any of its lives. */
@@ -50,19 +53,18 @@ export class OverdueReports implements Watcher {
   started(node: Node, line: number, isResumed: boolean): void {
     const previous = this.#lives.get(node.id);
     if (previous !== undefined) this.#beforeRestarts.push(...overdueIn(previous));
-    const life: Life = { node, ticks: 0, tickLine: 0, open: new Map(), given: previous?.given ?? new Set() };
+    const given = previous?.given ?? new Set();
+    const life: Life = { node, clock: new TickClock(), at: null, open: new Map(), given };
     this.#lives.set(node.id, life);
     if (!isResumed && node.applied < node.commit) open(life, "applied", 0, node.commit, line);
   }
 
-  stepped({ after, before, line, message, outbox }: HostStep): void {
+  stepped({ after, at, before, line, message, outbox }: HostStep): void {
     const life = this.#lives.get(after.id);
     if (life === undefined) return;
     life.node = after;
-    if (message.type === "Tick") {
-      life.ticks = life.ticks + 1;
-      life.tickLine = line;
-    }
+    life.at = at;
+    if (message.type === "Tick") life.clock.tick(at, line);
     takeReport(life, message);
     if (before.role === "leader" && after.role !== "leader") {
       // A request that is already overdue shows the mistake, whatever follows.
@@ -141,10 +143,10 @@ function takeEffect(life: Life, effect: Effect, line: number): void {
 
 function open(life: Life, report: Report, term: number, subject: number, line: number): void {
   const requests = entryOf(life.open, report, (): Request[] => []);
-  let request = { term, subject, line, tick: life.ticks };
+  let request = { term, subject, line, tick: life.clock.ticks, at: life.at };
   // The new request stands for those of the same tick, which bounds the list, and for those whose entries it replaces.
   for (let last = requests.at(-1); last?.term === term && !LEADER_REPORTS.includes(report); last = requests.at(-1)) {
-    if (last.tick !== life.ticks && last.subject <= subject) break;
+    if (last.tick !== life.clock.ticks && last.subject <= subject) break;
     request = { ...last, subject };
     requests.pop();
   }
@@ -161,24 +163,31 @@ function indexOf(message: PeerMessage): number {
   return message.type === "AppendResponse" ? message.index : 0;
 }
 
-function overdueIn(
-  { given, node, open, tickLine, ticks }: Life,
-  among: readonly Report[] = [...open.keys()],
-): readonly Overdue[] {
+function overdueIn(life: Life, among: readonly Report[] = [...life.open.keys()]): readonly Overdue[] {
+  const { corrupt, stalled } = life.node.election.status;
   // Such a host knows that it is late, and has told the node.
-  if (node.election.status.stalled || node.election.status.corrupt) return [];
+  if (stalled || corrupt) return [];
   return among.flatMap((report) => {
-    const oldest = open.get(report)?.at(0);
-    if (oldest === undefined || ticks - oldest.tick <= toleratedTicks(node)) return [];
-    const peer = LEADER_REPORTS.includes(report) ? oldest.subject : null;
-    const finding: Finding = {
-      mistake: { kind: "report-missing", node: node.id, report, ticks: ticks - oldest.tick, peer },
-      quotes: [[oldest.line, `the outbox of this line has ${REPORTS[report].effect}`], [
-        tickLine,
-        "the node still waits",
-      ]],
-      since: oldest.line,
-    };
-    return [{ given, report, finding }];
+    const oldest = life.open.get(report)?.at(0);
+    const finding = oldest === undefined ? null : checkWait(life, report, oldest);
+    return finding === null ? [] : [{ given: life.given, report, finding }];
   });
+}
+
+function checkWait({ clock, node }: Life, report: Report, request: Request): Finding | null {
+  const ticks = clock.ticks - request.tick;
+  const ms = msBetween(request.at, clock.at);
+  if (ticks <= toleratedTicks(node)) return null;
+  const quotes: Finding["quotes"] = [
+    [request.line, `the outbox of this line has ${REPORTS[report].effect}`],
+    [clock.line, "the node still waits"],
+  ];
+  const since = request.line;
+  if (ms !== null && clock.isInflated({ ticks, ms }, node)) {
+    if (!clock.isAhead(node)) return null;
+    return { mistake: { kind: "ticks-too-fast", node: node.id, ticks, ms, usualMs: clock.usualMs }, quotes, since };
+  }
+  if (!isTooLong({ ticks, ms }, node)) return null;
+  const peer = LEADER_REPORTS.includes(report) ? request.subject : null;
+  return { mistake: { kind: "report-missing", node: node.id, report, ticks, peer }, quotes, since };
 }

@@ -54,6 +54,10 @@ export const BREACHES = {
   storedConfiguration: rule(4, "Store the configuration with the applied index, and pass both to start."),
   restore: rule(5, "Restore each RestoreSnapshot, then give the node SnapshotAvailable or SnapshotUnavailable."),
   tick: rule(6, "Give every node a Tick at a steady pace, whatever its role, and also after a restart."),
+  tickPace: rule(
+    6,
+    "Give each node its ticks at a steady pace, from one timer. Stop a timer before you start another.",
+  ),
   random: rule(6, "Give each Tick a fresh random in [0, 1), or the nodes do not get different timeouts."),
   snapshotWanted: rule(7, "Answer SnapshotWanted: make a new snapshot, then give the node SnapshotAvailable."),
   snapshot: rule(

@@ -3,7 +3,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Observation } from "./mistake_facts.ts";
-import { type Finding, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+import { isTooLong, msBetween } from "./waiting.ts";
+import type { Finding, HostStep, Watcher } from "./watcher.ts";
 
 /** No sensible tick is this long. */
 const MAX_TICK_MS = 30_000;
@@ -16,11 +17,12 @@ interface Life {
   time: number;
   /** The line of its latest tick, or of its start. */
   tickLine: number;
+  /** The time of that tick, or of its first step. */
+  tickAt: number | null;
   ticks: number;
   /** How many ticks of other nodes it has been active for since then, and when it last was. */
   missed: number;
   active: { readonly time: number; readonly line: number; readonly at: number | null } | null;
-  firstAt: number | null;
   /** The number of requests that found no leader before the first tick. */
   rejections: number;
   /** The run of ticks with one `random`, and the campaigns that they have caused. */
@@ -38,10 +40,10 @@ export class Ticks implements Watcher {
       start,
       time: 0,
       tickLine: line,
+      tickAt: null,
       ticks: 0,
       missed: 0,
       active: null,
-      firstAt: null,
       rejections: 0,
       constant: { random: NaN, line, campaigns: 0 },
     });
@@ -52,11 +54,12 @@ export class Ticks implements Watcher {
     if (life === undefined) return;
     const { electionTick, heartbeatTick } = after.options;
     this.#hasElection ||= after.role !== "follower" || after.term !== before.term || O.isSome(after.lead);
-    life.firstAt ??= at;
+    life.tickAt ??= at;
     if (message.type === "Tick") {
       life.time = Math.max(life.time + 1, this.#time);
       this.#time = life.time;
-      life.ticks = life.ticks + 1;
+      life.ticks++;
+      life.tickAt = at;
       life.tickLine = line;
       life.missed = 0;
       if (message.random !== life.constant.random) life.constant = { random: message.random, line, campaigns: 0 };
@@ -74,29 +77,27 @@ export class Ticks implements Watcher {
 
   finish(): readonly Finding[] {
     return [...this.#lives.values()].flatMap((life): readonly Finding[] => {
-      const { active, constant, firstAt, missed, rejections, start, tickLine, ticks } = life;
+      const { active, constant, start, tickLine, ticks } = life;
       if (active === null) return [];
-      const node = start.id;
       if (constant.campaigns >= MIN_REPEATS) {
         return [{
-          mistake: { kind: "constant-random", node, timeouts: constant.campaigns, random: constant.random },
+          mistake: { kind: "constant-random", node: start.id, timeouts: constant.campaigns, random: constant.random },
           quotes: [[constant.line, "the first such tick"], [tickLine, "the last"]],
         }];
       }
-      const ms = (active.at ?? 0) - (firstAt ?? Infinity);
-      const mistake: Observation | null = missed > toleratedTicks(start)
-        ? { kind: "no-ticks-while-busy", node }
-        : ticks === 0 && ms > MAX_TICK_MS
-        ? { kind: "no-ticks-for-long", node, ms }
-        : this.#time === 0 && !this.#hasElection && rejections >= MIN_REPEATS
-        ? { kind: "no-ticks-while-leaderless", node, rejections }
-        : null;
+      const mistake = this.#missingTicksOf(life, msBetween(life.tickAt, active.at));
       if (mistake === null) return [];
-      const quotes = [[tickLine, ticks === 0 ? "its start" : "its last tick"], [
-        active.line,
-        "its last input",
-      ]] as const;
-      return [{ mistake, quotes, since: tickLine }];
+      const began = ticks === 0 ? "its start" : "its last tick";
+      return [{ mistake, quotes: [[tickLine, began], [active.line, "its last input"]], since: tickLine }];
     });
+  }
+
+  /** `ms` is the time for which the node has been active without a tick. */
+  #missingTicksOf({ missed, rejections, start, ticks }: Life, ms: number | null): Observation | null {
+    const node = start.id;
+    if (isTooLong({ ticks: missed, ms }, start)) return { kind: "no-ticks-while-busy", node };
+    if (ticks === 0 && ms !== null && ms > MAX_TICK_MS) return { kind: "no-ticks-for-long", node, ms };
+    const isLeaderless = this.#time === 0 && !this.#hasElection && rejections >= MIN_REPEATS;
+    return isLeaderless ? { kind: "no-ticks-while-leaderless", node, rejections } : null;
   }
 }

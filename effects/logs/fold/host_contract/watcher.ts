@@ -36,13 +36,6 @@ export interface Watcher {
   finish(): readonly Finding[];
 }
 
-/** A correct host may be this many election timeouts late with any report. */
-const TOLERATED_TIMEOUTS = 5;
-
-export function toleratedTicks({ options }: Node): number {
-  return TOLERATED_TIMEOUTS * options.electionTick;
-}
-
 /** Whether the node is in a state that `start` returns. */
 export function isJustStarted(node: Node): boolean {
   const { electionElapsed, lead, log, pendingSnapshot, role, stable, timeout } = node;

@@ -6,7 +6,8 @@ import type { Node } from "../../../../core/node.ts";
 import type { Fault, Refused } from "../../../../core/outbox.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
-import { type Finding, Findings, type HostStep, toleratedTicks, type Watcher } from "./watcher.ts";
+import { isTooLong, msBetween } from "./waiting.ts";
+import { type Finding, Findings, type HostStep, type Watcher } from "./watcher.ts";
 
 /** For at least this many lines after a write, a late `Persisted` is distinguished from an invented one. */
 const REMEMBERED_LINES = 10_000;
@@ -36,7 +37,7 @@ interface Life {
   /** The highest index that the state machine was given. */
   offered: number;
   applied: { readonly index: number; readonly line: number };
-  fault: { readonly line: number; ticks: number } | null;
+  fault: { readonly line: number; readonly at: number | null; ticks: number } | null;
 }
 
 export class WrongReports implements Watcher {
@@ -69,12 +70,7 @@ export class WrongReports implements Watcher {
     if (message.type === "Persisted") this.#takePersisted(life, after.id, message, line);
     if (message.type === "Applied") this.#takeApplied(life, before, message, line);
     if (message.type === "SnapshotAvailable") this.#takeSnapshot(life, before, message, line);
-    if (message.type === "Tick" && life.fault !== null && ++life.fault.ticks > toleratedTicks(after)) {
-      this.#findings.add({ kind: "runs-after-fault", node: after.id }, [life.fault.line, "the Fault"], [
-        line,
-        "the node still gets ticks",
-      ]);
-    }
+    if (message.type === "Tick") this.#takeTick(life, step);
     for (const effect of outbox) {
       if (effect.type === "Apply") life.offered = Math.max(life.offered, effect.entries.at(-1)?.index ?? 0);
       if (effect.type === "Persist" && O.isSome(effect.snapshot)) life.offered = effect.snapshot.value.index;
@@ -90,8 +86,16 @@ export class WrongReports implements Watcher {
     return this.#findings.all;
   }
 
-  #takeObjection(life: Life, { reason, type }: Fault | Refused, { before, line, message }: HostStep): void {
-    if (type === "Fault") life.fault ??= { line, ticks: 0 };
+  #takeTick({ fault }: Life, { after, at, line }: HostStep): void {
+    if (fault === null) return;
+    fault.ticks++;
+    if (!isTooLong({ ticks: fault.ticks, ms: msBetween(fault.at, at) }, after)) return;
+    const mistake = { kind: "runs-after-fault", node: after.id } as const;
+    this.#findings.add(mistake, [fault.line, "the Fault"], [line, "the node still gets ticks"]);
+  }
+
+  #takeObjection(life: Life, { reason, type }: Fault | Refused, { at, before, line, message }: HostStep): void {
+    if (type === "Fault") life.fault ??= { line, at, ticks: 0 };
     const lacksApplied = reason.type === "CompactBeyondApplied" && life.applied.line === 0;
     // The other watchers report what restarts and snapshots have done, and their hints come first.
     const past = { isAtStart: false, mayHaveRestarted: true, mayHaveOverwritten: false, mayHaveSnapshot: false };

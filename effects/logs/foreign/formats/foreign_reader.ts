@@ -149,7 +149,7 @@ export class ForeignReader implements EventReader {
       return readings.map(({ happened, node }) => ({ node, at, line, happened }));
     } catch (error) {
       if (error !== MALFORMED) throw error;
-      if (raw.length === this.#longest.length) this.#longest.cuts++;
+      if (raw.length === this.#longest.length && !endsWithWholeStruct(raw)) this.#longest.cuts++;
       this.skippedLines++;
       return [{ ...unreadable(line), resembles: this.#resembles }];
     }
@@ -319,4 +319,9 @@ function findInFields(fields: Fields, depth: number): Fields | null {
     if (found !== null) return found;
   }
   return null;
+}
+
+/** Such a line was not cut, even if all lines happen to have its length. */
+function endsWithWholeStruct(line: string): boolean {
+  return line.endsWith("}") && line.split("{").length === line.split("}").length;
 }

@@ -17,6 +17,8 @@ const MESSAGE = new RegExp(
     "(?<won>election won)",
     "(?<quorum>failed to contact quorum)",
     "(?<excluded>(?:heartbeat timeout reached, )?not part of (?:a )?stable configuration)",
+    "(?<rejected>appendEntries (?:to .{1,600}? )?rejected, sending older logs)",
+    "(?<unsent>failed to send snapshot to)",
     "(?<failed>failed to (?:make requestVote RPC|appendEntries to|heartbeat to))",
     "(?<resumed>pipelining replication)",
     "rejecting (?:pre-)?vote (?:request )?(?:from \\S{1,255} )?since (?<refusal>we have|our last|node is not)",
@@ -38,6 +40,14 @@ const REFUSALS: Readonly<Record<string, RefusalReason>> = {
   "our last": "log",
   "node is not": "membership",
 };
+
+/** The groups of `MESSAGE` that report on replication to a peer. */
+const PEER_REMARKS = [
+  ["failed", "unreachable"],
+  ["resumed", "reachable"],
+  ["rejected", "rejectedAppend"],
+  ["unsent", "failedSnapshot"],
+] as const;
 
 interface Source {
   /** What to call its node until a line names it. */
@@ -70,7 +80,7 @@ export class HashicorpLogReader {
   read(text: string): readonly Reading[] | null {
     const match = MESSAGE.exec(text);
     if (match?.groups === undefined || !LOGGER.test(text)) return null;
-    const { excluded, failed, granted, quorum, refusal, resumed, role, self, start, won } = match.groups;
+    const { excluded, granted, quorum, refusal, role, self, start, won } = match.groups;
     const source = this.#sourceOf(text, match.index);
     const rest = text.slice(match.index);
     const servers = Array.from(rest.matchAll(SERVER), ([, a, b, id = a, address = b]) => {
@@ -95,9 +105,8 @@ export class HashicorpLogReader {
     if (refusal !== undefined && hasPeer) {
       return remark({ type: "refusedVote", peer: peer(), why: REFUSALS[refusal.toLowerCase()] });
     }
-    if ((failed ?? resumed) !== undefined && hasPeer) {
-      return remark({ type: failed === undefined ? "reachable" : "unreachable", peer: peer() });
-    }
+    const [, reported] = PEER_REMARKS.find(([group]) => match.groups?.[group] !== undefined) ?? [];
+    if (reported !== undefined && hasPeer) return remark({ type: reported, peer: peer() });
     // The remaining lines can prove a violation, so they are used only if their node is certain.
     const candidates = [...source.candidates].filter(([, own]) => own === term);
     if (candidates.length !== 1 || term === 0) return [];

@@ -85,7 +85,7 @@ export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {
 }
 
 /**
- * Returns a message and its receiver, or null for a type that has no bearing on safety. `idOf` converts a logged node
+ * Returns a message and its receiver, or null for a message that has no bearing on safety. `idOf` converts a logged node
  * id. Throws {@linkcode MALFORMED}.
  */
 export function translateMessage(
@@ -105,6 +105,8 @@ export function translateMessage(
     const entries = entriesOf(fields).map(({ data, type }) => proposal(data, type));
     return node === 0 ? null : { node, message: { type, ticket: 0, entries } };
   }
+  // Unit tests of TinyKV and etcd make up messages without a receiver. No node of a cluster gets one.
+  if (to === 0 && (checked(fields, "to").has("to") || from !== 0)) return null;
   if (from === 0 || to === 0) throw MALFORMED;
   return { node, message: peerMessage(type, from, to, fields) };
 }
