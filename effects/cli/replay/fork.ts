@@ -9,12 +9,14 @@ import { step as coreStep } from "../../../core/step.ts";
 import type { Message } from "../../../core/message.ts";
 import {
   DEFAULT_MAX_STEPS,
+  describeUnrecorded,
   EditError,
   eventsOfFork,
   type ForkedTimeline,
   forkRun,
   forkTimeline,
   runsOfFork,
+  type Timeline,
 } from "../../debugger/mod.ts";
 import { describeNode, many } from "../../describe/describe.ts";
 import { decodeAnyMessage } from "../../logs/mod.ts";
@@ -128,7 +130,7 @@ function forkCluster(
         if (out === undefined) return log ?? [];
         if (log !== null) orThrow(await writeFile(out, log, input.recordings)());
         const files = log === null ? await writeRecordings(runsOfFork(timeline, forked), out, input, step) : [out];
-        return json ? [JSON.stringify(toJson(forked, files, at))] : describe(forked, files, options);
+        return json ? [JSON.stringify(toJson(forked, files, at))] : describe(timeline, forked, files, options);
       });
     // Steps after the fork are simulated, and then all steps are replayed for writing.
     return orThrow(await withStepProgress(2 * timeline.length - at, output, write)());
@@ -168,6 +170,7 @@ function toJson(
 }
 
 function describe(
+  timeline: Timeline,
   { disruptions = [], diverged, nodes, steps, vanished }: ForkedTimeline,
   files: readonly string[],
   { at, to }: ForkOptions,
@@ -180,6 +183,7 @@ function describe(
       : `${
         capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)))
       } received inputs that differ from the recording.`,
+    ...diverged.size === 0 ? [] : describeUnrecorded(timeline),
     ...[...nodes.values()].map((node) =>
       `At the end node ${node.id} is ${stopped.has(node.id) ? "stopped" : describeNode(node)}.`
     ),

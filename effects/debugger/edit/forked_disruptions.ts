@@ -5,9 +5,9 @@ import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 export class ForkedDisruptions {
-  /** Those before the fork, and those that have happened in it, with the fork's step numbers. */
+  /** The disruptions before the fork and in it, with the fork's step numbers. */
   readonly happened: TimedDisruption[];
-  /** Those of the recording that are still to come, the earliest last. */
+  /** The recorded disruptions that are still to come, in order. */
   readonly #pending: TimedDisruption[];
   readonly #stopped: Set<NodeId>;
   #blocked: readonly Link[];
@@ -15,14 +15,15 @@ export class ForkedDisruptions {
   /** `at` is the last step before the fork. */
   constructor(timeline: Timeline, at: number) {
     this.happened = [...disruptionsUpTo(timeline, at)];
-    this.#pending = (timeline.disruptions ?? []).slice(this.happened.length).reverse();
+    this.#pending = (timeline.disruptions ?? []).slice(this.happened.length);
     this.#stopped = new Set(stoppedBy(this.happened));
     this.#blocked = this.happened.findLast((one) => one.type === "links")?.blocked ?? [];
   }
 
-  /** Removes and returns the next recorded disruption, if it comes before the recorded step `number`. */
-  takeBefore(number: number): Disruption | undefined {
-    return (this.#pending.at(-1)?.after ?? Infinity) < number ? this.#pending.pop() : undefined;
+  /** Removes and returns the recorded disruptions that come before the recorded step `number`. */
+  takeBefore(number: number): readonly Disruption[] {
+    const count = this.#pending.findIndex(({ after }) => after >= number);
+    return this.#pending.splice(0, count < 0 ? Infinity : count);
   }
 
   /** Lets a disruption happen after the fork's step `after`. */
@@ -35,6 +36,7 @@ export class ForkedDisruptions {
 
   /** Why a message that arrives now is lost, or null if it is not. */
   whyLost(from: NodeId, to: NodeId): "partitioned" | "down" | null {
-    return isBlocked(this.#blocked, from, to) ? "partitioned" : this.#stopped.has(to) ? "down" : null;
+    if (isBlocked(this.#blocked, from, to)) return "partitioned";
+    return this.#stopped.has(to) ? "down" : null;
   }
 }

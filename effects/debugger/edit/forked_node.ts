@@ -10,8 +10,6 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox, Persist } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf } from "../../host/pure_host.ts";
-import { toBase64 } from "../../base/bytes.ts";
-import { encode, writeMessage } from "../../wire/mod.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import { type Crash, type Disk, diskOf, type Recovery, withWrite } from "./recovery.ts";
@@ -250,9 +248,4 @@ function isSameReport(sent: PeerMessage | Persisted, received: PeerMessage | Per
     return sent.last.index === received.last.index && sent.last.term === received.last.term;
   }
   return !("index" in sent && "index" in received) || sent.index === received.index;
-}
-
-/** A map key that is equal for equal messages. */
-export function messageKey(message: Message): string {
-  return toBase64(encode(message, writeMessage));
 }

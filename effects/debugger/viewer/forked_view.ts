@@ -4,7 +4,7 @@ import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { ForkedStep, ForkedTimeline } from "../edit/fork_timeline.ts";
-import { messageKey } from "../edit/forked_node.ts";
+import { messageKey } from "../edit/forked_network.ts";
 import {
   type Delivery,
   MARKS,

@@ -1,0 +1,102 @@
+// Decides which of a fork's messages arrive, and when, by imitating the recorded network.
+//
+// Time is counted in the numbers of recorded steps. A message that the recording also sent arrives in the same recorded
+// step, or is lost as it was then. A new message gets the delay or the loss of the nearest recorded one on its link.
+import type { NodeId } from "../../../core/entry.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
+import { toBase64 } from "../../base/bytes.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
+import { encode, writeMessage } from "../../wire/mod.ts";
+import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
+
+/** The number of steps before the fork from which message delays are sampled. */
+const DELAY_SAMPLE_STEPS = 2_000;
+
+/** A message that was sent in the recording. */
+interface RecordedSend {
+  readonly sentIn: number;
+  /** The steps that received the message. Empty if it was lost. */
+  readonly receivedIn: readonly number[];
+  /** The step in which the receiver's host ignored the message, if it did. */
+  readonly ignoredIn: number | undefined;
+}
+
+export class ForkedNetwork {
+  readonly #forkPoint: number;
+  /** The recorded sends that the fork has not repeated yet, by content, oldest first. */
+  readonly #expected = new Map<string, RecordedSend[]>();
+  /** The recorded sends that new messages imitate, by link, oldest first. */
+  readonly #models = new Map<string, RecordedSend[]>();
+  /** The recorded steps whose message the fork has sent as well. */
+  readonly #repeated = new Set<number>();
+  /** By link and type, the latest message of the fork for which no arrival is scheduled. */
+  readonly #undelivered = new Map<string, PeerMessage>();
+
+  /** `forkPoint` is the last step before the fork. */
+  constructor(timeline: Timeline, forkPoint: number) {
+    this.#forkPoint = forkPoint;
+    const statesLosses = timeline.disruptions !== undefined;
+    for (let number = Math.max(1, forkPoint - DELAY_SAMPLE_STEPS); number <= timeline.length; number++) {
+      for (const { duplicates, fate, ignored, isSuperseded, message, received } of timeline.step(number).deliveries) {
+        if (!isFromPeer(message) || (fate === "unknown" && !isSuperseded)) continue;
+        const receivedIn = received === null ? [] : [received, ...duplicates];
+        const send = { sentIn: number, receivedIn, ignoredIn: ignored?.step };
+        // If the log states its disruptions, they alone decide which new messages are lost.
+        if (!isSuperseded && (received !== null || !statesLosses)) pushTo(this.#models, linkOf(message), send);
+        if (number > forkPoint) pushTo(this.#expected, messageKey(message), send);
+      }
+    }
+  }
+
+  /**
+   * Takes a message that the fork sends at the time `now`, and returns the times at which the caller must deliver it.
+   * There are none if the message is lost, or if a recorded step will deliver it.
+   */
+  send(message: PeerMessage, now: number): readonly number[] {
+    const recorded = this.#expected.get(messageKey(message))?.shift();
+    if (recorded === undefined) return this.#sendNew(message, now);
+    const { ignoredIn, receivedIn, sentIn } = recorded;
+    if (ignoredIn !== undefined) this.#repeated.add(ignoredIn);
+    else if (receivedIn.length === 0) this.#undelivered.set(kindOf(message), message);
+    for (const step of receivedIn) if (step > now) this.#repeated.add(step);
+    // The fork may send the message after the step that received it in the recording. It then keeps its delay.
+    return receivedIn.filter((step) => step <= now).map((step) => now + step - sentIn);
+  }
+
+  /** Whether the message of a recorded step was sent before the fork, or by the fork. */
+  hasSent({ cause, number }: TimelineStep): boolean {
+    return (cause !== null && cause <= this.#forkPoint) || this.#repeated.has(number);
+  }
+
+  /** Removes and returns the fork's undelivered message with the sender, receiver and type of `recorded`, or null. */
+  takeCounterpart(recorded: PeerMessage): PeerMessage | null {
+    const message = this.#undelivered.get(kindOf(recorded)) ?? null;
+    this.#undelivered.delete(kindOf(recorded));
+    return message;
+  }
+
+  #sendNew(message: PeerMessage, now: number): readonly number[] {
+    let nearest: RecordedSend | null = null;
+    for (const send of this.#models.get(linkOf(message)) ?? []) {
+      if (nearest === null || Math.abs(send.sentIn - now) < Math.abs(nearest.sentIn - now)) nearest = send;
+    }
+    if (nearest === null) return [now + 1];
+    if (nearest.receivedIn.length > 0) return [now + Math.max(1, nearest.receivedIn[0] - nearest.sentIn)];
+    this.#undelivered.set(kindOf(message), message);
+    return [];
+  }
+}
+
+/** A map key that is equal for equal messages. */
+export function messageKey(message: Message): string {
+  return toBase64(encode(message, writeMessage));
+}
+
+function linkOf({ from, to }: PeerMessage): string {
+  return `${from} ${to}`;
+}
+
+function kindOf(message: PeerMessage): string {
+  return `${linkOf(message)} ${message.type}`;
+}
