@@ -50,7 +50,9 @@ export function forkTimeline(
 /** The sentence that a fork lacks the messages of the members without a recording, if there are any. */
 export function describeUnrecorded(timeline: Timeline): readonly string[] {
   const ids = unrecordedMembers(timeline);
-  return ids.length === 0 ? [] : [`Nothing arrives from ${nodesInWords(ids)} after the change, for lack of a recording.`];
+  return ids.length === 0
+    ? []
+    : [`Nothing arrives from ${nodesInWords(ids)} after the change, for lack of a recording.`];
 }
 
 function checkEdits(

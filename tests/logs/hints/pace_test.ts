@@ -97,7 +97,10 @@ landingTest("a node is not short of ticks because a peer's are faster", async ()
 landingTest("leaders that never last get a hint, with or without times, unless one lasts in the end", async () => {
   for (const hasTimes of [true, false]) {
     const shell = new Shell({ hasTimes });
-    shell.isDelivered = ({ type }) => type !== "Heartbeat";
+    // Each follower gets one heartbeat in a term, so no hint can name a cause.
+    const seen = new Set<string>();
+    shell.isDelivered = (message) =>
+      message.type !== "Heartbeat" || seen.size < seen.add(`${message.to} ${message.term}`).size;
     await shell.tick(350, 30);
     assertEquals(shell.hints().map(({ kind }) => kind), ["frequent-elections"]);
     shell.isDelivered = () => true;

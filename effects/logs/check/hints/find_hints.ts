@@ -83,16 +83,28 @@ export function findFacts(group: LogGroup): readonly FoundHint[] {
     events.forEach((event) => {
       if (!isHostInput(event)) { for (const finder of finders) finder.take(event); }
     });
-    const found = finders.flatMap((finder) => finder.finish());
-    // The finders name the cause of frequent elections, if the messages show it.
-    const hasCause = found.some(({ facts }) => CAUSES_OF_ELECTIONS.includes(facts.kind));
-    hints.push(...hasCause ? [] : findFrequentElections(numbered, reigns), ...found);
+    hints.push(...withFrequentElections(numbered, reigns, finders.flatMap((finder) => finder.finish())));
     // Restarts leave the same trace, so it counts only where it explains a stalled commit, or nothing else does.
     if (hints.every(({ facts }) => facts.kind === "commit-stalled")) hints.unshift(...findCommitHints(numbered));
   }
   // The stall that follows from a handler's wrong answer would suggest another cause.
   const ofHandlers = hints.filter(({ facts }) => isHandlerHint(facts));
   return ofHandlers.length > 0 ? ofHandlers : hints;
+}
+
+/** Adds the hint about frequent elections, unless the messages show their cause. */
+function withFrequentElections(
+  group: NumberedGroup,
+  reigns: readonly Reign[],
+  found: readonly FoundHint[],
+): readonly FoundHint[] {
+  // A heartbeat always resets the timer of raftfold's own reducer, so there it only seems not to.
+  const plausible = found.filter(({ facts }) =>
+    group.format !== "raftfold" || facts.kind !== "campaigns-despite-heartbeats"
+  );
+  if (plausible.some(({ facts }) => CAUSES_OF_ELECTIONS.includes(facts.kind))) return found;
+  const frequent = findFrequentElections(group, reigns);
+  return frequent.length === 0 ? found : [...frequent, ...plausible];
 }
 
 function outlineOf(events: Events): Outline {
