@@ -5,7 +5,7 @@ export { type FirstDifference, firstDifference, reducersDiffer } from "./edit/fi
 export { EditError, forkRun } from "./edit/fork.ts";
 export { eventsOfFork, runsOfFork } from "./edit/fork_runs.ts";
 export { DEFAULT_MAX_STEPS } from "./edit/fork_simulation.ts";
-export { forkTimeline } from "./edit/fork_timeline.ts";
+export { describeUnrecorded, forkTimeline } from "./edit/fork_timeline.ts";
 export type { ForkedTimeline } from "./edit/forked.ts";
 export { asLoggedByProcesses, withAppliedCommands, withRepeatedStates } from "./edit/logged_details.ts";
 export { eventsOfLog, eventsOfTimeline, type RunEvent, withFinalTicks } from "./edit/run_events.ts";

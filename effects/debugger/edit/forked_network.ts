@@ -2,7 +2,6 @@
 //
 // Time is counted in the numbers of recorded steps. A message that the recording also sent arrives in the same recorded
 // step, or is lost as it was then. A new message gets the delay or the loss of the nearest recorded one on its link.
-import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { toBase64 } from "../../base/bytes.ts";

@@ -1,10 +1,10 @@
 /** Links into a recording that is large enough to be previewed before it is fully loaded. */
-import { assert } from "@std/assert";
+import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import type { Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { recordedRun } from "./recorded_run.ts";
-import { press, waitForStep } from "./demo_page.ts";
+import { openDemoPage, press, toggleDetails, waitForStep } from "./demo_page.ts";
 import { firstStep, timelineAt } from "./timelines.ts";
 import { inFolder } from "../../support/directory.ts";
 
@@ -109,7 +109,7 @@ Deno.test(inBrowser(
   "a link to a deleted step shows an error and leaves the page usable",
   (page) =>
     opened(page, () => "#step=3&at=1.1.999999", async ({ timeline }, url) => {
-      await page.getByRole("alert").getByText("Step 999999 in run 1 of node 1 is not in these recordings.").waitFor();
+      await page.getByRole("alert").getByText("step 999999 in run 1 of node 1 is not in these recordings.").waitFor();
       await press(page, "End");
       await waitForStep(page, timeline.length);
       await waitUntilAt(page, timeline, timeline.length, url);
@@ -124,3 +124,45 @@ Deno.test(inBrowser(
       await waitUntilAt(page, timeline, number, url);
     }),
 ));
+
+Deno.test(
+  inBrowser(
+    "a reload, the other tab and a link keep the forks of a recording",
+    (page) =>
+      openDemoPage(page, async () => {
+        const branches = page.getByRole("group", { name: "Branches" }).locator("[aria-pressed]");
+        await toggleDetails(page, "Fork from here");
+        await page.getByRole("button", { name: /^Drop this message/ }).click();
+        await branches.nth(1).waitFor();
+        await page.getByRole("button", { name: "Insert" }).click();
+        await page.waitForURL(/at=.*fork=0:.*fork=1:.*on=2/);
+        const shown = async () => {
+          await page.locator(".branches [aria-pressed=true]", { hasText: "changed after" }).waitFor();
+          return [await branches.allInnerTexts(), await page.locator("header .what").innerText()];
+        };
+        const before = await shown();
+        const link = page.url();
+        await page.reload();
+        assertEquals(await shown(), before);
+        await page.getByRole("button", { name: "Playground" }).click();
+        await page.reload();
+        await page.getByRole("button", { name: "Replay", exact: true }).click();
+        assertEquals(await shown(), before);
+        await page.goto("about:blank");
+        await page.goto(link);
+        assertEquals(await shown(), before);
+      }, "#step=300"),
+  ),
+);
+
+Deno.test(inBrowser("an invalid link stays in the URL until another step is selected", async (page) => {
+  await page.clock.install();
+  await openDemoPage(page, async () => {
+    await page.getByRole("alert").getByText("step must be a non-negative integer").waitFor();
+    await waitForStep(page, 1);
+    await page.clock.runFor(2_000);
+    assert(page.url().endsWith("#step=x"), page.url());
+    await press(page, "ArrowRight");
+    await page.waitForURL(/#step=2&/);
+  }, "#step=x");
+}));

@@ -2,9 +2,15 @@
 import { assertEquals, assertLess, assertMatch } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import { formatLink, MAX_LINK_CHARS, parseLink } from "../../../effects/debugger/viewer/playground/link.ts";
+import {
+  fitsInLink,
+  formatLink,
+  MAX_LINK_CHARS,
+  parseLink,
+  type Session,
+} from "../../../effects/debugger/viewer/playground/link.ts";
 import { framesOf, PRESETS } from "../../../effects/debugger/viewer/playground/presets.ts";
-import type { Frame } from "../../../effects/debugger/viewer/playground/run.ts";
+import { type Frame, nextFrame, type Run } from "../../../effects/debugger/viewer/playground/run.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { times } from "../../support/times.ts";
@@ -12,30 +18,42 @@ import { randomSession } from "./sessions.ts";
 
 const logOf = (frames: readonly Frame[]): string => frames.at(-1)!.cluster.messageLog();
 
-landingTest("the link of a random session restores its run and its position", () => {
+/** The script, a run that leaves it, and forks of any of these. */
+function sessionWithForks(seed: number): Session {
+  const { frames, preset, script } = randomSession(seed);
+  const runs: Run[] = [script, frames];
+  for (let i = 0; i < seed % 4; i++) {
+    const parent = runs[(seed + i) % runs.length];
+    const beginning = parent.slice(0, 1 + (seed * 7 + i) % parent.length);
+    runs.push(i === 1 ? beginning : [...beginning, nextFrame(beginning.at(-1)!, ["heal"])]);
+  }
+  const runIndex = seed % runs.length;
+  const { length } = runs[runIndex];
+  return { preset, runs, runIndex, cursor: seed % 2 === 0 ? length - 1 : length >> 1 };
+}
+
+landingTest("the link of a random session restores every run and the position", () => {
+  const contentOf = (
+    { cursor, runIndex, runs }: Session,
+  ) => [runs.map((run) => [run.length, logOf(run)]), runIndex, cursor];
   for (let seed = 1; seed <= times(300, 24); seed++) {
-    const { frames, preset } = randomSession(seed);
-    const cursor = seed % 2 === 0 ? frames.length - 1 : frames.length >> 1;
-    const link = formatLink({ preset, frames, cursor });
+    const session = sessionWithForks(seed);
+    const link = formatLink(session);
     const restored = right(parseLink(new URL(link, "http://localhost").hash));
-    assertEquals([logOf(restored.frames), restored.frames.length, restored.cursor], [
-      logOf(frames),
-      frames.length,
-      cursor,
-    ]);
-    assertEquals(formatLink(restored), link);
+    assertEquals(contentOf(restored), contentOf(session));
+    assertEquals([formatLink(restored), fitsInLink(session)], [link, true]);
   }
 });
 
 landingTest("a scenario's link has no actions, keeps its captions, and may change the seed", () => {
   for (const preset of PRESETS) {
     const frames = framesOf(preset);
-    assertEquals(formatLink({ preset, frames, cursor: 0 }), `#playground=${preset.id}&seed=1`);
+    assertEquals(formatLink({ preset, runs: [frames], runIndex: 0, cursor: 0 }), `#playground=${preset.id}&seed=1`);
   }
-  const chaptersOf = (link: string) => right(parseLink(link)).frames.map(({ chapter }) => chapter);
+  const chaptersOf = (link: string) => right(parseLink(link)).runs[1].map(({ chapter }) => chapter);
   assertEquals(chaptersOf("#playground=split-vote&run=crash:1,campaign:2,tick"), [0, 0, 0, null]);
   const [one, other] = [1, 7].map((seed) => right(parseLink(`#playground=five&seed=${seed}&run=tick:3`)));
-  assertEquals([logOf(one.frames) === logOf(other.frames), formatLink(other)], [
+  assertEquals([logOf(one.runs[0]) === logOf(other.runs[0]), formatLink(other)], [
     false,
     "#playground=five&seed=7&run=tick:3",
   ]);
@@ -47,6 +65,11 @@ Deno.test("an invalid link is refused with the reason", () => {
     ["five&seed=-1", /expected a number, got “-1”/],
     ["five&run=tick:10001", /more than 10,000 steps/],
     [`five&run=${"heal,".repeat(MAX_LINK_CHARS / 5)}`, /more than 100,000 characters/],
+    ["five&fork=1:0:heal", /no run 1/],
+    ["five&fork=0:1:heal", /run 0 has no step 1/],
+    ["five&on=1", /no run 1/],
+    ["five&run=heal&fork=0:1:tick:10000", /more than 10,000 steps/],
+    [`five${"&fork=0:0:".repeat(101)}`, /more than 100 forks/],
     ["five&run=constructor:1", /is not an action/],
     ["five&run=crash:6", /node ID must be an integer from 1 to 5/],
     ["five&run=crash:1,campaign:1", /node 1 is down/],
@@ -62,10 +85,10 @@ landingTest("a damaged link is refused or plays a run within the limits", () => 
   for (let seed = 1; seed <= times(500, 40); seed++) {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);
-    const chars = [...formatLink({ ...randomSession(seed), cursor: 0 })];
+    const chars = [...formatLink(sessionWithForks(seed))];
     for (let i = 1 + below(3); i > 0; i--) chars.splice(below(chars.length), below(3), ":,&=%0159-e"[below(11)]);
     const parsed = parseLink(chars.join(""));
     if (E.isLeft(parsed)) assertMatch(parsed.left, /^This link cannot be opened: .{5,200}$/);
-    else assertLess(parsed.right.cursor, parsed.right.frames.length);
+    else assertLess(parsed.right.cursor, parsed.right.runs[parsed.right.runIndex].length);
   }
 });

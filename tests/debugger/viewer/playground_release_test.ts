@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertNotEquals, assertNotMatch, assertStringIncludes } from "@std/assert";
 import { fileURLToPath } from "node:url";
 import type { Page } from "playwright-core";
+import { PRESETS } from "../../../effects/debugger/viewer/playground/presets.ts";
 import { findings } from "./accessibility.ts";
 import { inBrowser } from "./browser.ts";
 import { currentFile } from "./current_page.ts";
@@ -220,3 +221,71 @@ for (const [width, colorScheme] of [[1440, "light"], [390, "dark"]] as const) {
     }, { viewport: { width, height: 820 }, colorScheme }),
   );
 }
+
+Deno.test(inBrowser("a reload, the back button and a link keep every fork, also from the Replay tab", async (page) => {
+  await openPaused(page, "three&run=campaign:1,tick:8");
+  const runs = page.getByLabel("Run", { exact: true });
+  for (const key of ["s", "i"]) {
+    await page.getByLabel("Rewind").fill("4");
+    await page.locator("h1").click();
+    await press(page, key);
+  }
+  const savedRuns = async (): Promise<readonly string[]> => {
+    const logs = [];
+    for (const label of ["Fork 2", "Fork 1", "Original"]) {
+      await runs.selectOption({ label });
+      logs.push(await save(page, "Save message log"));
+    }
+    return logs;
+  };
+  const logs = await savedRuns();
+  assertEquals(new Set(logs).size, 3);
+  await page.reload();
+  assertEquals(await savedRuns(), logs);
+  await page.goBack();
+  assertEquals(await savedRuns(), logs);
+  await button(page, "Replay").click();
+  await page.reload();
+  await button(page, "Playground").click();
+  assertEquals(await savedRuns(), logs);
+  await button(page, "Reset").click();
+  await runs.waitFor({ state: "detached" });
+  await page.goBack();
+  assertEquals(await savedRuns(), logs);
+  const link = page.url();
+  await page.goto("about:blank");
+  await page.goto(link);
+  assertEquals(await savedRuns(), logs);
+}));
+
+Deno.test(inBrowser("a rewound run is saved whole", async (page) => {
+  await openPaused(page, "three&run=campaign:1,tick:8");
+  const saved = async () => [await save(page, "Save message log"), await save(page, "Save as deno test")];
+  const whole = await saved();
+  await page.getByLabel("Rewind").fill("2");
+  assertEquals(await saved(), whole);
+}));
+
+Deno.test(
+  inBrowser("an invalid link stays in the URL until the user acts, and a reload keeps the theme", async (page) => {
+    await page.clock.install();
+    await page.goto(`${await currentFile("page.html")}#playground=five&run=crash:9`);
+    await page.getByRole("alert").waitFor();
+    await page.clock.runFor(2_000);
+    assertStringIncludes(page.url(), "crash:9");
+    await press(page, "s");
+    await page.waitForURL(/run=crash:1$/);
+
+    await button(page, "Light or dark").click();
+    await page.reload();
+    await page.locator("html[data-theme=dark]").waitFor();
+  }),
+);
+
+Deno.test(inBrowser("the main buttons of every preset are visible on a small laptop", async (page) => {
+  for (const { id } of PRESETS) {
+    await openPaused(page, id);
+    const { height, y } = (await button(page, "Heal").boundingBox())!;
+    assert(y + height <= 650, `${id}: the buttons end at ${y + height}`);
+  }
+}, { viewport: { width: 1366, height: 650 } }));

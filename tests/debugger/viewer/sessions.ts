@@ -7,6 +7,8 @@ import { type Frame, nextFrame } from "../../../effects/debugger/viewer/playgrou
 
 export interface Session {
   readonly preset: Preset;
+  /** The preset's own run, with which `frames` begins. */
+  readonly script: readonly Frame[];
   readonly frames: readonly Frame[];
 }
 
@@ -23,7 +25,7 @@ export function randomSession(seed: number): Session {
     const last = frames[frames.length - 1];
     frames.push(nextFrame(last, randomAction(last.cluster, below)));
   }
-  return { preset, frames };
+  return { preset, script: scripted, frames };
 }
 
 function randomAction(cluster: TestCluster, below: (limit: number) => number): Action {

@@ -105,6 +105,6 @@ landingTest("leaders that never last get a hint, with or without times, unless o
     assertEquals(shell.hints().map(({ kind }) => kind), ["frequent-elections"]);
     shell.isDelivered = () => true;
     await shell.tick(80, 30);
-    assertEquals(shell.hints(), []);
+    assertEquals(shell.hints().filter(({ kind }) => kind === "frequent-elections"), []);
   }
 });

@@ -30,13 +30,13 @@ import {
   selectedFinding,
   status,
   tab,
-  themeVersion,
   waitReason,
   wantedFile,
 } from "./store.ts";
 import { StepPanel } from "./step_panel.tsx";
 import { describeFinding } from "../../../runtime/findings/describe_finding.ts";
 import { selectFinding } from "./navigation.ts";
+import { toggleTheme } from "./theme.ts";
 import { find } from "./requests.ts";
 
 export function App(): JSX.Element {
@@ -228,15 +228,6 @@ function openFork(): void {
   const details = document.getElementById("fork");
   if (details instanceof HTMLDetailsElement) details.open = true;
   details?.querySelector("summary")?.focus();
-}
-
-function toggleTheme(): void {
-  const { documentElement: { dataset } } = document;
-  const dark = dataset.theme === undefined
-    ? matchMedia("(prefers-color-scheme: dark)").matches
-    : dataset.theme === "dark";
-  dataset.theme = dark ? "light" : "dark";
-  themeVersion.value++;
 }
 
 export function Findings(): JSX.Element | null {

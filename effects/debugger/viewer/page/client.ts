@@ -60,4 +60,19 @@ export const client = {
   ask(request: Request): Promise<WorkerResponse> {
     return current?.ask(request) ?? Promise.resolve({ type: "cancelled" });
   },
+  /** Like `ask`, but throws unless the response has this type. */
+  async expect<Type extends WorkerResponse["type"]>(type: Type, request: Request): Promise<ResponseOf<Type>> {
+    const answer = await this.ask(request);
+    if (isOfType(answer, type)) return answer;
+    throw answer.type === "failed" ? new Error(answer.message) : new Cancelled();
+  },
 };
+
+/** The page has opened other recordings before the response arrived. */
+export class Cancelled extends Error {}
+
+type ResponseOf<Type> = Extract<WorkerResponse, { readonly type: Type }>;
+
+function isOfType<Type>(answer: WorkerResponse, type: Type): answer is ResponseOf<Type> {
+  return answer.type === type;
+}

@@ -1,8 +1,8 @@
 // The form that forks the timeline by dropping the selected message or inserting one.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { fork } from "./requests.ts";
-import { branch, branchIndex, errorMessage, nodeName, selected, selectedDetails } from "./store.ts";
+import { forkHere } from "./forks.ts";
+import { branch, branchIndex, nodeName, selected, selectedDetails } from "./store.ts";
 
 const SUGGESTIONS: readonly (readonly [name: string, json: string])[] = [
   ["Campaign", `{"type":"Campaign"}`],
@@ -22,14 +22,10 @@ export function ForkForm(): JSX.Element {
   // A node that is down receives nothing.
   const up = (selectedDetails.value?.nodes ?? []).filter(({ running }) => running).map(({ id }) => id);
   const node = up.includes(wanted) ? wanted : up[0] ?? wanted;
-  const drop = (): void => void fork({ at: at - 1, drop: [at], insert: [] });
+  const drop = (): void => void forkHere(null);
   const insert = (event: SubmitEvent): void => {
     event.preventDefault();
-    try {
-      void fork({ at, drop: [], insert: [{ node, message: JSON.parse(json) }] });
-    } catch {
-      errorMessage.value = "The message is not JSON.";
-    }
+    void forkHere({ node, json });
   };
   return (
     <details class="fork" id="fork">

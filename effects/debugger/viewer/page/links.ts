@@ -1,64 +1,74 @@
-// Keeps the URL fragment and the selected step in sync.
-import { formatFragment, parseFragment, type StepFragment, withFile } from "./url_fragment.ts";
-import { client } from "./client.ts";
+// Keeps the URL fragment of the Replay tab in sync with its forks and its selected step.
+import { reasonOf } from "../../../base/problem.ts";
+import { Cancelled } from "./client.ts";
+import { locate, restoreForks } from "./forks.ts";
+import { setFragment } from "./history.ts";
 import {
   branch,
   branches,
   branchIndex,
   errorMessage,
-  isLoaded,
+  forks,
+  linksBeingOpened,
   openedFile,
   playbackPosition,
   selected,
   selectedDetails,
-  status,
-  tab,
 } from "./store.ts";
-import { jumpToStep, showBranch } from "./navigation.ts";
+import { formatFragment, type StepFragment, withFile } from "./url_fragment.ts";
 
-/** Selects the step in the URL fragment. */
-export async function goToFragment(): Promise<void> {
-  const address = parseFragment(location.hash);
-  if (address === null || branches.value.length === 0) return;
-  if (!isLoaded.value) {
-    // The timeline is shown again once it is fully loaded.
-    branches.value = [];
-    status.value = "Looking for the step …";
-    return;
+/** What the page shows in place of an invalid link. That link stays in the URL, to be corrected, until the user acts. */
+let substitute: string | null = null;
+
+/** If `open` throws, the page says why, and leaves the link in the URL. */
+export async function tryLink(open: () => Promise<void>): Promise<void> {
+  linksBeingOpened.value++;
+  substitute = null;
+  try {
+    await open();
+  } catch (error) {
+    if (error instanceof Cancelled) return;
+    substitute = formatFragment(shownLink());
+    errorMessage.value = `This link cannot be opened: ${reasonOf(error).replace(/\.$/, "")}.`;
+  } finally {
+    linksBeingOpened.value--;
   }
-  const number = await resolveFragment(address, branches.value[0].length);
-  if (number === null) return;
-  showBranch(0);
-  jumpToStep(number);
 }
 
-/**
- * Resolves a link to a step number, clamped to the timeline. Shows an error and returns null if the step is missing.
- */
-export async function resolveFragment({ at, step }: StepFragment, length: number): Promise<number | null> {
-  if (at === null) return Math.min(step, length);
-  const answer = await client.ask({ type: "locate", branch: 0, ...at });
-  if (answer.type === "found" && answer.number !== null) return answer.number;
-  errorMessage.value = `Step ${at.step} in run ${at.run} of node ${at.node} is not in these recordings.`;
-  return null;
+/** Restores the forks of a link, and returns the branch and the step that it selects. Throws if that fails. */
+export async function resolveLink(link: StepFragment): Promise<{ readonly branch: number; readonly step: number }> {
+  const branch = (await restoreForks(link.forks))[link.branch];
+  const step = link.at === null ? Math.min(link.step, branches.value[branch].length) : await locate(branch, link.at);
+  return { branch, step };
 }
 
 let syncTimer: ReturnType<typeof setTimeout> | undefined;
 /** Debounces URL updates, which browsers rate-limit. */
 const SYNC_DELAY_MS = 150;
+let syncedForks = 0;
 
-/** Writes the selected step to the URL, so that it can be shared. */
+/** Writes the forks and the selected step to the URL, so that a reload or a link restores them. */
 export function syncUrl(): void {
-  const known = selectedDetails.value;
-  const step = selected.value;
-  clearTimeout(syncTimer);
-  // A link opens the first test of a log, so it cannot name a step of another.
-  if (tab.value !== "replay" || branch.value?.test !== 0) return;
+  const link = shownLink();
   // The step's details lag behind the selection until the worker responds.
-  if (playbackPosition.value !== null || branchIndex.value !== 0 || known === null || known.number !== step) return;
-  const hash = withFile(
-    formatFragment({ step, at: step === 0 ? null : { node: known.node, run: known.run, step: known.step } }),
-    openedFile.value,
-  );
-  syncTimer = setTimeout(() => location.hash !== hash && history.replaceState(null, "", hash), SYNC_DELAY_MS);
+  const details = selectedDetails.value?.number === link.step ? selectedDetails.value : null;
+  const fragment = withFile(formatFragment({ ...link, at: link.step > 0 ? details : null }), openedFile.value);
+  clearTimeout(syncTimer);
+  if (branch.value === null || linksBeingOpened.value > 0 || formatFragment(link) === substitute) return;
+  substitute = null;
+  // A new fork must survive even an immediate reload.
+  if (link.forks.length > syncedForks) setFragment("replay", fragment);
+  syncedForks = link.forks.length;
+  if (details === null || playbackPosition.value !== null) return;
+  syncTimer = setTimeout(() => setFragment("replay", fragment), SYNC_DELAY_MS);
+}
+
+function shownLink(): StepFragment {
+  return {
+    step: selected.value,
+    at: null,
+    forks: forks.value,
+    branch: branchIndex.value,
+    test: branch.value?.test ?? 0,
+  };
 }

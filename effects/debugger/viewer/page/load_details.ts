@@ -1,6 +1,6 @@
 // Fetches the selected step's details from the worker.
 import { client } from "./client.ts";
-import { branch, branchIndex, length, selected, selectedDetails } from "./store.ts";
+import { branch, branchIndex, length, linksBeingOpened, selected, selectedDetails } from "./store.ts";
 
 /** The maximum number of entries shown per log. */
 const MAX_SHOWN_ENTRIES = 28;
@@ -14,7 +14,7 @@ let isRequestPending = false;
 /** Requests the selected step. Requests are throttled, and only the latest selection is kept. */
 export async function loadSelected(): Promise<void> {
   const number = selected.value;
-  if (branch.value === null || number > length.value) return;
+  if (branch.value === null || number > length.value || linksBeingOpened.value > 0) return;
   nextStep = { branch: branchIndex.value, number };
   if (isRequestPending) return;
   isRequestPending = true;

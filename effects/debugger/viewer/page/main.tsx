@@ -1,21 +1,24 @@
 // The page's entry point: routing by URL fragment, and dropped files.
 import { effect } from "@preact/signals";
 import { render } from "preact";
-import * as E from "fp-ts/lib/Either.js";
-import { isPlaygroundLink, parseLink } from "../playground/link.ts";
+import { isPlaygroundLink } from "../playground/link.ts";
 import { App } from "./app.tsx";
-import { goToFragment, syncUrl } from "./links.ts";
+import { fragmentOf } from "./history.ts";
+import { syncUrl } from "./links.ts";
 import { loadSelected } from "./load_details.ts";
-import { openFiles, openSourceOfUrl } from "./open.ts";
-import { link, playing, show } from "./playground/store.ts";
-import { errorMessage, tab, themeVersion } from "./store.ts";
+import { openFiles, openUrl } from "./open.ts";
+import { openLink, playing } from "./playground/store.ts";
+import { tab } from "./store.ts";
+import { restoreTheme } from "./theme.ts";
 
+restoreTheme();
 playing.value = !matchMedia("(prefers-reduced-motion: reduce)").matches;
+// After a reload of the Replay tab, only the history has the playground's runs.
+if (!isPlaygroundLink(location.hash) && fragmentOf("playground") !== "") openLink(fragmentOf("playground"));
 route();
 const root = document.getElementById("app");
 if (root !== null) render(<App />, root);
 
-matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => themeVersion.value++);
 addEventListener("popstate", route);
 addEventListener("dragover", (event) => event.preventDefault());
 addEventListener("drop", (event) => {
@@ -28,14 +31,7 @@ effect(() => void loadSelected());
 effect(syncUrl);
 
 function route(): void {
-  const { hash } = location;
-  tab.value = isPlaygroundLink(hash) ? "playground" : "replay";
-  if (tab.value === "replay") {
-    void openSourceOfUrl();
-    void goToFragment();
-  } else if (hash !== link.value) {
-    const run = parseLink(hash);
-    if (E.isRight(run)) show(run.right);
-    else errorMessage.value = run.left;
-  }
+  tab.value = isPlaygroundLink(location.hash) ? "playground" : "replay";
+  if (tab.value === "replay") void openUrl();
+  else openLink(location.hash);
 }

@@ -2,16 +2,19 @@
 import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { Branch, WorkerEvent, WorkerResponse } from "../protocol.ts";
-import { fileInFragment, parseFragment, withFile } from "./url_fragment.ts";
+import { fileInFragment, namesStep, parseFragment, withFile } from "./url_fragment.ts";
 import { client, Connection } from "./client.ts";
 import { keepInHistory } from "./playground/store.ts";
-import { resolveFragment } from "./links.ts";
+import { fragmentOf, setFragment } from "./history.ts";
+import { resolveLink, tryLink } from "./links.ts";
 import { play } from "./player.ts";
 import {
   axis,
   branches,
+  branchIndex,
   errorMessage,
   following,
+  forks,
   isLoaded,
   length,
   live,
@@ -20,13 +23,17 @@ import {
   playbackPosition,
   progress,
   scale,
+  selected,
   selectedDetails,
   selectedFinding,
+  status,
+  type Tab,
   tab,
+  view,
+  waitReason,
   wantedFile,
 } from "./store.ts";
-import { branchIndex, selected, status, view, waitReason } from "./store.ts";
-import { goToEnd, jumpToStep, selectFinding } from "./navigation.ts";
+import { goToEnd, jumpToStep, selectFinding, showBranch } from "./navigation.ts";
 import { clampView, fullView, panView, type View } from "./view.ts";
 
 /** The initial view, kept to detect whether the user has navigated. */
@@ -37,19 +44,20 @@ let hasAskedServer = false;
 /** The worker that is reading local files. The page keeps what it shows until those turn out to be readable. */
 let trial: Connection | null = null;
 
-/** Opens the server's recordings, unless the URL refers to local files. Does nothing if its source is already open. */
-export async function openSourceOfUrl(): Promise<void> {
+/** Shows what the URL names. It opens the server's recordings, unless the URL refers to local files. */
+export async function openUrl(): Promise<void> {
   const file = fileInFragment(location.hash);
-  if (file === null ? hasAskedServer : file === openedFile.value) return;
+  if (file === null ? hasAskedServer : file === openedFile.value) return await followLink();
   const isFirst = openedFile.value === null && wantedFile.value === null && !hasAskedServer;
   reset(null);
   wantedFile.value = file;
+  setFragment("replay", location.hash || "#");
   hasAskedServer = file === null;
   const connection = file === null && location.protocol !== "file:" ? new Connection() : null;
   client.use(connection);
   if (connection !== null) connection.onEvent = onEvent;
   // A preview may lack the linked step, or number it differently.
-  const answer = await connection?.ask({ type: "open", files: [], whole: parseFragment(location.hash) !== null });
+  const answer = await connection?.ask({ type: "open", files: [], whole: namesStep(location.hash) });
   if (answer?.type === "opened") return showOpened(answer);
   if (answer?.type === "cancelled") return;
   status.value = "";
@@ -61,24 +69,26 @@ export async function openSourceOfUrl(): Promise<void> {
 let hasChosenTab = false;
 
 /** Switches between the playground and the replay. The browser's history keeps the other one. */
-export function showTab(next: "playground" | "replay"): void {
+export function showTab(next: Tab): void {
   if (tab.value === next) return;
   hasChosenTab = true;
   keepInHistory();
   tab.value = next;
   if (next === "playground") return;
-  history.replaceState(null, "", withFile("#", openedFile.value ?? wantedFile.value));
-  void openSourceOfUrl();
+  setFragment("replay", fragmentOf("replay") || "#");
+  if (branches.value.length === 0) void openUrl();
 }
 
 export async function openFiles(files: readonly File[]): Promise<void> {
   const name = files.map(({ name }) => name).join(", ");
   trial?.close();
-  const connection = trial = new Connection();
+  const connection = new Connection();
+  trial = connection;
   loadingFile.value = name;
   const answer = await connection.ask({ type: "open", files, whole: true });
   if (trial !== connection) return;
-  trial = loadingFile.value = null;
+  trial = null;
+  loadingFile.value = null;
   if (answer.type !== "opened") {
     connection.close();
     if (answer.type === "failed") errorMessage.value = answer.message;
@@ -87,7 +97,8 @@ export async function openFiles(files: readonly File[]): Promise<void> {
   // The same files may be opened again after a reload, and then keep their step.
   if (name !== wantedFile.value || tab.value !== "replay") {
     keepInHistory();
-    history.replaceState(null, "", withFile("#", name));
+    tab.value = "replay";
+    setFragment("replay", withFile("#", name));
   }
   client.use(connection);
   connection.onEvent = onEvent;
@@ -103,13 +114,14 @@ async function showOpened(answer: Extract<WorkerResponse, { readonly type: "open
   await showFirstBranch(answer.branch);
 }
 
-/** Shows another Go test of the open log, and discards the forks. */
+/** Shows another Go test of the open log. The browser's history keeps the current one, with its forks. */
 export async function openTest(test: number): Promise<void> {
   const answer = await client.ask({ type: "test", test });
   if (answer.type === "failed") errorMessage.value = answer.message;
   if (answer.type !== "opened") return;
+  keepInHistory();
   reset(openedFile.value);
-  history.replaceState(null, "", withFile("#", openedFile.value));
+  setFragment("replay", withFile("#", openedFile.value));
   progress.value = 1;
   await showFirstBranch(answer.branch);
 }
@@ -120,31 +132,66 @@ function reset(file: string | null): void {
     tab.value = "replay";
     openedFile.value = file;
     wantedFile.value = null;
-    branches.value = [];
-    branchIndex.value = selected.value = progress.value = 0;
-    selectedDetails.value = selectedFinding.value = playbackPosition.value = null;
+    setOnlyBranch(null);
+    progress.value = 0;
     following.value = false;
-    errorMessage.value = waitReason.value = "";
+    errorMessage.value = "";
+    waitReason.value = "";
     status.value = "Opening the recordings …";
   });
 }
 
+function setOnlyBranch(branch: Branch | null): void {
+  batch(() => {
+    branches.value = branch === null ? [] : [branch];
+    forks.value = [];
+    branchIndex.value = 0;
+    selected.value = 0;
+    selectedDetails.value = null;
+    selectedFinding.value = null;
+    playbackPosition.value = null;
+    view.value = fullView(axis.value);
+  });
+}
+
 async function showFirstBranch(branch: Branch): Promise<void> {
-  const address = parseFragment(location.hash);
-  const step = address === null ? null : await resolveFragment(address, branch.length);
   const cited = Object.values(branch.safety?.steps ?? {}).find((number) => number > 0);
   const plays = location.hash === PLAY_FRAGMENT && !matchMedia("(prefers-reduced-motion: reduce)").matches;
-  batch(() => {
-    branches.value = [branch];
+  const isLinked = namesStep(fragmentOf("replay"));
+  await batch(() => {
+    setOnlyBranch(branch);
     status.value = "";
-    view.value = fullView(axis.value);
-    if (step !== null) zoomToStep(step);
+    if (isLinked) selected.value = Math.min(1, branch.length);
     else if (cited !== undefined) zoomToStep(cited);
     else if (live.value) followFrom(RECENT_MS);
     else if (plays) play();
     else if (branch.findings.length > 0) selectFinding(branch.findings[0]);
     else selected.value = Math.min(1, branch.length);
     initialView = view.value;
+    return followLink(fragmentOf("replay"));
+  });
+}
+
+/** Shows the test, the forks and the step of a link into the open recordings. */
+function followLink(fragment: string = location.hash): Promise<void> {
+  setFragment("replay", fragment || "#");
+  return tryLink(async () => {
+    const link = parseFragment(fragment);
+    if (link === null || branches.value.length === 0) return;
+    if (!isLoaded.value) {
+      // The timeline is shown again once it is fully loaded.
+      setOnlyBranch(null);
+      status.value = "Looking for the step …";
+      return;
+    }
+    if (link.test !== branches.value[0].test) {
+      setOnlyBranch((await client.expect("opened", { type: "test", test: link.test })).branch);
+    }
+    const { branch, step } = await resolveLink(link);
+    batch(() => {
+      showBranch(branch);
+      zoomToStep(step);
+    });
   });
 }
 

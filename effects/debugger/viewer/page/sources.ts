@@ -8,7 +8,7 @@ import type { ServedSources, SourceInfo } from "../protocol.ts";
 
 /** Opens the first `share` (0 to 1) of each recording. `read` receives the size of each downloaded chunk. */
 export async function sourcesOf(
-  infos: readonly SourceInfo[],
+  { live, sources: infos }: ServedSources,
   read: (bytes: number) => void,
   share: number,
   localFiles: readonly File[],
@@ -17,7 +17,10 @@ export async function sourcesOf(
   for (const [i, info] of infos.entries()) {
     const files = infos.length === 1 ? localFiles : localFiles.slice(i, i + 1);
     const local = new Map(files.map((file, j) => [info.segments[j], file]));
-    const downloader = new Downloader(share < 1 ? Math.ceil(info.bytes * share) : Infinity, read, local);
+    // Live files are read one after another while they grow. Only their listed sizes are from the same moment. Beyond
+    // those, a node that is read early would seem to have stopped recording while its peers still hear it.
+    const maxBytes = live || share < 1 ? Math.ceil(info.bytes * share) : Infinity;
+    const downloader = new Downloader(maxBytes, read, local);
     sources.push(...await readRecordings({ ...info, files: info.segments }, readerOf(info, downloader)));
   }
   return sources;

@@ -6,9 +6,12 @@ import type { Branch } from "../protocol.ts";
 import { type Axis, type AxisUnit, buildAxis } from "./axis.ts";
 import { currentPalette, type Palette } from "./palette.ts";
 import type { RoleSpans } from "../role_spans.ts";
+import type { LinkedFork } from "./url_fragment.ts";
 import type { View } from "./view.ts";
 
-export const tab: Signal<"playground" | "replay"> = signal("replay");
+export type Tab = "playground" | "replay";
+
+export const tab: Signal<Tab> = signal("replay");
 /** The names of the local files that are open, or null for the server's recordings. */
 export const openedFile: Signal<string | null> = signal(null);
 /** The names of the local files that the URL refers to, if they must be opened again. */
@@ -23,8 +26,12 @@ export const progress: Signal<number> = signal(0);
 export const errorMessage: Signal<string> = signal("");
 /** Whether loading has finished. Step numbers in a preview are provisional. */
 export const isLoaded: Signal<boolean> = signal(false);
+/** While a link is being opened, the selected step is provisional, so the page neither shows it nor puts it into the URL. */
+export const linksBeingOpened: Signal<number> = signal(0);
 /** The recorded timeline, and its forks. */
 export const branches: Signal<readonly Branch[]> = signal([]);
+/** How each branch after the first came about. */
+export const forks: Signal<readonly LinkedFork[]> = signal([]);
 export const branchIndex: Signal<number> = signal(0);
 export const selected: Signal<number> = signal(0);
 export const selectedFinding: Signal<Finding | null> = signal(null);

@@ -107,7 +107,7 @@ async function open(whole: boolean): Promise<WorkerResponse> {
 }
 
 function showTest(test: number): WorkerResponse {
-  if (foreign === null) return { type: "failed", message: "These recordings have no tests." };
+  if (foreign?.stories[test] === undefined) return { type: "failed", message: `The log has no test ${test}.` };
   foreign = { ...foreign, test, timeline: buildLoggedTimeline(foreign.stories[test]) };
   timelines.splice(0, Infinity, foreign.timeline);
   return { type: "opened", branch: toBranch(0, "recorded", 0), live, complete: true };
@@ -131,7 +131,7 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
   let done = 0;
   const read = (bytes: number): void => post({ id: null, news: { type: "progress", done: done += bytes, total } });
   try {
-    const sources = await sourcesOf(served.sources, read, share, localFiles);
+    const sources = await sourcesOf(served, read, share, localFiles);
     report = sources[0]?.report;
     isRenumbered = sources[0]?.story?.isRenumbered ?? false;
     const log = foreignLogOf(sources);
@@ -139,7 +139,9 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
     if (log !== null) {
       const illustrate: ForeignLog["illustrate"] = async (run) => {
         const infos = served.sources.map((info) => ({ ...info, run }));
-        return buildTimeline(run === undefined ? sources : await sourcesOf(infos, () => {}, 1, localFiles));
+        return buildTimeline(
+          run === undefined ? sources : await sourcesOf({ ...served, sources: infos }, () => {}, 1, localFiles),
+        );
       };
       const stories = storiesByTest(log.story);
       const timeline = buildLoggedTimeline(stories[0] ?? log.story);

@@ -1,39 +1,75 @@
-// A playground run as a URL fragment: `#playground=five&seed=1&run=tick:12,crash:1,propose:2:x%3D1&at=5`.
+// The playground's runs as a URL fragment: `#playground=five&seed=1&run=tick:12,crash:1&fork=0:12:crash:2&on=1&at=5`.
 //
-// Without `run`, it is the preset's own script. `at` counts the actions before the visible frame, and defaults to all of
-// those in `run`. Anyone can write a link, so reading one is bounded, and it can only do what the page's buttons can.
+// - `run` has the actions of the original run. Without it, that is the preset's own script.
+// - Each `fork` names an earlier run, the number of actions that it shares with that run, and its own actions.
+// - `on` is the visible run, from 0. It defaults to the last one.
+// - `at` counts the actions before the visible frame. It defaults to 0 for a script, and otherwise to all of them.
+//
+// Anyone can write a link, so reading one is bounded, and it can only do what the page's buttons can.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../../base/problem.ts";
 import { many } from "../../../describe/describe.ts";
 import { type Action, reportClosed } from "./action.ts";
 import { framesOf, type Preset, PRESETS } from "./presets.ts";
-import { firstFrame, type Frame, MAX_ACTIONS, MAX_COMMAND_CHARS, nextFrame } from "./run.ts";
+import { type Frame, MAX_ACTIONS, MAX_COMMAND_CHARS, nextFrame, type Run } from "./run.ts";
 
 export const MAX_LINK_CHARS = 100_000;
 
 const DEFAULT_SEED = 1;
 
-export interface LinkedRun {
+/** Opening a link plays all its runs. These limits keep that to a few seconds. */
+const MAX_FORKS = 100;
+const MAX_LINKED_ACTIONS = 3 * MAX_ACTIONS;
+
+/** All that a link restores. */
+export interface Session {
   readonly preset: Preset;
-  readonly frames: readonly Frame[];
-  /** The index of the visible frame. */
+  /** The original run, which begins with the preset's script, and then its forks. */
+  readonly runs: readonly Run[];
+  readonly runIndex: number;
+  /** The index of the visible frame in that run. */
   readonly cursor: number;
 }
 
 export function isPlaygroundLink(fragment: string): boolean {
-  return /^#(?:.*&)?playground=/.test(fragment);
+  return /^#(?:.*&)?playground(?:[=&]|$)/.test(fragment);
 }
 
 /** Returns the fragment, including the `#`. */
-export function formatLink({ cursor, frames, preset }: LinkedRun): string {
-  const last = frames[frames.length - 1];
-  const isScript = frames.length === 1
-    ? preset.chapters.length === 0
-    : last.chapter !== null && frames.length === scriptLength(preset);
-  const run = isScript ? "" : `&run=${formatActions(frames.flatMap(({ action }) => action === null ? [] : [action]))}`;
-  const at = cursor === (isScript ? 0 : frames.length - 1) ? "" : `&at=${cursor}`;
-  return `#playground=${preset.id}&seed=${preset.options.seed ?? DEFAULT_SEED}${run}${at}`;
+export function formatLink({ cursor, preset, runIndex, runs }: Session): string {
+  const isScript = runs[0].length === scriptLength(preset);
+  const fields = [`playground=${preset.id}`, `seed=${preset.options.seed ?? DEFAULT_SEED}`];
+  if (!isScript) fields.push(`run=${formatActions(runs[0])}`);
+  for (let i = 1; i < runs.length; i++) {
+    const { parent, shared } = originOf(runs, i);
+    fields.push(`fork=${parent}:${shared}:${formatActions(runs[i].slice(shared))}`);
+  }
+  if (runIndex !== runs.length - 1) fields.push(`on=${runIndex}`);
+  if (cursor !== (isScript && runIndex === 0 ? 0 : runs[runIndex].length - 1)) fields.push(`at=${cursor}`);
+  return `#${fields.join("&")}`;
+}
+
+/** Whether `parseLink` accepts the link of these runs. */
+export function fitsInLink(session: Session): boolean {
+  const { runs } = session;
+  const actions = runs.reduce((sum, run, i) => sum + run.length - 1 - originOf(runs, i).shared, 0);
+  return runs.length <= 1 + MAX_FORKS && actions <= MAX_LINKED_ACTIONS && formatLink(session).length <= MAX_LINK_CHARS;
+}
+
+/** The earlier run with which run `index` shares the most actions, and their number. */
+function originOf(runs: readonly Run[], index: number): { readonly parent: number; readonly shared: number } {
+  const run = runs[index];
+  let parent = 0;
+  let shared = 0;
+  for (let earlier = 0; earlier < index; earlier++) {
+    // Runs that share a frame also share all frames before it.
+    while (shared + 1 < run.length && runs[earlier][shared + 1] === run[shared + 1]) {
+      parent = earlier;
+      shared++;
+    }
+  }
+  return { parent, shared };
 }
 
 const SCRIPT_LENGTHS = new WeakMap<Preset, number>();
@@ -45,24 +81,51 @@ function scriptLength(preset: Preset): number {
   return length;
 }
 
-/** Plays the run of a fragment. A `Left` says why that is not possible. */
-export function parseLink(fragment: string): Either<string, LinkedRun> {
+/** Plays the runs of a fragment. A `Left` says why that is not possible. */
+export function parseLink(fragment: string): Either<string, Session> {
   return E.tryCatch(
     () => playLink(fragment),
     (error) => `This link cannot be opened: ${reasonOf(error).replace(/\.$/, "")}.`,
   );
 }
 
-function playLink(fragment: string): LinkedRun {
+function playLink(fragment: string): Session {
   if (fragment.length > MAX_LINK_CHARS) throw new Error(`it has more than ${many(MAX_LINK_CHARS, "character")}`);
   // `URLSearchParams` would decode the commands before they are separated.
-  const field = (name: string): string | undefined => new RegExp(`[#&]${name}=([^&]*)`).exec(fragment)?.[1];
-  const preset = presetWith(field("playground") ?? "", parseNumber(field("seed") ?? `${DEFAULT_SEED}`));
-  const run = field("run");
-  const at = field("at");
-  const frames = run === undefined ? framesOf(preset) : playActions(preset, parseActions(run));
-  const cursor = at !== undefined ? parseNumber(at) : run === undefined ? 0 : Infinity;
-  return { preset, frames, cursor: Math.min(cursor, frames.length - 1) };
+  const fields = (name: string): string[] =>
+    Array.from(fragment.matchAll(new RegExp(`[#&]${name}=([^&]*)`, "g")), ([, value]) => value);
+  const [id = ""] = fields("playground");
+  const [seed = DEFAULT_SEED] = fields("seed").map(parseNumber);
+  const preset = presetWith(id, seed);
+  const script = framesOf(preset);
+  const runs = playRuns(script, fields("run").at(0), fields("fork"));
+  const [runIndex = runs.length - 1] = fields("on").map(parseNumber);
+  const visible = runAt(runs, runIndex);
+  const [cursor = visible === script ? 0 : Infinity] = fields("at").map(parseNumber);
+  return { preset, runs, runIndex, cursor: Math.min(cursor, visible.length - 1) };
+}
+
+function playRuns(script: Run, original: string | undefined, forks: readonly string[]): readonly Run[] {
+  if (forks.length > MAX_FORKS) throw new Error(`it has more than ${many(MAX_FORKS, "fork")}`);
+  const first = original === undefined ? script : playAlong(script, parseActions(original));
+  // The guide's steps refer to the script, so a run that leaves it is a fork.
+  const runs = first[script.length - 1] === script.at(-1) ? [first] : [script, first];
+  let actionCount = first.length - 1;
+  for (const fork of forks) {
+    const [parent, shared = "", ...words] = fork.split(":");
+    const beginning = runAt(runs, parseNumber(parent)).slice(0, parseNumber(shared) + 1);
+    if (beginning.length <= parseNumber(shared)) throw new Error(`run ${parent} has no step ${shared}`);
+    const actions = parseActions(words.join(":"), MAX_ACTIONS + 1 - beginning.length);
+    actionCount += actions.length;
+    if (actionCount > MAX_LINKED_ACTIONS) throw new Error(`it has more than ${many(MAX_LINKED_ACTIONS, "step")}`);
+    runs.push(playAfter(beginning, actions));
+  }
+  return runs;
+}
+
+function runAt(runs: readonly Run[], index: number): Run {
+  if (index < runs.length) return runs[index];
+  throw new Error(`it has no run ${index}`);
 }
 
 /** A script relies on the timeouts of its own seed, so any other seed is free play. */
@@ -72,21 +135,27 @@ function presetWith(id: string, seed: number): Preset {
   return seed === DEFAULT_SEED ? preset : { ...preset, options: { ...preset.options, seed }, chapters: [] };
 }
 
-/** The frames keep their captions for as long as the actions are those of the script. */
-function playActions(preset: Preset, actions: readonly Action[]): readonly Frame[] {
-  const script = framesOf(preset);
-  const frames = [firstFrame(preset, script[0].chapter)];
-  let isScripted = true;
-  for (const action of actions) {
-    const scripted = script.at(frames.length);
-    isScripted &&= scripted !== undefined && formatAction(scripted.action ?? ["tick"]) === formatAction(action);
-    frames.push(nextFrame(frames[frames.length - 1], action, isScripted ? scripted?.chapter : null));
-  }
+/** Uses the script's frames, which have captions, for as long as the actions are those of the script. */
+function playAlong(script: Run, actions: readonly Action[]): Run {
+  const scripted = actionsOf(script).map(formatAction);
+  const departure = actions.findIndex((action, i) => formatAction(action) !== scripted[i]);
+  const shared = departure < 0 ? actions.length : departure;
+  return playAfter(script.slice(0, shared + 1), actions.slice(shared));
+}
+
+function playAfter(beginning: Run, actions: readonly Action[]): Run {
+  const frames = [...beginning];
+  for (const action of actions) frames.push(nextFrame(frames[frames.length - 1], action));
   return frames;
 }
 
-function formatActions(actions: readonly Action[]): string {
-  return actions.map(formatAction).join().replace(
+/** The actions that lead from the first frame to the last. */
+function actionsOf(frames: readonly Frame[]): readonly Action[] {
+  return frames.slice(1).map(({ action }) => action).filter((action) => action !== null);
+}
+
+function formatActions(frames: readonly Frame[]): string {
+  return actionsOf(frames).map(formatAction).join().replace(
     /(?<=^|,)tick(?:,tick)+(?=,|$)/g,
     (ticks) => `tick:${ticks.split(",").length}`,
   );
@@ -108,11 +177,11 @@ function formatAction(action: Action): string {
   }
 }
 
-function parseActions(text: string): readonly Action[] {
+function parseActions(text: string, maxCount = MAX_ACTIONS): readonly Action[] {
   const actions: Action[] = [];
   for (const word of text === "" ? [] : text.split(",")) {
     const count = word.startsWith("tick:") ? parseNumber(word.slice("tick:".length)) : null;
-    if (actions.length + (count ?? 1) > MAX_ACTIONS) throw new Error(`it has more than ${many(MAX_ACTIONS, "step")}`);
+    if (actions.length + (count ?? 1) > maxCount) throw new Error(`a run has more than ${many(MAX_ACTIONS, "step")}`);
     actions.push(...count === null ? [parseAction(word)] : new Array<Action>(count).fill(["tick"]));
   }
   return actions;

@@ -22,6 +22,9 @@ export interface Frame {
   readonly chapter: number | null;
 }
 
+/** A first frame, and one frame for each action. */
+export type Run = readonly Frame[];
+
 export function firstFrame({ size, options, leader }: Setup, chapter: number | null): Frame {
   const cluster = createCluster(size, options);
   return { cluster: leader === undefined ? cluster : cluster.elect(leader), action: null, notes: [], chapter };

@@ -18,6 +18,7 @@ import {
   runs,
   seek,
   selectedNode,
+  selectRun,
   speed,
   stepBack,
   stepForward,
@@ -80,13 +81,12 @@ export function Scenarios(): JSX.Element {
 }
 
 export function SaveButtons(): JSX.Element {
-  const saveTest = (): void =>
-    download("playground_test.ts", toDenoTest(preset.value, frames.value.slice(0, cursor.value + 1)));
+  // Both save the whole run, even after a rewind.
+  const saveLog = (): void => download("playground.jsonl", frames.value[frames.value.length - 1].cluster.messageLog());
+  const saveTest = (): void => download("playground_test.ts", toDenoTest(preset.value, frames.value));
   return (
     <div class="row saving">
-      <button type="button" onClick={() => download("playground.jsonl", cluster.value.messageLog())}>
-        Save message log
-      </button>
+      <button type="button" onClick={saveLog}>Save message log</button>
       <button type="button" onClick={saveTest}>Save as deno test</button>
       <button type="button" onClick={copyLink}>{copiedLink.value === link.value ? "Link copied" : "Copy link"}</button>
     </div>
@@ -126,7 +126,7 @@ export function Playback(): JSX.Element {
         <select
           aria-label="Run"
           value={runIndex.value}
-          onChange={(event) => seek(Infinity, Number(event.currentTarget.value))}
+          onChange={(event) => selectRun(Number(event.currentTarget.value))}
         >
           {runs.value.map((_, i) => <option key={i} value={i}>{i === 0 ? "Original" : `Fork ${i}`}</option>)}
         </select>

@@ -1,12 +1,14 @@
 // The playground's state and the operations that change it.
 import { batch, computed, effect, type ReadonlySignal, type Signal, signal } from "@preact/signals";
+import * as E from "fp-ts/lib/Either.js";
 import type { TestCluster } from "../../../../checks/cluster/mod.ts";
 import type { Action } from "../../playground/action.ts";
-import { formatLink, type LinkedRun, MAX_LINK_CHARS } from "../../playground/link.ts";
+import { fitsInLink, formatLink, parseLink, type Session } from "../../playground/link.ts";
 import type { Note } from "../../playground/narrate.ts";
 import { framesOf, type Preset, PRESETS } from "../../playground/presets.ts";
-import { type Frame, MAX_ACTIONS, nextFrame } from "../../playground/run.ts";
-import { errorMessage, tab } from "../store.ts";
+import { type Frame, MAX_ACTIONS, nextFrame, type Run } from "../../playground/run.ts";
+import { beginSession, isEntryOfThisSession, pushEntry, sessionOfEntry, setFragment } from "../history.ts";
+import { errorMessage } from "../store.ts";
 
 /** The duration of a tick at normal speed. */
 const TICK_MS = 200;
@@ -15,7 +17,7 @@ const MAX_SKIPPED_FRAMES = 60;
 
 export const preset: Signal<Preset> = signal(PRESETS[0]);
 /** The original run and its forks. */
-export const runs: Signal<readonly (readonly Frame[])[]> = signal([framesOf(PRESETS[0])]);
+export const runs: Signal<readonly Run[]> = signal([framesOf(PRESETS[0])]);
 export const runIndex: Signal<number> = signal(0);
 /** The index of the visible frame. */
 export const cursor: Signal<number> = signal(0);
@@ -26,43 +28,73 @@ export const speed: Signal<number> = signal(1);
 export const selectedNode: Signal<number> = signal(1);
 export const showRoutine: Signal<boolean> = signal(false);
 
-export const frames: ReadonlySignal<readonly Frame[]> = computed(() => runs.value[runIndex.value]);
+export const frames: ReadonlySignal<Run> = computed(() => runs.value[runIndex.value]);
 export const frame: ReadonlySignal<Frame> = computed(() => frames.value[cursor.value]);
 export const cluster: ReadonlySignal<TestCluster> = computed(() => frame.value.cluster);
 
-export const link: ReadonlySignal<string> = computed(() =>
-  formatLink({ preset: preset.value, frames: frames.value, cursor: cursor.value })
-);
+const session: ReadonlySignal<Session> = computed(() => ({
+  preset: preset.value,
+  runs: runs.value,
+  runIndex: runIndex.value,
+  cursor: cursor.value,
+}));
+export const link: ReadonlySignal<string> = computed(() => formatLink(session.value));
+const isLinkable: ReadonlySignal<boolean> = computed(() => fitsInLink(session.value));
 
-/** Starts a scenario from its first frame. The browser's history keeps the current run. */
+/** What the page shows in place of an invalid link. That link stays in the URL, to be corrected, until the user acts. */
+let substitute: string | null = null;
+
+/** Starts a scenario from its first frame. The browser's history keeps the current runs. */
 export function load(next: Preset): void {
   keepInHistory();
-  show({ preset: next, frames: framesOf(next), cursor: 0 });
+  beginSession();
+  show({ preset: next, runs: [framesOf(next)], runIndex: 0, cursor: 0 });
   updateUrl();
 }
 
-/** Shows a run, and plays it if it is a scenario at its start. */
-export function show(run: LinkedRun): void {
-  const script = framesOf(run.preset);
-  const isScript = run.frames.length >= script.length &&
-    (script.length === 1 || run.frames[script.length - 1].chapter !== null);
+/** Shows the runs of the browser's current entry. */
+export function openLink(fragment: string): void {
+  const linked = parseLink(fragment);
+  substitute = null;
+  if (E.isLeft(linked)) {
+    seek(cursor.value);
+    substitute = link.value;
+    errorMessage.value = linked.left;
+  } else if (isEntryOfThisSession() && hasAllRunsOf(linked.right)) {
+    // The entry is older than some forks, which the back button must not lose.
+    seek(linked.right.cursor, linked.right.runIndex);
+  } else {
+    beginSession(sessionOfEntry());
+    show(linked.right);
+  }
+}
+
+/** Whether the page has each run of `other`, or a continuation of it. */
+function hasAllRunsOf(other: Session): boolean {
+  if (other.runs.length > runs.value.length) return false;
+  const shortened = other.runs.map(({ length }, i) => runs.value[i].slice(0, length));
+  return formatLink({ ...other, preset: preset.value, runs: shortened }) === formatLink(other);
+}
+
+/** Shows a session, and plays it if it is a scenario at its start. */
+function show(next: Session): void {
+  const isNew = next.cursor === 0 && next.runs.length === 1 && next.runs[0].length === framesOf(next.preset).length;
   batch(() => {
-    preset.value = run.preset;
-    // The guide's steps refer to the script, which is always the first run.
-    runs.value = isScript ? [run.frames] : [script, run.frames];
+    preset.value = next.preset;
+    runs.value = next.runs;
     selectedNode.value = 1;
     errorMessage.value = "";
-    seek(run.cursor, runs.value.length - 1);
-    const isNew = run.cursor === 0 && isScript && run.frames.length === script.length;
+    seek(next.cursor, next.runIndex);
     playing.value = isNew && !matchMedia("(prefers-reduced-motion: reduce)").matches;
   });
 }
 
-/** Writes the visible run into the URL, so that a reload or a link restores it. */
+/** Writes all runs into the URL, so that a reload or a link restores them. */
 export function updateUrl(): void {
-  if (tab.peek() !== "playground" || location.hash === link.peek()) return;
-  if (link.peek().length <= MAX_LINK_CHARS) history.replaceState(null, "", link.peek());
-  else errorMessage.value = "The run is now too long for a link, so a reload would lose its end. Save it instead.";
+  if (link.peek() === substitute) return;
+  substitute = null;
+  if (isLinkable.peek()) setFragment("playground", link.peek());
+  else errorMessage.value = "The runs are now too long for a link, so a reload would lose the latest steps. Save them.";
 }
 
 /** Browsers limit how often a page may change its URL. */
@@ -78,7 +110,8 @@ export function syncLink(): () => void {
 /** Call before the visible run is replaced or left, so that the back button returns to it. */
 export function keepInHistory(): void {
   updateUrl();
-  history.pushState(null, "", location.hash || "#");
+  pushEntry();
+  substitute = null;
 }
 
 /** Pauses at a frame of a run. */
@@ -98,6 +131,13 @@ export function fork(): void {
     runs.value = [...runs.value, frames.value.slice(0, cursor.value + 1)];
     runIndex.value = runs.value.length - 1;
   });
+  updateUrl();
+}
+
+/** Shows the end of another run. */
+export function selectRun(index: number): void {
+  seek(Infinity, index);
+  updateUrl();
 }
 
 /** Applies an action to the visible frame, and forks first if later frames exist. */
