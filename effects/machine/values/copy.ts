@@ -19,6 +19,10 @@ const BYTES_PER_VALUE = 1_024;
 /** A step takes about a millisecond. */
 const VALUES_PER_STEP = 4_096;
 
+/** An object with at most this many members, and at most this far below a larger one, is filled at once. */
+const MAX_SMALL_MEMBERS = 16;
+const MAX_SMALL_DEPTH = 3;
+
 const OWN_FIELD = { configurable: true, enumerable: true, writable: true };
 
 export function copyData<A>(root: A): A {
@@ -28,7 +32,7 @@ export function copyData<A>(root: A): A {
 /** Shares only functions and opaque instances with the original. Never throws. */
 export function copyValue<A>(root: A): Copied<A> {
   try {
-    return finish(new Copier(false).copy(root));
+    return finish(new Copier("value").copy(root));
   } catch {
     // A getter or a revoked proxy has thrown, which concerns only the caller who reads it.
     return { copy: root, size: 1, isStorable: false };
@@ -40,7 +44,12 @@ export function copyValue<A>(root: A): Copied<A> {
  * `root` must not change until the end.
  */
 export function copyStateInSteps<A>(root: A): Generator<number, Copied<A>> {
-  return new Copier(true).copy(root);
+  return new Copier("state").copy(root);
+}
+
+/** Like `copyStateInSteps`, but faster, because it does not find out whether a snapshot can hold the state. */
+export function* copyAnyStateInSteps<A>(root: A): Generator<number, A> {
+  return (yield* new Copier("unchecked state").copy(root)).copy;
 }
 
 /** A copy that still lacks its members, or has those of the original. */
@@ -55,6 +64,7 @@ interface Unfinished {
 class Copier {
   /** In a state, views that overlap must still overlap in the copy. */
   readonly #isState: boolean;
+  readonly #checksProperties: boolean;
   readonly #copies = new ObjectMap<object>();
   /** With this list, long chains and cycles need no recursion. */
   readonly #unfinished: Unfinished[] = [];
@@ -62,8 +72,9 @@ class Copier {
   #nextPause = VALUES_PER_STEP;
   #isStorable = true;
 
-  constructor(isState: boolean) {
-    this.#isState = isState;
+  constructor(subject: "value" | "state" | "unchecked state") {
+    this.#isState = subject !== "value";
+    this.#checksProperties = subject !== "unchecked state";
   }
 
   *copy<A>(root: A): Generator<number, Copied<A>> {
@@ -75,10 +86,15 @@ class Copier {
           (copy as Map<unknown, unknown>).set(this.#visit(key), this.#visit(value));
           if (this.#isPauseDue()) yield this.#size;
         }
-      } else if (kind === "Set" || keys === null) {
-        for (const item of original as Iterable<unknown>) {
-          if (kind === "Set") (copy as Set<unknown>).add(this.#visit(item));
-          else (copy as unknown[]).push(this.#visit(item));
+      } else if (kind === "Set") {
+        for (const item of original as Set<unknown>) {
+          (copy as Set<unknown>).add(this.#visit(item));
+          if (this.#isPauseDue()) yield this.#size;
+        }
+      } else if (keys === null) {
+        const items = copy as unknown[];
+        for (let i = 0; i < items.length; i++) {
+          items[i] = this.#visit(items[i]);
           if (this.#isPauseDue()) yield this.#size;
         }
       }
@@ -103,7 +119,8 @@ class Copier {
     else Object.defineProperty(copy, key, { ...OWN_FIELD, value: this.#visit(Reflect.get(original, key)) });
   }
 
-  #visit(value: unknown): unknown {
+  /** `depth` counts the small objects around `value` that are being filled. */
+  #visit(value: unknown, depth = 0): unknown {
     this.#size++;
     if (typeof value === "function" || typeof value === "symbol") this.#isStorable = false;
     if (typeof value !== "object" || value === null) return value;
@@ -114,14 +131,29 @@ class Copier {
     // The methods of such an instance would not work on a copy of its fields.
     if (kind === null && (isLikeCollection(value) || isOpaque(value))) return value;
     const keys = keysOf(value, kind);
-    if (kind !== null && findUnkeptProperty(value, kind, keys, this.#isState) !== null) this.#isStorable = false;
+    const isChecked = this.#checksProperties && kind !== null;
+    if (isChecked && findUnkeptProperty(value, kind, keys, this.#isState) !== null) this.#isStorable = false;
     const copy = this.#begin(value, kind, keys);
     this.#copies.add(value, copy);
-    this.#unfinished.push({ original: value, copy, kind, keys });
+    const isSmall = (kind === "Object" || keys === null) && (keys ?? copy as unknown[]).length <= MAX_SMALL_MEMBERS;
+    if (isSmall && depth < MAX_SMALL_DEPTH) this.#fillSmall(copy, keys, depth + 1);
+    else this.#unfinished.push({ original: value, copy, kind, keys });
     return copy;
   }
 
-  /** Returns a shallow copy of a plain object, and any other object without its members. */
+  /** Otherwise all rows of a table would wait in the list together, which takes more memory than their copies. */
+  #fillSmall(copy: object, keys: readonly string[] | null, depth: number): void {
+    const members = copy as Record<string | number, unknown>;
+    const count = (keys ?? copy as unknown[]).length;
+    for (let i = 0; i < count; i++) {
+      const key = keys === null ? i : keys[i];
+      const member = members[key];
+      const copied = this.#visit(member, depth);
+      if (typeof member === "object") members[key] = copied;
+    }
+  }
+
+  /** Returns a shallow copy of a plain object or a dense array, and any other object without its members. */
   #begin(original: object, kind: Kind | null, keys: readonly string[] | null): object {
     switch (kind) {
       case null:
@@ -131,7 +163,9 @@ class Copier {
       case "Dictionary":
         return Object.create(null);
       case "Array":
-        return keys === null ? [] : withHoles([], (original as readonly unknown[]).length);
+        return keys === null
+          ? [...original as readonly unknown[]]
+          : withHoles([], (original as readonly unknown[]).length);
       case "Map":
         return new Map();
       case "Set":
