@@ -71,7 +71,9 @@ export function admit(local: LocalView, peer: Handshake, isFounding = false): Ad
   if (isRolledBack(known, peer)) return { refusal: O.some(rolledBack(id)), learned: remember({ rolledBack: true }) };
   const { appVersion = 0, foundedAt = Infinity, startTokens: [startToken = ""] = [] } = profile ?? {};
   const asOf = Math.max(known.asOf, recordedAt);
-  const learned = remember({ session, starts, startToken, version, appVersion, asOf, rolledBack: false });
+  const hasPassed = profile?.machine?.hasPassed;
+  const trial = hasPassed === known.hasPassed ? {} : { hasPassed };
+  const learned = remember({ session, starts, startToken, version, appVersion, asOf, rolledBack: false, ...trial });
   return { refusal: O.none, learned: foundedAt < (metadata.foundedAt ?? 0) ? { ...learned, foundedAt } : learned };
 }
 

@@ -97,6 +97,8 @@ export interface KnownPeer {
   readonly durableIndex: number;
   /** Whether the member was refused for a rollback and has not been admitted since. */
   readonly rolledBack: boolean;
+  /** The `hasPassed` of its last declaration about its machine. */
+  readonly hasPassed?: boolean;
   /** The `expect` that an ephemeral founder declared before it had an id. */
   readonly ephemeralExpect?: number;
 }
@@ -134,6 +136,10 @@ export interface Remembered {
 export interface MachineDeclaration {
   /** The oldest version that its own data needs. */
   readonly oldestNeeded: number;
-  /** Whether it leads, and `migrate` has failed in its last trial. */
+  /** Whether `migrate` has failed in its last trial. */
   readonly hasFailed: boolean;
+  /** The applied index of that failure. */
+  readonly failedAt?: number;
+  /** Whether its rehearsal of `migrate` has passed. A node of 0.16.0 makes none, and omits the field. */
+  readonly hasPassed?: boolean;
 }

@@ -18,6 +18,8 @@ export interface Rollout {
   readonly inForce: number;
   /** The version that each known member has last declared, even if it is down now. */
   readonly declared: ReadonlyMap<NodeId, number>;
+  /** The members whose rehearsal of their version has not passed (`rehearsal.ts`). */
+  readonly unproven: readonly NodeId[];
   /** The versions of processes that are about to join. */
   readonly joining: readonly number[];
 }
@@ -39,21 +41,27 @@ export function newestOf({ versions }: Pick<Rollout, "versions">): number {
  * The members that keep the highest declared version from coming into force. An old node reports them too, and it is then
  * one of them.
  */
-export function awaitedMembers({ declared, inForce }: Rollout): readonly NodeId[] {
+export function awaitedMembers({ declared, inForce, unproven }: Rollout): readonly NodeId[] {
   const highest = Math.max(inForce, ...declared.values());
   if (highest === inForce) return [];
-  return [...declared].filter(([, version]) => version !== highest).map(([id]) => id).sort((a, b) => a - b);
+  const awaited = [...declared].filter(([id, version]) => version !== highest || unproven.includes(id));
+  return awaited.map(([id]) => id).sort((a, b) => a - b);
 }
 
 /**
  * Every member must have declared exactly this program's newest version, because one with a higher version may have
  * dropped it. A new cluster has no version yet, and its state is the initial one of the oldest version.
  */
-export function dueSwitch(rollout: Rollout): Option<Switch> {
+export function deployedSwitch(rollout: Rollout): Option<Switch> {
   const { declared, inForce, joining, versions } = rollout;
   const to = newestOf(rollout);
   const isShared = [...declared.values(), ...joining].every((version) => version === to);
   return inForce < to && isShared ? O.some({ from: Math.max(inForce, Math.min(...versions)), to }) : O.none;
+}
+
+/** The deployed switch, once every member's rehearsal has passed. */
+export function dueSwitch(rollout: Rollout): Option<Switch> {
+  return rollout.unproven.length === 0 ? deployedSwitch(rollout) : O.none;
 }
 
 /** The version with which a start of this node begins: that of its snapshot, which ends at `snapshot`. */

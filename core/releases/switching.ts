@@ -1,12 +1,8 @@
-// How a leader switches the version of the machine. A `migrate` that throws or is not deterministic would stop every node,
-// so the leader first tries it on the very state that all nodes will migrate: it holds commands back, and applies its log.
+// How a leader switches the version of the machine. The members have rehearsed `migrate` on earlier states, so the leader
+// tries it once more on the very state that all nodes will migrate: it holds commands back, and applies its log.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
-import { checkPeriodMs } from "../marks/schedule.ts";
-import type { Switch } from "./rollout.ts";
-
-/** Commands may repair the data on which `migrate` has failed. A slow trial is repeated less often, because writes wait. */
-const RETRY_MS = 10_000;
+import { deployedSwitch, dueSwitch, type Rollout, type Switch } from "./rollout.ts";
 
 export type Switching =
   | { readonly type: "Idle" }
@@ -14,10 +10,40 @@ export type Switching =
   | { readonly type: "Draining"; readonly term: number }
   /** `trial` numbers the trials, so that the result of an abandoned one is ignored. */
   | { readonly type: "Trying"; readonly term: number; readonly trial: number }
-  | { readonly type: "Passed"; readonly term: number }
-  | { readonly type: "Failed"; readonly retryAt: number };
+  | { readonly type: "Passed"; readonly term: number };
 
 export const IDLE: Switching = { type: "Idle" };
+
+/** What decides whether a leader's first command waits for the members' rehearsals. */
+export interface Opening {
+  /** Whether the cluster has never had a command. */
+  readonly isNewCluster: boolean;
+  /** Whether this process has appended a command. */
+  readonly hasServed: boolean;
+  /** Whether some member's rehearsal has failed. */
+  readonly hasFailure: boolean;
+  /** Whether the wait has lasted for as long as the rehearsals of a small state can take. */
+  readonly isOverdue: boolean;
+  readonly hasOwnPass: boolean;
+}
+
+/** The switch that is due, and whether commands must wait although none is. */
+export interface LeaderPlan {
+  readonly due: Option<Switch>;
+  readonly awaitsRehearsals: boolean;
+}
+
+/**
+ * Rehearsals normally pause no write. But after a start with the release on all members, a program expects its first command
+ * to get the new rules, so that one waits briefly. A new cluster may have no old rules, so it switches without a founder that
+ * has crashed.
+ */
+export function leaderPlan(rollout: Rollout, opening: Opening): LeaderPlan {
+  const { hasFailure, hasOwnPass, hasServed, isNewCluster, isOverdue } = opening;
+  const deployed = hasFailure ? O.none : deployedSwitch(rollout);
+  const due = isNewCluster && isOverdue && hasOwnPass ? deployed : dueSwitch(rollout);
+  return { due, awaitsRehearsals: O.isSome(deployed) && (isNewCluster || (!hasServed && !isOverdue)) };
+}
 
 export interface LeaderView {
   /** None unless this node leads, and a switch is due. */
@@ -27,18 +53,16 @@ export interface LeaderView {
   readonly isDrained: boolean;
   /** The number for the next trial. */
   readonly trial: number;
-  readonly now: number;
 }
 
 export type SwitchAction = { readonly type: "Try" | "Propose"; readonly due: Switch };
 
 /** Call at each tick, and when a trial has ended. The proposal is repeated until the switch is no longer due. */
 export function advance(switching: Switching, view: LeaderView): readonly [Switching, Option<SwitchAction>] {
-  const { due, isDrained, now, term, trial } = view;
+  const { due, isDrained, term, trial } = view;
   if (O.isNone(due)) return [IDLE, O.none];
-  if (switching.type === "Failed" && now < switching.retryAt) return [switching, O.none];
   // A command that was submitted just before may not be in the log yet, so the next call decides whether it is drained.
-  if (switching.type === "Idle" || switching.type === "Failed" || switching.term !== term) {
+  if (switching.type === "Idle" || switching.term !== term) {
     return [{ type: "Draining", term }, O.none];
   }
   if (switching.type === "Trying" || !isDrained) return [switching, O.none];
@@ -47,24 +71,22 @@ export function advance(switching: Switching, view: LeaderView): readonly [Switc
     : [{ type: "Trying", term, trial }, O.some({ type: "Try", due: due.value })];
 }
 
-export interface TrialResult {
-  readonly trial: number;
-  readonly hasPassed: boolean;
-  readonly durationMs: number;
-  readonly now: number;
-}
-
-export function afterTrial(switching: Switching, { durationMs, hasPassed, now, trial }: TrialResult): Switching {
-  if (switching.type !== "Trying" || switching.trial !== trial) return switching;
-  return hasPassed
+/** A failed trial needs no phase: it counts as a failed rehearsal of the leader, so the switch is no longer due. */
+export function afterPassedTrial(switching: Switching, trial: number): Switching {
+  return switching.type === "Trying" && switching.trial === trial
     ? { type: "Passed", term: switching.term }
-    : { type: "Failed", retryAt: now + checkPeriodMs(RETRY_MS, durationMs) };
+    : switching;
 }
 
 /**
  * Whether the leader must append no command now, and the phase that follows. It does not wait for a tick, because the first
  * command of a new cluster must not reach the oldest version. A command that passes makes an earlier trial worthless.
  */
-export function holdsCommands(switching: Switching, due: Option<Switch>): readonly [Switching, boolean] {
-  return O.isNone(due) ? [IDLE, false] : [switching, switching.type !== "Failed"];
+export function holdsCommands(
+  switching: Switching,
+  { awaitsRehearsals, due }: LeaderPlan,
+): readonly [Switching, boolean] {
+  return O.isNone(due) ? [IDLE, awaitsRehearsals] : [switching, true];
 }
+
+export const NO_PLAN: LeaderPlan = { due: O.none, awaitsRehearsals: false };

@@ -14,7 +14,7 @@ import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
 import { FUNCTION } from "../base/options/types.ts";
 import type { NodeHistory } from "../history/mod.ts";
 import { reasonOf } from "../base/problem.ts";
-import { chainOf, hasVersion } from "../machine/versions/chain.ts";
+import { chainOf, type Defining, hasVersion } from "../machine/versions/chain.ts";
 import { type CheckResult, checkVersions } from "./check_versions.ts";
 import { committedHistories } from "./committed_histories.ts";
 
@@ -50,21 +50,20 @@ import { committedHistories } from "./committed_histories.ts";
  * that were compared with the result of commands.
  * @throws An error with the first faulty command, the difference and its likely cause. Also if there is no command.
  */
-export function checkMachine<State, Command, Reply, Decoded = Command>(
-  machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime">,
+export function checkMachine<State, Command, Reply, Decoded = Command, Own extends "query" | "withTime" = never>(
+  machine: MachineWithCodec<State, Command, Reply, Decoded, "withTime"> & Defining<never, unknown, Own>,
   options:
     & (
       | { readonly commands: Iterable<NotInferred<Command>>; readonly log?: undefined }
       | { readonly log: string | Bytes | Iterable<string>; readonly commands?: undefined }
       // With `withTime`, the commands need not have the fields that it adds.
-      | {
-        readonly commands: Iterable<NotInferred<Proposed<Command, Decoded>>>;
-        readonly log?: undefined;
-        readonly withTime: unknown;
-      }
+      | (
+        & { readonly commands: Iterable<NotInferred<Proposed<Command, Decoded>>>; readonly log?: undefined }
+        & ("withTime" extends Own ? unknown : { readonly withTime: unknown })
+      )
       | (
         & { readonly history: NodeHistory; readonly commands?: undefined; readonly log?: undefined }
-        & ([Decoded] extends [Command] ? unknown : { readonly withTime: unknown })
+        & ([Decoded] extends [Command] ? unknown : "withTime" extends Own ? unknown : { readonly withTime: unknown })
       )
     )
     & {
@@ -108,7 +107,8 @@ export function checkMachine(untyped: object, options: object): CheckResult | Ch
     return checkOneVersion(link.machine, {
       history,
       previous: deployed.find(({ version }) => version === link.version)?.machine,
-      ...isNewest ? { commands, view, withTime } : { withTime: link.machine.withTime ?? withTime },
+      withTime: link.machine.withTime ?? withTime,
+      ...isNewest && { commands, view },
     });
   });
 }

@@ -1,5 +1,6 @@
 // The interface through which commands, replies and states become bytes.
 import type { Either } from "fp-ts/lib/Either.js";
+import type * as t from "io-ts";
 import type { Bytes } from "../../core/entry.ts";
 
 /**
@@ -19,4 +20,17 @@ export interface Codec<A> {
   readonly readsWhatItWrites?: boolean;
   /** The media type for HTTP clients, such as `application/json`. Default: `application/octet-stream`. */
   readonly mediaType?: string;
+}
+
+/** A symbol of the registry, because a machine and its codec may come from different bundles. */
+const TYPE: unique symbol = Symbol.for("raftfold.codecType");
+
+/** Notes that `codec` validates with `type`. */
+export function withType<A>(type: t.Mixed, codec: Codec<A>): Codec<A> {
+  return Object.assign(codec, { [TYPE]: type });
+}
+
+/** The io-ts type of a `jsonCodec` or a `valueCodec`, and null for any other codec. */
+export function typeOfCodec(codec: Codec<unknown>): t.Mixed | null {
+  return Reflect.get(codec, TYPE) ?? null;
 }

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
-import type { Codec } from "./codec.ts";
+import { type Codec, withType } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
 import { findJsonLoss } from "./values/plain_json.ts";
 
@@ -34,7 +34,7 @@ const LOSS_ADVICE = "Use valueCodec in place of jsonCodec, or let the type's enc
  * @category State machines
  */
 export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
-  return {
+  return withType(type, {
     mediaType: "application/json",
     encode(value) {
       const output = type.encode(value);
@@ -54,7 +54,7 @@ export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
       const decoded = type.decode(parsed);
       return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
     },
-  };
+  });
 }
 
 /** Throws for invalid UTF-8. In Deno, the strict decoder takes over twice as long, so it gets only what may be invalid. */

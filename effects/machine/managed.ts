@@ -84,10 +84,19 @@ export interface MachineVersions {
    */
   switchTo(change: Switch & { readonly time: number }, entry?: SwitchEntry): Promise<void>;
   /**
-   * Rejects if `migrate` fails on a copy of the state, or is not deterministic. Resolves with the time for which it has passed,
-   * which is that of an earlier trial if the state is still the same.
+   * Rejects with a sentence if the migration of the present state fails, or is not deterministic. The state stays unchanged.
+   * The node calls it between batches, and continues to apply them unless the machine holds them back.
+   */
+  rehearse(to: number, time: number): Promise<void>;
+  /**
+   * The leader's last trial, on the very state that all nodes will migrate. It is called like `rehearse`. Resolves with the
+   * time for which it has passed, which is that of an earlier trial if the state is still the same.
    */
   trySwitch(to: number, time: number): Promise<number>;
+  /** The source of the migrations to the newest version, by which a node recognizes one that has crashed its process. */
+  readonly migrationSource?: string;
+  /** Present if a query may need a migrated copy of the state. */
+  readonly view?: MigratedView;
   /** The codec with which the version in force decodes commands. */
   codec(): Codec<unknown>;
   /** Whether only the newest version knows this command. */
@@ -103,6 +112,18 @@ export interface SwitchEntry {
   readonly index: number;
   /** The system records that it changes. */
   readonly records: readonly SystemRecord[];
+}
+
+/**
+ * The state as the newest version would have it, for the queries of a program whose version in force has no `query`.
+ *
+ * @internal
+ */
+export interface MigratedView {
+  /** Whether a query at this log time would have to migrate the state first, which blocks the node. */
+  isStale(time: number): boolean;
+  /** Does that work in slices. No command may overlap with it. */
+  refresh(time: number): Promise<void>;
 }
 
 /**

@@ -1,8 +1,10 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { memoryHostStorage, startHost } from "../../effects/host/mod.ts";
 import { isNewCommand } from "../../effects/machine/versions/new_commands.ts";
-import { defineMachine, jsonCodec, stateMachineOf, valueCodec } from "../../effects/mod.ts";
+import { checkMachine } from "../../effects/logs/public.ts";
+import { type Codec, defineMachine, jsonCodec, stateMachineOf, valueCodec } from "../../effects/mod.ts";
 import { CHARGE, FIRST, migrate, PLAIN, RULES, SECOND } from "../runtime/node/releases/billing.ts";
 
 Deno.test("outside a node, the newest version is in force", () => {
@@ -47,15 +49,100 @@ Deno.test("startHost refuses a machine with versions", async () => {
   await assertRejects(() => startHost(options), Error, "needs startNode");
 });
 
-Deno.test("a field is new if only the newest codec checks it, however deep it lies", () => {
-  for (const codecOf of [jsonCodec, valueCodec]) {
-    const withItems = (item: t.Mixed) => codecOf(t.type({ items: t.array(item) })) as never;
-    const [old, newest] = [
-      t.type({ id: t.number }),
-      t.intersection([t.type({ id: t.number }), t.partial({ count: t.number })]),
-    ];
-    const isNew = (...items: readonly object[]) => isNewCommand({ items }, withItems(old), withItems(newest));
-    assertEquals([isNew({ id: 1 }), isNew({ id: 1, note: "" }), isNew({ id: "" })], [false, false, false]);
-    assertEquals(isNew({ id: 1 }, { id: 2, count: 3 }), true);
+Deno.test("a version's own query and withTime determine the types, and serve without options", () => {
+  const first = defineMachine({
+    version: 1,
+    initial: { at: 0 },
+    commandCodec: jsonCodec(t.type({ add: t.number })),
+    withTime: (command, time) => ({ ...command, time }),
+    apply: (_state: { at: number }, { add, time }: { add: number; time: number }) => [{ at: time + add }, null],
+    query: ({ at }, factor: number) => at * factor,
+  });
+  const machine = stateMachineOf(first);
+  machine.apply({ commands: [{ add: 1 }], index: 1, time: 20, records: () => [] });
+  assertEquals(machine.query(2) satisfies number | Promise<number>, 42);
+  assertEquals(checkMachine(first, { commands: [{ add: 1 }] }).state, { at: 1 });
+  const rules = { commandCodec: first.commandCodec, apply: first.apply, version: 2, previous: first };
+  const second = defineMachine({ ...rules, withTime: (command, time) => ({ ...command, time }), query: () => "new" });
+  // @ts-expect-error: before the switch, the answer is a number
+  stateMachineOf(second).query(null) satisfies string | Promise<string>;
+  // @ts-expect-error: nothing gives this version's commands their time
+  stateMachineOf(defineMachine(rules));
+});
+
+Deno.test("a machine without a version may use the name query for something else", () => {
+  const own = { ...PLAIN, query: (text: string) => text.length };
+  const machine = stateMachineOf(own);
+  assertEquals(machine.query(null) satisfies { balance: number } | Promise<unknown>, PLAIN.initial);
+});
+
+const Old = t.type({ amount: t.number });
+const New = t.intersection([Old, t.partial({ dryRun: t.boolean })]);
+
+function mapOf(item: t.Mixed): t.Mixed {
+  const is = (value: unknown): value is Map<unknown, unknown> =>
+    value instanceof Map && [...value.values()].every(item.is);
+  return new t.Type(
+    "Map",
+    is,
+    (value, context) => is(value) ? t.success(value) : t.failure(value, context),
+    t.identity,
+  );
+}
+
+/** Each puts an item's type, and an item, at some place of a command. */
+const PLACES: Readonly<Record<string, readonly [(item: t.Mixed) => t.Mixed, (item: object) => unknown]>> = {
+  "the top": [(item) => item, (item) => item],
+  "a list": [(item) => t.type({ items: t.readonlyArray(item) }), (item) => ({ items: [{ amount: 1 }, item] })],
+  "a tuple": [(item) => t.tuple([t.string, item]), (item) => ["a", item]],
+  "a large record": [
+    (item) => t.record(t.string, item),
+    (item) => ({ ...Object.fromEntries(Array.from({ length: 300 }, (_, i) => [`k${i}`, { amount: i }])), last: item }),
+  ],
+  "a union whose other member has the field": [
+    (item) => t.union([t.type({ refund: t.number, dryRun: t.boolean }), item]),
+    (item) => item,
+  ],
+  "a recursive type": [
+    (item) => {
+      const tree: t.Mixed = t.recursion("Tree", () => t.partial({ child: tree, item }));
+      return tree;
+    },
+    (item) => ({ child: { child: { item } } }),
+  ],
+  "a handwritten type": [mapOf, (item) => new Map([["a", item]])],
+  "a refinement": [(item) => t.refinement(t.unknown, item.is), (item) => item],
+};
+
+Deno.test("a field is new if the caller gave it and only the newest codec knows it, wherever it lies", () => {
+  for (const [name, [typeOf, commandOf]] of Object.entries(PLACES)) {
+    const isNew = (item: object) => isNewCommand(commandOf(item), valueCodec(typeOf(Old)), valueCodec(typeOf(New)));
+    const items = [{ amount: 5, dryRun: true }, { amount: 5 }, { amount: 5, note: "" }, {
+      amount: 5,
+      dryRun: undefined,
+    }];
+    assertEquals([...items, { amount: "" }].map(isNew), [true, false, false, false, false], name);
+  }
+});
+
+Deno.test("a new field may have any type, but the content of an old unknown one is not new", () => {
+  const isNew = (old: t.Mixed, newest: t.Mixed) =>
+    isNewCommand({ amount: 1, meta: { a: 1 } }, jsonCodec(old), jsonCodec(newest));
+  assertEquals(isNew(Old, t.partial({ meta: t.unknown })), true);
+  assertEquals(isNew(t.partial({ meta: t.unknown }), t.partial({ meta: t.type({ a: t.number }) })), false);
+});
+
+Deno.test("a handwritten codec knows the fields that it keeps, except for its defaults", () => {
+  const keeping = (defaults: Record<string, unknown>): Codec<unknown> => ({
+    encode: jsonCodec(t.unknown).encode,
+    decode(data) {
+      const given = JSON.parse(new TextDecoder().decode(data));
+      return E.right(Object.fromEntries(Object.entries(defaults).map(([key, value]) => [key, given[key] ?? value])));
+    },
+  });
+  const newest = keeping({ amount: 0, dryRun: false });
+  for (const old of [keeping({ amount: 0 }), jsonCodec(Old) as Codec<unknown>]) {
+    const commands = [{ amount: 5, dryRun: true }, { amount: 5 }, { amount: 5, note: "" }];
+    assertEquals(commands.map((command) => isNewCommand(command, old, newest)), [true, false, false]);
   }
 });

@@ -1,23 +1,22 @@
 // The state of a machine under `stateMachineOf`, together with the version that it belongs to. A machine without a version
 // has a single stage.
 import type { Bytes } from "../../../core/entry.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import type { Environment } from "../check/environment.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
-import type { MachineVersions, ManagingNode, Origin } from "../managed.ts";
-import { type Beginning, MachineReplica } from "../replica.ts";
+import type { MachineVersions, ManagingNode, MigratedView, Origin } from "../managed.ts";
+import type { Beginning, MachineReplica } from "../replica.ts";
 import type { Codec } from "../codec.ts";
 import { describeMissingVersion, type Link } from "../versions/chain.ts";
-import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
+import { callMigrate } from "../versions/migration.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
+import { keepsState, migrateForSwitch, migrateIfRoom, type Migration, rehearseMigration } from "./migrator.ts";
 import { commandCodec } from "./node_codecs.ts";
-import { SlicedSnapshots } from "./snapshots.ts";
+import { newStage, type Stage } from "./stage.ts";
 
-/** A state of one version. */
-export interface Stage {
-  readonly link: Link;
-  readonly replica: MachineReplica;
-  readonly snapshots: SlicedSnapshots;
+/** A trial of the leader, whose result its own switch takes over. */
+interface Trial {
+  readonly to: number;
+  readonly time: number;
+  readonly state: Promise<unknown>;
 }
 
 export class StagedMachine implements MachineVersions {
@@ -34,7 +33,7 @@ export class StagedMachine implements MachineVersions {
   /** A migrated copy of the state for reads, until the next command. */
   #view: { readonly time: number; readonly replica: MachineReplica } | null = null;
   /** The last trial, until the next command. */
-  #trial: { readonly to: number; readonly passedAt: Promise<number> } | null = null;
+  #trial: Trial | null = null;
 
   constructor(chain: readonly Link[]) {
     this.#chain = chain;
@@ -75,16 +74,37 @@ export class StagedMachine implements MachineVersions {
     this.stage.snapshots.reader.finishAll();
   }
 
-  /** The state as the newest version would have it at `time`. */
-  viewAt(time: number): MachineReplica {
+  get migrationSource(): string {
+    return this.#chain.map(({ migrate }) => `${migrate}`).join();
+  }
+
+  readonly view: MigratedView = {
+    isStale: (time) => this.#needsView && this.#view?.time !== time,
+    refresh: async (time) => {
+      this.#view = null;
+      this.#setView(time, await migrateIfRoom(this.#migrationTo(this.#newest.version, time)));
+    },
+  };
+
+  /** The state that a query gets: that of the version in force if it has a `query`, and otherwise that of the newest one. */
+  queriedAt(time: number): MachineReplica {
     const { link, replica } = this.stage;
-    const later = this.#linksAfter(link.version, Infinity);
-    if (later.every(({ migrate }) => migrate === undefined)) return replica;
-    if (this.#view?.time !== time) {
-      const migrated = later.reduce((state, next) => callMigrate(next, state, time), replica.copyState().copy);
-      this.#view = { time, replica: this.#newStage(this.#newest, given(migrated)).replica };
+    if (this.view.isStale(time)) {
+      // The node refreshes the view before a read, but a wrapper of the machine may ask at any time.
+      const later = this.#linksAfter(link.version, Infinity);
+      this.#setView(time, later.reduce((state, next) => callMigrate(next, state, time), replica.copyState().copy));
     }
-    return this.#view.replica;
+    return this.#view?.replica ?? replica;
+  }
+
+  get #needsView(): boolean {
+    const { machine, version } = this.#link;
+    return machine.query === undefined &&
+      this.#chain.some((link) => link.version > version && link.migrate !== undefined);
+  }
+
+  #setView(time: number, state: unknown): void {
+    this.#view = { time, replica: this.#newStage(this.#newest, given(state)).replica };
   }
 
   begin({ hasExactInitial = false, machineVersion = 0 }: Origin): void {
@@ -99,16 +119,35 @@ export class StagedMachine implements MachineVersions {
   async switchTo({ from, time, to }: Parameters<MachineVersions["switchTo"]>[0]): Promise<void> {
     const first = this.#linkOf(from);
     const last = this.#linkOf(to);
+    const trial = this.stage.link === first ? this.#trial : null;
     this.beforeCommand();
     // The founder of a new cluster may have had fewer old versions than this program.
     const start = this.stage.link === first ? this.stage : this.#newStage(first, this.#beginning);
-    this.#enter(await this.#decodeMigrated(last, await this.#migrate(start, last, time)));
+    const migration = { ...this.#migrationTo(to, time), start, links: this.#linksAfter(from, to) };
+    const migrate = (): unknown =>
+      keepsState(start, migration.links) ? start.replica.settledState() : migrateForSwitch(migration);
+    const isTried = trial?.to === to && trial.time === time;
+    this.#enter(this.#newStage(last, given(await (isTried ? trial.state.catch(migrate) : migrate()))));
+  }
+
+  async rehearse(to: number, time: number): Promise<void> {
+    const migration = this.#migrationTo(to, time);
+    if (!keepsState(migration.start, migration.links)) await rehearseMigration(migration);
   }
 
   /** A slow `migrate` may cost a leader its office. Without the stored result, no leader would ever finish its trial. */
-  trySwitch(to: number, time: number): Promise<number> {
-    if (this.#trial?.to !== to) this.#trial = { to, passedAt: this.#try(this.#linkOf(to), time).then(() => time) };
-    return this.#trial.passedAt;
+  async trySwitch(to: number, time: number): Promise<number> {
+    const migration = this.#migrationTo(to, time);
+    if (keepsState(migration.start, migration.links)) return time;
+    this.#view = null;
+    const trial = this.#trial = this.#trial?.to === to ? this.#trial : { to, time, state: migrateIfRoom(migration) };
+    try {
+      await trial.state;
+      return trial.time;
+    } catch (error) {
+      if (this.#trial === trial) this.#trial = null;
+      throw error;
+    }
   }
 
   codec(): Codec<unknown> {
@@ -117,7 +156,8 @@ export class StagedMachine implements MachineVersions {
 
   isTooNew(command: unknown): boolean {
     if (this.isNewest) return false;
-    return this.#isUnborn || isNewCommand(command, this.codec(), this.#codecs.get(this.#newest.version)!);
+    return this.#isUnborn ||
+      isNewCommand(command, this.#link.machine.commandCodec!, this.#newest.machine.commandCodec!);
   }
 
   /** An unborn machine has no state yet, and its snapshot is empty. */
@@ -131,45 +171,9 @@ export class StagedMachine implements MachineVersions {
     if (!this.#isUnborn) yield* this.stage.snapshots.take(this.node);
   }
 
-  async #try(last: Link, time: number): Promise<void> {
-    const { link, snapshots } = this.stage;
-    const old = await chunksOf(snapshots.take(this.node));
-    const [first, second] = TRIAL_SETTINGS.map((setting) => new TrialRun(setting));
-    const encoded = await this.#migrate(await this.#restored(link, old), last, time, first.environment);
-    const again = await this.#migrate(await this.#restored(link, old), last, time, second.environment);
-    const { replica } = await this.#decodeMigrated(last, encoded);
-    if (encoded.length === again.length && encoded.every((chunk, i) => equalBytes(chunk, again[i]))) return;
-    // A `stateCodec` may write other bytes for the same state.
-    first.ended(replica.state);
-    second.ended((await this.#decodeMigrated(last, again)).replica.state);
-    first.requireSameAs(second, last);
-  }
-
-  /** Returns the encoded state of the version `last`. */
-  async #migrate(start: Stage, last: Link, time: number, environment?: Environment): Promise<readonly Bytes[]> {
-    const [link = last] = this.#linksAfter(start.link.version, last.version);
-    let encoded: readonly Bytes[];
-    try {
-      await this.node?.newSlice().pause();
-      const state = start.replica.settledState();
-      const migrated = link === start.link ? state : callMigrate(link, state, time, environment);
-      encoded = await chunksOf(this.#newStage(link, given(migrated)).snapshots.take(this.node));
-    } catch (cause) {
-      throw migrationFailure(link, cause);
-    }
-    return link === last
-      ? encoded
-      : await this.#migrate(await this.#decodeMigrated(link, encoded), last, time, environment);
-  }
-
-  #decodeMigrated(link: Link, chunks: readonly Bytes[]): Promise<Stage> {
-    return this.#restored(link, chunks).catch((cause) => Promise.reject(migrationFailure(link, cause)));
-  }
-
-  async #restored(link: Link, chunks: readonly Bytes[]): Promise<Stage> {
-    const stage = this.#newStage(link, given(undefined));
-    await stage.snapshots.restore(streamOf(chunks), this.node);
-    return stage;
+  #migrationTo(to: number, time: number): Migration {
+    const start = this.stage;
+    return { start, links: this.#linksAfter(start.link.version, to), time, node: this.node };
   }
 
   #enter(stage: Stage): void {
@@ -180,8 +184,7 @@ export class StagedMachine implements MachineVersions {
   }
 
   #newStage(link: Link, beginning: Beginning<unknown>): Stage {
-    const replica = new MachineReplica(link.machine, beginning, (problem) => this.node?.report(problem));
-    return { link, replica, snapshots: new SlicedSnapshots(replica, link.machine.stateCodec !== undefined) };
+    return newStage(link, beginning, (problem) => this.node?.report(problem));
   }
 
   #linksAfter(from: number, to: number): readonly Link[] {
@@ -199,14 +202,4 @@ export class StagedMachine implements MachineVersions {
 
 function given(state: unknown): Beginning<unknown> {
   return { type: "Given", state };
-}
-
-async function* streamOf(chunks: readonly Bytes[]): AsyncGenerator<Bytes, void> {
-  yield* chunks;
-}
-
-async function chunksOf(stream: AsyncIterable<Bytes>): Promise<readonly Bytes[]> {
-  const chunks: Bytes[] = [];
-  for await (const chunk of stream) chunks.push(chunk);
-  return chunks;
 }

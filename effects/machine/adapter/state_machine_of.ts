@@ -11,7 +11,7 @@ import { requireMachine } from "../machine_option.ts";
 import { copyData } from "../values/copy.ts";
 import { commandCodec, optionalCodec, replyCodec } from "./node_codecs.ts";
 import { StagedMachine } from "./staged_machine.ts";
-import { type AnyMachine, chainOf, hasVersion } from "../versions/chain.ts";
+import { type AnyMachine, chainOf, type Defining, hasVersion, type Link } from "../versions/chain.ts";
 import type { MarkKind } from "../../../core/marks/mark.ts";
 import { hashReplica } from "../marks/state_marks.ts";
 
@@ -31,6 +31,7 @@ import { hashReplica } from "../marks/state_marks.ts";
  *
  * @typeParam Decoded What the `commandCodec` returns, before `withTime` makes a `Command` of it.
  * @typeParam Given The names of the given options, so that a missing `withTime` does not compile. Leave it to inference.
+ * @typeParam Own The same for the functions that a machine of `defineMachine` has itself.
  * @throws If an option is invalid or unknown, or if a snapshot cannot hold the initial state.
  * @category State machines
  */
@@ -42,8 +43,9 @@ export function stateMachineOf<
   Answer = State,
   Decoded = Command,
   Given extends "query" | "withTime" = never,
+  Own extends "query" | "withTime" = never,
 >(
-  machine: MachineWithCodec<State, Command, Reply, Decoded, Given>,
+  machine: MachineWithCodec<State, Command, Reply, Decoded, Given | Own> & Defining<Query, Answer, Own>,
   options: {
     /** Answers `read(query)`, and must not change the state. Default: every read copies the whole state. */
     readonly query?: (state: State, query: Query) => Answer;
@@ -57,9 +59,16 @@ export function stateMachineOf<
   readonly codec: { readonly query: Codec<Query>; readonly answer: Codec<Answer> };
 } {
   requireMachine(machine);
-  const { query, withTime } = decodeOrThrow(options, { query: FUNCTION, withTime: FUNCTION });
+  const given = decodeOrThrow(options, { query: FUNCTION, withTime: FUNCTION }) as Pick<
+    AnyMachine,
+    "query" | "withTime"
+  >;
   const chain = chainOf(machine as AnyMachine);
   const staged = new StagedMachine(chain);
+  // A machine without versions may use these names for something else.
+  const isVersioned = hasVersion(machine);
+  const own = (link: Link): Pick<AnyMachine, "query" | "withTime"> => isVersioned ? link.machine : given;
+  const query = own(chain[chain.length - 1]).query ?? given.query;
   let applied = -1;
   const snapshotMethods: Pick<StateMachine<unknown, unknown, unknown, unknown>, "snapshot" | "restore"> = {
     snapshot: () => staged.snapshot(),
@@ -76,7 +85,8 @@ export function stateMachineOf<
     twin: () => stateMachineOf(machine, options),
   };
   const managed: ManagedMachine = {
-    whyUnusable(wrapper: Partial<typeof snapshotMethods>) {
+    whyUnusable(wrapper: Partial<StateMachine<never, unknown>>) {
+      if (wrapper.due !== undefined && wrapper.apply === adapted.apply) return DUE_WITHOUT_APPLY;
       // The manual lets a program replace these, for example to leave out a cache. Only its `digest` knows the state then.
       if (wrapper.snapshot !== snapshotMethods.snapshot || wrapper.restore !== snapshotMethods.restore) marking = null;
       return applied < 0 ? null : alreadyUsed(applied);
@@ -88,10 +98,10 @@ export function stateMachineOf<
     get marking() {
       return marking;
     },
-    versions: hasVersion(machine) ? staged : null,
+    versions: isVersioned ? staged : null,
   };
   const givenCodec = machine.commandCodec as Codec<Proposed<Command, Decoded>> | undefined;
-  return {
+  const adapted: ReturnType<typeof stateMachineOf<State, Command, Reply, Query, Answer, Decoded>> = {
     [MANAGED]: managed,
     codec: {
       command: commandCodec(givenCodec),
@@ -115,8 +125,8 @@ export function stateMachineOf<
       applied = index;
       staged.beforeCommand();
       const { link, replica } = staged.stage;
-      const timed = (staged.isNewest ? undefined : link.machine.withTime) ?? withTime;
-      const command = timed === undefined ? commands[0] : timed(commands[0] as Decoded, time);
+      const timed = own(link).withTime ?? given.withTime;
+      const command = timed === undefined ? commands[0] : timed(commands[0], time);
       try {
         const reply = replica.applyDecoded(command, index) as Reply;
         return [Object(reply) === reply ? replica.copy("reply", reply).copy : reply];
@@ -125,15 +135,19 @@ export function stateMachineOf<
       }
     },
     query(asked, at) {
-      const own = staged.isNewest ? undefined : staged.stage.link.machine.query;
-      const replica = staged.isNewest || own !== undefined ? staged.stage.replica : staged.viewAt(at?.time ?? 0);
-      const ask = own ?? query;
-      return (ask === undefined ? replica.copyState() : replica.copy("answer", ask(replica.state as State, asked)))
+      const replica = staged.queriedAt(at?.time ?? 0);
+      const ask = own(staged.stage.link).query ?? query;
+      return (ask === undefined ? replica.copyState() : replica.copy("answer", ask(replica.state, asked)))
         .copy as Answer;
     },
     ...snapshotMethods,
   };
+  return adapted;
 }
+
+const DUE_WITHOUT_APPLY =
+  "`due` cannot expire anything beside stateMachineOf, because the machine's apply runs only for " +
+  "commands. Remove `due`, and propose a command from a timer. See docs/reference/machines.md#expiry-and-notifications";
 
 function alreadyUsed(applied: number): string {
   return `This state machine has already applied entry ${applied}. Call stateMachineOf for each start of each node.`;

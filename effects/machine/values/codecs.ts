@@ -4,7 +4,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../base/reason.ts";
 import { describeErrors } from "../../json/errors.ts";
-import type { Codec } from "../codec.ts";
+import { type Codec, withType } from "../codec.ts";
 import { decodeValue } from "./decode.ts";
 import { encodeValue, type Encoding } from "./encode.ts";
 import { isTagged } from "./format.ts";
@@ -76,18 +76,19 @@ function decode<A>(data: Bytes): E.Either<string, A> {
  */
 export function valueCodec<A>(type: t.Type<A, unknown>): Codec<A> {
   const unchecked = defaultCodec<unknown>({ name: "value", advice: "Let the type's encode convert it." });
-  return wrapCodec(unchecked, (codec): Codec<A> => ({
-    mediaType: codec.mediaType,
-    encode(value) {
-      const output = type.encode(value);
-      const data = codec.encode(output);
-      const mayBeDeep = isTagged(data) || codec !== unchecked;
-      if (!mayBeDeep || !isDeeperThan(MAX_VALIDATED_DEPTH, output)) return data;
-      throw new RangeError(`A value must be nested at most ${MAX_VALIDATED_DEPTH} levels deep.`);
-    },
-    decode(data) {
-      const parsed = codec.decode(data);
-      return E.isLeft(parsed) ? parsed : E.mapLeft(describeErrors)(type.decode(parsed.right));
-    },
-  }));
+  return wrapCodec(unchecked, (codec): Codec<A> =>
+    withType(type, {
+      mediaType: codec.mediaType,
+      encode(value) {
+        const output = type.encode(value);
+        const data = codec.encode(output);
+        const mayBeDeep = isTagged(data) || codec !== unchecked;
+        if (!mayBeDeep || !isDeeperThan(MAX_VALIDATED_DEPTH, output)) return data;
+        throw new RangeError(`A value must be nested at most ${MAX_VALIDATED_DEPTH} levels deep.`);
+      },
+      decode(data) {
+        const parsed = codec.decode(data);
+        return E.isLeft(parsed) ? parsed : E.mapLeft(describeErrors)(type.decode(parsed.right));
+      },
+    }));
 }

@@ -1,11 +1,27 @@
 // The versions of a machine, as `defineMachine` has linked them.
 import type { HostMachine } from "../machine_types.ts";
 
-/** A symbol of the registry, because a machine without a version may have its own field `version` or `previous`. */
+/**
+ * A symbol of the registry, because a machine without a version may have its own field `version` or `previous`.
+ *
+ * @internal
+ */
 export const RELEASE: unique symbol = Symbol.for("raftfold.release");
 
+/**
+ * Requires nothing, but infers the types of a version's own `query`, and the names of its `Own` functions.
+ *
+ * @internal
+ */
+export interface Defining<Query, Answer, Own extends string> {
+  /** Only `defineMachine` sets it. */
+  readonly [RELEASE]?:
+    & { readonly query?: (state: never, query: Query) => Answer }
+    & { readonly [Name in Own]?: unknown };
+}
+
 export interface AnyMachine extends HostMachine<unknown, unknown, unknown> {
-  /** These replace the options of `stateMachineOf` while the machine is in force as a `previous`. */
+  /** In a chain of versions, these replace the options of `stateMachineOf` while the machine is in force. */
   readonly query?: (state: unknown, query: unknown) => unknown;
   readonly withTime?: (command: unknown, time: number) => unknown;
 }

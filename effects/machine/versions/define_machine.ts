@@ -13,9 +13,10 @@ import { type AnyMachine, chainOf, RELEASE, type Release } from "./chain.ts";
  * version.
  *
  * @typeParam Decoded What the `commandCodec` returns, before `withTime` makes a `Command` of it.
+ * @typeParam Own The types of its own `query` and `withTime`. Leave it to inference.
  * @category State machines
  */
-export interface VersionedMachine<State, Command, Reply, Decoded = Command> {
+export interface VersionedMachine<State, Command, Reply, Decoded = Command, Own = object> {
   /** A positive integer that is higher than the version of `previous`. It is the node's `appVersion`. */
   readonly version: number;
   /** The state of a new cluster. */
@@ -26,15 +27,31 @@ export interface VersionedMachine<State, Command, Reply, Decoded = Command> {
   readonly commandCodec: Codec<Decoded>;
   /** Converts the state for snapshots. Default: keeps plain data, also with a `Map`, a `Date` or a `bigint`. */
   readonly stateCodec?: Codec<State>;
+  /** @internal */
+  readonly [RELEASE]?: Own;
 }
+
+/**
+ * The types that `stateMachineOf` takes from a definition, which has the fields `Given`.
+ *
+ * @internal
+ */
+export type OwnFunctions<Query, Answer, Given> = Pick<
+  { readonly query: (state: never, query: Query) => Answer; readonly withTime: unknown },
+  Given & ("query" | "withTime")
+>;
 
 /**
  * The fields of every definition. The type of the codec lets it determine `Command` if `apply` has no annotation.
  *
  * @internal
  */
-export interface Rules<State, Command, Reply, Decoded>
-  extends Omit<VersionedMachine<State, Command, Reply, Decoded>, "initial" | "commandCodec"> {
+export interface Rules<State, Command, Reply, Decoded, Query, Answer>
+  extends Pick<VersionedMachine<State, Command, Reply, Decoded>, "apply" | "stateCodec" | "version"> {
+  /** Answers `read(query)` while this version is in force. Default: the option of `stateMachineOf`. */
+  readonly query?: (state: NotInferred<State>, query: Query) => Answer;
+  /** Returns the command that this version's `apply` gets, given the log time. Default: the option of `stateMachineOf`. */
+  readonly withTime?: (command: NotInferred<Decoded>, time: number) => Command;
   /** Converts commands for the log, and refuses those that this version does not know. */
   readonly commandCodec: Codec<Decoded> & (Pick<Codec<Command>, "decode"> | object);
 }
@@ -44,15 +61,17 @@ export interface Rules<State, Command, Reply, Decoded>
  *
  * @internal
  */
-export interface DeployedMachine<State, Reply> {
+export interface DeployedMachine<State, Reply, Answer> {
   /** The state before the first command. */
   readonly initial: State;
   /** Returns the next state and the reply. */
   readonly apply: (state: State, command: never, index: number) => readonly [state: unknown, reply: Reply];
   /** Tells the old commands from the new ones. */
   readonly commandCodec: Pick<Codec<unknown>, "decode">;
-  /** Answers reads before the switch. Default: the `query` of `stateMachineOf` gets a migrated copy of the state. */
-  readonly query?: (state: NotInferred<State>, query: never) => unknown;
+  /** Answers reads before the switch. Default: the newest `query` gets a migrated copy of the state. */
+  readonly query?: (state: NotInferred<State>, query: never) => Answer;
+  /** @internal */
+  readonly [RELEASE]?: object | { readonly query: (state: never, query: never) => Answer };
   /** Gives commands their time before the switch. Default: the `withTime` of `stateMachineOf`. */
   readonly withTime?: (command: never, time: number) => unknown;
 }
@@ -86,30 +105,59 @@ export interface DeployedMachine<State, Reply> {
  * @throws {TypeError} If a field is missing, invalid or unknown.
  * @category State machines
  */
-export function defineMachine<Old, OldReply, State, Command, Reply, Decoded = Command>(
-  definition: Rules<State, Command, Reply, Decoded> & {
+export function defineMachine<
+  Old,
+  OldReply,
+  State,
+  Command,
+  Reply,
+  Decoded = Command,
+  Query = never,
+  Answer = never,
+  OldAnswer = never,
+  Given extends string = never,
+>(
+  definition: Rules<State, Command, Reply, Decoded, Query, Answer> & { readonly [Name in Given]?: unknown } & {
     /** The deployed machine, unchanged. A machine without a version has version 0. */
-    readonly previous: DeployedMachine<Old, OldReply>;
+    readonly previous: DeployedMachine<Old, OldReply, OldAnswer>;
     /** Converts the state at the switch, given the log time in Unix milliseconds. It must be deterministic. */
     readonly migrate: (old: NotInferred<Old>, time: number) => State;
   },
-): VersionedMachine<State, Command, Reply | OldReply, Decoded>;
+): VersionedMachine<State, Command, Reply | OldReply, Decoded, OwnFunctions<Query, Answer | OldAnswer, Given>>;
 /** Defines a version whose state has the same type as before. */
-export function defineMachine<State, OldReply, Command, Reply, Decoded = Command>(
-  definition: Rules<State, Command, Reply, Decoded> & {
+export function defineMachine<
+  State,
+  OldReply,
+  Command,
+  Reply,
+  Decoded = Command,
+  Query = never,
+  Answer = never,
+  OldAnswer = never,
+  Given extends string = never,
+>(
+  definition: Rules<State, Command, Reply, Decoded, Query, Answer> & { readonly [Name in Given]?: unknown } & {
     /** The deployed machine, unchanged. A machine without a version has version 0. */
-    readonly previous: DeployedMachine<State, OldReply>;
+    readonly previous: DeployedMachine<State, OldReply, OldAnswer>;
     readonly migrate?: undefined;
   },
-): VersionedMachine<State, Command, Reply | OldReply, Decoded>;
+): VersionedMachine<State, Command, Reply | OldReply, Decoded, OwnFunctions<Query, Answer | OldAnswer, Given>>;
 /** Defines the oldest version that a program has. */
-export function defineMachine<State, Command, Reply, Decoded = Command>(
-  definition: Rules<State, Command, Reply, Decoded> & {
+export function defineMachine<
+  State,
+  Command,
+  Reply,
+  Decoded = Command,
+  Query = never,
+  Answer = never,
+  Given extends string = never,
+>(
+  definition: Rules<State, Command, Reply, Decoded, Query, Answer> & { readonly [Name in Given]?: unknown } & {
     /** The state of a new cluster. */
     readonly initial: State;
     readonly previous?: undefined;
   },
-): VersionedMachine<State, Command, Reply, Decoded>;
+): VersionedMachine<State, Command, Reply, Decoded, OwnFunctions<Query, Answer, Given>>;
 export function defineMachine(definition: object): object {
   const { initial, migrate, previous, ...rules } = decodeOrThrow(definition as Definition, FIELDS);
   const release: Release = { version: rules.version, migrate, previous };
@@ -147,6 +195,8 @@ const FIELDS = {
   commandCodec: required(CODEC),
   stateCodec: CODEC,
   apply: required(FUNCTION),
+  query: FUNCTION,
+  withTime: FUNCTION,
 };
 
 function requireSuccessor(version: number, previous: AnyMachine): void {

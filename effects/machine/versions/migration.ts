@@ -1,5 +1,4 @@
-// Converts a state to a later version, and tries that out. The result passes through the version's codec, so that it equals
-// a state that is restored from a snapshot.
+// Calls a version's `migrate`, and compares two runs of it. A node and `checkMachine` share this.
 import { reasonOf } from "../../base/reason.ts";
 import { Environment, type Setting, withWrappedGlobals } from "../check/environment.ts";
 import { hashValue } from "../marks/state_hash.ts";
@@ -40,6 +39,11 @@ export class TrialRun {
   /** Only a hash of the result is kept, so that the two results are not in memory together. */
   ended(state: unknown): void {
     this.#hash = hashValue(state);
+  }
+
+  /** Like `ended`, for a caller that has hashed the state. */
+  endedWithHash(hash: string): void {
+    this.#hash = hash;
   }
 
   /** Throws if the other run has ended with another state. */

@@ -1,50 +1,52 @@
-// Tells whether a command needs a newer version of the machine than the one in force.
+// Tells whether a command needs a newer version of the machine than the one in force. It does if the old codec refuses it,
+// or if it has a field that only the newest codec knows: validators let unknown fields pass, which the old rules would
+// then ignore in silence.
 import type { Bytes } from "../../../core/entry.ts";
-import { O } from "../../../core/fp_ts.ts";
-import type { Codec } from "../codec.ts";
+import { type Codec, typeOfCodec } from "../codec.ts";
 import { decodeValue } from "../values/decode.ts";
-import { encodeValue } from "../values/encode.ts";
-
-/** A command with more fields than this is probably a table with keys of its users, and each probe decodes all of it. */
-const MAX_PROBES = 200;
+import { ALL_FIELDS, fieldsKeptIn, fieldsOfType, type KnownFields, membersOf } from "./known_fields.ts";
 
 /** False for a command that the newest codec refuses too, because that is invalid. */
 export function isNewCommand(command: unknown, old: Codec<unknown>, newest: Codec<unknown>): boolean {
-  const data = O.toNullable(O.tryCatch(() => newest.encode(command)));
-  if (data === null || !accepts(newest, data)) return false;
-  return !accepts(old, data) || (newest.mediaType === "application/json" && hasNewField(data, old, newest));
+  const data = orNull(() => newest.encode(command));
+  const byNewest = data && decoded(newest, data);
+  if (data === null || byNewest === null) return false;
+  const byOld = decoded(old, data);
+  if (byOld === null) return true;
+  if (old === newest) return false;
+  // An io-ts type validates the encoded form of a command, which may have another shape.
+  const encoded = orNull(() => decodeValue(data));
+  const fieldsOf = (codec: Codec<unknown>, kept: unknown): KnownFields => {
+    const type = typeOfCodec(codec);
+    return type === null ? fieldsKeptIn(kept) : fieldsOfType(type, encoded);
+  };
+  const given = typeOfCodec(newest) === null ? command : encoded;
+  return hasNewField(given, fieldsOf(old, byOld.value), fieldsOf(newest, byNewest.value), new Set());
 }
 
-function accepts(codec: Codec<unknown>, data: Bytes): boolean {
-  return O.toNullable(O.tryCatch(() => codec.decode(data)))?._tag === "Right";
+function decoded(codec: Codec<unknown>, data: Bytes): { readonly value: unknown } | null {
+  const result = orNull(() => codec.decode(data));
+  return result?._tag === "Right" ? { value: result.right } : null;
 }
 
-/**
- * Validators let unknown fields pass, which the old rules would then ignore in silence. A field is new if only the newest
- * codec objects to a nonsensical value in it. That misses a field which may have any value.
- */
-function hasNewField(data: Bytes, old: Codec<unknown>, newest: Codec<unknown>): boolean {
-  const root = O.toNullable(O.tryCatch(() => decodeValue(data)));
-  const visited = new Set<object>();
-  const probed = new Set<string>();
-  const isNew = (fields: Record<string, unknown>, key: string): boolean => {
-    const original = fields[key];
-    fields[key] = Array.isArray(original) ? { "": [] } : [[]];
-    const probe = encodeValue(root, { name: "command", advice: "" });
-    fields[key] = original;
-    return accepts(old, probe) && !accepts(newest, probe);
-  };
-  const visit = (value: unknown, path: string): boolean => {
-    if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || visited.has(value)) return false;
-    visited.add(value);
-    if (Array.isArray(value)) return value.some((item) => visit(item, `${path}[]`));
-    const fields = value as Record<string, unknown>;
-    return Object.keys(fields).some((key) => {
-      const inner = `${path}.${key}`;
-      const isFirst = !probed.has(inner) && probed.size < MAX_PROBES;
-      if (isFirst) probed.add(inner);
-      return (isFirst && isNew(fields, key)) || visit(fields[key], inner);
-    });
-  };
-  return visit(root, "");
+function hasNewField(given: unknown, old: KnownFields, newest: KnownFields, ancestors: Set<unknown>): boolean {
+  if (old === ALL_FIELDS || ancestors.has(given)) return false;
+  ancestors.add(given);
+  for (const [key, member] of membersOf(given)) {
+    const inNewest = member === undefined ? null : newest(key);
+    if (inNewest === null) continue;
+    const inOld = old(key);
+    if (inOld === null || hasNewField(member, inOld, inNewest, ancestors)) return true;
+  }
+  ancestors.delete(given);
+  return false;
+}
+
+/** A user's codec may throw. */
+function orNull<A>(work: () => A): A | null {
+  try {
+    return work();
+  } catch {
+    return null;
+  }
 }

@@ -7,6 +7,7 @@ import { localCause, type Observation } from "./observation.ts";
 
 /** The codes of the alerts that their components log, with more details. */
 const LOGGED_AT_SOURCE: readonly (string | undefined)[] = [
+  "MigrationFailed",
   undefined,
   "DiskFull",
   "ReplicasDiffer",

@@ -53,6 +53,7 @@ const RULES: readonly ((trouble: Trouble) => Steps)[] = [
   replaceLostData,
   renewCertificates,
   runCompatibleRelease,
+  fixMigration,
   closeOutsideConnections,
   makeRoomToApply,
   freeSpace,
@@ -151,6 +152,14 @@ function renewCertificates({ findings }: Trouble): Steps {
 function runCompatibleRelease({ findings }: Trouble): Steps {
   const unreadable = alerted(findings, "UnreadableState");
   return step(unreadable, (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`);
+}
+
+function fixMigration({ findings }: Trouble): Steps {
+  return step(
+    alerted(findings, "MigrationFailed"),
+    (nodes) =>
+      `Roll the release back on ${nodes}, or deploy a fix with the same version. The old version serves meanwhile.`,
+  );
 }
 
 function closeOutsideConnections({ findings }: Trouble): Steps {

@@ -21,7 +21,7 @@ export function nodeProblem(error: ProposeError, kind: RequestKind): HttpProblem
     case "Unknown":
       return unknownOutcome(kind, error, error.message);
     case "Timeout":
-      return unknownOutcome(kind, error, "The request timed out.");
+      return unknownOutcome(kind, error, `The request timed out. ${error.message ?? ""}`.trim());
   }
 }
 

@@ -57,12 +57,19 @@ export function getReady(call: NodeCall): HttpResult {
     getHealth(call),
     TE.flatMapTask(() => call.service.isCaughtUp),
     TE.flatMap((isCaughtUp) => {
-      const { forming, id, members } = call.service.node.status();
+      const { forming, id, machine, members } = call.service.node.status();
       const notReady = (why: string) => TE.left(problem(503, "Unhealthy", `Not ready: ${why}.`));
       if (!isCaughtUp) return notReady("the node is catching up or cannot reach a quorum");
       // A program's own wrapper of a node may lack the journal.
       if (call.service.node.journal?.alarms?.().some(({ code }) => code === "UnreadableState")) {
         return notReady("this release cannot read the state; `raftfold status` shows the error");
+      }
+      if (machine?.haltsDeploy) {
+        return notReady(
+          machine.failure === undefined
+            ? "the node has yet to try `migrate` on its state"
+            : "`migrate` has failed on this node; `raftfold status` shows the error",
+        );
       }
       if (forming?.waitsFor) {
         return notReady(`the node is in the state ${forming.state}, and waits for ${forming.waitsFor}`);

@@ -129,16 +129,17 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   propose(command: Command, options: RequestOptions = NO_OPTIONS): Promise<Either<ProposeError, Reply>> {
-    const { earlyCommands, requests } = this.#node;
+    const { earlyCommands, releases, requests } = this.#node;
     try {
-      return earlyCommands.propose(command, this.#decode(options));
+      const reply = earlyCommands.propose(command, this.#decode(options));
+      return releases?.explain(reply) ?? reply;
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }
   }
 
   read(query: Query, given: ReadOptions = NO_OPTIONS): Promise<Either<ReadError, Answer>> {
-    const { applier, reads, requests, settings: { stateMachine } } = this.#node;
+    const { applier, reads, releases, requests, settings: { stateMachine } } = this.#node;
     const ask = (): Answer | Promise<Answer> => stateMachine.query(query, { time: applier.time });
     try {
       const options = requestOptions(given);
@@ -146,7 +147,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
         return Promise.resolve(this.#query(ask, options));
       }
       const askLater = this.#hasProgramQuery ? bindContext(ask) : ask;
-      return reads.whenReady(this.#afterListening(options), () => this.#query(askLater, options));
+      const answer = reads.whenReady(this.#afterListening(options), () => this.#query(askLater, options));
+      return releases?.explain(answer) ?? answer;
     } catch (error) {
       return Promise.resolve(E.left(requests.rejected("InvalidRequest", reasonOf(error))));
     }
@@ -298,11 +300,13 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     ask: () => Answer | Promise<Answer>,
     options: ReadOptions,
   ): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
-    const { applier, requests, settings: { clock, requestTimeoutMs } } = this.#node;
+    const { applier, releases, requests, settings: { clock, requestTimeoutMs } } = this.#node;
     const failed = (error: unknown): Either<ReadError, never> =>
       E.left(error instanceof QueryTimeout ? { type: "Timeout" } : requests.rejected("QueryFailed", reasonOf(error)));
     try {
-      const answer = applier.isolated(ask, deadlineOf(clock, options, requestTimeoutMs));
+      const deadline = deadlineOf(clock, options, requestTimeoutMs);
+      const answer = releases?.beforeQuery(deadline)?.then(() => applier.isolated(ask, deadline)) ??
+        applier.isolated(ask, deadline);
       return isInstance(answer, Promise) ? answer.then(E.right<ReadError, Answer>, failed) : E.right(answer);
     } catch (error) {
       return failed(error);

@@ -284,6 +284,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       cluster,
       compaction: this.compaction,
       isDurable: machine.durability !== undefined,
+      network,
       probes,
       recordUpdates,
       snapshots,
@@ -640,6 +641,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   paused(): void {
     this.#marks?.storeTrail();
+  }
+
+  switching(index: number, change: MachineSwitch): void {
+    this.releases?.switching(index, change);
   }
 
   switched(index: number, change: MachineSwitch): void {

@@ -1,10 +1,26 @@
 import { assertEquals } from "@std/assert";
 import { O } from "../../../core/fp_ts.ts";
+import { afterOutcome, afterPeerFailures, isRehearsalDue, PENDING } from "../../../core/releases/rehearsal.ts";
 import { awaitedMembers, dueCompaction, dueSwitch, oldestOwnVersion } from "../../../core/releases/rollout.ts";
-import { advance, afterTrial, holdsCommands, IDLE, type Switching } from "../../../core/releases/switching.ts";
+import {
+  advance,
+  afterPassedTrial,
+  holdsCommands,
+  IDLE,
+  leaderPlan,
+  NO_PLAN,
+  type Opening,
+  type Switching,
+} from "../../../core/releases/switching.ts";
 
 function rollout(inForce: number, declared: readonly number[], versions = [1, 2, 3], joining: readonly number[] = []) {
-  return { versions, inForce, joining, declared: new Map(declared.map((version, i) => [i + 1, version])) };
+  return {
+    versions,
+    inForce,
+    joining,
+    unproven: [],
+    declared: new Map(declared.map((version, i) => [i + 1, version])),
+  };
 }
 
 Deno.test("a switch is due once every member and joiner has declared exactly the newest version", () => {
@@ -26,7 +42,7 @@ Deno.test("the log is compacted through a switch once every peer has applied it,
 });
 
 const DUE = O.some({ from: 1, to: 2 });
-const VIEW = { due: DUE, term: 1, isDrained: true, trial: 1, now: 0 };
+const VIEW = { due: DUE, term: 1, isDrained: true, trial: 1 };
 
 function phases(start: Switching, ...views: readonly Partial<typeof VIEW>[]): readonly string[] {
   let switching = start;
@@ -39,11 +55,45 @@ function phases(start: Switching, ...views: readonly Partial<typeof VIEW>[]): re
 
 Deno.test("a leader tries migrate on its drained log, and proposes the switch only after a trial of its own term", () => {
   assertEquals(phases(IDLE, {}, { isDrained: false }, {}, {}), ["Draining", "Draining", "Try", "Trying"]);
-  const ended = (hasPassed: boolean, trial = 1) =>
-    afterTrial({ type: "Trying", term: 1, trial: 1 }, { trial, hasPassed, durationMs: 1, now: 0 });
-  assertEquals(phases(ended(true), {}, { term: 2 }, { due: O.none }), ["Propose", "Draining", "Idle"]);
-  assertEquals(phases(ended(true, 2), {}), ["Trying"]);
-  assertEquals(phases(ended(false), { now: 9_999 }, { now: 10_000 }), ["Failed", "Draining"]);
-  assertEquals([IDLE, ended(true), ended(false)].map((one) => holdsCommands(one, DUE)[1]), [true, true, false]);
-  assertEquals(holdsCommands(ended(true), O.none), [IDLE, false]);
+  const passed = (trial = 1) => afterPassedTrial({ type: "Trying", term: 1, trial: 1 }, trial);
+  assertEquals(phases(passed(), {}, { term: 2 }, { due: O.none }), ["Propose", "Draining", "Idle"]);
+  assertEquals(phases(passed(2), {}), ["Trying"]);
+  assertEquals([IDLE, passed()].map((one) => holdsCommands(one, { ...NO_PLAN, due: DUE })[1]), [true, true]);
+  assertEquals(holdsCommands(passed(), NO_PLAN), [IDLE, false]);
+});
+
+Deno.test("a member whose rehearsal has not passed holds the switch back", () => {
+  const waiting = { ...rollout(1, [3, 3]), unproven: [2] };
+  assertEquals([dueSwitch(waiting), awaitedMembers(waiting)], [O.none, [2]]);
+});
+
+Deno.test("only a leader's first command waits for rehearsals, and only a new cluster switches without one", () => {
+  const opening = { isNewCluster: false, hasServed: false, hasFailure: false, isOverdue: false, hasOwnPass: true };
+  const plan = (changes: Partial<Opening>): string => {
+    const { awaitsRehearsals, due } = leaderPlan({ ...rollout(1, [3, 3]), unproven: [2] }, { ...opening, ...changes });
+    return O.isSome(due) ? "switch" : awaitsRehearsals ? "wait" : "serve";
+  };
+  assertEquals([{}, { hasServed: true }, { isOverdue: true }, { hasFailure: true }].map(plan), [
+    "wait",
+    "serve",
+    "serve",
+    "serve",
+  ]);
+  const overdue = [{}, { hasOwnPass: false }, { hasFailure: true }];
+  assertEquals(overdue.map((one) => plan({ isNewCluster: true, isOverdue: true, ...one })), [
+    "switch",
+    "wait",
+    "serve",
+  ]);
+});
+
+Deno.test("a failed rehearsal is repeated, and a pass is withdrawn if a peer fails on a later state", () => {
+  const failure = { index: 5, failure: O.some("it throws"), durationMs: 1, now: 0 };
+  const failed = afterOutcome(PENDING, failure);
+  const slow = afterOutcome(failed, { ...failure, index: 9, durationMs: 1_000 });
+  assertEquals([9_999, 10_000].map((now) => isRehearsalDue(failed, true, now)), [false, true]);
+  assertEquals(slow, { type: "Failed", index: 5, reason: "it throws", retryAt: 100_000 });
+  assertEquals([true, false].map((isCaughtUp) => isRehearsalDue(PENDING, isCaughtUp, 0)), [true, false]);
+  const passed = afterOutcome(failed, { ...failure, failure: O.none });
+  assertEquals([[], [5], [2, 6]].map((indexes) => afterPeerFailures(passed, indexes)), [passed, passed, PENDING]);
 });

@@ -72,6 +72,8 @@ export interface ProposalUnknown extends Tagged<"Unknown"> {
 
 /** The request timed out or was aborted while in flight. It may have taken effect, or still may. */
 export type ProposalTimeout = Tagged<"Timeout"> & {
+  /** What the request has waited for, if known. */
+  readonly message?: string;
   /** The log index of the entry, if known. */
   readonly index?: number;
 };
@@ -484,6 +486,12 @@ export interface MachineStatus {
   readonly version: number;
   /** The oldest version that the data of any member needs. You can delete the versions before it. */
   readonly oldestNeeded: number;
-  /** The members that must get the newest release before the machine switches to it. */
+  /** The members that must get the newest release, and pass its trial, before the machine switches to it. */
   readonly waitsFor: readonly NodeId[];
+  /** Set while this node tries `migrate` on a copy of its state, or makes requests wait for the switch. */
+  readonly activity?: "trial" | "switch";
+  /** Why this node's last trial of `migrate` has failed. */
+  readonly failure?: string;
+  /** Set while this node has not passed its trial, and another voter runs an earlier release. `/ready` then fails. */
+  readonly haltsDeploy?: boolean;
 }

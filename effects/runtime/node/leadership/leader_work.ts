@@ -10,7 +10,7 @@ import { voteResult } from "../../../../core/quorum.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
-import type { NodeContext } from "../state/engine.ts";
+import { hasAppliedEarlierTerms, type NodeContext } from "../state/engine.ts";
 import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
 import type { ReadRounds } from "../requests/reads.ts";
@@ -252,8 +252,4 @@ function keepsLeading(node: Node, term: number): boolean {
 
 function mayAcquireLease(node: Node): boolean {
   return node.role === "leader" && node.election.status.needsLease && hasAppliedEarlierTerms(node);
-}
-
-export function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
-  return log.knows(applied) && log.termAt(applied) === term;
 }

@@ -11,10 +11,10 @@ import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
-import type { NodeContext } from "../state/engine.ts";
+import { hasAppliedEarlierTerms, type NodeContext } from "../state/engine.ts";
 import type { PauseDetector } from "../state/ticker.ts";
 import type { Delays } from "./delays.ts";
-import { hasAppliedEarlierTerms, type LeaderWork } from "./leader_work.ts";
+import type { LeaderWork } from "./leader_work.ts";
 
 export interface ViewParts extends NodeContext {
   readonly applier: ApplyProgress;

@@ -255,6 +255,12 @@ export class ClusterGuard {
     }
   }
 
+  /** Sends the profile to every peer again, because a delayed handshake may have overtaken the latest one. */
+  resendProfiles(): void {
+    for (const contact of this.#contacts.values()) contact.sentProfile = "";
+    this.sendProfiles();
+  }
+
   /**
    * The `ephemeralExpect` that a member declares. It is undefined for a silent member, which may have restarted with
    * other options since its last handshake here. Only the first record of ephemeral members includes silent founders,

@@ -110,7 +110,7 @@ export class RecordUpdates {
 }
 
 /** The first release kept no record, so a log without one may still have commands. Entry 1 is empty, and is discarded early. */
-function hasNoCommands(log: Log): boolean {
+export function hasNoCommands(log: Log): boolean {
   return log.snapshot.index <= 1 &&
     log.slice(log.first, log.lastIndex).every((entry) => isConfChange(entry) || entry.data.length === 0);
 }

@@ -1,13 +1,15 @@
 // The shell of `core/releases/`, for a machine of `defineMachine`: lets the leader switch to the next version, and finds out
 // when the earlier ones are no longer needed.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
   type AppliedSwitch,
   awaitedMembers,
+  deployedSwitch,
   dueCompaction,
   dueSwitch,
   newestOf,
@@ -15,48 +17,64 @@ import {
   type Rollout,
   type Switch,
 } from "../../../../core/releases/rollout.ts";
-import { advance, afterTrial, holdsCommands, IDLE, type Switching } from "../../../../core/releases/switching.ts";
-import { reasonOf } from "../../../base/problem.ts";
-import type { MachineVersions } from "../../../machine/managed.ts";
+import {
+  advance,
+  afterPassedTrial,
+  holdsCommands,
+  IDLE,
+  type LeaderPlan,
+  leaderPlan,
+  NO_PLAN,
+  type Switching,
+} from "../../../../core/releases/switching.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
-import type { MachineStatus } from "../contract/raft_node.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
-import type { PeerProbes } from "../peers/peer_probes.ts";
-import type { RecordUpdates } from "../peers/record_updates.ts";
-import type { Applier } from "../replica/apply.ts";
+import type { MachineStatus, ProposeError, WhyRejected } from "../contract/raft_node.ts";
+import type { PeerNetwork } from "../peers/peer_network.ts";
+import { hasNoCommands, type RecordUpdates } from "../peers/record_updates.ts";
 import type { Compaction } from "../replica/compaction.ts";
 import type { MachineSnapshots } from "../replica/snapshots.ts";
-import type { ClusterClock } from "../requests/time.ts";
 import { memberChange, type SeenMember, supports } from "../state/cluster_record.ts";
-import type { NodeContext } from "../state/engine.ts";
 import { switchIn } from "../state/switch_entries.ts";
+import { TrialGuard } from "./trial_guard.ts";
+import { Trials, type TrialsParts } from "./trials.ts";
+import { ViewReads } from "./view_reads.ts";
 
-interface ReleasesParts extends NodeContext {
-  readonly versions: MachineVersions;
+interface ReleasesParts extends TrialsParts {
   /** Whether the machine stores its own state. */
   readonly isDurable: boolean;
-  readonly applier: Pick<Applier<never, never, never, never>, "corruption" | "index" | "isWithheld">;
-  readonly cluster: ClusterGuard;
   readonly compaction: Pick<Compaction<never, never, never, never>, "compactThrough">;
-  readonly probes: PeerProbes;
+  readonly network: Pick<PeerNetwork, "isConnected">;
   readonly recordUpdates: RecordUpdates;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "storedIndex">;
-  readonly time: ClusterClock;
 }
 
-/** The code of the log line about a failed trial. */
-export const MIGRATION_FAILED = "MigrationFailed";
+/** For how many election timeouts a leader's first command waits for the members' rehearsals. */
+const OPENING_TIMEOUTS = 2;
+
+/** A leader that has missed a member's declaration would never switch, so the member repeats it this often. */
+const REDECLARE_MS = 5_000;
+
+/** The reasons for which a request is rejected at its deadline, if it has not been sent. */
+const WAITED_REASONS: readonly WhyRejected[] = ["Aborted", "NoLeader"];
 
 export class Releases {
   readonly #parts: ReleasesParts;
+  readonly #trials: Trials;
+  readonly #viewReads: ViewReads | null;
   #switching: Switching = IDLE;
-  #trials = 0;
+  #trialCount = 0;
+  /** When this leader first saw that every member has the release. */
+  #deployedAt: number | null = null;
+  #hasServed = false;
+  #declaredAt = -Infinity;
+  /** Whether the machine is migrating its state at the entry of a switch. */
+  #isMigrating = false;
   /** The log time with which the last trial has run. */
   #time = 0;
   readonly #switches: AppliedSwitch[] = [];
   #isCompacting = false;
   /** What the log has last said, so that each line appears once. */
-  #logged: { readonly awaited: string; readonly failure: string; readonly oldestNeeded: number };
+  #logged: { readonly awaited: string; readonly oldestNeeded: number };
 
   constructor(parts: ReleasesParts) {
     this.#parts = parts;
@@ -66,54 +84,114 @@ export class Releases {
       const change = switchIn(log.at(index));
       if (change !== undefined) this.#switches.push({ ...change, index, at: clock.now() });
     }
-    this.#logged = { awaited: "", failure: "", oldestNeeded: parts.versions.all[0] };
+    const { view } = parts.versions;
+    const guard = new TrialGuard(parts.cluster.local, parts.versions, parts.signal);
+    const trials = this.#trials = new Trials(parts, guard, () => this.#trialEnded());
+    this.#viewReads = view === undefined ? null : new ViewReads({ ...parts, guard, trials, view });
+    this.#logged = { awaited: "", oldestNeeded: parts.versions.all[0] };
+    parts.journal.poll(() => {
+      const { failure } = trials;
+      const what = `its trial of the next version has failed. ${failure?.replace(/\.$/, "")}`;
+      return failure === null ? null : { type: "Alert", peer: parts.identity.id, code: "MigrationFailed", what };
+    });
     this.#declare();
   }
 
   get status(): MachineStatus {
-    const version = this.#parts.versions.inForce;
-    return { version, oldestNeeded: this.#oldestNeeded, waitsFor: awaitedMembers(this.#rollout) };
+    const { failure } = this.#trials;
+    const activity = this.#activity;
+    return {
+      version: this.#parts.versions.inForce,
+      oldestNeeded: this.#oldestNeeded,
+      waitsFor: awaitedMembers(this.#rollout),
+      ...activity !== null && { activity },
+      ...failure !== null && { failure },
+      ...this.#haltsDeploy && { haltsDeploy: true },
+    };
   }
 
   /** Whether a leader may switch soon, as far as this node knows. */
   get isSwitchDue(): boolean {
-    return O.isSome(dueSwitch(this.#rollout)) && this.#failedLeader === null;
+    return O.isSome(deployedSwitch(this.#rollout)) && this.#failedMembers.length === 0;
   }
 
   /** Returns null if the version in force knows the command. */
   whyNotReleased(command: unknown): string | null {
     const { versions } = this.#parts;
     if (!versions.isTooNew(command)) return null;
-    const awaited = awaitedMembers(this.#rollout);
-    const cause = awaited.length > 0
-      ? `The switch waits until ${nodeList(awaited)} run${awaited.length === 1 ? "s" : ""} the same release.`
-      : this.#failedLeader !== null
-      ? `Its \`migrate\` has failed. See the log of node ${this.#failedLeader}.`
+    const failed = this.#failedMembers;
+    const outdated = awaitedMembers({ ...this.#rollout, unproven: [] });
+    const cause = failed.length > 0
+      ? `Its \`migrate\` has failed. See the log of ${nodeList(failed)}.`
+      : outdated.length > 0
+      ? `The switch waits until ${nodeList(outdated)} run${outdated.length === 1 ? "s" : ""} the same release.`
       : "The switch has not happened yet. Try again.";
-    return `The command needs version ${
-      newestOf({ versions: versions.all })
-    } of the machine, which is not in force. ${cause}`;
+    return `The command needs version ${this.#newest} of the machine, which is not in force. ${cause}`;
+  }
+
+  /** Null if a query can run now. Otherwise, it must run as soon as the promise resolves. */
+  beforeQuery(deadline: number): Promise<void> | null {
+    return this.#viewReads?.ready(deadline) ?? null;
+  }
+
+  /** Names the migration in the error of a request that has waited for it in vain. */
+  explain<A>(request: Promise<Either<ProposeError, A>>): Promise<Either<ProposeError, A>> {
+    if (this.#parts.versions.inForce === this.#newest) return request;
+    return request.then(E.mapLeft((error) => {
+      const hasWaited = error.type === "Rejected" ? WAITED_REASONS.includes(error.reason) : error.type === "Timeout";
+      const isBusy = this.#activity !== null || O.isSome(dueSwitch(this.#rollout));
+      if (!hasWaited || !isBusy || this.#parts.signal.aborted) return error;
+      return { message: `The request has waited for \`migrate\` to version ${this.#newest} of the machine.`, ...error };
+    }));
   }
 
   /** Call before a leader appends commands. */
   holdsCommands(): boolean {
-    const [switching, isHeld] = holdsCommands(this.#switching, this.#due);
+    const [switching, isHeld] = holdsCommands(this.#switching, this.#plan);
     this.#switching = switching;
+    this.#hasServed ||= !isHeld;
     return isHeld;
+  }
+
+  /** Call before the machine migrates its state at the entry of a switch. */
+  switching(index: number, { from, to }: Switch): void {
+    this.#isMigrating = true;
+    this.#parts.logger.log("info", "The machine is switching to a new version", { index, from, to });
   }
 
   switched(index: number, change: Switch): void {
     const { clock, engine, logger } = this.#parts;
+    this.#isMigrating = false;
     this.#switches.push({ ...change, index, at: clock.now() });
     logger.log("info", "The machine has switched to a new version", { index, from: change.from, to: change.to });
     engine.wake(); // submits the commands that have waited
   }
 
   tick(): void {
+    if (!this.#isMigrating) this.#trials.tick();
+    this.#declare();
     this.#advance();
     this.#compactIfDue();
-    this.#declare();
     this.#logChanges();
+  }
+
+  get #newest(): number {
+    return newestOf({ versions: this.#parts.versions.all });
+  }
+
+  get #activity(): NonNullable<MachineStatus["activity"]> | null {
+    if (this.#isMigrating || this.#switching.type !== "Idle") return "switch";
+    return this.#trials.isRunning ? "trial" : null;
+  }
+
+  /** A node that fails its readiness probe must leave another one that serves. */
+  get #haltsDeploy(): boolean {
+    if (this.#trials.hasPassed) return false;
+    const { engine: { node }, network } = this.#parts;
+    const { declared } = this.#rollout;
+    return node.configuration.voters.some((id) =>
+      id !== node.id && network.isConnected(id) && (declared.get(id) ?? Infinity) < this.#newest
+    );
   }
 
   get #rollout(): Rollout {
@@ -126,20 +204,38 @@ export class Releases {
     const declared = new Map(
       cluster.seenMembers().map((member) => [member.id, hasVersion(member) ? member.appVersion : 0]),
     );
-    return { versions: versions.all, inForce: versions.inForce, declared, joining: recordUpdates.joiningAppVersions };
+    const unproven = [...declared.keys()].filter((id) => !this.#hasPassed(id));
+    const joining = recordUpdates.joiningAppVersions;
+    return { versions: versions.all, inForce: versions.inForce, declared, unproven, joining };
   }
 
-  get #due(): Option<Switch> {
-    const { applier, engine: { node }, versions: { all, inForce } } = this.#parts;
-    if (node.role !== "leader" || inForce === all[all.length - 1]) return O.none;
+  /** A member of 0.16.0 makes no rehearsal. For one that has not connected, its last declaration counts. */
+  #hasPassed(id: NodeId): boolean {
+    const { cluster, identity } = this.#parts;
+    if (id === identity.id) return this.#trials.hasPassed;
+    return (cluster.machineOf(id) ?? cluster.local.metadata.peers.get(id))?.hasPassed ?? true;
+  }
+
+  get #plan(): LeaderPlan {
+    const { applier, clock, engine: { node }, settings: { electionMs }, versions: { all, inForce } } = this.#parts;
+    if (node.role !== "leader" || inForce === all[all.length - 1]) return NO_PLAN;
     // Commands must not wait for a repair, or for a member that a joint change needs.
-    return applier.corruption !== null || isJoint(node.configuration) ? O.none : dueSwitch(this.#rollout);
+    if (applier.corruption !== null || isJoint(node.configuration)) return NO_PLAN;
+    const rollout = this.#rollout;
+    const now = clock.now();
+    this.#deployedAt = O.isSome(deployedSwitch(rollout)) ? this.#deployedAt ?? now : null;
+    return leaderPlan(rollout, {
+      isNewCluster: inForce < all[0] || hasNoCommands(node.log),
+      hasServed: this.#hasServed,
+      hasFailure: this.#failedMembers.length > 0,
+      isOverdue: now - (this.#deployedAt ?? now) >= OPENING_TIMEOUTS * electionMs,
+      hasOwnPass: this.#trials.hasPassed,
+    });
   }
 
-  get #failedLeader(): NodeId | null {
+  get #failedMembers(): readonly NodeId[] {
     const { cluster, engine: { node } } = this.#parts;
-    const leader = O.toNullable(node.lead);
-    return leader !== null && cluster.machineOf(leader)?.hasFailed === true ? leader : null;
+    return node.configuration.members.filter((id) => cluster.machineOf(id)?.hasFailed === true);
   }
 
   /** A member that has not said what it needs may need any version. */
@@ -157,44 +253,45 @@ export class Releases {
   }
 
   #declare(): void {
-    this.#parts.cluster.machine = { oldestNeeded: this.#oldestOwn, hasFailed: this.#switching.type === "Failed" };
+    const { clock, cluster, versions } = this.#parts;
+    const before = cluster.machine;
+    cluster.machine = { oldestNeeded: this.#oldestOwn, ...this.#trials.declaration };
+    if (before === undefined || versions.inForce === this.#newest) return;
+    if (before.hasPassed === cluster.machine.hasPassed && clock.now() < this.#declaredAt + REDECLARE_MS) return;
+    this.#declaredAt = clock.now();
+    cluster.resendProfiles();
+  }
+
+  #trialEnded(): void {
+    if (this.#parts.signal.aborted) return;
+    this.#declare();
+    this.#advance();
+    this.#parts.engine.wake();
   }
 
   #advance(): void {
-    const { applier, clock, cluster, engine, system } = this.#parts;
+    const { applier, cluster, engine, system } = this.#parts;
     const { node } = engine;
     const isDrained = applier.index === node.log.last.index && node.applied === applier.index && !applier.isWithheld &&
       supports(system.cluster.version, "machineVersions");
-    const view = { due: this.#due, term: node.term, isDrained, trial: this.#trials + 1, now: clock.now() };
+    const view = { due: this.#plan.due, term: node.term, isDrained, trial: this.#trialCount + 1 };
     const [switching, action] = advance(this.#switching, view);
     this.#switching = switching;
     if (O.isNone(action)) return;
     const { due, type } = action.value;
-    if (type === "Try") return void this.#try(due, ++this.#trials);
+    if (type === "Try") return void this.#try(++this.#trialCount);
     const update = { appVersion: due.to, machineSwitch: { ...due, time: this.#time } };
     cluster.local.require(system.cluster.version, due.to);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);
   }
 
-  async #try({ to }: Switch, trial: number): Promise<void> {
-    const { clock, engine, logger, signal, system, time, versions } = this.#parts;
-    const began = clock.now();
-    // Log time does not advance in an idle cluster.
-    const result = await versions.trySwitch(to, Math.max(system.time.now, Math.floor(time.best()))).catch(reasonOf);
-    const failure = typeof result === "string" ? result : "";
-    if (typeof result === "number" && trial === this.#trials) this.#time = result;
-    if (signal.aborted) return;
-    const now = clock.now();
-    this.#switching = afterTrial(this.#switching, { trial, hasPassed: failure === "", durationMs: now - began, now });
-    if (failure !== "" && failure !== this.#logged.failure) {
-      const advice = "Roll the release back, or deploy a fix with the same version";
-      logger.log("error", `The machine keeps version ${versions.inForce}. ${failure} ${advice}`, {
-        code: MIGRATION_FAILED,
-      });
+  async #try(trial: number): Promise<void> {
+    const time = await this.#trials.tryAsLeader();
+    if (time !== null && trial === this.#trialCount) {
+      this.#time = time;
+      this.#switching = afterPassedTrial(this.#switching, trial);
     }
-    this.#logged = { ...this.#logged, failure };
-    this.#advance();
-    engine.wake();
+    this.#trialEnded();
   }
 
   #compactIfDue(): void {
@@ -226,6 +323,6 @@ export class Releases {
       const unused = versions.all.filter((one) => one < oldestNeeded).join(", ");
       logger.log("info", "No member needs these versions of the machine, so you can delete them", { versions: unused });
     }
-    this.#logged = { ...this.#logged, awaited, oldestNeeded: Math.max(oldestNeeded, this.#logged.oldestNeeded) };
+    this.#logged = { awaited, oldestNeeded: Math.max(oldestNeeded, this.#logged.oldestNeeded) };
   }
 }

@@ -56,6 +56,7 @@ export interface ApplyObserver<Command, Reply> {
   /** Called when applying pauses or has caught up. The callers of the last batches get their replies only afterwards. */
   paused?(): void;
   reconfigured(configuration: ConfigurationIds, index: number): void;
+  switching?(index: number, change: MachineSwitch): void;
   /** Called when the machine has migrated its state, before `reconfigured`. */
   switched?(index: number, change: MachineSwitch): void;
   restored(snapshot: Snapshot, isRepair: boolean): void;
@@ -450,7 +451,10 @@ export class Applier<Command, Reply, Query, Answer> {
     const { machineSwitch } = update;
     if (machineSwitch !== undefined && machineSwitch.to > before) {
       const stored = { index: entry.index, records: system.changes() };
-      return versionsFor(machine, machineSwitch.to).switchTo(machineSwitch, stored).then(() => {
+      observer.switching?.(entry.index, machineSwitch);
+      // Every node pauses for the switch, so the hold keeps it from counting as a stall.
+      const release = this.hold();
+      return versionsFor(machine, machineSwitch.to).switchTo(machineSwitch, stored).finally(release).then(() => {
         observer.switched?.(entry.index, machineSwitch);
         done();
       });

@@ -87,3 +87,7 @@ export function extendTimeout<Options extends { readonly timeoutMs?: number }>(
   const { timeoutMs = defaultMs } = options;
   return timeoutMs > 0 ? { ...options, timeoutMs: timeoutMs + ms } : options;
 }
+
+export function hasAppliedEarlierTerms({ applied, log, term }: Node): boolean {
+  return log.knows(applied) && log.termAt(applied) === term;
+}

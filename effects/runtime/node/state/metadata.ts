@@ -73,6 +73,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly contacts?: readonly Address[];
   /** Whether an ephemeral member has run long enough that the majority may depend on it. */
   readonly isEstablished?: boolean;
+  /** Set while the process with the number `start` runs the `migrate` with this `fingerprint` (see `trial_guard.ts`). */
+  readonly trial?: { readonly start: number; readonly fingerprint: string };
   /** The absolute path of the backup from which this directory was restored. */
   readonly backupPath?: string;
   /** `stored_marks.ts` decodes them separately, so that a damaged mark does not make the metadata malformed. */
@@ -114,11 +116,12 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
         durableIndex: NATURAL,
         rolledBack: t.boolean,
       }),
-      t.partial({ ephemeralExpect: NATURAL }),
+      t.partial({ ephemeralExpect: NATURAL, hasPassed: t.boolean }),
     ])),
   }),
   t.partial({
     backupPath: t.string,
+    trial: t.type({ start: NATURAL, fingerprint: t.string }),
     marks: t.unknown,
     copiedAt: NATURAL,
     isEstablished: t.boolean,
@@ -246,6 +249,11 @@ const PRESENCE = t.intersection([
   t.partial({ isLongRunning: t.boolean }),
 ]);
 
+const MACHINE = t.intersection([
+  t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }),
+  t.partial({ failedAt: NATURAL, hasPassed: t.boolean }),
+]);
+
 const PROFILE: t.Type<Profile, unknown> = t.intersection([
   t.type({
     version: NATURAL,
@@ -266,7 +274,7 @@ const PROFILE: t.Type<Profile, unknown> = t.intersection([
   }),
   t.partial({ ephemeralExpect: NATURAL }),
   t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasMarks: t.boolean }),
-  t.partial({ machine: t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }) }),
+  t.partial({ machine: MACHINE }),
 ]);
 
 /** Decodes a peer's profile. Returns undefined if it is malformed. */

@@ -46,8 +46,10 @@ export interface SimulatedHost extends FaultyHost, HostView {
   restartWith(timeScale: number, priority: number): Promise<void>;
   /** The newest version of the machine that its program has. */
   readonly release: number;
+  /** Whether the `migrate` of its program throws. */
+  readonly isBuildFaulty: boolean;
   /** Replaces its program, and restarts it if it runs. */
-  deploy(release: number): Promise<void>;
+  deploy(release: number, isFaulty?: boolean): Promise<void>;
   /** Ends all temporary faults. */
   heal(): void;
   /** Delays every event by up to `ms` milliseconds. */

@@ -1,4 +1,4 @@
-// Lets a simulated node run an earlier release of a machine with versions. The application provides only its newest release.
+// Lets a simulated node run an earlier release of a machine with versions, or a faulty one. The application provides only its newest release.
 import { MachineMisuse } from "../../../machine/machine_misuse.ts";
 import { type MachineVersions, MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import { describeMissingVersion } from "../../../machine/versions/chain.ts";
@@ -15,6 +15,20 @@ export function asOfRelease<Machine extends { readonly [MANAGED]?: ManagedMachin
     machine,
     { [MANAGED]: hidingLater(machine, managed, managed.versions, release) } as Partial<Machine>,
   );
+}
+
+/** A build of the same release whose `migrate` throws. */
+export function withFaultyMigrate<Machine extends { readonly [MANAGED]?: ManagedMachine }>(machine: Machine): Machine {
+  const managed = managedOf(machine);
+  const versions = managed?.versions ?? null;
+  if (managed === null || versions === null) return machine;
+  const fail = (): Promise<never> => Promise.reject(new Error("The simulator has injected a fault into migrate."));
+  const faulty = overriding(versions, {
+    rehearse: fail,
+    trySwitch: fail,
+    switchTo: (change, entry) => change.to === versions.all.at(-1) ? fail() : versions.switchTo(change, entry),
+  });
+  return overriding(machine, { [MANAGED]: overriding(managed, { versions: faulty }) } as Partial<Machine>);
 }
 
 /** Hides the versions after `release`. */

@@ -8,7 +8,7 @@ import { managedOf } from "../../../machine/managed.ts";
 import { TOO_LATE } from "../../../machine/versions/chain.ts";
 import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
-import { MIGRATION_FAILED } from "../../../runtime/node/releases/releases.ts";
+import { MIGRATION_CRASHED, MIGRATION_FAILED } from "../../../runtime/node/releases/trials.ts";
 import { markKindFor } from "../../../runtime/node/replica/mark_hashes.ts";
 import { startNodeHandle } from "../../../runtime/start_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
@@ -26,7 +26,7 @@ import { addressOf, type HostEnvironment } from "./environment.ts";
 import type { Gate } from "./gate.ts";
 import { Machine } from "./machine.ts";
 import { boundSnapshots } from "./snapshot_bound.ts";
-import { asOfRelease } from "./earlier_release.ts";
+import { asOfRelease, withFaultyMigrate } from "./earlier_release.ts";
 
 /** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
@@ -47,6 +47,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   timeScale = 1;
   priority = 0;
   release = 0;
+  isBuildFaulty = false;
   /** All versions of the application's machine, once it has started. */
   versions: readonly number[] = [];
   readonly audit: DiskAudit;
@@ -112,7 +113,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
       recorder: this.#environment.recorder(id),
       arrived,
       accused: (from, reason) =>
-        isOutcast(from) || this.#mayRefuseAsOutdated(from, reason) ||
+        isOutcast(from) || this.#mayRefuseAsOutdated(reason) ||
         fail(
           "Correct nodes accept each other's messages",
           `node ${id} ends its connection with node ${from}: ${reason}`,
@@ -124,7 +125,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     const versions = managedOf(this.#bare)?.versions;
     this.versions = versions?.all ?? [];
     this.release = Math.max(this.release, this.versions[0] ?? 0);
-    this.machine = wrap(id, asOfRelease(this.#bare, this.release));
+    const released = asOfRelease(this.#bare, this.release);
+    this.machine = wrap(id, this.isBuildFaulty ? withFaultyMigrate(released) : released);
     const isJoining = scenarioOf(plan)?.operation.type === "join";
     this.#starting = startNodeHandle({
       ...process.settings,
@@ -209,15 +211,18 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     await this.start();
   }
 
-  async deploy(release: number): Promise<void> {
+  async deploy(release: number, isFaulty = false): Promise<void> {
     this.release = release;
+    this.isBuildFaulty = isFaulty;
     if (this.up) await this.restartWith(this.timeScale, this.priority);
   }
 
-  /** A removed member holds no switch back, and may still run an older version. */
-  #mayRefuseAsOutdated(peer: NodeId, reason: string): boolean {
-    const isRemoved = this.node !== null && !this.node.configuration.members.includes(peer);
-    return isRemoved && this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated";
+  /**
+   * A peer may still run an older version if it was removed, or was rolled back while the leader could not hear it.
+   * `nemesis/rollout.ts` checks that no switch comes earlier than that.
+   */
+  #mayRefuseAsOutdated(reason: string): boolean {
+    return this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated";
   }
 
   /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */
@@ -230,6 +235,13 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     this.crash();
     this.#environment.watch(this.start());
     return true;
+  }
+
+  /** A node cannot tell a kill during its trial from a `migrate` that has crashed it, and asks for a restart. */
+  async #restartAsAdvised(message: string): Promise<void> {
+    this.#environment.tell(`Node ${this.id} is restarted, because it reports: ${message}`);
+    await Promise.resolve(); // the node is still in its turn
+    if (this.up) await this.restartWith(this.timeScale, this.priority);
   }
 
   heal(): void {
@@ -322,7 +334,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     const { fail, observer: { counted: { faults } }, tell, watch } = this.#environment;
     // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
     if (fields?.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
-    if (fields?.code === MIGRATION_FAILED) fail("The machine switches", `node ${this.id} reports: ${message}`);
+    if (fields?.code === MIGRATION_CRASHED) watch(this.#restartAsAdvised(message));
+    if (fields?.code === MIGRATION_FAILED && !this.isBuildFaulty) {
+      fail("The machine switches", `node ${this.id} reports: ${message}`);
+    }
     if (fields?.code !== INTEGRITY_PROBLEM) return;
     const sentence = `node ${this.id} reports: ${message}`;
     this.#hasBeenCorrupt ||= this.diskFaults.has("flippedBits") || this.faults.corruption !== "none";

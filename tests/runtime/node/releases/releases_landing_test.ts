@@ -86,7 +86,7 @@ const FAULTY_MIGRATIONS: readonly (readonly [RegExp, (old: { balance: number }) 
   [/It calls Date\.now\(\)/, (old) => ({ ...migrate(old), at: Date.now() })],
   [/It calls Math\.random\(\)/, (old) => ({ ...migrate(old), code: Math.random() })],
   [/must not be async/, (old) => Promise.resolve(migrate(old))],
-  [/state\.format is a value of type function/, (old) => ({ ...migrate(old), format: () => "" })],
+  [/state.* is a value of type function/, (old) => ({ ...migrate(old), format: () => "" })],
 ];
 
 Deno.test("a faulty migrate keeps the old version, stops nothing, and is fixed by another deploy", async () => {
@@ -95,7 +95,7 @@ Deno.test("a faulty migrate keeps the old version, stops nothing, and is fixed b
     await billing.deploy(raft.defineMachine({ ...RULES, version: 1, previous: PLAIN, migrate: faulty as never }));
     await billing.settle();
     const errors = billing.lines.filter((line) => line.includes("The machine keeps version 0"));
-    assertEquals(errors.length, 1, billing.lines.join("\n"));
+    assertEquals(errors.length, IDS.length, billing.lines.join("\n"));
     assertMatch(errors[0], cause);
     for (const at of IDS) {
       assertMatch(`${await billing.send(SET_PRICE, { at })}`, /^NotReleased: .*`migrate` has failed/);

@@ -30,7 +30,23 @@ Deno.test("rollouts with rollbacks keep every guarantee under faults", async () 
   assertGreater(migrated.size, seeds);
 });
 
+Deno.test("a migrate may change a state that apply has frozen", async () => {
+  const frozen = {
+    ...PLAIN,
+    apply: (state: { balance: number }) => [Object.freeze({ balance: state.balance - 10 }), 10] as const,
+  };
+  const machine = defineMachine({
+    ...RULES,
+    version: 1,
+    previous: frozen,
+    migrate: (old) => Object.assign(old, migrate(old)),
+  });
+  const app = { machine: () => stateMachineOf(machine), command };
+  assertGreater((await simulate(app, { seeds: times(20, 1), seconds: 10, shrinkRuns: 0 })).requests.answered, 0);
+});
+
 const HARD_SEEDS: Readonly<Record<string, number>> = {
+  "a node with the fix leads while others have a faulty build": 12,
   "a snapshot is requested while its node closes": 77,
   "a snapshot fails because its node has closed the storage": 253,
   "a removed member is refused for its old version": 97,

@@ -111,10 +111,26 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "switch-ignores-its-trial",
     description: "The leader proposes a switch whose `migrate` has failed.",
-    file: "effects/machine/adapter/staged_machine.ts",
-    find: "    first.requireSameAs(second, last);\n",
+    file: "effects/machine/adapter/migrator.ts",
+    find: "  runs[0].requireSameAs(runs[1], links[links.length - 1]);\n",
     replace: "",
     ...caughtInReleases("simulate fails a migrate", "simulation"),
+  },
+  {
+    name: "switch-awaits-no-rehearsal",
+    description: "The leader switches although the `migrate` of a member has failed.",
+    file: "core/releases/rollout.ts",
+    find: "rollout.unproven.length === 0 ? deployedSwitch(rollout) : O.none",
+    replace: "deployedSwitch(rollout)",
+    ...caughtInReleases("a fix stops no node", "trials"),
+  },
+  {
+    name: "switch-migrates-live-state",
+    description: "`migrate` gets a copy in its trials, and the frozen live state at the switch.",
+    file: "effects/machine/adapter/migrator.ts",
+    find: "complete(await draftOf(migration, () => {}), migration)",
+    replace: "complete({ state: migration.start.replica.settledState() }, migration)",
+    ...caughtInReleases("a migrate may change a state", "simulation"),
   },
   {
     name: "new-command-reaches-old-rules",

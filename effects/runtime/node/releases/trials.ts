@@ -1,0 +1,162 @@
+// Runs this node's trials of `migrate`: its rehearsal (`core/releases/rehearsal.ts`), and a leader's last trial.
+import * as O from "fp-ts/lib/Option.js";
+import type { MachineDeclaration } from "../../../../core/forming/handshake.ts";
+import {
+  afterOutcome,
+  afterPeerFailures,
+  isRehearsalDue,
+  PENDING,
+  type Rehearsal,
+} from "../../../../core/releases/rehearsal.ts";
+import { newestOf } from "../../../../core/releases/rollout.ts";
+import { reasonOf } from "../../../base/problem.ts";
+import type { MachineVersions } from "../../../machine/managed.ts";
+import type { ClusterGuard } from "../peers/admission.ts";
+import type { PeerProbes } from "../peers/peer_probes.ts";
+import type { Applier } from "../replica/apply.ts";
+import type { ClusterClock } from "../requests/time.ts";
+import { hasAppliedEarlierTerms, leaderOf, type NodeContext } from "../state/engine.ts";
+import type { TrialGuard } from "./trial_guard.ts";
+
+export interface TrialsParts extends NodeContext {
+  readonly versions: MachineVersions;
+  readonly applier: Pick<
+    Applier<never, never, never, never>,
+    "corruption" | "hold" | "index" | "isRestoring" | "isWithheld" | "time" | "whenAtRest"
+  >;
+  readonly cluster: ClusterGuard;
+  readonly probes: PeerProbes;
+  readonly time: ClusterClock;
+}
+
+/** The codes of the log lines about a failed trial, and about one that has ended the last process. */
+export const MIGRATION_FAILED = "MigrationFailed";
+export const MIGRATION_CRASHED = "MigrationCrashed";
+
+const ADVICE = "Roll the release back, or deploy a fix with the same version, in any order.";
+
+/** A shorter trial is not worth a line in the log. */
+const MIN_LOGGED_MS = 100;
+
+export class Trials {
+  rehearsal: Rehearsal = PENDING;
+  readonly #parts: TrialsParts;
+  readonly #guard: TrialGuard;
+  readonly #ended: () => void;
+  /** Settles when the latest trial has ended. Null while none runs. */
+  #latest: Promise<unknown> | null = null;
+
+  /** `ended` is called after each rehearsal. */
+  constructor(parts: TrialsParts, guard: TrialGuard, ended: () => void) {
+    this.#parts = parts;
+    this.#guard = guard;
+    this.#ended = ended;
+  }
+
+  get isRunning(): boolean {
+    return this.#latest !== null;
+  }
+
+  /** Whether this node can switch to its newest version, or has done so. */
+  get hasPassed(): boolean {
+    return !this.#isNeeded || this.rehearsal.type === "Passed";
+  }
+
+  /** Why the last trial has failed, or null. */
+  get failure(): string | null {
+    return this.#isNeeded && this.rehearsal.type === "Failed" ? this.rehearsal.reason : null;
+  }
+
+  get declaration(): Omit<MachineDeclaration, "oldestNeeded"> {
+    const { hasPassed, rehearsal } = this;
+    const failedAt = this.#isNeeded && rehearsal.type === "Failed" ? rehearsal.index : undefined;
+    return { hasPassed, hasFailed: failedAt !== undefined, failedAt };
+  }
+
+  /** Starts a rehearsal if one is due. */
+  tick(): void {
+    if (!this.#isNeeded || this.isRunning) return;
+    const { applier, clock, cluster, engine: { node }, versions } = this.#parts;
+    const peers = node.configuration.members.filter((id) => id !== node.id);
+    const failures = peers.flatMap((id) => cluster.machineOf(id)?.failedAt ?? []);
+    this.rehearsal = afterPeerFailures(this.rehearsal, failures);
+    const isCaughtUp = this.#isCaughtUp && failures.every((index) => index <= applier.index);
+    if (!isRehearsalDue(this.rehearsal, isCaughtUp, clock.now())) return;
+    void this.#run((to, time) => versions.rehearse(to, time), true).then(this.#ended);
+  }
+
+  /** Resolves with the log time for the switch, or with null if the trial has failed. */
+  tryAsLeader(): Promise<number | null> {
+    return this.#run((to, time) => this.#parts.versions.trySwitch(to, time), false);
+  }
+
+  get #isNeeded(): boolean {
+    const { all, inForce } = this.#parts.versions;
+    return inForce < newestOf({ versions: all });
+  }
+
+  get #isCaughtUp(): boolean {
+    const { applier, engine: { node }, probes } = this.#parts;
+    const leader = O.toNullable(leaderOf(node));
+    if (leader === null || applier.isWithheld || applier.isRestoring || applier.corruption !== null) return false;
+    // Until a follower has caught up, its commit index is only as far as its own log.
+    const needed = leader === node.id ? 0 : probes.lastReportOf(leader)?.applied ?? node.commit;
+    return hasAppliedEarlierTerms(node) && applier.index >= needed;
+  }
+
+  /** Trials run in turn, because each needs the heap. */
+  #run<A>(trial: (to: number, time: number) => Promise<A>, isRehearsal: boolean): Promise<A | null> {
+    const result = Promise.resolve(this.#latest).then(() => this.#runNow(trial, isRehearsal)).finally(() => {
+      if (this.#latest === result) this.#latest = null;
+    });
+    this.#latest = result;
+    return result;
+  }
+
+  async #runNow<A>(trial: (to: number, time: number) => Promise<A>, isRehearsal: boolean): Promise<A | null> {
+    const { applier, clock, logger, signal, system, time, versions } = this.#parts;
+    const to = newestOf({ versions: versions.all });
+    const began = clock.now();
+    let { index } = applier;
+    const begin = async (): Promise<A> => {
+      signal.throwIfAborted();
+      index = applier.index;
+      // Log time does not advance in an idle cluster.
+      return await trial(to, Math.max(system.time.now, Math.floor(time.best())));
+    };
+    if (this.rehearsal.type !== "Failed") {
+      logger.log("info", isRehearsal ? "Trying `migrate` on a copy of the state" : "Writes wait for `migrate`", { to });
+    }
+    try {
+      const result = await this.#guard.run(() =>
+        new Promise<A>((resolve) => applier.whenAtRest(() => resolve(begin())))
+      );
+      this.#record(index, null, began);
+      const ms = Math.round(clock.now() - began);
+      if (isRehearsal || ms >= MIN_LOGGED_MS) logger.log("info", "The trial of `migrate` has passed", { to, ms });
+      return result;
+    } catch (error) {
+      if (!signal.aborted && this.#isNeeded) this.#failed(index, reasonOf(error), began);
+      return null;
+    }
+  }
+
+  #failed(index: number, reason: string, began: number): void {
+    const { logger, versions } = this.#parts;
+    const code = this.#guard.refusal === null ? MIGRATION_FAILED : MIGRATION_CRASHED;
+    if (reason !== this.failure) {
+      logger.log("error", `The machine keeps version ${versions.inForce}. ${reason} ${ADVICE}`, { code });
+    }
+    this.#record(index, reason, began);
+  }
+
+  #record(index: number, failure: string | null, began: number): void {
+    const now = this.#parts.clock.now();
+    this.rehearsal = afterOutcome(this.rehearsal, {
+      index,
+      failure: O.fromNullable(failure),
+      durationMs: now - began,
+      now,
+    });
+  }
+}
