@@ -74,11 +74,10 @@ export function leadersCountTheirOwnTerm(): Check {
       if (after.commit === before.commit || after.role !== "leader") return;
       const { id, term, commit, log } = after;
       if (log.termAt(commit) !== term) {
+        const entryTerm = log.termAt(commit);
         violated(
           name,
-          `node ${id}, the leader of term ${term}, committed entry ${commit}/${
-            log.termAt(commit)
-          } by counting replicas`,
+          `node ${id}, the leader of term ${term}, committed entry ${commit}/${entryTerm} by counting replicas`,
         );
       }
     },

@@ -81,9 +81,8 @@ function describeGaps({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: rea
 
 /** The error message for an unfinished run. */
 export function describeUnfinished(cut: CutEnd): string {
-  return `${
-    describeUnfinishedEnd(cut)
-  }. It has no end record: the node crashed or is still running, or the file is truncated. ` +
+  return `${describeUnfinishedEnd(cut)}. ` +
+    "It has no end record: the node crashed or is still running, or the file is truncated. " +
     "Accept it with --unfinished, or copy the file again.";
 }
 

@@ -316,9 +316,8 @@ function loadTimelines(input: CommandInput, options: ExplainOptions): TaskEither
     if (E.isRight(read) || step === undefined || !(read.left instanceof ReplayDiverged)) {
       return { timelines: orThrow(read), preface: [] };
     }
-    const text = `Replayed with ${options.with}, which diverges from the recording: ${
-      read.left.message.split("\n")[0]
-    }`;
+    const difference = read.left.message.split("\n")[0];
+    const text = `Replayed with ${options.with}, which diverges from the recording: ${difference}`;
     return {
       timelines: orThrow(await input.timelines({ step, verify: false, withoutPayloads })()),
       preface: [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }],

@@ -89,9 +89,8 @@ export function explainLogsOnly(
       for (const step of nextSteps(ongoing, { voters: [], hasLeader: true })) narrator.say(0, `Next: ${step}`);
       narrator.say(
         0,
-        `Read ${many(known, "line")} in ${
-          many(files.length, "file")
-        }. Recordings (serve --record, or the option recorder of startNode) would also show elections and messages.`,
+        `Read ${many(known, "line")} in ${many(files.length, "file")}. ` +
+          "Recordings (serve --record, or the option recorder of startNode) would also show elections and messages.",
       );
       return narrator.sentences;
     }),

@@ -176,13 +176,12 @@ function describe(
   { at, to }: ForkOptions,
 ): readonly string[] {
   const stopped = stoppedBy(disruptions);
+  const changed = capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)));
   return [
     `${many(steps.length, "step")} after step ${at}; ${many(vanished.length, "recorded step")} did not happen.`,
     diverged.size === 0
       ? "Every node received the same inputs as in the recording."
-      : `${
-        capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)))
-      } received inputs that differ from the recording.`,
+      : `${changed} received inputs that differ from the recording.`,
     ...diverged.size === 0 ? [] : describeUnrecorded(timeline),
     ...[...nodes.values()].map((node) =>
       `At the end node ${node.id} is ${stopped.has(node.id) ? "stopped" : describeNode(node)}.`

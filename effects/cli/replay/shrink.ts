@@ -272,10 +272,9 @@ function writeResult(
     TE.map((recordings) => {
       const inputs = script.lines.map((line) => [line.node, describeLine(line)] as const);
       if (json) return [JSON.stringify({ inputs, sentence, tries, recordings, test })];
+      const effort = many(tries, "try", "tries");
       return [
-        `${many(inputs.length, "input")} of ${many(runs.size, "node")}, after ${
-          many(tries, "try", "tries")
-        }: ${sentence}`,
+        `${many(inputs.length, "input")} of ${many(runs.size, "node")}, after ${effort}: ${sentence}`,
         ...inputs.map(([node, input]) => `  ${node} ← ${input}`),
         `${to === "log" ? "Log" : "Recordings"}: ${recordings.join(", ")}; test: ${test}`,
       ];

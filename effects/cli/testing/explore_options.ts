@@ -8,9 +8,8 @@ const count = integer();
 export const exploreOptions = {
   preset: optional(
     "<name>",
-    `one of: ${
-      Object.keys(PRESETS).join(", ")
-    }; also checks the preset's state count, unless other options change the bounds`,
+    `one of: ${Object.keys(PRESETS).join(", ")}; ` +
+      "also checks the preset's state count, unless other options change the bounds",
     oneOf(Object.keys(PRESETS)),
   ),
   nodes: optional("<n>", "initial voters (default: 3)", count),

@@ -36,9 +36,8 @@ export function fuzz(options: Options, output: Output): TaskEither<Problem, Exit
           const lines = [
             ...summary.unchecked.map((gap) => `Partial check: ${gap}`),
             summary.coverage,
-            `${many(summary.seeds, "seed")} passed, with ${
-              formatCount(summary.messages)
-            } messages and elections of about ${summary.electionMs} ms.`,
+            `${many(summary.seeds, "seed")} passed, with ${formatCount(summary.messages)} messages ` +
+            `and elections of about ${summary.electionMs} ms.`,
           ];
           output.out(options.json ? JSON.stringify({ good: true, ...summary }) : lines.join("\n"));
           return 0;

@@ -311,9 +311,8 @@ function summary(report: SimulationReport): readonly string[] {
   const rows: readonly (readonly [string, string])[] = [
     [
       "runs",
-      `${formatCount(tally.runs)}: seeds ${seeds}, ${
-        report.deployments ? "deployments" : `profile ${profile}`
-      }, ${workers} at a time`,
+      `${formatCount(tally.runs)}: seeds ${seeds}, ` +
+      `${report.deployments ? "deployments" : `profile ${profile}`}, ${workers} at a time`,
     ],
     [
       "simulated",

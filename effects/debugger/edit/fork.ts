@@ -41,9 +41,8 @@ export function forkRun(run: Run, edits: Edits): Run {
   const last = run.before + run.inputs.length;
   if (!Number.isSafeInteger(at) || at < run.before || at > last) {
     throw new EditError(
-      `Step ${at} is out of range: the run has steps ${
-        run.before + 1
-      } to ${last}, and the earliest fork point is ${run.before}.`,
+      `Step ${at} is out of range: the run has steps ${run.before + 1} to ${last}, ` +
+        `and the earliest fork point is ${run.before}.`,
     );
   }
   for (const number of [...drop, ...edit.keys()]) {

@@ -44,11 +44,10 @@ function narrateRefusalsAndFaults(timeline: Timeline, narrator: Narrator): void 
     if (++count > MAX_LISTED) continue;
     const what = effect.type === "Fault" ? "detected a fatal inconsistency and must stop" : "refused an input";
     const why = describeObjection(effect.reason);
+    const input = describeMessage(message);
     narrator.say(
       0,
-      `Node ${node} ${what} in step ${number}${formatStepTime(timeline, number)}: ${why}. The input was: ${
-        describeMessage(message)
-      }.`,
+      `Node ${node} ${what} in step ${number}${formatStepTime(timeline, number)}: ${why}. The input was: ${input}.`,
       [number],
     );
   }
@@ -73,15 +72,13 @@ function narrateReplaced(timeline: Timeline, narrator: Narrator): void {
   const listed = replaced.slice(0, MAX_LISTED);
   const list = listed.map(({ entry, step }) => `${position(entry)} (detected in step ${step})`);
   if (replaced.length > MAX_LISTED) list.push(`${(replaced.length - MAX_LISTED).toLocaleString("en")} more`);
+  const entries = many(replaced.length, "proposed entry", "proposed entries");
   narrator.say(
     0,
     replaced.length === 1
-      ? `1 proposed entry was discarded, because a different entry was committed at its index: ${
-        list[0]
-      }. Use --index for details.`
-      : `${
-        many(replaced.length, "proposed entry", "proposed entries")
-      } were discarded, because different entries were committed at ` +
+      ? `1 proposed entry was discarded, because a different entry was committed at its index: ${list[0]}. ` +
+        "Use --index for details."
+      : `${entries} were discarded, because different entries were committed at ` +
         `their indexes: ${listInWords(list)}. Use --index for details.`,
     listed.map(({ step }) => step),
   );
@@ -174,11 +171,12 @@ function narrateEnding(timeline: Timeline, narrator: Narrator): void {
   for (const { commit, configuration, id: node, log, own } of finalLeaders(timeline)) {
     const last = log.last.index;
     if (commit < last) {
+      const verb = last - commit === 1 ? "is" : "are";
       narrator.say(
         0,
-        `At the end leader ${node} holds ${many(last - commit, "entry", "entries")} that ${
-          last - commit === 1 ? "is" : "are"
-        } not committed: ${commit + 1} to ${last}.`,
+        `At the end leader ${node} holds ${many(last - commit, "entry", "entries")} that ${verb} not committed: ${
+          commit + 1
+        } to ${last}.`,
       );
     }
     configuration.members.forEach((member, i) => {

@@ -22,17 +22,15 @@ export function narrateCommit(timeline: Timeline, history: EntryHistory, all: In
   const { message } = timeline.step(first.committed);
   const after = timeline.after(first.committed);
   const how = after.role === "leader"
-    ? `${majorityHoldsPhrase(after.configuration)} the log up to this index: ${
-      nodesInWords(matchedVoters(after, history.entry.index))
-    }`
+    ? `${majorityHoldsPhrase(after.configuration)} the log up to this index: ` +
+      `${nodesInWords(matchedVoters(after, history.entry.index))}`
     : "from" in message
     ? `leader ${message.from} sent its commit index`
     : "its host reported it";
+  const time = formatStepTime(timeline, first.committed);
   narrator.say(
     1,
-    `The entry is committed: node ${first.node} learns this in step ${first.committed}${
-      formatStepTime(timeline, first.committed)
-    }, because ${how}.`,
+    `The entry is committed: node ${first.node} learns this in step ${first.committed}${time}, because ${how}.`,
     [first.committed],
   );
   for (const { committed: step, node } of others) narrator.say(2, `Node ${node} learns this in step ${step}.`, [step]);
@@ -89,11 +87,12 @@ function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: Inde
     return narrator.say(2, "No node holds the entry any more, so it will never be applied.");
   }
   if (leader === undefined) {
+    const ending = holders.length === 1 ? "s" : "";
     return narrator.say(
       2,
-      `${capital(nodesInWords(holders))} hold${
-        holders.length === 1 ? "s" : ""
-      } the entry, but there is no leader to commit it when the recordings end.`,
+      `${
+        capital(nodesInWords(holders))
+      } hold${ending} the entry, but there is no leader to commit it when the recordings end.`,
     );
   }
   const known = matchedVoters(leader, index);
@@ -108,28 +107,28 @@ function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: Inde
   const isMajority =
     voteResult(leader.configuration, leader.configuration.members.map((id) => known.includes(id))) === "won";
   if (isMajority && term < leader.term) {
+    const majority = capital(nodesInWords(known));
     return narrator.say(
       2,
-      `${
-        capital(nodesInWords(known))
-      } (a majority) hold the entry, but it is from term ${term}: leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), and has not committed one yet.`,
+      `${majority} (a majority) hold the entry, but it is from term ${term}: leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), and has not committed one yet.`,
     );
   }
+  const holding = known.length === 0
+    ? "no voter holds"
+    : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`;
+  const awaited = nodesInWords(missing);
   narrator.say(
     2,
-    `Leader ${leader.id} knows that ${
-      known.length === 0 ? "no voter holds" : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`
-    } the entry, which is not a ${describeMajority(leader.configuration)}: no acknowledgement from ${
-      nodesInWords(missing)
-    }.`,
+    `Leader ${leader.id} knows that ${holding} the entry, which is not a ${
+      describeMajority(leader.configuration)
+    }: no acknowledgement from ${awaited}.`,
   );
   const silent = holders.filter((id) => id !== leader.id && !known.includes(id));
   if (silent.length > 0) {
+    const verb = silent.length === 1 ? "holds" : "hold";
     narrator.say(
       2,
-      `${capital(nodesInWords(silent))} ${
-        silent.length === 1 ? "holds" : "hold"
-      } the entry, but the leader has not received an acknowledgement.`,
+      `${capital(nodesInWords(silent))} ${verb} the entry, but the leader has not received an acknowledgement.`,
     );
   }
 }
@@ -138,11 +137,10 @@ function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: Inde
 export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHistory, narrator: Narrator): void {
   const done = copies.filter((copy): copy is EntryCopy & { applied: number } => (copy.applied ?? 0) > 0);
   if (done.length > 0) {
+    const appliers = listInWords(done.map(({ applied, node }) => `node ${node} (reported in step ${applied})`));
     narrator.say(
       1,
-      `The entry was applied on ${
-        listInWords(done.map(({ applied, node }) => `node ${node} (reported in step ${applied})`))
-      }.`,
+      `The entry was applied on ${appliers}.`,
       done.map(({ applied }) => applied),
     );
   }

@@ -80,11 +80,10 @@ function narrateHeartbeatRound(
   }
   if (round === null) return;
   const asked = [...new Set(heartbeats.filter(({ sent }) => sent === round).map(({ to }) => to))];
+  const time = formatStepTime(timeline, round);
   narrator.say(
     1,
-    `Leader ${node} sent heartbeats to ${nodesInWords(asked)} in step ${round}${
-      formatStepTime(timeline, round)
-    } to confirm its leadership.`,
+    `Leader ${node} sent heartbeats to ${nodesInWords(asked)} in step ${round}${time} to confirm its leadership.`,
     [round],
   );
   if (confirmed.length > 0) {

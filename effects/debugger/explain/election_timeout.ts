@@ -94,11 +94,10 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   const last = latestRun(timeline, leader, to);
   const ended = last !== undefined && last.last < to && last.end !== "gap" ? last : null;
   if (lost.length > 0) {
+    const steps = formatSteps(lost);
     narrator.say(
       2,
-      `${many(lost.length, "message")} that leader ${leader} sent to it meanwhile never arrived (${
-        formatSteps(lost)
-      }).`,
+      `${many(lost.length, "message")} that leader ${leader} sent to it meanwhile never arrived (${steps}).`,
       lost,
     );
   }
@@ -116,11 +115,10 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
   }
   if (down.length > 0) {
     const what = many(down.length, "message");
+    const absence = describeAbsence(timeline, node, down[0]);
     narrator.say(
       2,
-      `${what} from leader ${leader} could not arrive while the node ${
-        describeAbsence(timeline, node, down[0])
-      } (sent in ${formatSteps(down)}).`,
+      `${what} from leader ${leader} could not arrive while the node ${absence} (sent in ${formatSteps(down)}).`,
       down,
     );
   }

@@ -169,11 +169,10 @@ function narrateDuplicates({ end, proposal: { ends } }: EntryOrigin, { index }: 
   for (const other of ends) {
     if (other === end || other.appended === null || end.appended === null) continue;
     const twin = { index: other.appended.first + index - end.appended.first, term: other.appended.term };
+    const twinPosition = position(twin);
     narrator.say(
       1,
-      `The message that forwarded it was duplicated: its content is at ${
-        position(twin)
-      } too, since step ${other.step}.`,
+      `The message that forwarded it was duplicated: its content is at ${twinPosition} too, since step ${other.step}.`,
       [other.step],
     );
   }

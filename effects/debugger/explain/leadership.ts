@@ -31,11 +31,12 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
   if (first > 0) {
     const terms = groups.slice(0, first).flat();
     const leaders = knownLeaders(timeline).filter(({ term }) => terms.includes(term)).map(({ node }) => node);
+    const ledBy = nodesInWords([...new Set(leaders)].sort((a, b) => a - b));
     narrator.say(
       0,
-      `${many(terms.length, "earlier term")}, ${terms[0]} to ${terms[terms.length - 1]}, led by ${
-        nodesInWords([...new Set(leaders)].sort((a, b) => a - b))
-      } (use --term for details).`,
+      `${many(terms.length, "earlier term")}, ${terms[0]} to ${
+        terms[terms.length - 1]
+      }, led by ${ledBy} (use --term for details).`,
     );
   }
   for (const terms of groups.slice(first)) {
@@ -72,11 +73,12 @@ function narrateLeaderlessTerms(
   const from = Math.min(...steps);
   const to = Math.max(...steps);
   narrator.say(0, `Terms ${first} to ${last}`);
+  const candidates = nodesInWords([...new Set(failed.map(({ node }) => node))].sort((a, b) => a - b));
   narrator.say(
     1,
-    `${isComplete ? "No leader was elected" : "No leader is known"}: ${many(failed.length, "campaign")} of ${
-      nodesInWords([...new Set(failed.map(({ node }) => node))].sort((a, b) => a - b))
-    } ` +
+    `${isComplete ? "No leader was elected" : "No leader is known"}: ${
+      many(failed.length, "campaign")
+    } of ${candidates} ` +
       `failed, from step ${from} to step ${to}${formatStepTime(timeline, to)} (use --term for details).`,
     [from, to],
   );
@@ -88,11 +90,12 @@ function narrateLeaderlessTerms(
   const ignored = answers.filter(({ request }) => request.ignored !== undefined).length;
   const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
   const unheard = answers.filter(({ response }) => neverArrived(response)).length;
+  const lost = unasked.length - down;
   narrator.say(
     1,
-    `Of ${many(answers.length, "vote request")}, ${
-      unasked.length - down
-    } never arrived, ${whileDown}${whileIgnored}${refused} ${refused === 1 ? "was" : "were"} refused, ` +
+    `Of ${many(answers.length, "vote request")}, ${lost} never arrived, ${whileDown}${whileIgnored}${refused} ${
+      refused === 1 ? "was" : "were"
+    } refused, ` +
       `and ${many(unheard, "answer")} never arrived.`,
   );
 }
@@ -132,11 +135,12 @@ function summarize(
     `${node} ${run.run} ${term}`
   );
   const changes = new Set(won).size + unrecorded;
+  const winners = many(changes, "leader was", "leaders were");
   narrator.say(
     0,
-    `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${formatStartTime(timeline)}: ${
-      many(changes, "leader was", "leaders were")
-    } elected, in ` +
+    `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${
+      formatStartTime(timeline)
+    }: ${winners} elected, in ` +
       `${many(campaigns.filter(({ preVote }) => !preVote).length + unrecorded, "election")}.`,
   );
   // After a gap in its recording, a leader has a second leadership of the same term.
@@ -236,9 +240,8 @@ function describeEarlyCampaign(timeline: Timeline, step: number): string | null 
   const node = timeline.after(step);
   if (!isInEarlyElection(node)) return null;
   if (node.election.early?.isAtStart) {
-    return `it has just started, and ${
-      node.configuration.members.length === 1 ? "is alone" : "all members are connected"
-    }`;
+    const circumstance = node.configuration.members.length === 1 ? "is alone" : "all members are connected";
+    return `it has just started, and ${circumstance}`;
   }
   const before = timeline.before(step);
   const leaders = knownLeaders(timeline);
@@ -313,11 +316,10 @@ function narrateVotes(
   if (heard.length > 0) {
     const steps = heard.flatMap(({ heard }) => heard === null ? [] : [heard]);
     const voters = heard.map(({ request }) => request.to);
+    const receipts = formatSteps(steps);
     narrator.say(
       2,
-      `${capital(nodesInWords(voters))} ${votes[voters.length === 1 ? 0 : 1]} for it (received in ${
-        formatSteps(steps)
-      }).`,
+      `${capital(nodesInWords(voters))} ${votes[voters.length === 1 ? 0 : 1]} for it (received in ${receipts}).`,
       steps,
     );
     for (const { request: { received, to }, why } of isShort ? [] : heard) {
@@ -434,11 +436,10 @@ function narrateLeaderlessTime(
   if (last.until !== null && last.until.step < from) {
     const { step } = last.until;
     if (unrecordedDuring(timeline, step, from).some(({ mayHaveLed }) => mayHaveLed)) return;
+    const distance = formatStepDistance(timeline, step, from);
     return narrator.say(
       2,
-      `There had been no leader since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${
-        formatStepDistance(timeline, step, from)
-      }.`,
+      `There had been no leader since step ${step}, when leader ${last.node} of term ${last.term} stopped leading: ${distance}.`,
       [step],
     );
   }

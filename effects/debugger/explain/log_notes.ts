@@ -138,9 +138,8 @@ export class LogNotes {
 
   #trackDisks({ at, fields, message }: LogEvent): void {
     const { code, member } = fields.code === undefined ? legacyDiskFields(message) : fields;
-    const what = `its disk is nearly full, so ${
-      code === "DiskLow" ? "it falls behind" : "writes that add data are rejected"
-    }`;
+    const consequence = code === "DiskLow" ? "it falls behind" : "writes that add data are rejected";
+    const what = `its disk is nearly full, so ${consequence}`;
     if (code === "DiskFull" || code === "DiskLow") this.#diskEvents.push({ node: Number(member), at, what });
     else if (code === "DiskFreed") this.#diskEvents.push({ node: null, at, what });
   }

@@ -109,17 +109,17 @@ function drawUnreceived(timeline: Timeline, { deliveries, node, number }: Timeli
     if (!isFromPeer(message) || !timeline.nodes.includes(delivery.to)) return [];
     const { fate } = delivery;
     if (fate === "lost" || fate === "down") {
+      const label = escapeMermaid(
+        `${number}. ${messageLabel(message)} (${delivery.ignored === undefined ? fate : "ignored"})`,
+      );
       return [
-        `n${node}-xn${delivery.to}: ${
-          escapeMermaid(`${number}. ${messageLabel(message)} (${delivery.ignored === undefined ? fate : "ignored"})`)
-        }`,
+        `n${node}-xn${delivery.to}: ${label}`,
       ];
     }
     if (received === null || received <= to) return [];
+    const label = escapeMermaid(`${number}. ${messageLabel(message)} (arrives in step ${received})`);
     return [
-      `n${node}--)n${delivery.to}: ${
-        escapeMermaid(`${number}. ${messageLabel(message)} (arrives in step ${received})`)
-      }`,
+      `n${node}--)n${delivery.to}: ${label}`,
     ];
   });
 }

@@ -62,9 +62,8 @@ export function explainStep(timeline: Timeline, number: number, given: DescribeO
 /** One sentence that identifies a step and its input. */
 export function describeStep(timeline: Timeline, number: number): string {
   const { message, node, run, step } = timeline.step(number);
-  return `Step ${number}${formatStepTime(timeline, number)} is step ${step} in run ${run} of node ${node}: ${
-    describeMessage(message)
-  }.`;
+  const input = describeMessage(message);
+  return `Step ${number}${formatStepTime(timeline, number)} is step ${step} in run ${run} of node ${node}: ${input}.`;
 }
 
 function narrateSender(timeline: Timeline, { cause, message, node, number }: TimelineStep, narrator: Narrator): void {
@@ -121,9 +120,8 @@ function explainResponse(message: Message, before: Node, silent: boolean): strin
     !before.log.matches(message.prev.index, message.prev.term)
   ) {
     const ours = before.log.knows(message.prev.index) ? `term ${before.log.termAt(message.prev.index)}` : "no entry";
-    return `The consistency check fails: the leader's log has ${
-      position(message.prev)
-    } before the new entries, but this node's log has ${ours} at ${message.prev.index}.`;
+    const theirs = position(message.prev);
+    return `The consistency check fails: the leader's log has ${theirs} before the new entries, but this node's log has ${ours} at ${message.prev.index}.`;
   }
   return "";
 }

@@ -38,7 +38,11 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
       if (probe !== null) probe.index = committed + 1;
       leaderTerm = term[i];
     }
-    if (commit[i] > committed) [committed, committedAt, commitGapMs] = [commit[i], at[i], at[i] - committedAt];
+    if (commit[i] > committed) {
+      committed = commit[i];
+      commitGapMs = at[i] - committedAt;
+      committedAt = at[i];
+    }
     const isLeader = roleAfter(timeline, i + 1) === "leader" && term[i] === leaderTerm;
     if (isLeader && steps.unapplied[i] === 0 && typeAt(timeline, i + 1) === "HeartbeatResponse") idleAt = at[i];
     if (probe !== null && (committed >= probe.index || (isLeader && steps.unapplied[i] === 0))) {

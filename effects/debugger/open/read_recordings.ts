@@ -111,10 +111,9 @@ export function foreignLogOf(
   if (report === undefined || story === undefined) return null;
   const other = recordings.find((one) => one.report !== report);
   if (other === undefined) return { report, story };
+  const otherName = other.report?.file ?? other.name;
   throw new BadInput(
-    `${report.file} and ${
-      other.report?.file ?? other.name
-    } are not the logs of different nodes in one run. Pass one file, or one file per node.`,
+    `${report.file} and ${otherName} are not the logs of different nodes in one run. Pass one file, or one file per node.`,
   );
 }
 

@@ -231,10 +231,9 @@ function parseQuery(text: string): Either<string, Query> {
       if (message === null && words.length === 1) return E.right({ ...EMPTY_QUERY, key: text.trim() });
       if (message === null) {
         const names = [...MARK_KEYWORDS.keys()].join(", ");
+        const numeric = NUMERIC_KEYWORDS.join(", ");
         return E.left(
-          `Unknown search term "${words[i]}". Use key, ${
-            NUMERIC_KEYWORDS.join(", ")
-          }, a time, a message type, or ${names}.`,
+          `Unknown search term "${words[i]}". Use key, ${numeric}, a time, a message type, or ${names}.`,
         );
       }
       query = { ...query, message };

@@ -24,9 +24,8 @@ export function describeStray(stray: StrayMessage, describeLine: DescribeLine): 
 /** Compares the two messages. The text has no final period. */
 export function describeOriginal({ line }: StrayMessage, original: Original, describeLine: DescribeLine): string {
   const { difference, message } = original;
-  return `at ${describeLine(original.line)}, node ${message.from} sends ${
-    addressed(message)
-  }, which does not arrive. ` +
+  const sentMessage = addressed(message);
+  return `at ${describeLine(original.line)}, node ${message.from} sends ${sentMessage}, which does not arrive. ` +
     `The message at ${describeLine(line)} first differs from it in ${describeField(difference)}`;
 }
 
@@ -38,9 +37,8 @@ function describeField({ actual, data, expected, path }: FieldDifference): strin
   }
   const unequal = sent.findIndex((byte, i) => byte !== received[i]);
   const offset = unequal < 0 ? sent.length : unequal;
-  return `${path}, at byte offset ${offset}: sent ${describeByte(sent, offset)}, received ${
-    describeByte(received, offset)
-  }`;
+  const receivedByte = describeByte(received, offset);
+  return `${path}, at byte offset ${offset}: sent ${describeByte(sent, offset)}, received ${receivedByte}`;
 }
 
 const CONTEXT_BYTES = 16;

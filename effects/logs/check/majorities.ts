@@ -108,9 +108,8 @@ export class Majorities {
   }
 
   get #assumption(): string {
+    const ids = this.voters.join(" ");
     return `This assumes that the voters are ${nodesInWords(this.voters)}. To state them, print a line such as ` +
-      `\`raftfold: voters ${
-        this.voters.join(" ")
-      }\` with the voters of that moment, at the start and after each change.`;
+      `\`raftfold: voters ${ids}\` with the voters of that moment, at the start and after each change.`;
   }
 }

@@ -141,8 +141,7 @@ function describeUnreadable(
     : FORMATS[format].hasWholeCalls
     ? ` ${LINE_TO_ADD}.`
     : "";
-  const text = `${
-    many(lines.length, "message")
-  } could be read only in part (${where}), so no hint argues from a missing one.`;
+  const messages = many(lines.length, "message");
+  const text = `${messages} could be read only in part (${where}), so no hint argues from a missing one.`;
   return [{ text: text + advice, omission: omissionOfUnreadable(events) }];
 }

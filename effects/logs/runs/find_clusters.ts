@@ -55,7 +55,9 @@ export function findClusters(outlines: readonly Outline[]): readonly FoundCluste
   // A unit test makes up the messages to its node, and another test's node may happen to send one of them. So one
   // direction is enough only to join a run whose files have confirmed each other.
   const isConfirmed = (one: Outline): boolean => clusters.of(one).length > partSets.of(one).length;
-  for (let [open, count] = [oneWay, Infinity]; open.length < count;) {
+  let open = oneWay;
+  let count = Infinity;
+  while (open.length < count) {
     count = open.length;
     const ready = new Set(open.filter((one) => one.some(isConfirmed)));
     ready.forEach(tie);

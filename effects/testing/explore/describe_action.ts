@@ -76,9 +76,8 @@ export function describeMessage(message: PeerMessage): string {
   const { from, term } = message;
   switch (message.type) {
     case "Append":
-      return `the Append of node ${from} in term ${term} (${
-        describeEntries(message.entries)
-      } after ${message.prev.index}, ` +
+      return `the Append of node ${from} in term ${term} ` +
+        `(${describeEntries(message.entries)} after ${message.prev.index}, ` +
         `commit ${message.commit})`;
     case "AppendResponse":
       return O.isSome(message.hint)
@@ -89,9 +88,8 @@ export function describeMessage(message: PeerMessage): string {
       return `the ${message.type} of node ${from} for term ${term}`;
     case "RequestVoteResponse":
     case "RequestPreVoteResponse":
-      return `the ${message.granted ? "granted" : "refused"} ${
-        message.type === "RequestVoteResponse" ? "vote" : "pre-vote"
-      } of node ${from} in term ${term}`;
+      return `the ${message.granted ? "granted" : "refused"} ` +
+        `${message.type === "RequestVoteResponse" ? "vote" : "pre-vote"} of node ${from} in term ${term}`;
     case "Heartbeat":
       return `the heartbeat of node ${from} in term ${term} (commit ${message.commit})`;
     case "HeartbeatResponse":

@@ -78,9 +78,8 @@ export class Coverage {
     if (this.#scriptedRuns === 0) return [];
     const reason = this.refusal === null
       ? ""
-      : `, because ${
-        REFUSALS[this.refusal]
-      } in a trial with ${SCRIPTED_SIZE} (set nodes to ${SCRIPTED_SIZE} for its report)`;
+      : `, because ${REFUSALS[this.refusal]} in a trial with ${SCRIPTED_SIZE} ` +
+        `(set nodes to ${SCRIPTED_SIZE} for its report)`;
     return [
       `${many(this.#scriptedRuns, "scripted schedule")} ran with ${this.#scriptedSize} nodes${reason}.`,
       ...this.#partlyChecked === null

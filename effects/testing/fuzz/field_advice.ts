@@ -116,13 +116,11 @@ function describe(renames: readonly Rename[], language: Language, holder: "entry
   );
   const where = holder === "entry" ? "for each entry that is sent" : "before such a message is sent or returned";
   const equals = (isCode: boolean, operator: string): string => isCode ? ` ${operator} OK` : "";
+  const jsFields = list(({ isCode, name, own }) => `${name}: ${holder}.${own}${equals(isCode, "===")}`);
+  const pythonFields = list(({ isCode, name, own }) => `${name}=${holder}["${own}"]${equals(isCode, "==")}`);
   const advice = {
-    javascript: `add this ${where}: Object.assign(${holder}, { ${
-      list(({ isCode, name, own }) => `${name}: ${holder}.${own}${equals(isCode, "===")}`)
-    } });`,
-    python: `add this ${where}: ${holder}.update(${
-      list(({ isCode, name, own }) => `${name}=${holder}["${own}"]${equals(isCode, "==")}`)
-    })`,
+    javascript: `add this ${where}: Object.assign(${holder}, { ${jsFields} });`,
+    python: `add this ${where}: ${holder}.update(${pythonFields})`,
     go: code !== undefined && type.endsWith("Reply")
       ? `add this for the adapter of 6.5840: func (r *${type}) FuzzSuccess() bool { return r.${code.own} == OK }`
       : code === undefined

@@ -32,7 +32,9 @@ Deno.test("shrink advises a new recording if the network alters messages", async
 });
 
 Deno.test("a wrong address gets a hint, which does not change the exit code", async () => {
-  const { code, out } = await run("replay", "--strict", await record((to, json) => [to === 3 ? 2 : to, json]));
+  // The cluster forms first, for which all founders must reach each other.
+  const logs = await record((to, json) => [to === 3 && /"(?:Request|Append|Heartbeat)/.test(json) ? 2 : to, json]);
+  const { code, out } = await run("replay", "--strict", logs);
   assertEquals(code, 0);
   assertMatch(out, /Hint \(unanswered-requests\): node 3 campaigns/);
   assertMatch(out, /At the end node [12] is leader/);

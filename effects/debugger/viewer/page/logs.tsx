@@ -91,8 +91,9 @@ function Cell({ node, index, term }: { node: NodeView; index: number; term: numb
   if (index > node.stable) kinds.push("unstable");
   if (marked) kinds.push("marked");
   const special = node.special[index];
-  const what = `${index} of term ${term}${special === undefined ? "" : `, ${special}`}${
-    index <= node.commit ? ", committed" : ""
-  }${marked ? ", changed by this step" : ""}`;
+  const committed = index <= node.commit ? ", committed" : "";
+  const what = `${index} of term ${term}${special === undefined ? "" : `, ${special}`}${committed}${
+    marked ? ", changed by this step" : ""
+  }`;
   return <td class={kinds.join(" ")} title={what}>{special === undefined ? term : <u>{term}</u>}</td>;
 }

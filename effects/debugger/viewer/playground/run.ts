@@ -58,6 +58,7 @@ export function toDenoTest({ size, options, leader }: Setup, frames: readonly Fr
     calls.push(ticks > 0 ? `tick(${ticks})` : `${method}(${args.map(literal).join(", ")})`);
   }
   const { cluster } = frames[frames.length - 1];
+  const terms = literal(cluster.ids.map((id) => cluster.node(id).term));
   return [
     `import { assertEquals } from ${literal("@std/assert")};`,
     `import { createCluster } from ${literal("@raftfold/raftfold/testing")};`,
@@ -66,9 +67,7 @@ export function toDenoTest({ size, options, leader }: Setup, frames: readonly Fr
     `  const cluster = createCluster(${size}, ${literal(options)})${calls.map((call) => `\n    .${call}`).join("")};`,
     "",
     `  assertEquals(cluster.leaders(), ${literal(cluster.leaders())});`,
-    `  assertEquals(cluster.ids.map((id) => cluster.node(id).term), ${
-      literal(cluster.ids.map((id) => cluster.node(id).term))
-    });`,
+    `  assertEquals(cluster.ids.map((id) => cluster.node(id).term), ${terms});`,
     ...cluster.ids.flatMap((id) => [
       `  assertEquals(cluster.logTerms(${id}), ${literal(cluster.logTerms(id))});`,
       `  assertEquals(cluster.applied(${id}), ${literal(cluster.applied(id))});`,

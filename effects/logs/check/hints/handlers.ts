@@ -121,7 +121,8 @@ class Run {
 }
 
 function checkTerms(node: NodeId, calls: LazyList<Call>, { group }: Run, report: Report): void {
-  let [highest, previous]: (Call | undefined)[] = [];
+  let highest: Call | undefined;
+  let previous: Call | undefined;
   for (const call of calls) {
     const { line, reply, request } = call;
     const known = highest?.reply.term ?? 0;

@@ -309,9 +309,8 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
   },
   "no-heartbeats": {
     says: ({ sendsSome, silence, terms }) =>
-      `${terms} leaders send ${
-        sendsSome ? "too few" : "no"
-      } heartbeats, and are replaced while they are still reachable` +
+      `${terms} leaders send ${sendsSome ? "too few" : "no"} heartbeats, ` +
+      "and are replaced while they are still reachable" +
       (silence
         ? `; leader ${silence.leader} sends node ${silence.node} nothing for ${silence.ms} ms, until that node campaigns`
         : ""),
@@ -348,10 +347,8 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
     says: ({ answersHeartbeats, hasRejected, lastIndex, latest, leader, node }) =>
       hasRejected && latest?.kind !== "snapshot"
         ? `${node} rejects an append, and ${leader} sends it no other`
-        : `${node} ${
-          latest?.isAcknowledged === false ? "has not acknowledged" : "lacks entries up to"
-        } index ${lastIndex}` +
-          `${answersHeartbeats ? " and answers heartbeats" : ""}, but ${leader} sends it no append`,
+        : `${node} ${latest?.isAcknowledged === false ? "has not acknowledged" : "lacks entries up to"} ` +
+          `index ${lastIndex}${answersHeartbeats ? " and answers heartbeats" : ""}, but ${leader} sends it no append`,
     causes: [
       possible("snapshot-not-retried", ({ latest }) => latest?.kind === "snapshot" && !latest.isAcknowledged),
       possible("next-index-after-snapshot", ({ latest }) => latest?.kind === "snapshot" && latest.isAcknowledged),
@@ -572,9 +569,8 @@ const KINDS: { readonly [Kind in HintKind]: Row<HintFacts<Kind>> } = {
   "wrong-last-entry": {
     handler: { isRoot: true, explains: ["wrong-last-term", "wrong-last-entry"] },
     says: ({ last, node, term }) =>
-      `${node} campaigns in term ${term} with a log that ends at ${
-        describePosition(last)
-      }, but it never got that entry`,
+      `${node} campaigns in term ${term} with a log that ends at ${describePosition(last)}, ` +
+      "but it never got that entry",
     causes: [possible("wrong-last-entry"), possible("entries-misplaced")],
   },
   "wrong-prev-term": {

@@ -248,11 +248,10 @@ const OBSERVATIONS: { readonly [Kind in ObservationKind]: Row<Mistake<Kind>> } =
     causes: [proven("receiver")],
   },
   "sent-before-write": {
-    says: ({ node, promise }) =>
-      `node ${node} ${
-        "term" in promise ? `grants its vote in term ${promise.term}` : `acknowledges index ${promise.index}`
-      }, ` +
-      "but has written nothing to its store since the request",
+    says: ({ node, promise }) => {
+      const act = "term" in promise ? `grants its vote in term ${promise.term}` : `acknowledges index ${promise.index}`;
+      return `node ${node} ${act}, but has written nothing to its store since the request`;
+    },
     causes: [
       proven("writeOrder", (facts) => facts.hasEarlyVote && facts.hasEarlyAcknowledgement),
       proven("hardState", (facts) => facts.hasEarlyVote),

@@ -225,11 +225,10 @@ const ATTRIBUTES = new Map<string, RegExp>();
 
 /** The number or boolean that a logger appends as `name: 1`, `[name=1]` or `"name":1`. */
 function attribute(text: string, name: string): string | undefined {
+  const maxDigits = name === "raft_id" || name === "from" ? 20 : 15;
   const pattern = ATTRIBUTES.get(name) ??
     new RegExp(
-      String.raw`(?:[[,{"] ?|(?<=\d) )${name}"?(?:=|: ?)"?(\d{1,${
-        name === "raft_id" || name === "from" ? 20 : 15
-      }}\b|true|false)`,
+      String.raw`(?:[[,{"] ?|(?<=\d) )${name}"?(?:=|: ?)"?(\d{1,${maxDigits}}\b|true|false)`,
     );
   ATTRIBUTES.set(name, pattern);
   return pattern.exec(text)?.[1];

@@ -144,11 +144,10 @@ export class GoroutineDump {
     const blocked = holder === undefined
       ? ""
       : `, while another one of the same object is blocked in a channel send at ${holder.frame}`;
+    const frames = places.map(({ frame }) => frame).join(", ");
     return [{
       kind: "deadlock",
-      message: `the test hangs with ${many(waiting.length, "goroutine")} waiting for a lock at ${
-        places.map(({ frame }) => frame).join(", ")
-      }${blocked}`,
+      message: `the test hangs with ${many(waiting.length, "goroutine")} waiting for a lock at ${frames}${blocked}`,
       evidence: [
         ...places.map(({ line }) => ({ line, note: "waits for the lock" })),
         ...holder === undefined ? [] : [{ line: holder.line, note: "waits for a receiver" }],

@@ -82,10 +82,10 @@ function inOrder(lines: RecorderLines, files: NumberedFiles): OrderedLines {
     follows: (previous, line) => void (previous > 0 && files.addSuccession(previous, line)),
     conflict(number, line, other) {
       throw new BadInput(
-        `${
-          files.describe(line)
-        }: line ${number} of recorder ${lines.id} differs from the line with the same number at ` +
-          `${files.describe(other)}. Each call of recordLog needs its own id, also after a restart. ` +
+        `${files.describe(line)}: line ${number} of recorder ${lines.id} differs from ` +
+          `the line with the same number at ${
+            files.describe(other)
+          }. Each call of recordLog needs its own id, also after a restart. ` +
           "With numbered: true, the id is random.",
       );
     },

@@ -196,8 +196,9 @@ landingTest("a pause of both followers is a lost quorum, even if no request has 
   await world.pause(second, 2_000);
   world.machine(first).gate.thaw();
   await world.pass(4_000);
-  const expected = `No quorum: nodes ${first} and ${second} unavailable`;
-  assertEquals(world.findings().map((text) => text.split(".")[0]), [expected, expected]);
+  // Both pauses are findings, and the first one names their common effect.
+  const losses = world.findings().map((text) => /^No quorum: [^.]*/.exec(text)?.[0]);
+  assertEquals(losses, [`No quorum: nodes ${first} and ${second} unavailable`, undefined]);
   await world.close();
 });
 
