@@ -28,7 +28,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { BadInput } from "../base/input/bad_input.ts";
-import type { Problem } from "../base/problem.ts";
+import { attempt, type Problem } from "../base/problem.ts";
 import { type ExitCode, exitCode } from "./exit_code.ts";
 import { kebabCase, type Parameters, parseAll, type RawValuesOf, type ValuesOf, withEnvironment } from "./parameter.ts";
 import type { Output } from "./terminal/output.ts";
@@ -36,6 +36,11 @@ import { suggestedCommand } from "../base/platform/suggested_command.ts";
 
 /** Executes a command with its parsed parameters. */
 export type Handler<A> = (given: A, output: Output) => TaskEither<Problem, ExitCode>;
+
+/** The handler for a function that throws its problems. */
+export function handlerOf<A>(run: (given: A, output: Output) => Promise<ExitCode>): Handler<A> {
+  return (given, output) => attempt(() => run(given, output));
+}
 
 export interface CommandSettings<P extends Parameters> {
   readonly name: string;

@@ -28,7 +28,7 @@ function logOf(ids: readonly NodeId[], term = 0): string {
 async function namesRead(files: Readonly<Record<string, string>>): Promise<readonly string[]> {
   const folder = tempDirectory();
   for (const [name, text] of Object.entries(files)) await Deno.writeTextFile(`${folder}/${name}`, text);
-  return right(await findAll([folder])()).map(({ name }) => name.slice(folder.length + 1));
+  return (await findAll([folder])).map(({ name }) => name.slice(folder.length + 1));
 }
 
 testWithFiles("the files of an earlier run stay out of a directory's current one", async () => {

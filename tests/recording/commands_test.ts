@@ -13,6 +13,7 @@ import { fileStorage, replicate, systemClock } from "../../mod.ts";
 import { simulatedWorld } from "../embedded/replicate/world.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { landingTest } from "../support/tiers.ts";
+import { attempt } from "../../effects/base/problem.ts";
 
 const test = testsThatNeed("read", "write");
 
@@ -50,7 +51,9 @@ type Command<Options> = (paths: readonly string[], options: Options, output: Cap
 const replayRecordings: Command<
   { readonly json?: boolean; readonly unfinished?: boolean; readonly step?: Reducer }
 > = (files, { json = false, step, unfinished = false }, output) => {
-  return exitCode(output, { json })(replayNodes({ files, json, unfinished, with: undefined }, output, step));
+  return exitCode(output, { json })(
+    attempt(() => replayNodes({ files, json, unfinished, with: undefined }, output, step)),
+  );
 };
 
 const exportRecording: Command<{ readonly json?: boolean; readonly out?: string }> = (paths, options, output) =>

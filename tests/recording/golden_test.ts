@@ -7,7 +7,6 @@ import { exportLines } from "../../effects/recording/export_jsonl.ts";
 import { replayRecords } from "./records.ts";
 import { VERSION } from "../../effects/base/version.ts";
 import { openRecordings } from "../../effects/debugger/open/open_recordings.ts";
-import { orThrow } from "../../effects/base/problem.ts";
 import { isGranted, testsThatNeed } from "../support/permissions.ts";
 import { recordOn, singleNodeRun } from "./node_runs.ts";
 
@@ -19,7 +18,7 @@ const COMMANDS = 30;
 for (const payloads of ["full", "hash", "none"] as const) {
   test(`a golden 1.0 recording with payloads "${payloads}" still replays`, async () => {
     for (const path of [`${GOLDEN}${payloads}`, `${GOLDEN}${payloads}.jsonl`]) {
-      const [recording] = orThrow(await openRecordings([path])());
+      const [recording] = await openRecordings([path]);
       const { differences, summary } = await replayRecords(recording.records());
       assertEquals(differences, [], path);
       assertEquals([summary.runs, summary.committed, summary.snapshotsMade], [1, COMMANDS + 1, 3]);
@@ -31,7 +30,7 @@ for (const payloads of ["full", "hash", "none"] as const) {
 test("a golden 1.1 recording with a crash and restart still replays", async () => {
   if (UPDATE) await make();
   for (const path of [`${GOLDEN}again`, `${GOLDEN}again.jsonl`]) {
-    const [recording] = orThrow(await openRecordings([path])());
+    const [recording] = await openRecordings([path]);
     const { cuts, differences, summary } = await replayRecords(recording.records());
     assertEquals([differences, cuts.map(({ run, whole }) => [run, whole])], [[], [[1, true]]], path);
     assertEquals([summary.runs, summary.committed, summary.snapshotsMade], [2, 2 * (COMMANDS + 1), 6]);
@@ -52,7 +51,7 @@ async function make(): Promise<void> {
   await Deno.truncate(last, (await Deno.stat(last)).size - 5); // tear the end record, as a crash would
   await recordOn(systemDisk(folder), [singleNodeRun({ commands: COMMANDS, compactEvery: 10 })], options);
   await Deno.remove(`${folder}/lock`);
-  const [recording] = orThrow(await openRecordings([folder])());
+  const [recording] = await openRecordings([folder]);
   const lines: string[] = [];
   for await (const some of exportLines(recording.records())) lines.push(...some);
   await Deno.writeTextFile(`${folder}.jsonl`, `${lines.join("\n")}\n`);

@@ -1,13 +1,9 @@
 // Reads and checks message logs within the heap's limit, under a progress bar. `replay` and `shrink` both read here, so
 // that they accept the same files and find the same things.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { type HooksFor, type LogSource, type ReadLogOptions, type ReplayedLog, replayLogs } from "../../logs/mod.ts";
 import { sizeOf } from "../../debugger/open/mod.ts";
 import { readLines } from "../../base/input/reader.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
-import { type Output, type Progress, withProgress } from "../terminal/output.ts";
+import { type Output, type Progress, underProgressBar } from "../terminal/output.ts";
 import { heapGuard, maxLineChars } from "./heap_limit.ts";
 
 export interface CheckedFiles {
@@ -20,15 +16,13 @@ interface CheckOptions extends Omit<ReadLogOptions, "onProgress"> {
   readonly hooksFor: HooksFor;
 }
 
-export function checkLogFiles(
+export async function checkLogFiles(
   files: readonly string[],
   output: Output,
   options: CheckOptions,
-): TaskEither<Problem, CheckedFiles> {
-  return pipe(
-    attempt(() => sizeOf({ name: "", format: "log", files })),
-    TE.flatMap((bytes) => withProgress(output, 2 * bytes, (bar) => attempt(() => check(files, bar, options)))),
-  );
+): Promise<CheckedFiles> {
+  const bytes = await sizeOf({ name: "", format: "log", files });
+  return await underProgressBar(output, 2 * bytes, (bar) => check(files, bar, options));
 }
 
 /** The number of checked lines between two updates of the progress bar. */

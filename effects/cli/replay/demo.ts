@@ -1,10 +1,7 @@
 // `demo`: simulates an election, replication and a leader crash, explains the run and opens the playground.
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
+import * as E from "fp-ts/lib/Either.js";
 import { explainIndex, explainLeadership, openTimeline, type Timeline } from "../../debugger/mod.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
-import type { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import type { DemoOptions } from "./options.ts";
@@ -15,35 +12,29 @@ import { RunRecording } from "../../testing/sim/batch/recording.ts";
 import type { Plan } from "../../testing/sim/plan/plan.ts";
 
 /** Prints the explanation. If there is a display, serves the viewer until Ctrl-C or `interrupt`. */
-export function demo(options: DemoOptions, output: Output, interrupt?: AbortSignal): TaskEither<Problem, ExitCode> {
-  return TE.bracket(
-    TE.fromTask(() => Deno.makeTempDir({ prefix: "raftfold-demo-" })),
-    (folder) =>
-      pipe(
-        TE.fromTask(() => recordDemo(folder)),
-        TE.flatMap(() => () => openTimeline([folder])),
-        TE.map((timeline) => explainDemo(timeline).forEach((line) => output.out(line))),
-        TE.flatMap(() => runDemoIn(folder, options, output, interrupt)),
-      ),
-    (folder) => TE.fromTask(() => Deno.remove(folder, { recursive: true })),
-  );
-}
-
-function runDemoIn(
-  folder: string,
+export async function demo(
   { open, port, text }: DemoOptions,
   output: Output,
   interrupt?: AbortSignal,
-): TaskEither<Problem, ExitCode> {
-  if (text) return TE.right(0);
-  output.out("");
-  if (open && !hasDisplay()) {
-    output.out("No display was found. Run `demo --no-open` to serve the interactive playground.");
-    return TE.right(0);
+): Promise<ExitCode> {
+  const folder = await Deno.makeTempDir({ prefix: "raftfold-demo-" });
+  try {
+    await recordDemo(folder);
+    const timeline = await openTimeline([folder]);
+    if (E.isLeft(timeline)) throw timeline.left;
+    for (const line of explainDemo(timeline.right)) output.out(line);
+    if (text) return 0;
+    output.out("");
+    if (open && !hasDisplay()) {
+      output.out("No display was found. Run `demo --no-open` to serve the interactive playground.");
+      return 0;
+    }
+    output.out("Try it yourself in the playground. Its Replay tab shows the run above.");
+    const options = { files: [folder], port, open, run: undefined, follow: false, json: false, hash: "#playground" };
+    return await view(options, output, interrupt);
+  } finally {
+    await Deno.remove(folder, { recursive: true });
   }
-  output.out("Try it yourself in the playground. Its Replay tab shows the run above.");
-  const options = { files: [folder], port, open, run: undefined, follow: false, json: false, hash: "#playground" };
-  return view(options, output, interrupt);
 }
 
 /** The index of one of the first writes. */

@@ -1,34 +1,23 @@
 // How `explain` describes commands, with or without the module of `--data`.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { shellOf } from "../../json/shell_marks.ts";
 import { describeCommand, type KeyOptions, nodeCommandWords, type Timeline } from "../../debugger/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { type Problem, reasonOf } from "../../base/problem.ts";
+import { reasonOf } from "../../base/problem.ts";
 import { loadModule } from "./load_module.ts";
 
 /** The default export of that module. Its errors name the module. */
 export type DataModule = (data: Uint8Array) => unknown;
 
-export function loadDataModule(specifier: string | undefined): TaskEither<Problem, DataModule | undefined> {
-  if (specifier === undefined) return TE.right(undefined);
-  return pipe(
-    loadModule(specifier),
-    TE.map((module) => module.default),
-    TE.filterOrElse(isFunction, () => new BadInput(`${specifier}: the default export must be a function.`)),
-    TE.map((describe): DataModule => (data) => {
-      try {
-        return describe(data);
-      } catch (error) {
-        throw new BadInput(`${specifier}: the default export threw on a command (${reasonOf(error)}).`);
-      }
-    }),
-  );
-}
-
-function isFunction(value: unknown): value is DataModule {
-  return typeof value === "function";
+export async function loadDataModule(specifier: string): Promise<DataModule> {
+  const { default: describe } = await loadModule(specifier);
+  if (typeof describe !== "function") throw new BadInput(`${specifier}: the default export must be a function.`);
+  return (data) => {
+    try {
+      return describe(data);
+    } catch (error) {
+      throw new BadInput(`${specifier}: the default export threw on a command (${reasonOf(error)}).`);
+    }
+  };
 }
 
 /** For a message log, whose entries the module gets as they are. It is tried before the RaftKV describer. */

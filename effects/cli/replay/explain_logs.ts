@@ -1,7 +1,4 @@
 // `explain --logs`: adds the warnings and errors in the nodes' logs to the findings of their recordings, or lists them alone.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../describe/describe.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import {
@@ -20,7 +17,6 @@ import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
 import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./time_options.ts";
 
 const ALL_TIME: TimeRange = { from: -Infinity, to: Infinity };
@@ -37,64 +33,49 @@ const MAX_LISTED = 5;
 const MARGIN_MS = 60_000;
 
 /** Reads the logs at `paths` and matches their lines to `findings`. A null `range` means the whole timeline. */
-export function readLogs(
+export async function readLogs(
   timeline: Timeline,
   paths: readonly string[],
   { findings, range }: { readonly findings: readonly Finding[]; readonly range: TimeRange | null },
-): TaskEither<Problem, LogEvidence> {
+): Promise<LogEvidence> {
   const extent = timeRangeOf(timeline);
   if (extent === null || !isDated(extent)) {
+    const { files, notes } = await collectNotes(paths, new LogNotes([], ALL_TIME));
     // Lines without a time are matched to nothing anyway.
-    return pipe(
-      collectNotes(paths, new LogNotes([], ALL_TIME)),
-      TE.filterOrElse(
-        ({ notes }) => notes.undated > 0 || notes.alarms.length > 0,
-        (): Problem => new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them."),
-      ),
-      TE.map(({ files, notes }) => buildLogEvidence(notes, files.length, notes.extent)),
-    );
+    if (notes.undated > 0 || notes.alarms.length > 0) return buildLogEvidence(notes, files.length, notes.extent);
+    throw new BadInput("--logs: these recordings have no dates, so log lines cannot be matched to them.");
   }
   const whole = range ?? { from: extent.from - MARGIN_MS, to: extent.to + MARGIN_MS };
-  return pipe(
-    collectNotes(paths, new LogNotes(findings.map((finding) => toIncident(finding, extent)), whole)),
-    TE.map(({ files, notes }) => buildLogEvidence(notes, files.length, extent)),
-  );
+  const incidents = findings.map((finding) => toIncident(finding, extent));
+  const { files, notes } = await collectNotes(paths, new LogNotes(incidents, whole));
+  return buildLogEvidence(notes, files.length, extent);
 }
 
 /** Lists the incidents, errors and warnings in the logs at `paths`, for when there is no recording. */
-export function explainLogsOnly(
-  paths: readonly string[],
-  options: TimeOptions,
-): TaskEither<Problem, readonly Sentence[]> {
-  const all = collectNotes(paths, new LogNotes([], ALL_TIME));
-  // A time without a date can only be resolved once the logs' extent is known, which takes a first pass.
-  const chosen = !hasTimeOption(options) ? all : pipe(
-    attempt(() => refusePipes(paths)),
-    TE.flatMap(() => all),
-    TE.filterOrElse(
-      ({ notes }) => notes.undated < notes.known,
-      (): Problem => new BadInput("--logs: these lines have no times, so --at, --from and --to cannot select any."),
-    ),
-    TE.flatMapEither(({ notes }) => resolveTimeRangeIn(notes.extent, options)),
-    TE.flatMap((range) => collectNotes(paths, new LogNotes([], range))),
+export async function explainLogsOnly(paths: readonly string[], options: TimeOptions): Promise<readonly Sentence[]> {
+  const range = hasTimeOption(options) ? await resolveRangeInLogs(paths, options) : ALL_TIME;
+  const { files, notes } = await collectNotes(paths, new LogNotes([], range));
+  const { alarms, elsewhere, extent, fullDisks, known } = notes;
+  const narrator = new Narrator();
+  if (alarms.length + elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
+  for (const { text } of alarms) narrator.say(0, text);
+  for (const note of elsewhere) narrator.say(0, formatNote(note, extent));
+  const ongoing = [...alarms.map(({ finding }) => finding), ...fullDisks];
+  for (const step of nextSteps(ongoing, { voters: [], hasLeader: true })) narrator.say(0, `Next: ${step}`);
+  narrator.say(
+    0,
+    `Read ${many(known, "line")} in ${many(files.length, "file")}. ` +
+      "Recordings (serve --record, or the option recorder of startNode) would also show elections and messages.",
   );
-  return pipe(
-    chosen,
-    TE.map(({ files, notes: { alarms, elsewhere, extent, fullDisks, known } }) => {
-      const narrator = new Narrator();
-      if (alarms.length + elsewhere.length === 0) narrator.say(0, "The logs contain no warnings or errors.");
-      for (const { text } of alarms) narrator.say(0, text);
-      for (const note of elsewhere) narrator.say(0, formatNote(note, extent));
-      const ongoing = [...alarms.map(({ finding }) => finding), ...fullDisks];
-      for (const step of nextSteps(ongoing, { voters: [], hasLeader: true })) narrator.say(0, `Next: ${step}`);
-      narrator.say(
-        0,
-        `Read ${many(known, "line")} in ${many(files.length, "file")}. ` +
-          "Recordings (serve --record, or the option recorder of startNode) would also show elections and messages.",
-      );
-      return narrator.sentences;
-    }),
-  );
+  return narrator.sentences;
+}
+
+/** A time without a date can only be resolved once the logs' extent is known, which takes a pass of its own. */
+async function resolveRangeInLogs(paths: readonly string[], options: TimeOptions): Promise<TimeRange> {
+  await refusePipes(paths);
+  const { notes } = await collectNotes(paths, new LogNotes([], ALL_TIME));
+  if (notes.undated < notes.known) return resolveTimeRangeIn(notes.extent, options);
+  throw new BadInput("--logs: these lines have no times, so --at, --from and --to cannot select any.");
 }
 
 async function refusePipes(paths: readonly string[]): Promise<void> {
@@ -105,21 +86,19 @@ async function refusePipes(paths: readonly string[]): Promise<void> {
   }
 }
 
-function collectNotes(
+async function collectNotes(
   paths: readonly string[],
   notes: LogNotes,
-): TaskEither<Problem, { readonly files: readonly string[]; readonly notes: LogNotes }> {
-  return attempt(async () => {
-    const files = await findLogs(paths);
-    for (const file of files) await notes.read(readLogLines(file), file);
-    if (notes.known === 0) {
-      throw new BadInput(
-        `--logs: ${paths.join(", ")}: no node log lines found. serve and startNode log to standard error, and ` +
-          "start to <data>/<node>/node.log. The default logger of startNode writes only warnings and errors.",
-      );
-    }
-    return { files, notes };
-  });
+): Promise<{ readonly files: readonly string[]; readonly notes: LogNotes }> {
+  const files = await findLogs(paths);
+  for (const file of files) await notes.read(readLogLines(file), file);
+  if (notes.known === 0) {
+    throw new BadInput(
+      `--logs: ${paths.join(", ")}: no node log lines found. serve and startNode log to standard error, and ` +
+        "start to <data>/<node>/node.log. The default logger of startNode writes only warnings and errors.",
+    );
+  }
+  return { files, notes };
 }
 
 function buildLogEvidence(notes: LogNotes, files: number, extent: TimeRange | null): LogEvidence {

@@ -1,14 +1,9 @@
 // `export`: writes recordings as text: JSON Lines, a message log, or a sequence diagram.
-import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { eventsOfTimeline, sequenceDiagram, type Timeline } from "../../debugger/mod.ts";
 import { type NodeRecording, withLoggedTimes } from "../../debugger/open/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
-import { attempt, orThrow, Problem } from "../../base/problem.ts";
+import { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import { type Output, printData, type Progress } from "../terminal/output.ts";
 import type { ExportOptions } from "./options.ts";
@@ -21,43 +16,40 @@ import { logOf } from "./log_output.ts";
 const DEFAULT_DIAGRAM_STEPS = 200;
 
 /** Runs `export`. Exits with 2 if reading or writing fails. */
-export function exportRecordings(options: ExportOptions, output: Output): TaskEither<Problem, ExitCode> {
+export async function exportRecordings(options: ExportOptions, output: Output): Promise<ExitCode> {
   const { from, paths, run, to, toStep } = options;
   if (to !== "mermaid" && (from ?? toStep) !== undefined) {
-    return TE.left(
-      new BadInput("--from and --to-step require --to mermaid. The other formats always contain all steps."),
-    );
+    throw new BadInput("--from and --to-step require --to mermaid. The other formats always contain all steps.");
   }
   const write = to === "mermaid" ? exportAsDiagram : to === "log" ? exportAsLog : exportAsLines;
-  return pipe(openInput(paths, output, { run }), TE.flatMap((input) => write(input, options, output)), TE.map(() => 0));
+  await write(await openInput(paths, output, { run }), options, output);
+  return 0;
 }
 
-function exportAsDiagram(input: CommandInput, options: ExportOptions, output: Output): TaskEither<Problem, void> {
+async function exportAsDiagram(input: CommandInput, options: ExportOptions, output: Output): Promise<void> {
   const { json, out } = options;
-  return attempt(async () => {
-    const lines = orThrow(buildDiagram(orThrow(await input.timeline()()), options));
-    if (out !== undefined) {
-      orThrow(await writeFile(out, lines, input.recordings)());
-      output.out(describeFile(out, lines.length, json));
-    } else if (json) output.out(JSON.stringify({ diagram: lines.join("\n") }));
-    else for (const line of lines) output.out(line);
-  });
+  const lines = buildDiagram(await input.timeline(), options);
+  if (out !== undefined) {
+    await writeFile(out, lines, input.recordings);
+    output.out(describeFile(out, lines.length, json));
+  } else if (json) output.out(JSON.stringify({ diagram: lines.join("\n") }));
+  else for (const line of lines) output.out(line);
 }
 
 function describeFile(file: string, lines: number, json: boolean): string {
   return json ? JSON.stringify({ exported: [{ file, lines }] }) : `${file}: ${lines} lines`;
 }
 
-function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): Either<Problem, readonly string[]> {
+function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): readonly string[] {
   const to = toStep ?? from + DEFAULT_DIAGRAM_STEPS - 1;
   if (to < from) {
-    return E.left(new BadInput(`--to-step: step ${to} is before step ${from}, the first step of the diagram.`));
+    throw new BadInput(`--to-step: step ${to} is before step ${from}, the first step of the diagram.`);
   }
   if (from > timeline.length) {
     const there = `these recordings contain steps 1 to ${timeline.length}`;
-    return E.left(new BadInput(`Steps ${from} to ${to} are out of range: ${there}.`));
+    throw new BadInput(`Steps ${from} to ${to} are out of range: ${there}.`);
   }
-  return E.right(sequenceDiagram(timeline, { from, to }));
+  return sequenceDiagram(timeline, { from, to });
 }
 
 interface ExportedFile {
@@ -67,41 +59,33 @@ interface ExportedFile {
 }
 
 /** Writes recordings as JSON Lines: one to the output or a file, several to a folder. */
-function exportAsLines(input: CommandInput, { json, out }: ExportOptions, output: Output): TaskEither<Problem, void> {
-  if (out === undefined) return print(input, output);
-  return pipe(
-    exportAll(input, out),
-    TE.map((exported) => {
-      if (json) output.out(JSON.stringify({ exported }));
-      else for (const { name, file, lines } of exported) output.out(`${name}: ${lines} lines in ${file}`);
-    }),
-  );
+async function exportAsLines(input: CommandInput, { json, out }: ExportOptions, output: Output): Promise<void> {
+  if (out === undefined) return await print(input, output);
+  const exported = await exportAll(input, out);
+  if (json) output.out(JSON.stringify({ exported }));
+  else for (const { name, file, lines } of exported) output.out(`${name}: ${lines} lines in ${file}`);
 }
 
 /** Writes recordings as one message log in timeline order. */
-function exportAsLog(input: CommandInput, { json, out }: ExportOptions, output: Output): TaskEither<Problem, void> {
-  return attempt(async () => {
-    orThrow(await input.requireOnlyMessages()());
-    const timeline = orThrow(await input.timeline()());
-    const lines = singly(logOf(() => eventsOfTimeline(timeline), timeline, input.recordings));
-    if (out === undefined) return printLines(lines, output);
-    orThrow(await prepareOutputPath(out, input.recordings)());
-    output.out(describeFile(out, orThrow(await writeLines(lines, out, () => Promise.resolve())()), json));
-  });
+async function exportAsLog(input: CommandInput, { json, out }: ExportOptions, output: Output): Promise<void> {
+  await input.requireOnlyMessages();
+  const timeline = await input.timeline();
+  const lines = singly(logOf(() => eventsOfTimeline(timeline), timeline, input.recordings));
+  if (out === undefined) return await printLines(lines, output);
+  await prepareOutputPath(out, input.recordings);
+  output.out(describeFile(out, await writeLines(lines, out), json));
 }
 
 /** Writes the lines of the only recording to the output. */
-function print(input: CommandInput, output: Output): TaskEither<Problem, void> {
+function print(input: CommandInput, output: Output): Promise<void> {
   const { recordings } = input;
   if (recordings.length > 1) {
-    return TE.left(
-      new BadInput(`Exporting ${recordings.length} recordings requires an output directory. Pass one with --out.`),
-    );
+    throw new BadInput(`Exporting ${recordings.length} recordings requires an output directory. Pass one with --out.`);
   }
   const watching = { ...output, terminal: output.terminal && output.prints !== true };
   const count = { bytes: 0 };
   const lines = linesOf(recordings[0], count);
-  return input.read((bar) => attempt(() => printLines(lines, output, progressCallback(bar, count))), watching);
+  return input.read((bar) => printLines(lines, output, progressCallback(bar, count)), watching);
 }
 
 type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
@@ -117,23 +101,19 @@ async function printLines(lines: LineBatches, output: Output, progress?: OnLines
   }
 }
 
-function exportAll(input: CommandInput, out: string): TaskEither<Problem, readonly ExportedFile[]> {
+function exportAll(input: CommandInput, out: string): Promise<readonly ExportedFile[]> {
   const { recordings } = input;
-  const files: string[] = [];
-  for (const { name } of recordings) files.push(recordings.length === 1 ? out : uniqueOutputPath(out, name, files));
-  return input.read((bar) => {
+  return input.read(async (bar) => {
     const count = { bytes: 0 };
     const progress = progressCallback(bar, count);
-    return pipe(
-      recordings,
-      TE.traverseSeqArrayWithIndex((i, { name }) =>
-        pipe(
-          prepareOutputPath(files[i], recordings),
-          TE.flatMap(() => writeLines(linesOf(recordings[i], count), files[i], progress)),
-          TE.map((lines) => ({ name, file: files[i], lines })),
-        )
-      ),
-    );
+    const exported: ExportedFile[] = [];
+    for (const recording of recordings) {
+      const { name } = recording;
+      const file = recordings.length === 1 ? out : uniqueOutputPath(out, name, exported.map(({ file }) => file));
+      await prepareOutputPath(file, recordings);
+      exported.push({ name, file, lines: await writeLines(linesOf(recording, count), file, progress) });
+    }
+    return exported;
   });
 }
 
@@ -146,31 +126,24 @@ function progressCallback(bar: Progress, count: { readonly bytes: number }): OnL
 }
 
 /** Writes lines to a file, gzipped if its name ends in `.gz`. Returns the line count. */
-function writeLines(
-  lines: LineBatches,
-  path: string,
-  progress: OnLinesWritten,
-): TaskEither<Problem, number> {
-  return pipe(
-    TE.tryCatch(() => Deno.create(path), cannotWrite(path)),
-    TE.flatMap((file) =>
-      pipe(
-        TE.tryCatch(
-          () => writeTo(file, lines, path.endsWith(".gz"), progress),
-          (error) => error instanceof Problem ? error : cannotWrite(path)(error),
-        ),
-        // Remove the partial file, which would look like a corrupt recording.
-        TE.orElseFirstTaskK(() => () => Deno.remove(path).catch(() => {})),
-      )
-    ),
-  );
+async function writeLines(lines: LineBatches, path: string, progress?: OnLinesWritten): Promise<number> {
+  const file = await Deno.create(path).catch((error) => {
+    throw cannotWrite(path, error);
+  });
+  try {
+    return await writeTo(file, lines, path.endsWith(".gz"), progress);
+  } catch (error) {
+    // A partial file would look like a corrupt recording.
+    await Deno.remove(path).catch(() => {});
+    throw error instanceof Problem ? error : cannotWrite(path, error);
+  }
 }
 
 async function writeTo(
   file: Deno.FsFile,
   lines: LineBatches,
   isCompressed: boolean,
-  progress: OnLinesWritten,
+  progress?: OnLinesWritten,
 ): Promise<number> {
   const text = new TransformStream<string, string>();
   const encoded = text.readable.pipeThrough(new TextEncoderStream());
@@ -182,7 +155,7 @@ async function writeTo(
     for await (const some of lines) {
       count += some.length;
       await writer.write(some.map((line) => `${line}\n`).join(""));
-      await progress(some.length);
+      await progress?.(some.length);
     }
     await writer.close();
     await written;

@@ -1,11 +1,8 @@
 // Loads the modules given on the command line.
 import { pathToFileURL } from "node:url";
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Reducer } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { type Problem, reasonOf } from "../../base/problem.ts";
+import { reasonOf } from "../../base/problem.ts";
 
 export type ModuleExports = Readonly<Record<string, unknown>>;
 
@@ -15,24 +12,20 @@ export function isModuleSpecifier(text: string): boolean {
 }
 
 /** Imports a module by its path from the working directory, or by its specifier. */
-export function loadModule(specifier: string): TaskEither<Problem, ModuleExports> {
+export async function loadModule(specifier: string): Promise<ModuleExports> {
   const url = isModuleSpecifier(specifier) ? specifier : pathToFileURL(specifier).href;
-  return TE.tryCatch(
-    (): Promise<ModuleExports> => import(url),
-    (error) => new BadInput(`${specifier}: this module cannot be loaded (${reasonOf(error)}).`),
-  );
+  try {
+    return await import(url);
+  } catch (error) {
+    throw new BadInput(`${specifier}: this module cannot be loaded (${reasonOf(error)}).`);
+  }
 }
 
 /** Imports the `step` function of another reducer version. */
-export function loadReducer(specifier: string): TaskEither<Problem, Reducer> {
-  return pipe(
-    loadModule(specifier),
-    TE.map(({ step }) => step),
-    TE.filterOrElse(
-      isReducer,
-      () => new BadInput(`${specifier}: this module does not export a function named "step".`),
-    ),
-  );
+export async function loadReducer(specifier: string): Promise<Reducer> {
+  const { step } = await loadModule(specifier);
+  if (isReducer(step)) return step;
+  throw new BadInput(`${specifier}: this module does not export a function named "step".`);
 }
 
 function isReducer(value: unknown): value is Reducer {

@@ -1,5 +1,5 @@
 // The definitions and help texts of the replay commands.
-import { type AnyCommand, command } from "../command.ts";
+import { type AnyCommand, command, handlerOf } from "../command.ts";
 import {
   demoOptions,
   diffOptions,
@@ -33,7 +33,7 @@ export const replayCommand = command({
     "deno run -A effects/cli.ts replay run.jsonl --with ../before/core/mod.ts",
   ],
   parameters: replayOptions,
-  load: async () => (await import("./replay.ts")).replay,
+  load: async () => handlerOf((await import("./replay.ts")).replay),
 });
 
 export const explainCommand = command({
@@ -54,7 +54,7 @@ export const explainCommand = command({
     "deno task explain data/recordings --step 3:1204",
   ],
   parameters: explainOptions,
-  load: async () => (await import("./explain.ts")).explain,
+  load: async () => handlerOf((await import("./explain.ts")).explain),
 });
 
 export const diffCommand = command({
@@ -69,7 +69,7 @@ export const diffCommand = command({
     "deno task diff run.jsonl --with ../before/core/mod.ts",
   ],
   parameters: diffOptions,
-  load: async () => (await import("./diff.ts")).diff,
+  load: async () => handlerOf((await import("./diff.ts")).diff),
 });
 
 export const forkCommand = command({
@@ -86,7 +86,7 @@ export const forkCommand = command({
     "deno task fork logs --at 300 --drop 301 --to log --out other.jsonl",
   ],
   parameters: forkOptions,
-  load: async () => (await import("./fork.ts")).fork,
+  load: async () => handlerOf((await import("./fork.ts")).fork),
 });
 
 export const shrinkCommand = command({
@@ -106,7 +106,7 @@ export const shrinkCommand = command({
     "deno task shrink run.jsonl --with ../after/core/mod.ts",
   ],
   parameters: shrinkOptions,
-  load: async () => (await import("./shrink.ts")).shrinkRecordings,
+  load: async () => handlerOf((await import("./shrink.ts")).shrinkRecordings),
 });
 
 export const exportCommand = command({
@@ -120,7 +120,7 @@ export const exportCommand = command({
     "deno task export one.jsonl two.jsonl --to mermaid --from 40 --to-step 60 --out story.mmd",
   ],
   parameters: exportOptions,
-  load: async () => (await import("./export.ts")).exportRecordings,
+  load: async () => handlerOf((await import("./export.ts")).exportRecordings),
 });
 
 export const viewCommand = command({
@@ -136,7 +136,7 @@ export const viewCommand = command({
   ],
   parameters: viewOptions,
   printsReadyLine: true,
-  load: async () => (await import("./view.ts")).view,
+  load: async () => handlerOf((await import("./view.ts")).view),
 });
 
 export const demoCommand = command({
@@ -147,7 +147,7 @@ export const demoCommand = command({
     "interactive playground, with this run in its Replay tab. With --text or without a display, only prints the events.",
   examples: ["deno task demo", "deno task demo --text", "deno task demo --no-open --port 8080"],
   parameters: demoOptions,
-  load: async () => (await import("./demo.ts")).demo,
+  load: async () => handlerOf((await import("./demo.ts")).demo),
 });
 
 /** All replay commands, in the order that `--help` lists them. */

@@ -1,15 +1,18 @@
 // `replay` for message logs: checks the safety rules, and folds the reducer over the messages.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { many } from "../../describe/describe.ts";
 import { stoppedBy } from "../../recorder/mod.ts";
-import { describeJoining, type HooksFor, isOmission, LogSummary, MAX_PAYLOAD_BYTES } from "../../logs/mod.ts";
+import {
+  type CheckedGroup,
+  describeJoining,
+  type HooksFor,
+  isOmission,
+  LogSummary,
+  MAX_PAYLOAD_BYTES,
+} from "../../logs/mod.ts";
 import type { SkippedFile } from "../../debugger/open/mod.ts";
 import { addSummary, emptySummary } from "../../describe/run_summary.ts";
 import type { Reducer } from "../../recording/mod.ts";
-import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import { listInWords, nodesInWords } from "../../base/words.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
@@ -23,43 +26,39 @@ import { conclude, type Outcome } from "./verdict.ts";
 const MAX_LISTED_NODES = 12;
 
 /** Exits with 1 for a violation, a refused message, a broken contract or missing lines, and with 2 if a log is unreadable. */
-export function replayLogs(
+export async function replayLogs(
   { files, json, skipped = [], ...tolerance }: FoundInput,
   output: Output,
   step?: Reducer,
-): TaskEither<Problem, ExitCode> {
+): Promise<ExitCode> {
   const began = performance.now();
-  return pipe(
-    attempt(() => foldFiles(files, skipped, step, output)),
-    TE.map((logs): ExitCode => {
-      const seconds = (performance.now() - began) / 1000;
-      const total = emptySummary();
-      for (const { story } of logs) addSummary(total, story.summary);
-      const violations = logs.flatMap(({ report }) => report.violations);
-      const hints = logs.flatMap(({ report }) => report.hints);
-      const end = conclude({ ...outcomeOfLogs(logs), skipped }, tolerance);
-      if (json) {
-        output.out(
-          JSON.stringify({
-            ...replayResultToJson([], total, seconds),
-            recordings: logs.map(toJson),
-            violations,
-            hints,
-            ...end.json,
-          }),
-        );
-      } else {
-        // The totals count the reducer's steps, which say nothing about another implementation.
-        const totals = logs.some(({ report }) => report.isIllustration)
-          ? []
-          : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
-        const joining = describeJoining(logs.map(({ joining }) => joining));
-        const failingFirst = logs.toSorted((a, b) => Number(hasFindings(b)) - Number(hasFindings(a)));
-        for (const line of [...joining, ...failingFirst.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
-      }
-      return end.code;
-    }),
-  );
+  const logs = await foldFiles(files, skipped, step, output);
+  const seconds = (performance.now() - began) / 1000;
+  const total = emptySummary();
+  for (const { story } of logs) addSummary(total, story.summary);
+  const violations = logs.flatMap(({ report }) => report.violations);
+  const hints = logs.flatMap(({ report }) => report.hints);
+  const end = conclude({ ...outcomeOfLogs(logs), skipped }, tolerance);
+  if (json) {
+    output.out(
+      JSON.stringify({
+        ...replayResultToJson([], total, seconds),
+        recordings: logs.map(toJson),
+        violations,
+        hints,
+        ...end.json,
+      }),
+    );
+  } else {
+    // The totals count the reducer's steps, which say nothing about another implementation.
+    const totals = logs.some(({ report }) => report.isIllustration)
+      ? []
+      : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
+    const joining = describeJoining(logs.map(({ joining }) => joining));
+    const failingFirst = logs.toSorted((a, b) => Number(hasFindings(b)) - Number(hasFindings(a)));
+    for (const line of [...joining, ...failingFirst.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
+  }
+  return end.code;
 }
 
 function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
@@ -93,7 +92,9 @@ async function foldFiles(
   const emptyFiles = skipped.filter(({ isEmpty }) => isEmpty).map(({ file }) => file);
   const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
   const hooksFor: HooksFor = (lines) => {
-    const { active, story } = folds[folds.push({ story: new LogSummary(lines), active: new Set() }) - 1];
+    const story = new LogSummary(lines);
+    const active = new Set<NodeId>();
+    folds.push({ story, active });
     return {
       onRun: () => story.beginRun(),
       onEvent: (event, steps, isExact) => {
@@ -103,26 +104,28 @@ async function foldFiles(
       },
     };
   };
-  const { logs } = orThrow(await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes, emptyFiles })());
+  const { logs } = await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes, emptyFiles });
   return logs.map(({ isRecorded, nodes: all, report, story: { disruptions, groups, joining, losses, names } }, i) => {
     const nodes = [...all.values()].filter(({ id }) => disruptions !== undefined || folds[i].active.has(id));
-    const ids = report.isIllustration
-      ? new Set(
-        groups.flatMap(({ events }) => [
-          ...new Set(events.map(({ happened, node }) => happened.kind === "message" ? node : 0)),
-        ]).filter((id) => id !== 0),
-      )
-      : nodes.map(({ id }) => id);
-    const sorted = [...ids].sort((a, b) => a - b);
-    const receivers = sorted.length === 0
-      ? ""
-      : sorted.length > MAX_LISTED_NODES
-      ? many(sorted.length, "node")
-      : names.inText(nodesInWords(sorted));
+    const ids = report.isIllustration ? receiversIn(groups) : nodes.map(({ id }) => id);
+    const receivers = names.inText(describeNodes(ids));
     const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
     const { story } = folds[i];
     const hasLosses = losses.length > 0;
     const stopped = disruptions === undefined ? null : stoppedBy(disruptions);
     return { name: report.file, hasLosses, stopped, isRecorded, joining, story, report, nodes, receivers, hostHints };
   });
+}
+
+function receiversIn(groups: readonly CheckedGroup[]): readonly NodeId[] {
+  const receivers = new Set<NodeId>();
+  for (const { events } of groups) {
+    for (const { happened, node } of events) if (happened.kind === "message" && node !== 0) receivers.add(node);
+  }
+  return [...receivers];
+}
+
+function describeNodes(ids: readonly NodeId[]): string {
+  if (ids.length === 0) return "";
+  return ids.length > MAX_LISTED_NODES ? many(ids.length, "node") : nodesInWords(ids.toSorted((a, b) => a - b));
 }

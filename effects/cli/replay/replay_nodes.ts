@@ -1,15 +1,11 @@
 // `replay` for node recordings: compares each recorded step with the reducer's.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../describe/describe.ts";
 import { DetailedReplay, withExpected, withGuess, type WrongStep } from "../../debugger/edit/wrong_step.ts";
 import { type OpenRecording, openRecordings, remainingBytes } from "../../debugger/open/mod.ts";
 import { addSummary, emptySummary, type RunSummary } from "../../describe/run_summary.ts";
 import type { CutEnd, Reducer } from "../../recording/mod.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
-import { type Output, type Progress, withProgress } from "../terminal/output.ts";
+import { type Output, type Progress, underProgressBar } from "../terminal/output.ts";
 import {
   describeMissingFiles,
   describeUnfinished,
@@ -24,32 +20,30 @@ import { describeSummary } from "./replay_statistics.ts";
 import { conclude, ONLY_STEPS_COMPARED, type Outcome } from "./verdict.ts";
 
 /** Replays node recordings. `step` defaults to the core's reducer. */
-export function replayNodes(
+export async function replayNodes(
   { files, json, skipped = [], unfinished, ...tolerance }: FoundInput,
   output: Output,
   step?: Reducer,
-): TaskEither<Problem, ExitCode> {
+): Promise<ExitCode> {
   const say = (line: string): void => void (json || output.out(line));
   const began = performance.now();
-  return pipe(
-    openRecordings(files),
-    TE.flatMap((recordings) =>
-      withProgress(output, remainingBytes(recordings), (bar) => attempt(() => replayAll(recordings, step, bar, say)))
-    ),
-    TE.map(({ replayed, total }): ExitCode => {
-      const seconds = (performance.now() - began) / 1000;
-      const open = unfinished ? [] : unfinishedRuns(replayed);
-      const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, tolerance);
-      if (json) {
-        const result = replayResultToJson(replayed.map(withDetails), total, seconds);
-        output.out(JSON.stringify({ ...result, violations: [], ...end.json }));
-      }
-      for (const line of describeSummary(total, seconds)) say(line);
-      for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);
-      end.lines.forEach(say);
-      return end.code;
-    }),
+  const recordings = await openRecordings(files);
+  const { replayed, total } = await underProgressBar(
+    output,
+    remainingBytes(recordings),
+    (bar) => replayAll(recordings, step, bar, say),
   );
+  const seconds = (performance.now() - began) / 1000;
+  const open = unfinished ? [] : unfinishedRuns(replayed);
+  const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, tolerance);
+  if (json) {
+    const result = replayResultToJson(replayed.map(withDetails), total, seconds);
+    output.out(JSON.stringify({ ...result, violations: [], ...end.json }));
+  }
+  for (const line of describeSummary(total, seconds)) say(line);
+  for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);
+  end.lines.forEach(say);
+  return end.code;
 }
 
 function outcomeOfRecordings(

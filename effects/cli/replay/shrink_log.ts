@@ -1,90 +1,64 @@
-// `shrink` without a property: turns a failing message log into a small one, tells its steps, and says how to test the fix.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { describeMessage, many, position, roleInWords } from "../../describe/describe.ts";
-import { isFromPeer } from "../../../core/message_origin.ts";
+// `shrink` without a property: turns a failing message log into a small one, describes its steps, and says how to test the fix.
+import { many } from "../../describe/describe.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
 import {
-  eventsOfLog,
   type ExcerptContext,
   type LogFile,
-  type RunEvent,
   shrinkByPlaying,
   shrinkToExcerpt,
   type Target,
   targetOf,
 } from "../../debugger/mod.ts";
 import { Tries } from "../../base/collections/minimize.ts";
-import { describeReport, type Findings, foldLine, isEmpty, replayLogs } from "../../logs/mod.ts";
+import { describeReport, type Findings, type LogReport, replayLogs } from "../../logs/mod.ts";
 import type { FoundRecording } from "../../debugger/open/mod.ts";
 import { COMPLETE_LOG_RULES } from "../../checks/mod.ts";
-import { groupBy } from "../../base/group_by.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import { listInWords } from "../../base/words.ts";
 import type { Output } from "../terminal/output.ts";
 import { type CheckedFiles, checkLogFiles } from "./check_log_files.ts";
 import { HeapFull, heapGuard } from "./heap_limit.ts";
-import { describeInput, NotFound } from "./input.ts";
+import { describeInput } from "./input.ts";
+import { NotFound } from "./failures.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
 import { adviceOn, FOR_START_NODE, GUIDE } from "./shrink_advice.ts";
 import { withTries } from "./shrink_progress.ts";
+import { describeLines, quoteLines } from "./shrink_story.ts";
 
 /** A result that is still longer is left to `explain` and `view`. */
-const MAX_TOLD_LINES = 200;
+const MAX_STORY_LINES = 200;
 
 /** Returns the output lines. */
-export function shrinkLog(
+export async function shrinkLog(
   found: readonly FoundRecording[],
   options: ShrinkOptions,
   output: Output,
-): TaskEither<Problem, readonly string[]> {
-  const { json } = options;
-  const out = options.out.replace(/\.(jsonl|log)$/, "");
-  return attempt(async () => {
-    const { logs, sources } = await readLogs(found, output);
-    const target = chooseTarget(logs.map(({ findings }) => findings));
-    const { findings } = target;
-    const extension = findings.log.format === "raftfold" && findings.log.native !== null ? "jsonl" : "log";
-    const nameOf = (i: number, count: number): string => `${out}${count > 1 ? `-${i + 1}` : ""}.${extension}`;
-    const saved = logs.flatMap((log) => log.findings === findings ? log.saved : []);
-    const context = { saved, sources, nameOf, checkMemory: heapGuard() };
-    // Validate the output path first, so that a long search is not wasted.
-    orThrow(await prepareOutputPath(nameOf(0, 1), found)());
-    const { excerptBecause, files, tries } = orThrow(
-      await withTries(
-        output,
-        options.tries,
-        (tried) => attempt(() => search(target, context, new Tries({ tries: options.tries, tried }))),
-      )(),
-    );
-    for (const { lines, name } of files) orThrow(await writeFile(name, lines, found)());
+): Promise<readonly string[]> {
+  const { logs, sources } = await readLogs(found, output);
+  const target = chooseTarget(logs.map(({ findings }) => findings));
+  const nameOf = fileNamer(options.out, target.findings);
+  // Validate the output path first, so that a long search is not wasted.
+  await prepareOutputPath(nameOf(0, 1), found);
 
-    const [result] = await replayLogs(files.map(({ lines, name }) => ({ name, open: () => [lines] })));
-    const { report } = result;
-    const lines = files.reduce((sum, file) => sum + file.lines.length, 0);
-    const story = excerptBecause === null ? tell(result.findings) : quote(files);
-    const { test, text: advice } = adviceOn(target, result.findings);
-    const names = files.map(({ name }) => name);
-    if (json) {
-      const { hints, violations } = report;
-      const facts = { lines, originalMessages: findings.messages, tries: tries.count, isMinimal: !tries.over };
-      return [JSON.stringify({ files: names, ...facts, story, violations, hints, test, advice })];
-    }
-    return [
-      `${listInWords(names)}: ${many(lines, "line")}, from ${many(findings.messages, "message")}, after ${
-        many(tries.count, "try", "tries")
-      }.`,
-      ...tries.over ? ["That is the limit of tries, so this is the best result so far. --tries raises the limit."] : [],
-      ...excerptBecause === null ? [] : describeExcerpt(target, excerptBecause),
-      ...story.slice(0, MAX_TOLD_LINES).map((text) => `  ${text}`),
-      ...story.length > MAX_TOLD_LINES ? [`  … and ${many(story.length - MAX_TOLD_LINES, "more line")}`] : [],
-      "",
-      ...linesOfSentences(describeReport(report)),
-      "",
-      advice,
-    ];
-  });
+  const saved = logs.flatMap((log) => log.findings === target.findings ? log.saved : []);
+  const context = { saved, sources, nameOf, checkMemory: heapGuard() };
+  const result = await withTries(
+    output,
+    options.tries,
+    (tried) => search(target, context, new Tries({ tries: options.tries, tried })),
+  );
+  for (const { lines, name } of result.files) await writeFile(name, lines, found);
+
+  const outcome = await checkResult(target, result);
+  return options.json ? [JSON.stringify(toJson(outcome))] : describeOutcome(outcome);
+}
+
+/** Names the result's files after `--out`. They have numbers only if there are several. */
+function fileNamer(out: string, { log }: Findings): ExcerptContext["nameOf"] {
+  const base = out.replace(/\.(jsonl|log)$/, "");
+  const extension = log.format === "raftfold" && log.native !== null ? "jsonl" : "log";
+  return (index, count) => count > 1 ? `${base}-${index + 1}.${extension}` : `${base}.${extension}`;
 }
 
 async function readLogs(found: readonly FoundRecording[], output: Output): Promise<CheckedFiles> {
@@ -97,7 +71,7 @@ async function readLogs(found: readonly FoundRecording[], output: Output): Promi
   }
   // The result must have the real commands. They are kept outside the heap.
   const options = { hooksFor: () => ({ test: found[0].run }), maxPayloadBytes: Infinity };
-  const checked = orThrow(await checkLogFiles(files, output, options)());
+  const checked = await checkLogFiles(files, output, options);
   for (const line of describeInput(found, checked.logs.map(({ story }) => story))) output.err(`note: ${line}`);
   return checked;
 }
@@ -143,62 +117,62 @@ async function search(target: Target, context: ExcerptContext, tries: Tries): Pr
   );
 }
 
-// ---- The story ----
+/** All that the command reports. */
+interface Outcome extends SearchResult {
+  readonly target: Target;
+  readonly lineCount: number;
+  /** What `replay` finds in the result. */
+  readonly report: LogReport;
+  /** One sentence, or one quotation, for each line of the result. */
+  readonly story: readonly string[];
+  readonly advice: ReturnType<typeof adviceOn>;
+}
 
-function describeExcerpt({ violation }: Target, reason: string): readonly string[] {
+async function checkResult(target: Target, result: SearchResult): Promise<Outcome> {
+  const { excerptBecause, files } = result;
+  const [{ findings, report }] = await replayLogs(files.map(({ lines, name }) => ({ name, open: () => [lines] })));
+  return {
+    ...result,
+    target,
+    lineCount: files.reduce((sum, { lines }) => sum + lines.length, 0),
+    report,
+    story: excerptBecause === null ? describeLines(findings) : quoteLines(files),
+    advice: adviceOn(target, findings),
+  };
+}
+
+function toJson({ advice, files, lineCount, report, story, target, tries }: Outcome): object {
+  return {
+    files: files.map(({ name }) => name),
+    lines: lineCount,
+    originalMessages: target.findings.messages,
+    tries: tries.count,
+    isMinimal: !tries.over,
+    story,
+    violations: report.violations,
+    hints: report.hints,
+    test: advice.test,
+    advice: advice.text,
+  };
+}
+
+function describeOutcome(
+  { advice, excerptBecause, files, lineCount, report, story, target, tries }: Outcome,
+): readonly string[] {
+  const names = listInWords(files.map(({ name }) => name));
+  const original = many(target.findings.messages, "message");
+  const lines = [`${names}: ${many(lineCount, "line")}, from ${original}, after ${many(tries.count, "try", "tries")}.`];
+  if (tries.over) {
+    lines.push("That is the limit of tries, so this is the best result so far. --tries raises the limit.");
+  }
+  if (excerptBecause !== null) lines.push(describeExcerpt(target, excerptBecause));
+  lines.push(...story.slice(0, MAX_STORY_LINES).map((text) => `  ${text}`));
+  if (story.length > MAX_STORY_LINES) lines.push(`  … and ${many(story.length - MAX_STORY_LINES, "more line")}`);
+  return [...lines, "", ...linesOfSentences(describeReport(report)), "", advice.text];
+}
+
+function describeExcerpt({ violation }: Target, reason: string): string {
   const arguesFromAbsence = violation !== null && COMPLETE_LOG_RULES.includes(violation.rule);
-  return [
-    `They are lines of the original, because ${reason}.` +
-    (arguesFromAbsence ? " Only the whole log proves that the missing messages were never received." : ""),
-  ];
-}
-
-const MAX_QUOTED_CHARS = 200;
-
-function quote(files: readonly LogFile[]): readonly string[] {
-  return files.flatMap(({ lines, name }) =>
-    lines.map((text, i) => {
-      const shown = text.replace(/\p{C}/gu, " ").trim();
-      const place = files.length > 1 ? `${name}:${i + 1}` : `line ${i + 1}`;
-      return `${place}: ${shown.slice(0, MAX_QUOTED_CHARS)}${shown.length > MAX_QUOTED_CHARS ? "…" : ""}`;
-    })
-  );
-}
-
-/** One sentence for each line, in the order of events. */
-function tell({ story: { groups, locate } }: Findings): readonly string[] {
-  const events = groups.flatMap(({ events }) => [...eventsOfLog(events, "logged")]);
-  return [...groupBy(events, ({ line }) => line)].flatMap(([line, own]) => {
-    const text = describeEvents(own);
-    return text === null ? [] : [`line ${locate(line).line}: ${text}`];
-  });
-}
-
-/** Null for the start of a cluster. */
-function describeEvents(events: readonly RunEvent[]): string | null {
-  const [first] = events;
-  if (first.type === "applied") {
-    return `node ${first.applied.node} states what it has applied at index ${first.applied.index}`;
-  }
-  if (first.type === "step") {
-    const { changes, node } = foldLine(events.filter((event) => event.type === "step"));
-    const { message } = first;
-    const input = events.length > 1
-      ? `${events.length} ticks`
-      : "from" in message && !isFromPeer(message)
-      ? describeMessage(message).replace(/ from \d+/, " from itself")
-      : describeMessage(message);
-    return `node ${node} gets ${input}${changes.length === 0 ? "" : `: ${changes.join(", ")}`}`;
-  }
-  const { commit, configuration: { voters }, id, log, role, term, vote } = first.state;
-  const members = `voters ${listInWords(voters)}`;
-  if (first.type === "start" && isEmpty(first.state)) {
-    const ids = events.flatMap((event) => "state" in event ? [event.state.id] : []);
-    return `${ids.length === 1 ? `node ${id} starts` : `nodes ${listInWords(ids)} start`} empty, with ${members}`;
-  }
-  const verb = { start: "starts", restart: "restarts", jump: "continues in another state," }[first.type];
-  const voted = vote._tag === "Some" ? `a vote for ${vote.value}` : "no vote";
-  return `node ${id} ${verb} as a ${roleInWords(role)} in term ${term}, with ${voted}, last entry ${
-    position(log.last)
-  }, commit ${commit} and ${members}`;
+  const caveat = arguesFromAbsence ? " Only the whole log proves that the missing messages were never received." : "";
+  return `They are lines of the original, because ${reason}.${caveat}`;
 }

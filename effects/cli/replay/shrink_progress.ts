@@ -1,11 +1,7 @@
 // Shows the progress of a search: as a bar in a terminal, and otherwise as an occasional line.
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { many } from "../../describe/describe.ts";
-import type { Problem } from "../../base/problem.ts";
 import { terminalRenderer } from "../terminal/drawing.ts";
-import { type Output, withProgress } from "../terminal/output.ts";
+import { type Output, underProgressBar } from "../terminal/output.ts";
 
 const LINE_INTERVAL_MS = 5_000;
 
@@ -13,10 +9,10 @@ const LINE_INTERVAL_MS = 5_000;
 export function withTries<A>(
   output: Output,
   limit: number,
-  search: (tried: (tries: number, length: number) => void) => TaskEither<Problem, A>,
-): TaskEither<Problem, A> {
+  search: (tried: (tries: number, length: number) => void) => A | Promise<A>,
+): Promise<A> {
   const { clock } = output.drawing ?? terminalRenderer;
-  return withProgress(output, limit, (bar) => {
+  return underProgressBar(output, limit, async (bar) => {
     let shownAt = clock.now();
     const tried = (tries: number, length: number): void => {
       bar.show(tries, tries);
@@ -24,6 +20,7 @@ export function withTries<A>(
       shownAt = clock.now();
       output.err(`${many(length, "line")} left after ${tries.toLocaleString("en")} of ${many(limit, "try", "tries")}`);
     };
-    return pipe(TE.fromTask(() => bar.ready()), TE.flatMap(() => search(tried)));
+    await bar.ready();
+    return await search(tried);
   });
 }

@@ -1,7 +1,4 @@
 // Resolves `--at`, `--from` and `--to` to a time range in a recording.
-import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
-import { pipe } from "fp-ts/lib/function.js";
 import {
   formatDate,
   formatExtent,
@@ -15,9 +12,8 @@ import {
   type TimeRange,
   timeRangeOf,
 } from "../../debugger/mod.ts";
-import { BadInput, refused } from "../../base/input/bad_input.ts";
-import type { Problem } from "../../base/problem.ts";
-import { NotFound } from "./input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { NotFound } from "./failures.ts";
 import type { ExplainOptions } from "./options.ts";
 
 export type TimeOptions = Pick<ExplainOptions, "at" | "from" | "to">;
@@ -32,37 +28,37 @@ export function hasTimeOption({ at, from, to }: TimeOptions): boolean {
 }
 
 /** Resolves the options to a range, or to null if none is given. `--at a..b` equals `--from a --to b`. */
-export function resolveTimeRange(timeline: Timeline, options: TimeOptions): Either<Problem, TimeRange | null> {
-  return hasTimeOption(options) ? resolveTimeRangeIn(timeRangeOf(timeline), options) : E.right(null);
+export function resolveTimeRange(timeline: Timeline, options: TimeOptions): TimeRange | null {
+  return hasTimeOption(options) ? resolveTimeRangeIn(timeRangeOf(timeline), options) : null;
 }
 
 /** Like {@linkcode resolveTimeRange}, for input that covers `extent`. */
 export function resolveTimeRangeIn(
   extent: TimeRange | null,
   { at, from, to }: TimeOptions,
-): Either<Problem, TimeRange> {
+): TimeRange {
   if (extent === null || extent.from === extent.to) {
-    return E.left(new NotFound("These recordings have no timestamps. Use --step, --index or --key instead."));
+    throw new NotFound("These recordings have no timestamps. Use --step, --index or --key instead.");
   }
   const [first, last] = at?.split(/\.{2,}|…/) ?? [from, to];
   if (at !== undefined && last === undefined) {
-    return pipe(
-      resolveTime({ text: at, option: "--at" }, extent),
-      E.filterOrElse((range) => overlap(range, extent), () => outOfRangeError(at, extent, "--at")),
-      E.map((range) => addMargin(range, extent)),
-    );
+    const range = resolveTime({ text: at, option: "--at" }, extent);
+    if (!overlap(range, extent)) throw outOfRangeError(at, extent, "--at");
+    return addMargin(range, extent);
   }
-  const begin = first === undefined ? E.right(extent) : pipe(
-    resolveTime({ text: first, option: "--from" }, extent),
-    E.filterOrElse(({ from }) => from <= extent.to, () => outOfRangeError(first, extent, "--from")),
-  );
-  if (E.isLeft(begin)) return begin;
-  const end = last === undefined ? E.right(extent) : pipe(
-    resolveTime({ text: last, option: "--to" }, extent, first === undefined ? undefined : begin.right),
-    E.filterOrElse(({ to }) => to >= extent.from, () => outOfRangeError(last, extent, "--to")),
-    E.filterOrElse(({ to }) => to >= begin.right.from, () => new BadInput(`--to: ${last} is before ${first}.`)),
-  );
-  return pipe(end, E.map(({ to }) => ({ from: Math.max(begin.right.from, extent.from), to: Math.min(to, extent.to) })));
+  const begin = first === undefined ? undefined : resolveStart(first, extent);
+  const start = Math.max(begin?.from ?? -Infinity, extent.from);
+  if (last === undefined) return { from: start, to: extent.to };
+  const end = resolveTime({ text: last, option: "--to" }, extent, begin);
+  if (end.to < extent.from) throw outOfRangeError(last, extent, "--to");
+  if (end.to < start) throw new BadInput(`--to: ${last} is before ${first}.`);
+  return { from: start, to: Math.min(end.to, extent.to) };
+}
+
+function resolveStart(text: string, extent: TimeRange): TimeRange {
+  const range = resolveTime({ text, option: "--from" }, extent);
+  if (range.from > extent.to) throw outOfRangeError(text, extent, "--from");
+  return range;
 }
 
 /** `00:46:16.400 to 00:46:20.400 UTC`. */
@@ -88,30 +84,31 @@ interface TimeArgument {
  * Resolves a time to its only occurrence in the recordings, or else to the nearest one. With `after`, prefers the next
  * occurrence within 12 hours.
  */
-function resolveTime({ option, text }: TimeArgument, extent: TimeRange, after?: TimeRange): Either<Problem, TimeRange> {
+function resolveTime({ option, text }: TimeArgument, extent: TimeRange, after?: TimeRange): TimeRange {
   const seconds = /^\s*(\d+(?:\.\d+)?)\s*s?\s*$/.exec(text)?.[1];
   if (!isDated(extent) && seconds !== undefined) {
     const at = extent.from + Number(seconds) * 1000;
-    return E.right({ from: at, to: at });
+    return { from: at, to: at };
   }
   const [time] = parseTimes(text);
   if (time === undefined) {
-    return refused(
+    throw new BadInput(
       `${option}: "${text}" is not a time. Use 00:46, 00:46:18.4 or 2026-12-18T00:46Z, or paste a timestamp from a log; ` +
         "in recordings without a date, the seconds since the first step.",
     );
   }
   const ranges = rangesAround(time, extent);
   const next = after && ranges.find(({ to }) => to >= after.from && to <= after.from + DAY_MS / 2);
-  if (next !== undefined) return E.right(next);
+  if (next !== undefined) return next;
   const inside = ranges.filter((range) => overlap(range, extent));
   if (inside.length > 1) {
     const days = inside.slice(0, MAX_LISTED_DAYS).map(({ from }) => `${formatDate(from)}T${time.text}`);
-    return refused(`${option}: ${text} occurs on ${inside.length} days. Add the date: ${days.join(", ")}.`);
+    throw new BadInput(`${option}: ${text} occurs on ${inside.length} days. Add the date: ${days.join(", ")}.`);
   }
   const distance = ({ from, to }: TimeRange): number => Math.max(extent.from - to, from - extent.to);
   const [nearest] = [...ranges].sort((a, b) => distance(a) - distance(b));
-  return nearest === undefined ? E.left(outOfRangeError(text, extent, option)) : E.right(nearest);
+  if (nearest === undefined) throw outOfRangeError(text, extent, option);
+  return nearest;
 }
 
 const MAX_LISTED_DAYS = 5;

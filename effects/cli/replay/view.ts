@@ -1,7 +1,4 @@
 // `view`: shows recordings in a browser.
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { linesOfSentences } from "../../describe/sentence.ts";
 import { describeReport } from "../../logs/mod.ts";
 import {
@@ -14,48 +11,38 @@ import {
 import { SegmentDecoder } from "../../recording/mod.ts";
 import { newestSegments, serveViewer, type ViewerServer } from "../../debugger/viewer/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output, Progress } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
-import { type CommandInput, openInput } from "./input.ts";
+import { openInput } from "./input.ts";
 import type { ViewOptions } from "./options.ts";
 
 /** Serves the viewer for recordings until `interrupt` aborts, or until Ctrl-C or SIGTERM. */
-export function view(
+export async function view(
   options: ViewOptions & {
     /** The URL fragment that selects the initial view. */
     readonly hash?: string;
   },
   output: Output,
   interrupt?: AbortSignal,
-): TaskEither<Problem, ExitCode> {
-  const { files, follow, run } = options;
-  return pipe(
-    follow ? pipe(findRecordings(files, run), TE.tap(() => checkSegments(files))) : pipe(
-      openInput(files, output, { run }),
-      TE.tap((input) => checkInput(input, output)),
-      TE.map(({ found }) => found),
-    ),
-    TE.flatMap((found) =>
-      TE.bracket(
-        serve(found, options),
-        ({ url }) => TE.fromTask(() => show(`${url}${options.hash ?? ""}`, found, options, output, interrupt)),
-        (server) => TE.fromTask(() => server.close()),
-      )
-    ),
-  );
+): Promise<ExitCode> {
+  const found = await (options.follow ? findLiveRecordings(options) : readRecordings(options, output));
+  const server = serve(found, options);
+  try {
+    return await show(`${server.url}${options.hash ?? ""}`, found, options, output, interrupt);
+  } finally {
+    await server.close();
+  }
 }
 
-function serve(
-  found: readonly FoundRecording[],
-  { files, follow: live, port }: ViewOptions,
-): TaskEither<Problem, ViewerServer> {
+function serve(found: readonly FoundRecording[], { files, follow: live, port }: ViewOptions): ViewerServer {
   const sources = live ? () => newestSegments(files) : () => Promise.resolve(found);
-  return TE.tryCatch(async () => await serveViewer({ live, port, sources }), (error) => {
+  try {
+    return serveViewer({ live, port, sources });
+  } catch (error) {
     if (!(error instanceof Deno.errors.AddrInUse)) throw error;
-    return new BadInput(`port ${port} is in use. Choose another one with --port.`);
-  });
+    throw new BadInput(`port ${port} is in use. Choose another one with --port.`);
+  }
 }
 
 async function show(
@@ -79,21 +66,14 @@ async function show(
   return 0;
 }
 
-// ---- Check recordings ----
-// Validates recordings before the viewer serves them, so that errors, violations and hints appear in the terminal.
-
-/** Reads all recordings and returns the first error. */
-function checkInput(input: CommandInput, output: Output): TaskEither<Problem, void> {
-  return pipe(
-    TE.fromEither(attemptNow(() => foreignLogOf(input.recordings))),
-    TE.flatMap(() => {
-      const faulty = reportsOf(input.recordings).filter(({ hints, violations }) =>
-        violations.length + hints.length > 0
-      );
-      for (const line of linesOfSentences(faulty.flatMap(describeReport))) output.err(line);
-      return input.read((bar) => attempt(() => readAll(input.recordings, bar)));
-    }),
-  );
+/** Reads all recordings before the viewer serves them, so that errors, violations and hints appear in the terminal. */
+async function readRecordings({ files, run }: ViewOptions, output: Output): Promise<readonly FoundRecording[]> {
+  const input = await openInput(files, output, { run });
+  foreignLogOf(input.recordings); // throws if the files are not the logs of one run
+  const faulty = reportsOf(input.recordings).filter(({ hints, violations }) => violations.length + hints.length > 0);
+  for (const line of linesOfSentences(faulty.flatMap(describeReport))) output.err(line);
+  await input.read((bar) => readAll(input.recordings, bar));
+  return input.found;
 }
 
 async function readAll(recordings: readonly OpenRecording[], bar: Progress): Promise<void> {
@@ -107,17 +87,17 @@ async function readAll(recordings: readonly OpenRecording[], bar: Progress): Pro
   }
 }
 
-/** Decodes the newest segments at `paths` individually, because they may still be growing. */
-function checkSegments(paths: readonly string[]): TaskEither<Problem, void> {
-  return attempt(async () => {
-    for (const { files, format } of await newestSegments(paths)) {
-      if (format !== "segments") continue;
-      for (const path of files) {
-        const decoder = new SegmentDecoder(path);
-        for await (const chunk of (await Deno.open(path)).readable) decoder.push(chunk);
-      }
+/** Checks only the newest segments, and each by itself, because they may still be growing. */
+async function findLiveRecordings({ files: paths, run }: ViewOptions): Promise<readonly FoundRecording[]> {
+  const found = await findRecordings(paths, run);
+  for (const { files, format } of await newestSegments(paths)) {
+    if (format !== "segments") continue;
+    for (const path of files) {
+      const decoder = new SegmentDecoder(path);
+      for await (const chunk of (await Deno.open(path)).readable) decoder.push(chunk);
     }
-  });
+  }
+  return found;
 }
 
 /** Whether a graphical display is available. */

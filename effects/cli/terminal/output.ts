@@ -57,20 +57,27 @@ export function printData(output: Output, line: string): void {
   (UNESCAPED.get(output) ?? output).out(line);
 }
 
-/** Runs `work` with a progress bar and removes the bar afterwards. `total` is the amount of work, in any unit. */
+/** Runs `work` with a progress bar that ends at `total`, and removes the bar afterwards. */
+export async function underProgressBar<A>(
+  output: Output,
+  total: number,
+  work: (bar: Progress) => Promise<A>,
+): Promise<A> {
+  const bar = new Progress(output, total);
+  try {
+    return await work(bar);
+  } finally {
+    bar.stop();
+  }
+}
+
+/** Like {@linkcode underProgressBar}, for a command that returns its problems. */
 export function withProgress<E, A>(
   output: Output,
   total: number,
   work: (bar: Progress) => TaskEither<E, A>,
 ): TaskEither<E, A> {
-  return async () => {
-    const bar = new Progress(output, total);
-    try {
-      return await work(bar)();
-    } finally {
-      bar.stop();
-    }
-  };
+  return () => underProgressBar(output, total, (bar) => work(bar)());
 }
 
 /** Reports progress as a bar if stderr is a terminal, and otherwise stays silent. */

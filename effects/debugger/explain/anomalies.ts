@@ -172,11 +172,12 @@ function narrateEnding(timeline: Timeline, narrator: Narrator): void {
     const last = log.last.index;
     if (commit < last) {
       const verb = last - commit === 1 ? "is" : "are";
+      const entries = commit + 1;
       narrator.say(
         0,
-        `At the end leader ${node} holds ${many(last - commit, "entry", "entries")} that ${verb} not committed: ${
-          commit + 1
-        } to ${last}.`,
+        `At the end leader ${node} holds ${
+          many(last - commit, "entry", "entries")
+        } that ${verb} not committed: ${entries} to ${last}.`,
       );
     }
     configuration.members.forEach((member, i) => {

@@ -23,7 +23,7 @@ export function narrateCommit(timeline: Timeline, history: EntryHistory, all: In
   const after = timeline.after(first.committed);
   const how = after.role === "leader"
     ? `${majorityHoldsPhrase(after.configuration)} the log up to this index: ` +
-      `${nodesInWords(matchedVoters(after, history.entry.index))}`
+      nodesInWords(matchedVoters(after, history.entry.index))
     : "from" in message
     ? `leader ${message.from} sent its commit index`
     : "its host reported it";
@@ -87,12 +87,11 @@ function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: Inde
     return narrator.say(2, "No node holds the entry any more, so it will never be applied.");
   }
   if (leader === undefined) {
-    const ending = holders.length === 1 ? "s" : "";
+    const verb = holders.length === 1 ? "holds" : "hold";
+    const subject = capital(nodesInWords(holders));
     return narrator.say(
       2,
-      `${
-        capital(nodesInWords(holders))
-      } hold${ending} the entry, but there is no leader to commit it when the recordings end.`,
+      `${subject} ${verb} the entry, but there is no leader to commit it when the recordings end.`,
     );
   }
   const known = matchedVoters(leader, index);
@@ -110,18 +109,19 @@ function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: Inde
     const majority = capital(nodesInWords(known));
     return narrator.say(
       2,
-      `${majority} (a majority) hold the entry, but it is from term ${term}: leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), and has not committed one yet.`,
+      `${majority} (a majority) hold the entry, but it is from term ${term}: ` +
+        `leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), ` +
+        "and has not committed one yet.",
     );
   }
   const holding = known.length === 0
     ? "no voter holds"
     : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`;
   const awaited = nodesInWords(missing);
+  const needed = describeMajority(leader.configuration);
   narrator.say(
     2,
-    `Leader ${leader.id} knows that ${holding} the entry, which is not a ${
-      describeMajority(leader.configuration)
-    }: no acknowledgement from ${awaited}.`,
+    `Leader ${leader.id} knows that ${holding} the entry, which is not a ${needed}: no acknowledgement from ${awaited}.`,
   );
   const silent = holders.filter((id) => id !== leader.id && !known.includes(id));
   if (silent.length > 0) {

@@ -32,11 +32,10 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
     const terms = groups.slice(0, first).flat();
     const leaders = knownLeaders(timeline).filter(({ term }) => terms.includes(term)).map(({ node }) => node);
     const ledBy = nodesInWords([...new Set(leaders)].sort((a, b) => a - b));
+    const latest = terms[terms.length - 1];
     narrator.say(
       0,
-      `${many(terms.length, "earlier term")}, ${terms[0]} to ${
-        terms[terms.length - 1]
-      }, led by ${ledBy} (use --term for details).`,
+      `${many(terms.length, "earlier term")}, ${terms[0]} to ${latest}, led by ${ledBy} (use --term for details).`,
     );
   }
   for (const terms of groups.slice(first)) {
@@ -74,11 +73,10 @@ function narrateLeaderlessTerms(
   const to = Math.max(...steps);
   narrator.say(0, `Terms ${first} to ${last}`);
   const candidates = nodesInWords([...new Set(failed.map(({ node }) => node))].sort((a, b) => a - b));
+  const failures = many(failed.length, "campaign");
   narrator.say(
     1,
-    `${isComplete ? "No leader was elected" : "No leader is known"}: ${
-      many(failed.length, "campaign")
-    } of ${candidates} ` +
+    `${isComplete ? "No leader was elected" : "No leader is known"}: ${failures} of ${candidates} ` +
       `failed, from step ${from} to step ${to}${formatStepTime(timeline, to)} (use --term for details).`,
     [from, to],
   );
@@ -91,11 +89,12 @@ function narrateLeaderlessTerms(
   const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
   const unheard = answers.filter(({ response }) => neverArrived(response)).length;
   const lost = unasked.length - down;
+  const verb = refused === 1 ? "was" : "were";
   narrator.say(
     1,
-    `Of ${many(answers.length, "vote request")}, ${lost} never arrived, ${whileDown}${whileIgnored}${refused} ${
-      refused === 1 ? "was" : "were"
-    } refused, ` +
+    `Of ${
+      many(answers.length, "vote request")
+    }, ${lost} never arrived, ${whileDown}${whileIgnored}${refused} ${verb} refused, ` +
       `and ${many(unheard, "answer")} never arrived.`,
   );
 }
@@ -136,11 +135,10 @@ function summarize(
   );
   const changes = new Set(won).size + unrecorded;
   const winners = many(changes, "leader was", "leaders were");
+  const startTime = formatStartTime(timeline);
   narrator.say(
     0,
-    `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${
-      formatStartTime(timeline)
-    }: ${winners} elected, in ` +
+    `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${startTime}: ${winners} elected, in ` +
       `${many(campaigns.filter(({ preVote }) => !preVote).length + unrecorded, "election")}.`,
   );
   // After a gap in its recording, a leader has a second leadership of the same term.

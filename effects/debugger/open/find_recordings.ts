@@ -1,18 +1,12 @@
 // Resolves paths to recordings.
-import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { BadInput, refused } from "../../base/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { codeOf, describeFileError } from "../../base/input/file_error.ts";
 import { describeOtherCompression } from "../../base/input/gzip.ts";
 import { checkFile } from "../../base/input/reader.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { patternOf, rotationsIn, SUPPORTED_FORMATS } from "../../logs/mod.ts";
 import type { FileKind } from "./content_kind.ts";
@@ -49,46 +43,39 @@ interface Contents {
  * Finds the recordings at `paths`. A directory of segments is one recording, and a directory of such directories is
  * several. Segments named individually are grouped by directory, in the given order. A path may be a pattern.
  */
-export function findAll(paths: readonly string[]): TaskEither<Problem, readonly FoundRecording[]> {
-  return attempt(async () => {
-    const classified: ClassifiedPath[] = [];
-    for (const path of await expandPatterns(paths)) classified.push(await classify(path));
-    const named = await withUnreadableLogs(classified);
-    const found: FoundRecording[] = [];
-    for (const { contents, kind, path } of named) {
-      // A pipe can be read only once.
-      const mayBePacked = kind === "segment" || (kind === "other" && !await isPipe(path));
-      const packed = mayBePacked ? await describePackedFile(path) : null;
-      if (packed !== null) throw new BadInput(`${path}: ${packed}.`);
-      if (kind === "other") throw await noRecordingError(path, contents?.skipped);
-      if (kind === "folder") { for (const one of contents?.found ?? []) found.push(one); }
-      else if (kind !== "segment" && contents === undefined) found.push({ name: path, format: kind, files: [path] });
-    }
-    const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
-    found.push(...await recordingsOfSegments(segments));
-    const folders = named.flatMap(({ kind, path }) => kind === "folder" ? [path] : []);
-    const read = [...folders, ...found.flatMap(({ files }) => files)];
-    const unread = await stillSkipped(named.flatMap(({ contents }) => contents?.skipped ?? []), read);
-    const skipped = await withHarmlessEmptyFiles(unread, read);
-    return skipped.length === 0 ? found : found.with(0, { ...found[0], skipped });
-  });
+export async function findAll(paths: readonly string[]): Promise<readonly FoundRecording[]> {
+  const classified: ClassifiedPath[] = [];
+  for (const path of await expandPatterns(paths)) classified.push(await classify(path));
+  const named = await withUnreadableLogs(classified);
+  const found: FoundRecording[] = [];
+  for (const { contents, kind, path } of named) {
+    // A pipe can be read only once.
+    const mayBePacked = kind === "segment" || (kind === "other" && !await isPipe(path));
+    const packed = mayBePacked ? await describePackedFile(path) : null;
+    if (packed !== null) throw new BadInput(`${path}: ${packed}.`);
+    if (kind === "other") throw await noRecordingError(path, contents?.skipped);
+    if (kind === "folder") {
+      for (const one of contents?.found ?? []) found.push(one);
+    } else if (kind !== "segment" && contents === undefined) found.push({ name: path, format: kind, files: [path] });
+  }
+  const segments = named.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
+  found.push(...await recordingsOfSegments(segments));
+  const folders = named.flatMap(({ kind, path }) => kind === "folder" ? [path] : []);
+  const read = [...folders, ...found.flatMap(({ files }) => files)];
+  const unread = await stillSkipped(named.flatMap(({ contents }) => contents?.skipped ?? []), read);
+  const skipped = await withHarmlessEmptyFiles(unread, read);
+  return skipped.length === 0 ? found : found.with(0, { ...found[0], skipped });
 }
 
 /** Finds the recordings of one cluster. `run` selects a test of a message log. */
-export function findRecordings(
-  paths: readonly string[],
-  run?: string,
-): TaskEither<Problem, readonly FoundRecording[]> {
-  return pipe(
-    findAll(paths),
-    TE.flatMapEither((found): Either<Problem, readonly FoundRecording[]> => {
-      if (found.length > 0 && found.every(({ format }) => format === "log")) {
-        const files = found.flatMap(({ files }) => files);
-        return E.right([{ ...found[0], name: files.join(", "), files, ...run === undefined ? {} : { run } }]);
-      }
-      return run === undefined ? E.right(found) : refused(RUN_NEEDS_LOG);
-    }),
-  );
+export async function findRecordings(paths: readonly string[], run?: string): Promise<readonly FoundRecording[]> {
+  const found = await findAll(paths);
+  if (found.length > 0 && found.every(({ format }) => format === "log")) {
+    const files = found.flatMap(({ files }) => files);
+    return [{ ...found[0], name: files.join(", "), files, ...run !== undefined && { run } }];
+  }
+  if (run === undefined) return found;
+  throw new BadInput("--run <name> applies only to logs of tests, not to recordings of nodes.");
 }
 
 /**
@@ -118,8 +105,6 @@ async function withUnreadableLogs(named: readonly ClassifiedPath[]): Promise<rea
   }
   return result;
 }
-
-const RUN_NEEDS_LOG = "--run <name> applies only to logs of tests, not to recordings of nodes.";
 
 async function contentsOf(folder: string): Promise<Contents> {
   const { found, skipped } = await searchFolder(folder);

@@ -1,12 +1,8 @@
 // Opens recordings from the file system.
 import { open } from "node:fs/promises";
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
-import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { checkFile, readLines } from "../../base/input/reader.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
 import { findRecordings } from "./find_recordings.ts";
 import {
   type FileReader,
@@ -30,34 +26,27 @@ export interface OpenOptions extends ReadOptions {
 }
 
 /** Finds and opens the recordings at `paths`. */
-export function openRecordings(
+export async function openRecordings(
   paths: readonly string[],
   { run, ...options }: OpenOptions = {},
-): TaskEither<Problem, readonly OpenRecording[]> {
-  return pipe(findRecordings(paths, run), TE.flatMap((found) => openFound(found, options)));
+): Promise<readonly OpenRecording[]> {
+  return await openFound(await findRecordings(paths, run), options);
 }
 
 /** Opens each found recording, which yields one or more node recordings. */
-export function openFound(
+export async function openFound(
   found: readonly FoundRecording[],
   options: ReadOptions = {},
-): TaskEither<Problem, readonly OpenRecording[]> {
-  return pipe(
-    found,
-    TE.traverseSeqArray((one) =>
-      attempt(async () => {
-        const bytes = await sizeOf(one);
-        const recordings = await readRecordings(one, FILE_READER, options);
-        // Message logs were already read completely.
-        return recordings.map((read) => ({
-          ...read,
-          files: one.files,
-          bytes: read.report ? 0 : bytes,
-        }));
-      })
-    ),
-    TE.map((opened) => opened.flat()),
-  );
+): Promise<readonly OpenRecording[]> {
+  const opened: OpenRecording[] = [];
+  for (const one of found) {
+    const bytes = await sizeOf(one);
+    for (const recording of await readRecordings(one, FILE_READER, options)) {
+      // Message logs were already read completely.
+      opened.push({ ...recording, files: one.files, bytes: recording.report ? 0 : bytes });
+    }
+  }
+  return opened;
 }
 
 /** The total file size. Throws {@linkcode BadInput} for a missing file, or an empty one that must have a header. */

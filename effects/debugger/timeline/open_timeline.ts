@@ -6,6 +6,7 @@ import { openRecordings } from "../open/open_recordings.ts";
 import type { Timeline, TimelineError, TimelineOptions } from "./timeline.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
 import { buildTimeline, TIMELINE_OPTIONS } from "./build_timeline.ts";
+import { attempt } from "../../base/problem.ts";
 
 /**
  * Opens the recordings of one cluster as a timeline. `paths` may name segment files, directories, JSON Lines, a message
@@ -17,7 +18,7 @@ export function openTimeline(
 ): Promise<Either<TimelineError, Timeline>> {
   const options = decodeOrThrow(given, TIMELINE_OPTIONS);
   return pipe(
-    openRecordings(paths, options),
+    attempt(() => openRecordings(paths, options)),
     TE.flatMap((recordings) => () => buildTimeline(recordings, options)),
   )();
 }

@@ -1,23 +1,15 @@
 // Finds the recordings of running nodes.
-import { pipe } from "fp-ts/lib/function.js";
-import * as TE from "fp-ts/lib/TaskEither.js";
 import { stat } from "node:fs/promises";
-import { orThrow } from "../../base/problem.ts";
 import { classifyPath, findRecordings } from "../open/find_recordings.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
 
 /** The last segments of each live recording. Skips paths without a recording yet. Throws a `Problem` on failure. */
-export function newestSegments(paths: readonly string[]): Promise<readonly FoundRecording[]> {
-  return pipe(
-    paths,
-    TE.traverseSeqArray((path) =>
-      pipe(
-        TE.fromTask(() => classifyPath(path)),
-        TE.flatMap((kind) => kind === "other" ? TE.right([]) : findRecordings([path])),
-      )
-    ),
-    TE.flatMapTask((found) => () => Promise.all(found.flat().map(withNewestFiles))),
-  )().then(orThrow);
+export async function newestSegments(paths: readonly string[]): Promise<readonly FoundRecording[]> {
+  const found: FoundRecording[] = [];
+  for (const path of paths) {
+    if (await classifyPath(path) !== "other") found.push(...await findRecordings([path]));
+  }
+  return await Promise.all(found.map(withNewestFiles));
 }
 
 /** The active segment may have only just begun, so its predecessor is shown whatever its size. */

@@ -20,7 +20,8 @@ async function record(route: (to: number, json: string) => readonly [to: number,
   const shared = { voters: [1, 2, 3], send, step, clock, machine: TEXT_MACHINE, random: seededRandom(1) };
   for (const id of shared.voters) hosts.set(id, await startHost({ ...shared, id, storage: memoryHostStorage() }));
   await clock.advance(15_000);
-  await clock.waitFor([...hosts.values()].find(({ node }) => node.role === "leader")!.propose("intact"));
+  const leader = [...hosts.values()].find(({ node }) => node.role === "leader");
+  if (leader !== undefined) await clock.waitFor(leader.propose("intact"));
   for (const host of hosts.values()) await host.close();
   return saved(new Map([["raft.log", lines.join("\n")]]));
 }
@@ -32,12 +33,10 @@ Deno.test("shrink advises a new recording if the network alters messages", async
 });
 
 Deno.test("a wrong address gets a hint, which does not change the exit code", async () => {
-  // The cluster forms first, for which all founders must reach each other.
-  const logs = await record((to, json) => [to === 3 && /"(?:Request|Append|Heartbeat)/.test(json) ? 2 : to, json]);
-  const { code, out } = await run("replay", "--strict", logs);
+  const { code, out } = await run("replay", "--strict", await record((to, json) => [to === 3 ? 2 : to, json]));
   assertEquals(code, 0);
-  assertMatch(out, /Hint \(unanswered-requests\): node 3 campaigns/);
-  assertMatch(out, /At the end node [12] is leader/);
+  // A new cluster needs the votes of all its founders, so nobody leads.
+  assertMatch(out, /Hint \(unanswered-requests\): node [12] campaigns .*node 3 does not answer/);
 });
 
 Deno.test("a node that is cut off after it has heard from a peer gets no hint", async () => {

@@ -7,7 +7,6 @@ import { cpSync } from "node:fs";
 import { contentOf } from "../../../effects/base/disk/content_of.ts";
 import type { Message, Node, Outbox } from "../../../core/mod.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
-import { orThrow } from "../../../effects/base/problem.ts";
 import { loadReducer } from "../../../effects/cli/replay/load_module.ts";
 import { replayNodes } from "../../../effects/cli/replay/replay_nodes.ts";
 import { differencesOf } from "../../../effects/describe/difference.ts";
@@ -29,6 +28,7 @@ import { ROOT, run } from "../../cli/replay/command_line.ts";
 import { FAULTS } from "./faults.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { tempDirectory } from "../../support/directory.ts";
+import { attempt } from "../../../effects/base/problem.ts";
 
 /** In this run each of the faults makes a difference. */
 const NODE_RUNS = chaoticNodeRuns(28);
@@ -97,7 +97,7 @@ for (const name of ["obeys-stale-leaders", "elects-the-log-behind", "a-late-appe
   releaseTest(`the CLI locates and shrinks the source mutation ${name}`, async () => {
     await inRecordings(async (folder) => {
       const core = await patchedCore(name, `${folder}/patched`);
-      const wrong = firstDivergences(orThrow(await loadReducer(core)()));
+      const wrong = firstDivergences(await loadReducer(core));
       const replayed = await run("replay", ...[...NODE_RUNS.keys()].map((id) => `${folder}/${id}`), "--with", core);
       const named = replayed.out.matchAll(/run (\d+) of node (\d+), step (\d+) \((\w+)\): /g);
       assertEquals(replayed.code, 1);
@@ -197,7 +197,7 @@ interface DifferenceJson extends Omit<Divergence, "differences" | "members"> {
 async function replay(path: string, step?: Reducer): Promise<{ readonly code: number; readonly json: ReplayJson }> {
   const output = new CapturedOutput();
   const options = { files: [path], json: true, unfinished: false, with: undefined };
-  const code = await exitCode(output, options)(replayNodes(options, output, step));
+  const code = await exitCode(output, options)(attempt(() => replayNodes(options, output, step)));
   assertEquals(output.errors, []);
   return { code, json: JSON.parse(output.lines.join("\n")) };
 }

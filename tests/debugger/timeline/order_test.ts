@@ -4,7 +4,6 @@ import * as O from "fp-ts/lib/Option.js";
 import { PROFILES } from "../../../effects/testing/sim/plan/profiles.ts";
 import type { Fate, Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { openTimeline } from "../../../effects/debugger/timeline/open_timeline.ts";
-import { orThrow } from "../../../effects/base/problem.ts";
 import { openRecordings } from "../../../effects/debugger/open/open_recordings.ts";
 import { right } from "../../support/either.ts";
 import { recordedRun } from "../viewer/recorded_run.ts";
@@ -17,7 +16,7 @@ async function simulated(
   const folder = await recordedRun(run);
   try {
     const recorded = new Map<string, number>();
-    for (const recording of orThrow(await openRecordings([folder])())) {
+    for (const recording of await openRecordings([folder])) {
       let began = NaN;
       for await (const some of recording.records()) {
         for (const { record, place } of some) {

@@ -1,7 +1,6 @@
 // A browser with the viewer in it, for tests.
 import type { Browser, Page } from "playwright-core";
 import { findRecordings } from "../../../effects/debugger/open/find_recordings.ts";
-import { orThrow } from "../../../effects/base/problem.ts";
 import { serveViewer } from "../../../effects/debugger/viewer/server.ts";
 import { find } from "../../examples/programs.ts";
 import { isGranted } from "../../support/permissions.ts";
@@ -98,7 +97,7 @@ export async function serving(
   work: (url: string) => Promise<void>,
   run?: string,
 ): Promise<void> {
-  const found = orThrow(await findRecordings(paths, run)());
+  const found = await findRecordings(paths, run);
   const server = serveViewer({ live: false, port: 0, sources: () => Promise.resolve(found) });
   try {
     await work(server.url);

@@ -11,6 +11,7 @@ import { view } from "../../../effects/cli/replay/view.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { inFolder } from "../../support/directory.ts";
 import { releaseTest } from "../../support/tiers.ts";
+import { attempt } from "../../../effects/base/problem.ts";
 
 const test = testsThatNeed("read", "write", "net", "env");
 
@@ -37,7 +38,7 @@ type Given<C extends { readonly parse: (given: never) => unknown }> = Parameters
 function runView(given: Given<typeof viewCommand>, output: CapturedOutput, signal: AbortSignal): Promise<number> {
   return pipe(
     TE.fromEither(viewCommand.parse(given)),
-    TE.flatMap((options) => view(options, output, signal)),
+    TE.flatMap((options) => attempt(() => view(options, output, signal))),
     exitCode(output),
   );
 }
@@ -46,7 +47,7 @@ function runView(given: Given<typeof viewCommand>, output: CapturedOutput, signa
 function runDemo(given: Given<typeof demoCommand>, output: CapturedOutput, signal: AbortSignal): Promise<number> {
   return pipe(
     TE.fromEither(demoCommand.parse(given)),
-    TE.flatMap((options) => demo(options, output, signal)),
+    TE.flatMap((options) => attempt(() => demo(options, output, signal))),
     exitCode(output),
   );
 }

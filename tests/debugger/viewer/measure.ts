@@ -3,7 +3,6 @@
 //     deno task bench:viewer [steps]
 import type { CDPSession, Page } from "playwright-core";
 import { findRecordings } from "../../../effects/debugger/open/find_recordings.ts";
-import { orThrow } from "../../../effects/base/problem.ts";
 import { serveViewer } from "../../../effects/debugger/viewer/server.ts";
 import { steadyCluster } from "../../recording/steady_cluster.ts";
 import { launch } from "./browser.ts";
@@ -40,7 +39,7 @@ async function measure(steps: number): Promise<Measured> {
   const browser = await launch();
   try {
     const { bytes, steps: recorded } = await record(steps, folder);
-    const found = orThrow(await findRecordings([folder])());
+    const found = await findRecordings([folder]);
     const server = serveViewer({ live: false, port: 0, sources: () => Promise.resolve(found) });
     const page = await browser.newPage({ viewport: { width: 1280, height: 900 } });
     const began = performance.now();

@@ -92,8 +92,7 @@ function Cell({ node, index, term }: { node: NodeView; index: number; term: numb
   if (marked) kinds.push("marked");
   const special = node.special[index];
   const committed = index <= node.commit ? ", committed" : "";
-  const what = `${index} of term ${term}${special === undefined ? "" : `, ${special}`}${committed}${
-    marked ? ", changed by this step" : ""
-  }`;
+  const changed = marked ? ", changed by this step" : "";
+  const what = `${index} of term ${term}${special === undefined ? "" : `, ${special}`}${committed}${changed}`;
   return <td class={kinds.join(" ")} title={what}>{special === undefined ? term : <u>{term}</u>}</td>;
 }

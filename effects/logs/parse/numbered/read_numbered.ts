@@ -81,11 +81,10 @@ function inOrder(lines: RecorderLines, files: NumberedFiles): OrderedLines {
   return lines.inOrder((line) => files.fileOf(line), {
     follows: (previous, line) => void (previous > 0 && files.addSuccession(previous, line)),
     conflict(number, line, other) {
+      const place = files.describe(other);
       throw new BadInput(
         `${files.describe(line)}: line ${number} of recorder ${lines.id} differs from ` +
-          `the line with the same number at ${
-            files.describe(other)
-          }. Each call of recordLog needs its own id, also after a restart. ` +
+          `the line with the same number at ${place}. Each call of recordLog needs its own id, also after a restart. ` +
           "With numbered: true, the id is random.",
       );
     },

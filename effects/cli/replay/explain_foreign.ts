@@ -1,0 +1,105 @@
+// `explain` for the log of another Raft, which shows terms and entries, but no states of the reducer.
+import type { Entry } from "../../../core/entry.ts";
+import { many } from "../../describe/describe.ts";
+import {
+  buildLoggedTimeline,
+  describeEntry,
+  describeGroup,
+  type DescribeOptions,
+  explainLoggedEntry,
+  explainLoggedStep,
+  explainLoggedTerms,
+  groupsByRelevance,
+  loggedEntries,
+  loggedTerms,
+  type LoggedTimeline,
+} from "../../debugger/mod.ts";
+import { type CheckedGroup, describeReport, type LogReport, type LogStory } from "../../logs/mod.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
+import { type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
+import { NotFound } from "./failures.ts";
+import type { ExplainOptions } from "./options.ts";
+import { resolveTimeRange } from "./time_options.ts";
+
+interface ForeignLog {
+  readonly report: LogReport;
+  readonly story: LogStory;
+  readonly timeline: LoggedTimeline;
+}
+
+const MAX_GROUPS = 3;
+const MAX_ENTRIES = 10;
+
+export function explainForeignLog(
+  { report, story }: Omit<ForeignLog, "timeline">,
+  options: ExplainOptions,
+  words: DescribeOptions,
+): Explanation {
+  const timeline = buildLoggedTimeline(story);
+  const withNames = ({ sentences, title }: Chapter): Chapter => ({
+    title: story.names.inText(title),
+    sentences: sentences.map((sentence) => ({ ...sentence, text: story.names.inText(sentence.text) })),
+  });
+  const safety = { title: "Safety", sentences: describeReport(report) };
+  const chapters = answer({ report, story, timeline }, options, words);
+  return { timelines: [timeline], chapters: [safety, ...chapters.map(withNames)] };
+}
+
+function answer(
+  { story, timeline }: ForeignLog,
+  options: ExplainOptions,
+  words: DescribeOptions,
+): readonly Chapter[] {
+  const { clientError, index, key, logs, step, term, ticket } = options;
+  if (clientError !== undefined || ticket !== undefined || logs.length > 0) {
+    throw new BadInput(
+      "--client-error, --ticket and --logs need raftfold's own recordings. Use --term, --index or --key.",
+    );
+  }
+  if (step !== undefined) {
+    return [{ title: "Step", sentences: explainLoggedStep(timeline, resolveStep(timeline, step)) }];
+  }
+  if (key !== undefined || index !== undefined) {
+    const isWanted = (entry: Entry): boolean =>
+      (index ?? entry.index) === entry.index &&
+      (key === undefined || new TextDecoder().decode(entry.data).includes(key) ||
+        describeEntry(entry, words).includes(key));
+    const chapters = chaptersOf(
+      story,
+      "Entries",
+      (group) =>
+        loggedEntries(group, isWanted).slice(-MAX_ENTRIES).flatMap((entry) =>
+          explainLoggedEntry(story, group, entry, words)
+        ),
+    );
+    const what = key === undefined
+      ? `--index: no logged append carries index ${index}`
+      : `--key: no logged entry contains ${key}`;
+    if (chapters.length === 0) throw new NotFound(`${what}.`);
+    return chapters;
+  }
+  const range = resolveTimeRange(timeline, options);
+  const chapters = chaptersOf(story, "Leadership", (group) => {
+    const terms = new Map([...loggedTerms(group, range)].filter(([one]) => one === (term ?? one)));
+    return explainLoggedTerms(story, terms, MAX_TERMS);
+  });
+  if (term !== undefined && chapters.length === 0) throw new NotFound(`--term: the log shows nothing of term ${term}.`);
+  return chapters;
+}
+
+/** A chapter for each of the first groups that have something to say. Failed tests and violations come first. */
+function chaptersOf(
+  story: LogStory,
+  title: string,
+  explain: (group: CheckedGroup) => Chapter["sentences"],
+): readonly Chapter[] {
+  const chapters = groupsByRelevance(story)
+    .map((group) => ({
+      title: story.groups.length === 1 ? title : `${title} of ${describeGroup(group)}`,
+      sentences: explain(group),
+    }))
+    .filter(({ sentences }) => sentences.length > 0);
+  if (chapters.length <= MAX_GROUPS) return chapters;
+  const text = `The log has ${many(chapters.length - MAX_GROUPS, "more group")}. --run <name> selects a test.`;
+  return [...chapters.slice(0, MAX_GROUPS), { title: "", sentences: [{ depth: 0, text, steps: [] }] }];
+}
