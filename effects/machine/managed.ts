@@ -40,6 +40,8 @@ export interface ManagedMachine {
    * hash. Nodes compare it together with the reply.
    */
   effectOf?(position: number): number;
+  /** Whether the nodes should compare their digests now, as after a write by another program. True once for each cause. */
+  wantsComparison?(): boolean;
   /** Null if the state has no marks, except for those of a `digest`. */
   readonly marking: Marking | null;
   /** Null for a machine without a version. */

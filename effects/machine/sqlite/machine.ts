@@ -94,6 +94,7 @@ export function sqliteMachineOf(
     },
     copy: copyData,
     effectOf: (position) => replica.effects[position],
+    wantsComparison: () => store.wantsComparison(),
     marking: null,
     versions: replica,
   };

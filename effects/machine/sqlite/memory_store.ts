@@ -60,6 +60,10 @@ export class MemoryStore implements Store {
     this.version = readStored(restored.database).version;
   }
 
+  wantsComparison(): boolean {
+    return false;
+  }
+
   tick(): void {}
 
   /** The simulator reads the state of a node that has stopped. The garbage collector closes the database. */

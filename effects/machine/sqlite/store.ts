@@ -31,6 +31,8 @@ export interface Store {
   digest(): Promise<string>;
   report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
+  /** See `ManagedMachine`. */
+  wantsComparison(): boolean;
   tick(ms: number): void;
   close(): Promise<void>;
 }

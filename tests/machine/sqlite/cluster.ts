@@ -89,7 +89,7 @@ export class Cluster implements AsyncDisposable {
         const isFinal = result._tag === "Right" ||
           (result.left.type === "Rejected" && result.left.reason === "CommandFailed");
         return isFinal ? result : undefined;
-      }) ?? assert(false) as never,
+      }),
     );
   }
 

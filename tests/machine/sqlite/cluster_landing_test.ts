@@ -1,9 +1,10 @@
 // A machine in SQLite on real files: outcomes, reads, releases, new members and repairs.
-import { assert, assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
+import { assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import * as raft from "../../../effects/mod.ts";
 import { checkMachine } from "../../../effects/logs/public.ts";
+import { managedOf } from "../../../effects/machine/managed.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
@@ -149,7 +150,10 @@ Deno.test("a new member and a lagging one get a snapshot, with its idempotency k
   ]]]);
 });
 
+const EDIT = "update accounts set cents = 7 where id = 4000";
+
 const HARMS: Readonly<Record<string, (cluster: Cluster) => void>> = {
+  "an edited row": (cluster) => cluster.edit(3, EDIT),
   "a dropped table": (cluster) => cluster.edit(3, "drop table accounts"),
   "a damaged table": (cluster) => cluster.damage(3, "accounts"),
   "a damaged index": (cluster) => cluster.damage(3, "rich"),
@@ -175,6 +179,21 @@ Deno.test("outside edits and damaged pages are repaired from a peer, and the old
   }
 });
 
+Deno.test("an edit of a running node is repaired with default options, and a restart alone counts as none", async () => {
+  await using cluster = await Cluster.running();
+  await cluster.send([OPEN, FILL]);
+  await cluster.node(2).compact();
+  await cluster.close(2);
+  const restarted = sqliteMachineOf(scripted(), cluster.directory(2));
+  assertEquals(managedOf(restarted)?.wantsComparison?.(), false);
+  await managedOf(restarted)?.close?.();
+  await cluster.deploy(scripted(), [2]);
+  await cluster.node(2).compact();
+  cluster.edit(2, EDIT);
+  await cluster.logged(/^2 .*repaired from a peer/);
+  assertEquals(await cluster.rows(2, "select cents from accounts where id = 4000"), [[4000]]);
+});
+
 Deno.test("commands wait while another program holds the write lock, and a second node cannot open the directory", async () => {
   await using cluster = await Cluster.running(scripted(), {}, [1]);
   assertThrows(() => sqliteMachineOf(scripted(), cluster.directory(1)), Error, "open already");
@@ -197,7 +216,7 @@ Deno.test("deleted rows leave no trace in the files, which shrink", async () => 
       .map((bytes) => new TextDecoder("latin1").decode(bytes)).join();
   await cluster.send([["insert into notes values (1, 'secret'), (2, 'secret' || hex(zeroblob(4e6))), (3, 'kept')"]]);
   await cluster.node(1).compact();
-  assert(contents().includes("secret"));
+  assertEquals(contents().includes("secret"), true);
   await cluster.send([["delete from notes where id < 3"]]);
   await cluster.node(1).compact();
   assertEquals([contents().includes("secret"), contents().includes("kept")], [false, true]);

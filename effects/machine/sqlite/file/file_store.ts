@@ -84,6 +84,7 @@ export class FileStore implements Store {
       files.unlock();
       throw error;
     }
+    this.#transaction.needsComparison = files.wasTouched;
     const { index } = this.#transaction.position;
     this.durability = {
       index,
@@ -109,7 +110,10 @@ export class FileStore implements Store {
 
   write<A>(steps: Iterator<void, A>, attempt = 1): A | Promise<A> {
     if (this.#tasks.count > 0) return this.#tasks.last.then(() => this.write(steps, attempt));
-    if (!this.#transaction.begin()) return this.#awaitLock(attempt).then(() => this.write(steps, attempt + 1));
+    if (!this.#transaction.isOpen) {
+      if (!this.#transaction.begin()) return this.#awaitLock(attempt).then(() => this.write(steps, attempt + 1));
+      this.#transaction.noticeEdits();
+    }
     const slice = this.#node?.newSlice();
     const advance = (): IteratorResult<void, A> => {
       for (;;) {
@@ -145,6 +149,12 @@ export class FileStore implements Store {
     await delay(LOCK_RETRY.ms);
   }
 
+  wantsComparison(): boolean {
+    const { needsComparison } = this.#transaction;
+    this.#transaction.needsComparison = false;
+    return needsComparison;
+  }
+
   // ---- Commits and checkpoints ----
 
   /** Throws after a local failure, which stops the node. A corrupt state is reported by the next command or query. */
@@ -162,9 +172,10 @@ export class FileStore implements Store {
 
   #maintain(): void {
     const transaction = this.#transaction;
-    if (!transaction.isOpen && !transaction.isShrinking && this.#unsyncedMs === null) return;
     if (this.#isUnavailable || this.#closing !== null) return;
     this.#sinceCommitMs = 0;
+    if (this.#tasks.count === 0) transaction.noticeEdits();
+    if (!transaction.isOpen && !transaction.isShrinking && this.#unsyncedMs === null) return;
     const { freeBytes } = this.#files;
     const maxGrowth = Math.min(MAX_WAL_BYTES, freeBytes * WAL_SHARE);
     // While a reader prevents checkpoints, moving pages would only take more space.
@@ -216,7 +227,8 @@ export class FileStore implements Store {
     }
     return await this.#committed(async () => {
       const { index } = this.#transaction.position;
-      const { isDurable, isWalEmptied } = await this.#maintainer.run("sync", this.#files.path).catch((error) => {
+      const syncing = this.#whileWorkerWrites(() => this.#maintainer.run("sync", this.#files.path));
+      const { isDurable, isWalEmptied } = await syncing.catch((error) => {
         throw this.connection.fail(error);
       });
       if (isDurable) this.#durable = index;
@@ -247,6 +259,14 @@ export class FileStore implements Store {
     });
   }
 
+  /** Keeps the worker's commit from counting as an edit. A real one meanwhile is found by the next regular digest. */
+  async #whileWorkerWrites<A>(job: () => Promise<A>): Promise<A> {
+    this.#transaction.noticeEdits();
+    const result = await job();
+    this.#transaction.acceptCommits();
+    return result;
+  }
+
   async migrate(migration: Migration): Promise<void> {
     // A batch that waits for the task would hold up queries too.
     const release = migration.isTrial ? this.#node?.holdBatches() : undefined;
@@ -254,7 +274,7 @@ export class FileStore implements Store {
       const { connection } = this;
       this.#isUnavailable = true;
       try {
-        await this.#maintainer.run("migrate", this.#files.path, migration);
+        await this.#whileWorkerWrites(() => this.#maintainer.run("migrate", this.#files.path, migration));
       } catch (error) {
         throw error instanceof StateCorruption ? connection.fail(error) : error;
       } finally {
@@ -364,7 +384,7 @@ export class FileStore implements Store {
       [this.#transaction] = this.#open();
       this.#durable = index;
       this.#keptWalBytes = 0;
-      await this.#maintainer.run("sync", this.#files.path);
+      await this.#whileWorkerWrites(() => this.#maintainer.run("sync", this.#files.path));
       return old;
     });
     if (isRepair) {
@@ -372,6 +392,8 @@ export class FileStore implements Store {
         `The database that the repair has replaced is kept as ${old}. Delete it when you no longer need it`,
       );
     } else await removeDatabase(old);
+    // Until a copy has matched every voter, it cannot help to outvote an edited replica.
+    this.#transaction.needsComparison = true;
   }
 
   close(): Promise<void> {
@@ -382,6 +404,7 @@ export class FileStore implements Store {
     await Promise.all([this.#readers.close(), this.#tasks.last]);
     await this.#closeConnections().catch(() => {}); // The log still has whatever the database lacks.
     await this.#maintainer.end();
+    if (this.#node !== null) this.#files.noteClosed();
     this.#files.unlock();
   }
 

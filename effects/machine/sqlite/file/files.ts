@@ -12,6 +12,8 @@ import { Problem } from "../../../base/problem.ts";
 
 const STATE = /^state-(\d+)\.db$/;
 const REPLACED = /^replaced-(\d+)\.db$/;
+/** Has the size and the time of the database at the last shutdown. */
+const NOTE = "closed";
 const TEMPORARY = /^temporary-\d+\.db(-wal|-shm|-journal)?$/;
 
 /** The database itself comes first: without it, the others mean nothing. */
@@ -47,6 +49,8 @@ export async function removeDatabase(path: string): Promise<void> {
 export class DatabaseFiles {
   readonly directory: string;
   readonly unlock: () => void;
+  /** Whether another program may have written to the database while no node had it open. */
+  readonly wasTouched: boolean;
   #number: number;
   #temporaries = 0;
 
@@ -66,6 +70,8 @@ export class DatabaseFiles {
       // A crash has interrupted a restore, which may have been a repair.
       for (const number of numbers.slice(0, -1)) this.#keep(number);
       if (numbers.length === 0) this.#create();
+      // A crash leaves the WAL, which a program that writes removes when it closes the database.
+      this.wasTouched = numbers.length > 0 && this.walBytes === 0 && this.#readNote() !== this.#fingerprint;
     } catch (error) {
       this.unlock();
       throw error;
@@ -87,6 +93,11 @@ export class DatabaseFiles {
 
   get hasReplaced(): boolean {
     return numbersIn(this.directory, REPLACED).length > 0;
+  }
+
+  /** Call after closing the database. Without the note, the next start only compares digests sooner. */
+  noteClosed(): void {
+    O.tryCatch(() => fs.writeFileSync(join(this.directory, NOTE), this.#fingerprint, { mode: 0o600 }));
   }
 
   /** Creates an empty file, which the next start deletes. */
@@ -111,6 +122,15 @@ export class DatabaseFiles {
     renameFile(incoming, this.path);
     fsyncDirectory(this.directory);
     return isKept ? this.#keep(old) : statePath(this.directory, old);
+  }
+
+  get #fingerprint(): string {
+    const { mtimeMs, size } = fs.statSync(this.path);
+    return `${this.#number} ${size} ${Math.floor(mtimeMs)}\n`;
+  }
+
+  #readNote(): string | null {
+    return O.toNullable(O.tryCatch(() => fs.readFileSync(join(this.directory, NOTE), "utf8")));
   }
 
   /** A WAL without its database counts too, because SQLite would apply it to a new one of that name. */

@@ -14,12 +14,33 @@ export class SharedTransaction {
   isOpen = false;
   /** Whether the file has free pages that further commits will return to the volume. */
   isShrinking = false;
+  /** Set when another program has committed, or the database is new to this node. */
+  needsComparison = false;
+  /** SQLite changes this number when another connection commits. */
+  #dataVersion: unknown;
   /** The system records that have changed since the last commit. */
   readonly #records = new Map<string, SystemRecord>();
 
   constructor(connection: Connection, position: Position) {
     this.connection = connection;
     this.position = position;
+    this.acceptCommits();
+  }
+
+  /** Call when a worker has committed. */
+  acceptCommits(): void {
+    this.#dataVersion = this.connection.own("PRAGMA data_version").get()?.data_version;
+  }
+
+  /** No worker may be writing. */
+  noticeEdits(): void {
+    const before = this.#dataVersion;
+    try {
+      this.acceptCommits();
+    } catch (error) {
+      if (!isBusy(error)) throw this.connection.fail(error);
+    }
+    this.needsComparison ||= this.#dataVersion !== before;
   }
 
   /** Opens the transaction, unless it is open. Returns false if another connection holds the write lock. */

@@ -135,6 +135,7 @@ export class ReplyCheck {
   }
 
   tick(): void {
+    if (this.#managed?.wantsComparison?.()) this.#exchange.want(this.#parts.applier.index);
     if (this.#exchange.isUnsettled && this.#states === this.#parts.check) void this.#parts.check.compareNow();
     this.review();
   }
