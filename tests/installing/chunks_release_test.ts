@@ -97,10 +97,10 @@ Deno.test("the chunks of the npm package", {
     assertEquals(new Set(lazy.map(([, name]) => name)), new Set(["monitor"]));
   });
 
-  await t.step("only SQLite's worker, which can do without it, asks for the URL that a CommonJS bundle lacks", () => {
+  await t.step("only SQLite's workers, which can do without it, ask for the URL that a CommonJS bundle lacks", () => {
     const files = new Map(ENTRIES.flatMap(([, path]) => [...loadedBy(built(path))]));
     const asking = [...files].filter(([, source]) => source.includes("import.meta.url"));
-    assertEquals(asking.map(([url]) => basename(url)), ["sqlite_worker.js"]);
+    assertEquals(asking.map(([url]) => basename(url)), ["sqlite_worker.js", "machine_worker.js"]);
   });
 
   await t.step("bundled modules are named without a path of the machine that built them", () => {

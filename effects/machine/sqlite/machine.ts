@@ -106,6 +106,7 @@ export function sqliteMachineOf(
     query: (query, at) => replica.query(query, at?.time ?? 0),
     toWatchers: (_command, reply) => isFailedCommand(reply) ? null : undefined,
     mayGrow: (command) => replica.mayGrow(command),
+    endsBatch: () => store.isTight,
     digest: () => store.digest(),
     snapshot: () => store.snapshot(),
     restore: (chunks, at) => replica.restore(chunks, at),

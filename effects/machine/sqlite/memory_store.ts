@@ -15,6 +15,7 @@ import type { Report, Store } from "./store.ts";
 export class MemoryStore implements Store {
   connection: Connection = openWriter(":memory:");
   version = 0;
+  readonly isTight = false;
   #time = 0;
 
   attach(): void {}

@@ -19,11 +19,13 @@ export interface Store {
   /** The version of the schema, or 0 before the first migration. */
   readonly version: number;
   readonly durability?: Durability;
+  /** Whether the disk is so full that each command needs a batch of its own. */
+  readonly isTight: boolean;
   attach(node: ManagingNode): void;
   /** Runs the steps of a batch, which must call `applied` in their last one. The event loop may run between two steps. */
   write<A>(steps: Iterator<void, A>): A | Promise<A>;
   applied(position: Position, records: () => readonly SystemRecord[]): void;
-  /** Runs `work` and undoes its writes. Returns null if the database is not available now. */
+  /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if the disk has no room for them. */
   rehearse<A>(work: (position: Position) => A): A | null;
   migrate(migration: Migration): Promise<void>;
   /** These three capture the state before their first `await`. */

@@ -85,7 +85,8 @@ export class Cluster implements AsyncDisposable {
     const options = { idempotencyKey: crypto.randomUUID(), timeoutMs: 5_000 };
     return right(
       await waitFor("an outcome", async () => {
-        const result = await this.node(at).propose(command, options);
+        const result = await this.members.get(at)?.node.propose(command, options);
+        if (result === undefined) return undefined;
         const isFinal = result._tag === "Right" ||
           (result.left.type === "Rejected" && result.left.reason === "CommandFailed");
         return isFinal ? result : undefined;

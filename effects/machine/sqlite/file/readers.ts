@@ -25,6 +25,7 @@ export class Readers {
     signal?: AbortSignal,
   ): { readonly pinned: Promise<void>; readonly result: Promise<A> } {
     signal?.throwIfAborted();
+    if (this.#isClosed) throw new Error("The database is closed.");
     const thread = this.#idle?.thread ?? new Thread();
     this.#idle = null;
     const aborted = new Int32Array(new SharedArrayBuffer(4));

@@ -1,16 +1,21 @@
 // The transaction that many commands share. The log has made them durable already, so no reply waits for its commit.
+import { StateCorruption } from "../../state_machine.ts";
 import type { SystemRecord } from "../../system_record.ts";
-import { type Position, storePosition, storeRecords } from "../database/own_tables.ts";
+import { execute } from "../database/open.ts";
+import { type Position, readStored, storePosition, storeRecords } from "../database/own_tables.ts";
 import type { Connection } from "../sql/connection.ts";
 import { isBusy } from "../sql/errors.ts";
 
 /** Fewer free pages stay in the file, so that a queue does not shrink and grow it all the time. */
 const MIN_FREE_PAGES = 64;
 
+const REHEARSAL_CACHE_PAGES = 64;
+
 export class SharedTransaction {
   readonly connection: Connection;
   /** Of the last batch, whether or not it is committed. */
   position: Position;
+  version: number;
   isOpen = false;
   /** Whether the file has free pages that further commits will return to the volume. */
   isShrinking = false;
@@ -21,10 +26,21 @@ export class SharedTransaction {
   /** The system records that have changed since the last commit. */
   readonly #records = new Map<string, SystemRecord>();
 
-  constructor(connection: Connection, position: Position) {
+  constructor(connection: Connection) {
+    const { index, time, version } = readStored(connection.database);
     this.connection = connection;
-    this.position = position;
+    this.position = { index, time };
+    this.version = version;
     this.acceptCommits();
+  }
+
+  /** Call when a worker has committed a migration. */
+  migrated(): void {
+    const { index, time, version } = readStored(this.connection.database);
+    this.connection.forgetStatements();
+    this.position = { index, time };
+    this.version = version;
+    this.isShrinking = true;
   }
 
   /** Call when a worker has committed. */
@@ -86,20 +102,35 @@ export class SharedTransaction {
     this.isOpen = false;
   }
 
-  /** Runs `work` and undoes its writes. It leaves no lock behind. Returns null if it cannot run. */
-  rehearse<A>(work: () => A): A | null {
-    const { connection, isOpen: wasOpen } = this;
+  /** Blocks on an fsync. It has no effect while another connection uses the WAL. */
+  truncateWal(): void {
+    if (this.isOpen) return;
     try {
-      if (!this.begin()) return null;
-      connection.own("SAVEPOINT rehearsal").run();
-      const result = work();
-      connection.own("ROLLBACK TO rehearsal").run();
-      connection.own(wasOpen ? "RELEASE rehearsal" : "ROLLBACK").run();
-      this.isOpen = wasOpen;
-      return result;
+      this.connection.own("PRAGMA wal_checkpoint(TRUNCATE)").get();
     } catch (error) {
-      connection.fail(error);
+      this.connection.fail(error);
+    }
+  }
+
+  /**
+   * Runs `work` in a transaction of its own, and rolls that back. It writes nearly all changed pages to the WAL, as a commit
+   * would. Returns null if it cannot run, or if it fails, as on a full disk.
+   */
+  rehearse<A>(work: () => A): A | null {
+    const { connection } = this;
+    const { database } = connection;
+    if (this.isOpen || connection.failure !== null || !this.begin()) return null;
+    const cacheSize = database.prepare("PRAGMA cache_size").get()?.cache_size;
+    try {
+      execute(database, `PRAGMA cache_size = ${REHEARSAL_CACHE_PAGES}`);
+      return work();
+    } catch (error) {
+      if (!(connection.fail(error) instanceof StateCorruption)) connection.failure = null;
       return null;
+    } finally {
+      this.isOpen = false;
+      if (database.isTransaction) connection.own("ROLLBACK").run();
+      execute(database, `PRAGMA cache_size = ${cacheSize}`);
     }
   }
 }

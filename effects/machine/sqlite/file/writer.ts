@@ -1,0 +1,269 @@
+// Everything that changes one database file. The event loop applies commands, and commits without an fsync. A worker checkpoints
+// and migrates.
+//
+// Work that needs the database between two batches is a *task*. Tasks run in order, and no batch begins while one is queued.
+import { setTimeout as delay } from "node:timers/promises";
+import type { ManagingNode } from "../../managed.ts";
+import { StateCorruption } from "../../state_machine.ts";
+import { StoreFailure } from "../../store_failure.ts";
+import type { Migration } from "../database/migrate.ts";
+import type { Connection } from "../sql/connection.ts";
+import { type DatabaseFiles, sizeOf } from "./files.ts";
+import { type Pace, paceFor } from "./pace.ts";
+import type { Readers } from "./readers.ts";
+import { Thread } from "./thread.ts";
+import type { SharedTransaction } from "./transaction.ts";
+
+/** One transaction spans the commands of this long. */
+const COMMIT_MS = 200;
+
+/** The node stops if another program holds the write lock for this many attempts. */
+const LOCK_RETRY = { ms: 200, attempts: 150 };
+
+export class Writer {
+  readonly transaction: SharedTransaction;
+  readonly path: string;
+  node: ManagingNode | null = null;
+  /** It starts at 0, because the commits of a process that has crashed may still be only in the page cache. */
+  durable = 0;
+  /** The size of the database and its WAL. */
+  bytes = 0;
+  pace: Pace;
+  readonly #files: DatabaseFiles;
+  readonly #readers: Readers;
+  readonly #maintainer = new Thread();
+  #taskCount = 0;
+  #lastTask: Promise<unknown> = Promise.resolve();
+  /** Settles when a reader has opened its transaction. Batches continue meanwhile, but no commit may overtake the reader. */
+  #pinning: Promise<unknown> | null = null;
+  #sync: { readonly running: Promise<unknown>; next: Promise<number> | null } | null = null;
+  #isMigrating = false;
+  #closing: Promise<void> | null = null;
+  #sinceCommitMs = 0;
+  /** How long the WAL has had changes, or null if it has none. */
+  #unsyncedMs: number | null = 0;
+  /** The size of the WAL that a reader has kept the last sync from emptying. */
+  #keptWalBytes = 0;
+
+  constructor(transaction: SharedTransaction, files: DatabaseFiles, readers: Readers) {
+    this.transaction = transaction;
+    this.path = files.path;
+    this.#files = files;
+    this.#readers = readers;
+    this.pace = paceFor(files.freeBytes);
+    this.#measure();
+  }
+
+  get connection(): Connection {
+    return this.transaction.connection;
+  }
+
+  // ---- Batches ----
+
+  write<A>(steps: Iterator<void, A>, attempt = 1): A | Promise<A> {
+    const { transaction } = this;
+    if (this.#taskCount > 0) return this.#lastTask.then(() => this.write(steps, attempt));
+    if (this.pace.isTight) {
+      if (this.#pinning !== null) return this.#pinning.then(() => this.write(steps, attempt));
+      this.#commit();
+      if (this.#measure()) return this.sync().then(() => this.write(steps, attempt));
+    }
+    if (!transaction.isOpen) {
+      if (!transaction.begin()) return this.#awaitLock(attempt).then(() => this.write(steps, attempt + 1));
+      transaction.noticeEdits();
+    }
+    const slice = this.node?.newSlice();
+    const advance = (): IteratorResult<void, A> => {
+      for (;;) {
+        const step = steps.next();
+        if (step.done || slice?.isOver) return step;
+      }
+    };
+    const first = advance();
+    if (first.done) return first.value;
+    // As a task, the rest of the batch precedes any commit.
+    return this.#enqueue(async () => {
+      for (;;) {
+        await slice?.pause();
+        const step = advance();
+        if (step.done) return step.value;
+      }
+    });
+  }
+
+  /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if its writes leave too little space. */
+  rehearse<A>(work: () => A): A | null {
+    if (this.#isMigrating || this.#closing !== null || this.connection.failure !== null) return null;
+    if (this.#taskCount === 0 && this.#pinning === null) this.#commit();
+    const before = this.#files.freeBytes;
+    const result = this.transaction.rehearse(work);
+    this.#unsyncedMs ??= 0;
+    if (this.#files.freeBytes >= before / 4) return result;
+    // The Raft log may need that space before a worker could return it.
+    this.transaction.truncateWal();
+    return null;
+  }
+
+  async #awaitLock(attempt: number): Promise<void> {
+    const problem = `Another program holds the write lock of ${this.path}`;
+    if (attempt === LOCK_RETRY.attempts) throw this.connection.fail(new StoreFailure(`${problem}.`));
+    if (attempt === 2) this.node?.report(`${problem}, so commands wait. Close it, and use sqlite3 -readonly`);
+    await delay(LOCK_RETRY.ms);
+  }
+
+  // ---- Commits and checkpoints ----
+
+  /** Throws the connection's failure. */
+  tick(ms: number): void {
+    const { connection, transaction } = this;
+    if (this.#closing !== null) return;
+    if (connection.failure !== null) throw connection.failure;
+    this.#sinceCommitMs += ms;
+    if (this.#unsyncedMs !== null) this.#unsyncedMs += ms;
+    if (this.#sinceCommitMs < COMMIT_MS || this.#pinning !== null || this.#isMigrating) return;
+    this.#sinceCommitMs = 0;
+    // While a reader prevents checkpoints, moving pages would only take more space.
+    const vacuumPages = this.#readers.count > 0 ? 0 : this.pace.vacuumPages;
+    if (this.#taskCount === 0) {
+      transaction.noticeEdits();
+      if (transaction.isShrinking && vacuumPages > 0) transaction.begin();
+      this.#commit(vacuumPages);
+    } else if (transaction.isOpen) {
+      // Under a heavy load, every tick may fall into a batch. The connection keeps a failure.
+      this.#committed(() => {}, vacuumPages).catch(() => {});
+    }
+    if (this.#unsyncedMs === null) return;
+    if (this.#measure() || this.#unsyncedMs >= this.pace.maxUnsyncedMs) this.#syncInBackground();
+  }
+
+  /** Returns whether the WAL has grown enough for a checkpoint. */
+  #measure(): boolean {
+    const { freeBytes } = this.#files;
+    const walBytes = sizeOf(`${this.path}-wal`);
+    this.bytes = sizeOf(this.path) + walBytes;
+    this.pace = paceFor(freeBytes);
+    if (walBytes > freeBytes) this.#readers.abortAll("the WAL that it keeps is filling the disk");
+    return walBytes - this.#keptWalBytes > this.pace.maxWalGrowth;
+  }
+
+  #commit(maxVacuumPages = 0): void {
+    if (this.transaction.isOpen) this.#unsyncedMs ??= 0;
+    this.transaction.commit(maxVacuumPages);
+  }
+
+  #syncInBackground(): void {
+    if (this.#sync === null) this.sync().catch(() => {}); // The connection keeps the failure.
+  }
+
+  /** Resolves with the durable index. The sync in progress may not cover the latest batch, so callers share the next one. */
+  sync(): Promise<number> {
+    if (this.#sync !== null) return this.#sync.next ??= this.#sync.running.then(() => this.sync());
+    const running = this.#syncNow().catch((error) => {
+      if (this.#closing !== null) return this.durable;
+      throw this.connection.fail(error); // A failed fsync must never be repeated: the next may succeed without the data.
+    }).finally(() => this.#sync = null);
+    this.#sync = { running, next: null };
+    return running;
+  }
+
+  /** Most of the WAL is copied while batches continue. SQLite reuses it only after a complete checkpoint, so they wait for the rest. */
+  async #syncNow(): Promise<number> {
+    await this.#committed(() => {});
+    this.#requireOpen();
+    await this.#maintainer.run("checkpoint", this.path);
+    return await this.#committed(async () => {
+      const { index } = this.transaction.position;
+      const { isDurable, isWalEmptied } = await this.#whileWorkerWrites(() => this.#maintainer.run("sync", this.path));
+      if (isDurable) this.durable = index;
+      this.#unsyncedMs = isWalEmptied ? null : 0;
+      this.#keptWalBytes = sizeOf(`${this.path}-wal`);
+      this.#measure();
+      return this.durable;
+    });
+  }
+
+  // ---- Tasks ----
+
+  #enqueue<A>(task: () => Promise<A>): Promise<A> {
+    const result = this.#lastTask.then(task).finally(() => this.#taskCount--);
+    this.#taskCount++;
+    this.#lastTask = result.catch(() => {});
+    return result;
+  }
+
+  /** Runs a task once the present state is committed. */
+  async #committed<A>(task: () => A | Promise<A>, maxVacuumPages = 0): Promise<A> {
+    this.#requireOpen();
+    return await this.#enqueue(async () => {
+      await this.#pinning;
+      this.#commit(maxVacuumPages);
+      return await task();
+    });
+  }
+
+  #requireOpen(): void {
+    if (this.#closing !== null) throw new StoreFailure("The database is closed.");
+  }
+
+  /** Keeps the worker's commit from counting as an edit. A real one meanwhile is found by the next regular digest. */
+  async #whileWorkerWrites<A>(job: () => Promise<A>): Promise<A> {
+    this.transaction.noticeEdits();
+    const result = await job();
+    this.transaction.acceptCommits();
+    return result;
+  }
+
+  async migrate(migration: Migration): Promise<void> {
+    // A batch that waits for the task would hold up queries too.
+    const release = migration.isTrial ? this.node?.holdBatches() : undefined;
+    await this.#committed(async () => {
+      this.#isMigrating = true;
+      try {
+        await this.#whileWorkerWrites(() => this.#maintainer.run("migrate", this.path, migration));
+      } catch (error) {
+        throw error instanceof StateCorruption ? this.connection.fail(error) : error;
+      } finally {
+        this.#isMigrating = false;
+        this.#unsyncedMs ??= 0;
+      }
+      if (migration.isTrial) return;
+      this.transaction.migrated();
+      this.durable = this.transaction.position.index;
+    }).finally(release);
+  }
+
+  /** Runs `work` in a worker of the readers, on the state as it is now. */
+  async read<A>(work: (thread: Thread) => Promise<A>, signal?: AbortSignal): Promise<A> {
+    const { result } = await this.#committed(() => {
+      const { pinned, result } = this.#readers.start(this.path, work, signal);
+      this.#pinning = pinned.catch(() => {}).then(() => this.#pinning = null);
+      result.catch(() => {}); // It may reject before it is awaited below.
+      return { result };
+    });
+    try {
+      return await result;
+    } catch (error) {
+      if (!(error instanceof StateCorruption)) throw error;
+      // The damage of a file that has been replaced meanwhile must not cause another repair.
+      throw this.#closing === null ? this.connection.fail(error) : new StoreFailure(error.message);
+    } finally {
+      this.#keptWalBytes = 0;
+    }
+  }
+
+  /** Never rejects: the log or a snapshot still has whatever the database lacks. */
+  close(): Promise<void> {
+    return this.#closing ??= this.#enqueue(async () => {
+      await this.#pinning;
+      try {
+        this.#commit();
+        // The last connection to close runs a checkpoint, so that must be the worker's.
+        if (this.node !== null) await this.#maintainer.run("checkpoint", this.path);
+      } catch (error) {
+        this.connection.fail(error);
+      }
+      this.connection.database.close();
+      await this.#maintainer.end();
+    });
+  }
+}

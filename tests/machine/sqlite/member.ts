@@ -1,0 +1,73 @@
+// One node of a scripted machine with default options, as a process. `processes.ts` starts it, and sends it requests.
+import { createServer } from "node:http";
+import process from "node:process";
+import { json } from "node:stream/consumers";
+import { setInterval } from "node:timers";
+import { fileStorage, startNode, tcpTransport } from "../../../effects/mod.ts";
+import { sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
+import { scripted, type Statement } from "./scripted.ts";
+
+export interface MemberOptions {
+  readonly id: number;
+  readonly directory: string;
+  readonly founders: Readonly<Record<number, string>>;
+  readonly addresses: { readonly peer: string; readonly http: string; readonly monitor: string };
+  readonly migrations: readonly string[];
+}
+
+export type Request =
+  | { readonly type: "propose"; readonly command: readonly Statement[]; readonly key?: string }
+  | { readonly type: "report"; readonly text: string }
+  | { readonly type: "add"; readonly id: number; readonly address: string }
+  | { readonly type: "digest" | "status" };
+
+const LONG = { timeoutMs: 1_000_000 };
+
+const { addresses, directory, founders, id, migrations }: MemberOptions = JSON.parse(process.argv[2]);
+const database = sqliteMachineOf(scripted(...migrations), `${directory}/sqlite`);
+const node = await startNode({
+  id,
+  cluster: founders,
+  join: !(id in founders),
+  storage: fileStorage(`${directory}/raft`),
+  transport: tcpTransport({ listen: addresses.peer }),
+  monitor: { listen: addresses.monitor },
+  stateMachine: database,
+});
+
+/** The worst values since the last request for the status. */
+let worst = { blockMs: 0, mib: 0 };
+let sampledAt = performance.now();
+setInterval(() => {
+  const now = performance.now();
+  const mib = process.memoryUsage.rss() / 2 ** 20;
+  worst = { blockMs: Math.round(Math.max(worst.blockMs, now - sampledAt)), mib: Math.round(Math.max(worst.mib, mib)) };
+  sampledAt = now;
+}, 20);
+
+async function answer(request: Request): Promise<unknown> {
+  switch (request.type) {
+    case "propose":
+      return await node.propose(request.command, { idempotencyKey: request.key });
+    case "report":
+      return await database.report(node, request.text);
+    case "add":
+      return await node.changeMembers({ add: new Map([[request.id, request.address]]) }, LONG);
+    case "digest":
+      return (await node.barrier(LONG))._tag === "Right" ? await database.digest?.() : null;
+    case "status": {
+      const { applied, machine, role, term } = node.status();
+      const status = { applied, role, term, version: machine?.version, ...worst };
+      worst = { blockMs: 0, mib: 0 };
+      return status;
+    }
+  }
+}
+
+const [host, port] = addresses.http.split(":");
+createServer(async (request, response) => {
+  const result = await json(request).then((body) => answer(body as Request)).catch((error) => `${error}`);
+  response.end(JSON.stringify(result));
+}).listen(Number(port), host);
+process.on("SIGTERM", () => node.close());
+process.exit((await node.stopped).type === "Closed" ? 0 : 1);
