@@ -20,6 +20,8 @@ export interface Version {
   readonly version: number;
   readonly scripts: readonly string[];
   readonly codec: Codec<unknown>;
+  /** As the user has given it. */
+  readonly commandCodec: Codec<unknown>;
   readonly apply: (sql: Sql, command: unknown, context: Position) => unknown;
   readonly queries: Readonly<Record<string, (sql: Sql, argument: unknown) => unknown>>;
 }

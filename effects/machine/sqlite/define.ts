@@ -137,7 +137,14 @@ export function defineSqliteMachine(definition: object): object {
     throw new TypeError(`version must be higher than that of previous, ${before}, got ${version}.`);
   }
   const codec = commandCodec(fields.commandCodec);
-  const chain = new Chain([...earlier, { version, scripts: [migration].flat(), codec, apply, queries }]);
+  const chain = new Chain([...earlier, {
+    version,
+    scripts: [migration].flat(),
+    codec,
+    commandCodec: fields.commandCodec,
+    apply,
+    queries,
+  }]);
   return {
     version,
     apply,

@@ -34,6 +34,10 @@ export class SqlReplica implements MachineVersions {
     return this.store.version;
   }
 
+  get migrationSource(): string {
+    return this.#chain.versions.flatMap(({ scripts }) => scripts).join("\n");
+  }
+
   codec(): Codec<unknown> {
     return this.#chain.get(this.inForce).codec;
   }
@@ -41,7 +45,7 @@ export class SqlReplica implements MachineVersions {
   isTooNew(command: unknown): boolean {
     const { newest } = this.#chain;
     if (this.inForce === newest.version) return false;
-    return this.inForce === 0 || isNewCommand(command, this.codec(), newest.codec);
+    return this.inForce === 0 || isNewCommand(command, this.#chain.get(this.inForce).commandCodec, newest.commandCodec);
   }
 
   async switchTo({ time, to }: { readonly time: number; readonly to: number }, entry?: SwitchEntry): Promise<void> {

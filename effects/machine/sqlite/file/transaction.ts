@@ -107,6 +107,7 @@ export class SharedTransaction {
     if (this.isOpen) return;
     try {
       this.connection.own("PRAGMA wal_checkpoint(TRUNCATE)").get();
+      this.acceptCommits();
     } catch (error) {
       this.connection.fail(error);
     }

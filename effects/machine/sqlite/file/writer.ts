@@ -94,14 +94,18 @@ export class Writer {
   /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if its writes leave too little space. */
   rehearse<A>(work: () => A): A | null {
     if (this.#isMigrating || this.#closing !== null || this.connection.failure !== null) return null;
-    if (this.#taskCount === 0 && this.#pinning === null) this.#commit();
+    const { transaction } = this;
+    if (this.#taskCount === 0) {
+      if (this.#pinning === null) this.#commit();
+      transaction.noticeEdits();
+    }
     const before = this.#files.freeBytes;
-    const result = this.transaction.rehearse(work);
-    this.#unsyncedMs ??= 0;
-    if (this.#files.freeBytes >= before / 4) return result;
+    const result = transaction.rehearse(work);
+    const fits = this.#files.freeBytes >= before / 4;
     // The Raft log may need that space before a worker could return it.
-    this.transaction.truncateWal();
-    return null;
+    if (!fits) transaction.truncateWal();
+    this.#unsyncedMs ??= 0;
+    return fits ? result : null;
   }
 
   async #awaitLock(attempt: number): Promise<void> {
