@@ -9,6 +9,7 @@ import { logCodec } from "../machine_codecs.ts";
 import { InvalidResult } from "../replica.ts";
 import { requireMachine } from "../machine_option.ts";
 import { copyData } from "../values/copy.ts";
+import { Batches } from "./batches.ts";
 import { commandCodec, optionalCodec, replyCodec } from "./node_codecs.ts";
 import { StagedMachine } from "./staged_machine.ts";
 import { type AnyMachine, chainOf, type Defining, hasVersion, type Link } from "../versions/chain.ts";
@@ -77,6 +78,35 @@ export function stateMachineOf<
       applied = -1;
     },
   };
+  const batches = new Batches();
+  const applyCommand = (decoded: unknown, index: number, time: number): Reply => {
+    if (index <= applied) throw new MachineMisuse(alreadyUsed(applied));
+    applied = index;
+    staged.beforeCommand();
+    const { link, replica } = staged.stage;
+    const timed = own(link).withTime ?? given.withTime;
+    const command = timed === undefined ? decoded : timed(decoded, time);
+    try {
+      const reply = replica.applyDecoded(command, index) as Reply;
+      return Object(reply) === reply ? replica.copy("reply", reply).copy : reply;
+    } catch (error) {
+      throw error instanceof InvalidResult ? new MachineMisuse(error.message) : error;
+    }
+  };
+  const apply: StateMachine<unknown, Reply>["apply"] = ({ commands, index, indexes, time = 0 }) => {
+    if (commands.length === 0) return [];
+    if (commands.length === 1) {
+      // A wrapper may pass on a part of its batch, with the `index` of that part.
+      const at = (batches.mayShare ? indexes?.[0] : undefined) ?? index;
+      return batches.apply([at], () => applyCommand(commands[0], at, time), undefined);
+    }
+    if (!batches.mayShare || indexes?.length !== commands.length) {
+      throw new MachineMisuse(
+        `A batch must have one command, got ${commands.length}. Keep the endsBatch of stateMachineOf.`,
+      );
+    }
+    return batches.apply(indexes, (at) => applyCommand(commands[at], indexes[at], time), staged.node?.newSlice());
+  };
   let marking: Marking | null = {
     get state() {
       return staged.link.machine.stateCodec === undefined ? "plain" : "encoded";
@@ -86,7 +116,8 @@ export function stateMachineOf<
   };
   const managed: ManagedMachine = {
     whyUnusable(wrapper: Partial<StateMachine<never, unknown>>) {
-      if (wrapper.due !== undefined && wrapper.apply === adapted.apply) return DUE_WITHOUT_APPLY;
+      if (wrapper.due !== undefined && wrapper.apply === apply) return DUE_WITHOUT_APPLY;
+      batches.mayShare = wrapper.apply === apply && wrapper.toWatchers === undefined;
       // The manual lets a program replace these, for example to leave out a cache. Only its `digest` knows the state then.
       if (wrapper.snapshot !== snapshotMethods.snapshot || wrapper.restore !== snapshotMethods.restore) marking = null;
       return applied < 0 ? null : alreadyUsed(applied);
@@ -112,28 +143,8 @@ export function stateMachineOf<
         ? logCodec<unknown>("stateCodec", machine.stateCodec) as Codec<Answer>
         : optionalCodec("answer"),
     },
-    // A batch has only the index of its last entry, and nodes batch differently.
-    endsBatch: () => true,
-    apply({ commands, index, time = 0 }) {
-      if (commands.length === 0) return [];
-      if (commands.length > 1) {
-        throw new MachineMisuse(
-          `A batch must have one command, got ${commands.length}. Keep the endsBatch of stateMachineOf.`,
-        );
-      }
-      if (index <= applied) throw new MachineMisuse(alreadyUsed(applied));
-      applied = index;
-      staged.beforeCommand();
-      const { link, replica } = staged.stage;
-      const timed = own(link).withTime ?? given.withTime;
-      const command = timed === undefined ? commands[0] : timed(commands[0], time);
-      try {
-        const reply = replica.applyDecoded(command, index) as Reply;
-        return [Object(reply) === reply ? replica.copy("reply", reply).copy : reply];
-      } catch (error) {
-        throw error instanceof InvalidResult ? new MachineMisuse(error.message) : error;
-      }
-    },
+    endsBatch: () => batches.isFull(),
+    apply,
     query(asked, at) {
       const replica = staged.queriedAt(at?.time ?? 0);
       const ask = own(staged.stage.link).query ?? query;

@@ -32,7 +32,7 @@ export function copyData<A>(root: A): A {
 /** Shares only functions and opaque instances with the original. Never throws. */
 export function copyValue<A>(root: A): Copied<A> {
   try {
-    return finish(new Copier("value").copy(root));
+    return copyRecord(root) ?? finish(new Copier("value").copy(root));
   } catch {
     // A getter or a revoked proxy has thrown, which concerns only the caller who reads it.
     return { copy: root, size: 1, isStorable: false };
@@ -50,6 +50,19 @@ export function copyStateInSteps<A>(root: A): Generator<number, Copied<A>> {
 /** Like `copyStateInSteps`, but faster, because it does not find out whether a snapshot can hold the state. */
 export function* copyAnyStateInSteps<A>(root: A): Generator<number, A> {
   return (yield* new Copier("unchecked state").copy(root)).copy;
+}
+
+/** Most replies are a plain object of primitives, for which the bookkeeping of a `Copier` is most of the work. */
+function copyRecord<A>(root: A): Copied<A> | null {
+  if (typeof root !== "object" || root === null || Object.getPrototypeOf(root) !== Object.prototype) return null;
+  const copy = { ...root };
+  let size = 1;
+  for (const key in copy) {
+    const field = copy[key];
+    if (typeof field === "symbol" || Object(field) === field) return null;
+    size++;
+  }
+  return Object.getOwnPropertySymbols(copy).length > 0 ? null : { copy, size, isStorable: true };
 }
 
 /** A copy that still lacks its members, or has those of the original. */

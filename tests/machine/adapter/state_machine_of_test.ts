@@ -4,6 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { Buffer } from "node:buffer";
 import type { HostMachine } from "../../../effects/host/mod.ts";
+import { Batches } from "../../../effects/machine/adapter/batches.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
 import * as raft from "../../../mod.ts";
 import { stateMachineOf } from "../../../mod.ts";
@@ -48,6 +49,31 @@ Deno.test("stateMachineOf gives apply the index and the time that a watch report
     }
     assertEquals(replies.map(right), [0, 0, 1, 1, 2].map((i) => watched[i]));
   });
+});
+
+Deno.test("commands share a batch unless apply is wrapped, and an error still names its entry", async () => {
+  const failing: HostMachine<null, string, number> = { initial: null, apply: (_, text) => [_, JSON.parse(text)] };
+  for (const isWrapped of [false, true]) {
+    const inner = stateMachineOf(failing);
+    await onNode(isWrapped ? { ...inner, apply: (batch) => inner.apply(batch) } : inner, async (node) => {
+      await Promise.all(Array.from({ length: 200 }, () => node.propose("1")));
+      const { applied, counters } = node.status();
+      assertEquals(counters.applyBatches < 50, !isWrapped);
+      await Promise.all(["1", "1", "{", "1"].map((text) => node.propose(text)));
+      assertMatch(JSON.stringify(await node.stopped), new RegExp(`committed entry ${applied + 3} .*JSON`));
+    });
+  }
+});
+
+Deno.test("a batch of slow commands pauses, and the next one is short", async () => {
+  const batches = new Batches();
+  batches.mayShare = true;
+  const nextSize = () => Array.from({ length: 99 }).findIndex(() => batches.isFull()) + 1;
+  for (let i = 0; i < 9; i++) batches.apply([1], () => 0, undefined);
+  const [size, events]: [number, unknown[]] = [nextSize(), []];
+  const slice = { isOver: true, pause: () => Promise.resolve(void events.push("pause")) };
+  assertEquals(await batches.apply([7, 8], (position) => events.push(position), slice), [1, 3]);
+  assertEquals([size, events, nextSize()], [16, [0, "pause", 1], 1]);
 });
 
 Deno.test("later commands change no reply or answer of stateMachineOf", async () => {

@@ -12,6 +12,7 @@ import type { CachedReply, Verdict } from "../../session/sessions.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { SystemRecord } from "../../../machine/system_record.ts";
 import { StorageFailure } from "../../storage/storage.ts";
+import { CommandThrew } from "../../../machine/command_threw.ts";
 import { MachineMisuse } from "../../../machine/machine_misuse.ts";
 import { type Batch, type Codec, StateCorruption } from "../../../machine/state_machine.ts";
 import type { SystemState } from "../state/system_state.ts";
@@ -136,10 +137,12 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
    * Adds the batch's log position and advice to an error from `apply`. Errors of the log and corruption pass through.
    * `remedy` is what to try before skipping the entry, without a final period.
    */
-  failure(error: unknown, remedy?: string): unknown {
+  failure(thrown: unknown, remedy?: string): unknown {
+    const error = thrown instanceof CommandThrew ? thrown.cause : thrown;
     if (error instanceof StorageFailure || error instanceof StateCorruption) return error;
-    const first = this.#entries[0];
-    const last = this.#entries[this.#entries.length - 1];
+    const named = thrown instanceof CommandThrew ? this.#entries[thrown.index - this.first] : undefined;
+    const first = named ?? this.#entries[0];
+    const last = named ?? this.#entries[this.#entries.length - 1];
     const why = reasonOf(error).replace(/\.$/, "");
     if (error instanceof MachineMisuse) return new Error(`Cannot apply the committed entry ${nameOf(last)}: ${why}.`);
     if (isFaultOfStore(error)) {
