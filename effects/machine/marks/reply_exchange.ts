@@ -49,6 +49,8 @@ interface Range {
 interface Link {
   sentTo: number;
   sentNamed: number;
+  /** Whether a tick has passed since the last note. */
+  isDue: boolean;
   run: number;
   /** The peer's ranges that this node has yet to apply. */
   readonly pending: Range[];
@@ -75,6 +77,8 @@ export class ReplyExchange {
   /** This node needs a hash at this index or a later one. */
   #needed = 0;
   #hashedAt = 0;
+  /** No pending range ends before this index. */
+  #dueAt = Infinity;
   /** The last index that this node has named as leader, and the term to which that and `hashAt` belong. */
   #named = 0;
   #term = 0;
@@ -109,8 +113,15 @@ export class ReplyExchange {
     this.hashAt = 0;
   }
 
-  /** The note that must reach the peer before `message`, or null if there is no news. */
-  noteFor({ to: peer, type }: PeerMessage): Note | null {
+  tick(): void {
+    for (const link of this.#links.values()) link.isDue = true;
+  }
+
+  /**
+   * The note that must reach the peer before `message`, or null if there is no news. New replies are reported only once in
+   * a tick, unless they are `urgent`, because the peer may have to hold back replies of its own.
+   */
+  noteFor({ to: peer, type }: PeerMessage, urgent: boolean): Note | null {
     if (type !== "Append" && type !== "AppendResponse" && type !== "Heartbeat" && type !== "HeartbeatResponse") {
       return null;
     }
@@ -118,7 +129,9 @@ export class ReplyExchange {
     const link = this.#linkTo(peer);
     const wanted = this.#wanted();
     const from = Math.min(Math.max(link.sentTo, trail.first), trail.last);
-    if (from === trail.last && wanted === 0 && link.sentNamed === this.#named) return null;
+    const hasReplies = from < trail.last && (urgent || link.isDue);
+    if (!hasReplies && wanted === 0 && link.sentNamed === this.#named) return null;
+    link.isDue = false;
     link.sentTo = trail.last;
     link.sentNamed = this.#named;
     const sum = hashBetween(trail.pointAt(from), trail.pointAt(trail.last));
@@ -136,6 +149,7 @@ export class ReplyExchange {
       this.agreements.delete(peer);
     }
     if (from < to) addRange(link.pending, { from, to, sum });
+    this.#dueAt = Math.min(this.#dueAt, to);
     if (wanted > 0 && node.role === "leader") {
       this.#nameIndexFor(wanted, node);
       link.sentNamed = 0; // The peer may have missed it.
@@ -145,11 +159,14 @@ export class ReplyExchange {
 
   /** Compares the peers' ranges up to `applied`. Call before the replies up to there leave. */
   compare(applied: number): void {
+    if (applied < this.#dueAt) return;
+    this.#dueAt = Infinity;
     for (const [peer, { pending }] of this.#links) {
       while (pending.length > 0 && pending[0].to <= applied) {
         this.#compareRange(peer, pending[0]);
         pending.shift();
       }
+      if (pending.length > 0) this.#dueAt = Math.min(this.#dueAt, pending[0].to);
     }
   }
 
@@ -214,7 +231,7 @@ export class ReplyExchange {
   #linkTo(peer: NodeId): Link {
     let link = this.#links.get(peer);
     if (link === undefined) {
-      link = { sentTo: 0, sentNamed: 0, run: -1, pending: [] };
+      link = { sentTo: 0, sentNamed: 0, isDue: true, run: -1, pending: [] };
       this.#links.set(peer, link);
     }
     return link;

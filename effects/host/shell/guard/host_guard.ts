@@ -145,6 +145,7 @@ export class HostGuard {
     const mayMark = guards.takesMarks(this.#guard) && !this.#hasMark(applied);
     this.#add(this.#marker.tick(applied, mayMark));
     this.#reports.tick(node);
+    this.#exchange.tick();
     this.#copy?.tick(node);
     this.#isCompareDue ||= guards.isWaiting(this.#guard);
     this.#review();
@@ -152,7 +153,8 @@ export class HostGuard {
 
   /** The field `replies` for an outgoing message. It is one string, so that it fits any schema. */
   noteFor(message: PeerMessage): string | undefined {
-    const note = this.#exchange.noteFor(message);
+    const { node, settings } = this.#parts;
+    const note = this.#exchange.noteFor(message, node().role !== "leader" || settings.forward);
     return note === null ? undefined : formatNote(note);
   }
 

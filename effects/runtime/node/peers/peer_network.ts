@@ -289,6 +289,10 @@ export class FlushTiming {
     this.#askedAt = this.#clock.now();
   }
 
+  get followersHaveClients(): boolean {
+    return this.#askedAt > -Infinity && this.#clock.now() - this.#askedAt < RECENT_MS;
+  }
+
   /** Flushes the peers that have urgent messages. */
   endTurn(): void {
     if (this.#urgent.size === 0) return;
@@ -325,7 +329,7 @@ export class FlushTiming {
 
   #mayDelay(message: PeerMessage): boolean {
     if (message.type === "Append") {
-      return message.entries.length === 0 && this.#clock.now() - this.#askedAt >= RECENT_MS;
+      return message.entries.length === 0 && !this.followersHaveClients;
     }
     if (message.type !== "AppendResponse" || O.isSome(message.hint)) return false;
     const isRepeated = message.index === this.#acknowledged;

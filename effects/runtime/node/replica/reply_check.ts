@@ -10,7 +10,7 @@ import { hashReply } from "../../../machine/marks/reply_hash.ts";
 import { type ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
-import { encode, type Writer } from "../../../wire/writer.ts";
+import { Writer } from "../../../wire/writer.ts";
 import { supports } from "../state/cluster_record.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
@@ -59,6 +59,7 @@ export class ReplyCheck {
   readonly #states: Marks | ReplicaCheck | null;
   /** A `digest` and the replies of a handwritten machine may change with `appVersion`. */
   readonly #needsSameAppVersion: boolean;
+  readonly #writer = new Writer(64);
   #hasOtherEffects = false;
   #isHolding = false;
 
@@ -118,12 +119,15 @@ export class ReplyCheck {
 
   /** Call before `message` is sent. Both are flushed together. */
   sendNoteBefore(message: PeerMessage): void {
-    const note = this.#exchange.noteFor(message);
+    const { engine, network } = this.#parts;
+    const mayHold = this.#states !== null && (engine.node.role !== "leader" || network.timing.followersHaveClients);
+    const note = this.#exchange.noteFor(message, mayHold);
     if (note === null || !this.#comparesWith(message.to)) return;
     const { from, term, to } = message;
-    const context = encode(note, writeNote);
+    this.#writer.reset();
+    for (const field of note) this.#writer.varint(field);
     // A transport carries only the reducer's messages. Nodes forward no reads in that way, so this type is free.
-    this.#parts.network.transport?.send({ type: "ForwardedReadIndex", from, to, term, context });
+    network.transport?.send({ type: "ForwardedReadIndex", from, to, term, context: this.#writer.copy() });
   }
 
   hear(from: NodeId, note: Note): void {
@@ -136,6 +140,7 @@ export class ReplyCheck {
 
   tick(): void {
     if (this.#managed?.wantsComparison?.()) this.#exchange.want(this.#parts.applier.index);
+    this.#exchange.tick();
     if (this.#exchange.isUnsettled && this.#states === this.#parts.check) void this.#parts.check.compareNow();
     this.review();
   }
@@ -201,10 +206,6 @@ export function receiveNote(check: ReplyCheck | null, from: NodeId, { context }:
   const note = decode(context, readNote);
   if (E.isRight(note)) check?.hear(from, note.right);
   return E.isRight(note);
-}
-
-function writeNote(writer: Writer, note: Note): void {
-  for (const field of note) writer.varint(field);
 }
 
 function readNote(reader: Reader): Note {
