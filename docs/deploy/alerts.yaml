@@ -57,6 +57,18 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "a TLS certificate of {{ $labels.instance }} expires soon; replace its files" }
+      - alert: RaftfoldHeapFull
+        expr: raftfold_heap_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} will soon run out of heap; raise its limit, or delete data" }
+      - alert: RaftfoldMigrationFailed
+        expr: raftfold_migration_failed == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations: {
+          summary: "the release on {{ $labels.instance }} cannot migrate the state; roll it back or fix it",
+        }
       - alert: RaftfoldDiskLow
         expr: raftfold_disk_free_bytes - raftfold_disk_reserve_bytes < 0.15 * raftfold_disk_total_bytes
         for: 10m

@@ -11,6 +11,7 @@ import { decodeValue } from "./values/decode.ts";
 import type { Encoding } from "./values/encode.ts";
 import { StateWatch } from "./values/state_watch.ts";
 import { findUnkept, type Subject } from "./values/unkept.ts";
+import { RELEASE } from "./versions/chain.ts";
 
 export interface Replica<State = unknown> {
   readonly state: State;
@@ -171,12 +172,13 @@ export class MachineReplica<State = unknown> implements Replica<State> {
   }
 }
 
-/** The keys that are part of the program: the words in the source of `apply`, and the fields at the top of `initial`. */
+/** The keys that are part of the program: the words in the source of `apply` and `migrate`, and the fields at the top of `initial`. */
 function namesIn(machine: { readonly apply: unknown }): ReadonlySet<string> {
   // The `initial` of a later version is a getter, which would run `migrate`.
   const initial = Object.getOwnPropertyDescriptor(machine, "initial")?.value;
   const fields = Object.getPrototypeOf(Object(initial)) === Object.prototype ? Object.keys(Object(initial)) : [];
-  return new Set([...String(machine.apply).match(/[A-Za-z_$][\w$]*/g) ?? [], ...fields]);
+  const source = `${machine.apply} ${Reflect.get(machine, RELEASE)?.migrate}`;
+  return new Set([...source.match(/[A-Za-z_$][\w$]*/g) ?? [], ...fields]);
 }
 
 function describeUnstorable(subject: Subject, value: unknown): string {

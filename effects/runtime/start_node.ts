@@ -24,6 +24,7 @@ import { whyVersionsAreRefused } from "./node/releases/start_check.ts";
 import { type Found, type Identity, type OpenStorage, type Storage, StorageFailure } from "./storage/storage.ts";
 import type { LocalNode } from "./transport/transport.ts";
 import { withInheritedRecord } from "./node/leadership/promise_record.ts";
+import { watchHeap } from "./node/state/heap_watch.ts";
 import { NodeHandle } from "./node/api.ts";
 import { SUPPORTED_VERSION } from "./node/state/cluster_record.ts";
 import { formingConfig } from "./node/forming/discovery.ts";
@@ -103,6 +104,8 @@ export interface InternalSettings {
   readonly entry?: Partial<Config>;
   /** Whether `query` is a program's code, which needs the async context of its `read`. Keeping that takes time. */
   readonly hasProgramQuery?: boolean;
+  /** Whether the machine's state cannot grow, so that a full heap is not the node's concern. */
+  readonly hasFixedState?: boolean;
   /** Whether a worker of `startJob` takes its directory over. See `takeOverAlone`. */
   readonly isTakeover?: boolean;
   /** Lets a simulation reach this limit with little data. By default, it follows from the memory budget. */
@@ -140,6 +143,10 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   const options = checkedOptions(complete);
   warnOfWildcards(complete);
   const running = await openAndRun(complete, options, internal);
+  if (settings.stateMachine.durability === undefined && !internal.hasFixedState) {
+    const isBusy = (): boolean => running.releases?.isMigrating ?? false;
+    watchHeap({ ...running.context, disk: running.disk, isBusy });
+  }
   const node = new NodeHandle(running, internal.hasProgramQuery);
   if (monitor === undefined) return node;
   // Liveness probes must pass while a process starts over.

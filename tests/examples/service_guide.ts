@@ -8,7 +8,7 @@ export function saveServiceGuide(edit = (server: string): string => server): str
   const guide = filesIn("docs/guides/service.md");
   const server = guide["server.ts"];
   const [counting] = codeBlocksOf("docs/reference/machines.md", "Releases under `startHost`");
-  const [auction3, deliver] = codeBlocksOf("docs/reference/machines.md", "Expiry and notifications");
+  const [auction3, deliver] = codeBlocksOf("docs/guides/expiry.md", "Expiry and notifications");
   const [follow] = codeBlocksOf("docs/guides/clients.md", "Watches");
   const serverOf = (version: number, afterStart: string): string =>
     server.replace("./auction.ts", `./auction${version}.ts`)

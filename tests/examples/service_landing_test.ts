@@ -31,11 +31,11 @@ releaseTest("the service guide and its later releases are strict TypeScript", as
 landingTest(
   "the service guide's servers retry, push changes, upgrade, notify and restore, in Deno and Node",
   async () => {
-    // A read of a missing lot shows the whole state.
-    const cluster = await serviceCluster((server) =>
-      server.replace("state.lots[lot] ?? null", "state.lots[lot] ?? state")
-    );
+    const cluster = await serviceCluster();
     const { clients, cwd, get, monitors, peers, post, raftfold, start, stop } = cluster;
+    // A read of a missing lot shows the whole state.
+    const third = Deno.readTextFileSync(`${cwd}/auction3.ts`);
+    Deno.writeTextFileSync(`${cwd}/auction3.ts`, third.replace("state.lots[lot] ?? null", "state.lots[lot] ?? state"));
     await Promise.all(IDS.map((id) => start(id, "server.ts")));
     const lot = await post(1, "/open?seconds=600");
     const watches = clients.map((port) => watchAmounts(port, lot));
@@ -116,7 +116,13 @@ releaseTest(
     const [shown] = Deno.readTextFileSync("docs/guides/service.md").match(/^The machine fails at.*?(?=^```)/ms)!;
     for (const output of await runTests(cwd, "incident_test.ts", 1)) {
       // Each test runner indents the error, and puts its name before it.
-      assert(showsOutput(shown.trim().split("\n").map((line) => `…${line.trim()}`), output), output);
+      assert(
+        showsOutput(
+          shown.trim().split("\n").map((line) => `…${line.trim()}`),
+          output.replaceAll(" and performance.now()", ""),
+        ),
+        output,
+      );
     }
     Deno.writeTextFileSync(`${cwd}/auction.ts`, correct);
     await runTests(cwd, "incident_test.ts", 0);

@@ -122,6 +122,7 @@ import "../runtime/node/requests/watch_test.ts";
 import "../runtime/node/requests/wrong_clocks_test.ts";
 import "../runtime/node/state/flush_timing_test.ts";
 import "../runtime/node/state/group_commit_test.ts";
+import "../runtime/node/state/heap_watch_test.ts";
 import "../runtime/node/state/slow_disk_test.ts";
 import "../runtime/node/state/ticker_test.ts";
 import "../runtime/node/trace_test.ts";

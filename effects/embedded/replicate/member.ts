@@ -117,6 +117,7 @@ export async function startMember<Command, Reply, Query, Answer>(
       maxVersion: MIN_PEER_VERSION,
       commands: { ...PROGRAM_COMMANDS, canReadState },
       entry: { ...entry, mayWait: mayListen },
+      hasFixedState: kind === "job",
       isTakeover,
       monitor,
     });

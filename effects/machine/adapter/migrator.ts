@@ -19,8 +19,8 @@ import { newStage, type Stage } from "./stage.ts";
 const HEAP_BYTES_PER_VALUE = 120;
 /** That is too much for a state of many numbers, so the need is also limited to this multiple of the heap in use. */
 const HEAP_FACTOR = 3;
-/** The limit includes the young generation, and the collector gives up before the rest is full. */
-const USABLE_HEAP_SHARE = 0.8;
+/** The collector gives up before the heap is full. */
+const USABLE_HEAP_SHARE = 0.9;
 /** A smaller state needs no more room than an ordinary request, however full the program has made the heap. */
 const MIN_CHECKED_VALUES = 10_000;
 /** Estimates the number of values from the size of an encoded state. */

@@ -158,7 +158,7 @@ export function stateMachineOf<
 
 const DUE_WITHOUT_APPLY =
   "`due` cannot expire anything beside stateMachineOf, because the machine's apply runs only for " +
-  "commands. Remove `due`, and propose a command from a timer. See docs/reference/machines.md#expiry-and-notifications";
+  "commands. Remove `due`, and propose a command from a timer. See docs/guides/expiry.md";
 
 function alreadyUsed(applied: number): string {
   return `This state machine has already applied entry ${applied}. Call stateMachineOf for each start of each node.`;

@@ -157,6 +157,7 @@ export type AlertCode =
   | "DeadVoter"
   | "DirectoryDeleted"
   | "DiskFull"
+  | "HeapFull"
   | "MigrationFailed"
   | "NoRoomToApply"
   | "ReplicasDiffer"

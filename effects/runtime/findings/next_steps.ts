@@ -54,6 +54,7 @@ const RULES: readonly ((trouble: Trouble) => Steps)[] = [
   renewCertificates,
   runCompatibleRelease,
   fixMigration,
+  raiseHeapLimit,
   closeOutsideConnections,
   makeRoomToApply,
   freeSpace,
@@ -152,6 +153,13 @@ function renewCertificates({ findings }: Trouble): Steps {
 function runCompatibleRelease({ findings }: Trouble): Steps {
   const unreadable = alerted(findings, "UnreadableState");
   return step(unreadable, (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`);
+}
+
+function raiseHeapLimit({ findings }: Trouble): Steps {
+  return step(
+    alerted(findings, "HeapFull"),
+    (nodes) => `Restart ${nodes} with a larger heap, with --max-old-space-size, one node at a time. Or delete data.`,
+  );
 }
 
 function fixMigration({ findings }: Trouble): Steps {

@@ -75,6 +75,12 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
       alarm("OtherCluster"),
     ),
     gauge("raftfold_directory_deleted", "1 if the data directory was deleted or moved.", alarm("DirectoryDeleted")),
+    gauge("raftfold_heap_full", "1 while the heap is over 40 % full after garbage collection.", alarm("HeapFull")),
+    gauge(
+      "raftfold_migration_failed",
+      "1 while this node's trial of the next version has failed.",
+      alarm("MigrationFailed"),
+    ),
     gauge("raftfold_dead_voter", "1 while an unreachable voter leaves no failure to spare.", alarm("DeadVoter")),
     gauge(
       "raftfold_certificate_expiring",

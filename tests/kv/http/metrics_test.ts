@@ -45,6 +45,8 @@ serverTest("/metrics reflects the node's status", async ({ ask, node }) => {
     raftfold_commit_index: { "": 10 },
     raftfold_certificate_expiring: { "": 0 },
     raftfold_dead_voter: { "": 0 },
+    raftfold_heap_full: { "": 0 },
+    raftfold_migration_failed: { "": 0 },
     raftfold_directory_deleted: { "": 0 },
     raftfold_other_cluster: { "": 0 },
     raftfold_peer_cert_expiry_seconds: {},

@@ -57,7 +57,9 @@ async function releasesOfGuide(): Promise<Record<"first" | "switched" | "unswitc
   const directory = saveServiceGuide();
   const load = async (file: string): Promise<Auction> =>
     (await import(pathToFileURL(`${directory}/${file}`).href)).auction;
-  const [first, switched] = [await load("auction.ts"), await load("counting.ts")];
+  const { apply: applyFirst, commandCodec, initial } = await load("auction.ts");
+  const first = { apply: applyFirst, commandCodec, initial };
+  const switched = await load("counting.ts");
   const apply: Auction["apply"] = (state, command, index) => {
     const [next, reply] = first.apply(state, command, index);
     return [reply === "accepted" ? { ...next, bids: (next.bids ?? 0) + 1 } : next, reply];

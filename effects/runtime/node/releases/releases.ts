@@ -68,7 +68,7 @@ export class Releases {
   #hasServed = false;
   #declaredAt = -Infinity;
   /** Whether the machine is migrating its state at the entry of a switch. */
-  #isMigrating = false;
+  #isSwitching = false;
   /** The log time with which the last trial has run. */
   #time = 0;
   readonly #switches: AppliedSwitch[] = [];
@@ -108,6 +108,11 @@ export class Releases {
       ...failure !== null && { failure },
       ...this.#haltsDeploy && { haltsDeploy: true },
     };
+  }
+
+  /** Whether this node may hold migrated copies of its state. */
+  get isMigrating(): boolean {
+    return this.#activity !== null;
   }
 
   /** Whether a leader may switch soon, as far as this node knows. */
@@ -155,20 +160,20 @@ export class Releases {
 
   /** Call before the machine migrates its state at the entry of a switch. */
   switching(index: number, { from, to }: Switch): void {
-    this.#isMigrating = true;
+    this.#isSwitching = true;
     this.#parts.logger.log("info", "The machine is switching to a new version", { index, from, to });
   }
 
   switched(index: number, change: Switch): void {
     const { clock, engine, logger } = this.#parts;
-    this.#isMigrating = false;
+    this.#isSwitching = false;
     this.#switches.push({ ...change, index, at: clock.now() });
     logger.log("info", "The machine has switched to a new version", { index, from: change.from, to: change.to });
     engine.wake(); // submits the commands that have waited
   }
 
   tick(): void {
-    if (!this.#isMigrating) this.#trials.tick();
+    if (!this.#isSwitching) this.#trials.tick();
     this.#declare();
     this.#advance();
     this.#compactIfDue();
@@ -180,7 +185,7 @@ export class Releases {
   }
 
   get #activity(): NonNullable<MachineStatus["activity"]> | null {
-    if (this.#isMigrating || this.#switching.type !== "Idle") return "switch";
+    if (this.#isSwitching || this.#switching.type !== "Idle") return "switch";
     return this.#trials.isRunning ? "trial" : null;
   }
 

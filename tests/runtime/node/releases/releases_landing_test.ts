@@ -86,7 +86,7 @@ const FAULTY_MIGRATIONS: readonly (readonly [RegExp, (old: { balance: number }) 
   [/It calls Date\.now\(\)/, (old) => ({ ...migrate(old), at: Date.now() })],
   [/It calls Math\.random\(\)/, (old) => ({ ...migrate(old), code: Math.random() })],
   [/must not be async/, (old) => Promise.resolve(migrate(old))],
-  [/state.* is a value of type function/, (old) => ({ ...migrate(old), format: () => "" })],
+  [/state\.format is a value of type function/, (old) => ({ ...migrate(old), format: () => "" })],
 ];
 
 Deno.test("a faulty migrate keeps the old version, stops nothing, and is fixed by another deploy", async () => {
