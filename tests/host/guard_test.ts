@@ -37,7 +37,7 @@ Deno.test("guard: a changed rule stops the start, changes no data, and the old c
     for (const _ of [1, 2]) {
       assertEquals(await cluster.deploy(1, wrap(CHANGED), { onStateChange: (s) => seen.push(s) }), false);
     }
-    assertMatch(cluster.stops.get(1)!, /node 1: replaying entries 1 to 2 gave another state.*checkMachine/);
+    assertMatch(cluster.stops.get(1)!, /node 1: replaying entries 1 to 2 gave another state.*checkMachine/s);
     await cluster.clock.advance(1_000);
     assertEquals([seen, cluster.writes.filter(({ id }) => id === 1).length], [[], written]);
     assert(await cluster.deploy(1, wrap(OLD)), "the old code starts");

@@ -9,7 +9,7 @@ import { KEEP_STATE, mayReadChoice } from "./keep_state.ts";
 
 /** What differs between the shells. */
 export interface RefusalContext {
-  /** The options that change what the log means, such as "`sessions` or `skipEntries`". Default: none. */
+  /** The options that change what the log means, such as "`skipEntries`". Default: none. */
   readonly options?: string;
   /** A sentence on how to get a failing test. */
   readonly failingTest: string;
@@ -30,17 +30,22 @@ const AFTER_KILL =
 /** The first sentence says what differs. `explain` recognizes it in a log. */
 export function describeRefusal(guard: Guard, refusal: Refusal, { failingTest, options }: RefusalContext): string {
   const changedOptions = options === undefined ? "" : `a change of ${options}, `;
-  return [
-    `Integrity problem on node ${guard.id}: ${describeEvidence(refusal)}.`,
-    "The node has stopped, so that it serves no wrong data.",
-    ...refusal.type === "Split" ? [] : [refusal.type === "RepliesDiffer" ? AFTER_KILL : UNDO],
-    "The likely causes are a release that has changed what a logged command does, the initial state or a codec, " +
-    `${changedOptions}a clock or a random number in \`apply\`, a read that changes the state, or another version of the ` +
-    "runtime, whose `Math` may round differently.",
-    ...describeChoices(guard, refusal),
-    failingTest,
-    RUNBOOK,
-  ].join(" ");
+  const undo = refusal.type === "Split" ? [] : [refusal.type === "RepliesDiffer" ? AFTER_KILL : UNDO];
+  const lines = [
+    [
+      `Integrity problem on node ${guard.id}: ${describeEvidence(refusal)}.`,
+      "The node has stopped, so that it serves no wrong data.",
+    ],
+    undo,
+    [
+      "The likely causes are a release that has changed what a logged command does, the initial state or a codec,",
+      `${changedOptions}a clock or a random number in \`apply\`, a read that changes the state, or another version of`,
+      "the runtime, whose `Math` may round differently.",
+    ],
+    describeChoices(guard, refusal),
+    [failingTest, RUNBOOK],
+  ];
+  return lines.filter((parts) => parts.length > 0).map((parts) => parts.join(" ")).join("\n");
 }
 
 /** A clause without a final period. */

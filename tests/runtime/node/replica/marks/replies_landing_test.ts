@@ -86,7 +86,7 @@ Deno.test("after a kill of all nodes, other replies refuse the start, until the 
       for (const id of ids) await service.start(id, charging(3));
       assert(E.isLeft(await service.wait(service.node(1).read(null, { consistency: "stale" }))), "it serves nothing");
       for (const id of ids) {
-        assertMatch(await service.refusal(id), /gave other replies than before.*close it gracefully/);
+        assertMatch(await service.refusal(id), /gave other replies than before.*close it gracefully/s);
       }
     }
     for (const id of ids) await service.start(id, charging(2));
