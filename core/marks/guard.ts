@@ -108,6 +108,8 @@ export type GuardEvent =
     /** How long a witness may take to report a mark. The wait begins anew while this node `isHashing` for that comparison. */
     readonly waitMs: number;
     readonly isHashing: boolean;
+    /** Whether a leader has named an index for that comparison, which this node has yet to reach. */
+    readonly isCatchingUp: boolean;
   };
 
 export type GuardAction =
@@ -307,7 +309,7 @@ function withoutVerdict(guard: Guard, { now, periodMs, voters }: Compare): Guard
 
 /** One witness with the same state acquits the node. Without any witness, its own stored replies decide. */
 function verify(guard: Guard, standing: Unverified, event: Compare): GuardStep {
-  const { isHashing, now, periodMs, voters } = event;
+  const { isCatchingUp, isHashing, now, periodMs, voters } = event;
   const others = voters.filter((voter) => voter !== guard.id);
   const testimonies = standing.marks.map((own) => ({
     own,
@@ -320,7 +322,8 @@ function verify(guard: Guard, standing: Unverified, event: Compare): GuardStep {
     return acquitted;
   }
   const waitMs = Math.max(event.waitMs, standing.hasOtherReplies ? WITNESS_PERIODS * periodMs : 0);
-  const until = isHashing || O.isNone(standing.until) ? now + waitMs : standing.until.value;
+  const isProgressing = isHashing || (isCatchingUp && standing.hasOtherReplies);
+  const until = isProgressing || O.isNone(standing.until) ? now + waitMs : standing.until.value;
   const isOver = now >= until || others.length === 0;
   const against = testimonies.findLast(({ witnesses }) => witnesses.length > 0);
   if (against !== undefined && (isOver || against.witnesses.length === others.length)) {

@@ -51,7 +51,7 @@ const CLUSTERS = [1, 2, 3, 4, 5].flatMap((size) => {
 type Cluster = typeof CLUSTERS[number];
 
 const compare = ({ members, voters }: Omit<Cluster, "states">, now = 0): GuardEvent => (
-  { type: "Compare", members, voters, now, periodMs: 1, waitMs: 0.1, isHashing: false }
+  { type: "Compare", members, voters, now, periodMs: 1, waitMs: 0.1, isHashing: false, isCatchingUp: false }
 );
 const marked = (index: number, hash: string): GuardEvent => ({ type: "Marked", mark: mark(index, { hash }) });
 const heard = (peer: Guard): GuardEvent => ({ type: "Heard", from: peer.id, report: reportOf(peer) });
@@ -259,6 +259,13 @@ Deno.test("a killed node waits briefly if its replies are the same, and not at a
   assert(alone[0].standing.type === "Refused", "it is refused");
   const choice = { node: 1, code: codeFor(alone[0], alone[0].standing.refusal) };
   assertEquals(outcome(killed(1, SILENT, true, choice)), "Serving TakeSnapshot Store");
+});
+
+Deno.test("other replies stop no killed node that is still catching up for a comparison", () => {
+  const three = { members: [1, 2, 3], voters: [1, 2, 3] };
+  const late = (isCatchingUp: boolean) => ({ ...compare(three, WITNESS_PERIODS), isCatchingUp });
+  const waited = [true, false].map((is) => outcome(after(killed(1, SILENT, true), compare(three), late(is))));
+  assertEquals(waited, ["Unverified", "Refused Stop"]);
 });
 
 Deno.test("a choice passes one error of one node in one cluster", () => {

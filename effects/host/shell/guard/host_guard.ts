@@ -277,7 +277,8 @@ export class HostGuard {
     const { raft, tickMs } = this.#parts.settings;
     // A host blocks while it hashes, and its time stands still meanwhile.
     const waitMs = raft.electionTick * tickMs / 2;
-    this.#give({ type: "Compare", members, voters, now, periodMs, waitMs, isHashing: false });
+    const isCatchingUp = this.#exchange.hashAt > 0;
+    this.#give({ type: "Compare", members, voters, now, periodMs, waitMs, isHashing: false, isCatchingUp });
     this.#review();
     const difference = guards.differenceOf(this.#guard);
     if (difference !== null && !this.#hasWarned) {

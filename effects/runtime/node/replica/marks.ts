@@ -44,7 +44,7 @@ interface MarksParts extends PeerParts {
   readonly machine: MarkedMachine;
   readonly applier: Pick<
     Applier<never, never, never, never>,
-    "checkReplay" | "corruption" | "dequeued" | "index" | "isChecking" | "setDispute" | "suspendIfCorrupt"
+    "batchEnd" | "checkReplay" | "corruption" | "dequeued" | "index" | "isChecking" | "setDispute" | "suspendIfCorrupt"
   >;
   readonly disk: Pick<DiskWatch, "measure">;
   readonly snapshots: Pick<
@@ -353,8 +353,8 @@ export class Marks {
     const { baseMs, periodMs } = this.#schedule;
     // A witness takes about as long to hash its state as this node, which is at most a hundredth of the period.
     const waitMs = settings.electionMs / 2 + (periodMs - baseMs) * MAX_DUTY;
-    const { isHashing } = this;
-    this.#step({ type: "Compare", members, voters, now: clock.now(), periodMs: baseMs, waitMs, isHashing });
+    const progress = { isHashing: this.isHashing, isCatchingUp: applier.batchEnd > applier.index };
+    this.#step({ type: "Compare", members, voters, now: clock.now(), periodMs: baseMs, waitMs, ...progress });
     this.difference = differenceOf(this.#guard);
   }
 

@@ -32,7 +32,7 @@ export interface ReplyCheckParts extends PeerParts {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
     Applier<never, never, never, never>,
-    "batchEnd" | "corruption" | "dequeued" | "dispute" | "index" | "setUndecided"
+    "batchEnd" | "corruption" | "dequeued" | "dispute" | "index" | "isChecking" | "setUndecided"
   >;
   readonly check: ReplicaCheck;
   readonly marks: Marks | null;
@@ -105,7 +105,7 @@ export class ReplyCheck {
 
   /** Call between batches. */
   appliedUpTo(index: number): void {
-    if (index !== this.#exchange.hashAt || index === 0) return;
+    if (index !== this.#exchange.hashAt || index === 0 || this.#parts.applier.isChecking) return;
     this.#exchange.hashed();
     this.#states?.hashNow();
   }
