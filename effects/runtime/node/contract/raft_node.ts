@@ -484,6 +484,8 @@ export interface WatchOptions {
 export interface MachineStatus {
   /** The version in force at the applied index. A machine without a version has version 0. */
   readonly version: number;
+  /** The index of the entry at which that version began. A node that has skipped it with a snapshot lacks it. */
+  readonly since?: number;
   /** The oldest version that the data of any member needs. You can delete the versions before it. */
   readonly oldestNeeded: number;
   /** The members that must get the newest release, and pass its trial, before the machine switches to it. */

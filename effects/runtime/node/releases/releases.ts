@@ -99,9 +99,11 @@ export class Releases {
 
   get status(): MachineStatus {
     const { failure } = this.#trials;
+    const { cluster: { local: { metadata: { lastSwitch } } }, versions: { inForce } } = this.#parts;
     const activity = this.#activity;
     return {
-      version: this.#parts.versions.inForce,
+      version: inForce,
+      ...lastSwitch?.to === inForce && { since: lastSwitch.index },
       oldestNeeded: this.#oldestNeeded,
       waitsFor: awaitedMembers(this.#rollout),
       ...activity !== null && { activity },
@@ -165,8 +167,9 @@ export class Releases {
   }
 
   switched(index: number, change: Switch): void {
-    const { clock, engine, logger } = this.#parts;
+    const { clock, cluster: { local }, engine, logger } = this.#parts;
     this.#isSwitching = false;
+    local.save({ ...local.metadata, lastSwitch: { to: change.to, index } });
     this.#switches.push({ ...change, index, at: clock.now() });
     logger.log("info", "The machine has switched to a new version", { index, from: change.from, to: change.to });
     engine.wake(); // submits the commands that have waited

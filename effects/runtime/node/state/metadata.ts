@@ -75,6 +75,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly isEstablished?: boolean;
   /** Set while the process with the number `start` runs the `migrate` with this `fingerprint` (see `trial_guard.ts`). */
   readonly trial?: { readonly start: number; readonly fingerprint: string };
+  /** The latest switch of the machine's version that this node has applied. */
+  readonly lastSwitch?: { readonly to: number; readonly index: number };
   /** The absolute path of the backup from which this directory was restored. */
   readonly backupPath?: string;
   /** `stored_marks.ts` decodes them separately, so that a damaged mark does not make the metadata malformed. */
@@ -121,6 +123,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
   }),
   t.partial({
     backupPath: t.string,
+    lastSwitch: t.type({ to: NATURAL, index: NATURAL }),
     trial: t.type({ start: NATURAL, fingerprint: t.string }),
     marks: t.unknown,
     copiedAt: NATURAL,

@@ -21,12 +21,14 @@ Deno.test("the rules change once every member has the release, and a rollback be
   await billing.deploy(FIRST);
   assertEquals([await billing.send(), await billing.send(CHARGE, { at: 3, idempotencyKey: "a" })], [20, 10]);
   await billing.settle();
-  assertEquals(billing.machineAt(2), { version: 1, oldestNeeded: 1, waitsFor: [] });
+  const since = Number(/switched to a new version index=(\d+)/.exec(billing.lines.join())?.[1]);
+  assertEquals(billing.machineAt(2), { version: 1, since, oldestNeeded: 1, waitsFor: [] });
   assertMatch(
     billing.lines.join("\n"),
     /waits for members.*switched to a new version.*you can delete them versions=0/s,
   );
   await billing.deploy(FIRST_ALONE);
+  assertEquals(billing.machineAt(2)?.since, since);
   await billing.deploy(FIRST_ALONE, [4]);
   right(await billing.wait(billing.node(1).changeMembers({ add: new Map([[4, "n4"]]) })));
   assertEquals([await billing.credits(), billing.stopped], [Array(4).fill(9_960), []]);
@@ -182,11 +184,8 @@ Deno.test("a member that missed the switch still needs the old version, and the 
   await billing.close(3);
   await billing.deploy(FIRST, [1, 2]);
   await billing.clock.advance(70_000);
-  assertEquals([billing.machineAt(1), billing.node(1).status().snapshot > 0], [{
-    version: 1,
-    oldestNeeded: 0,
-    waitsFor: [],
-  }, true]);
+  const { oldestNeeded, version, waitsFor } = billing.machineAt(1)!;
+  assertEquals([version, oldestNeeded, waitsFor, billing.node(1).status().snapshot > 0], [1, 0, [], true]);
   await billing.deploy(FIRST, [3]);
   await billing.settle();
   assertEquals([billing.machineAt(1)?.oldestNeeded, await billing.credits()], [1, Array(3).fill(9_990)]);
