@@ -4,7 +4,6 @@
 // works on a copy, which `migrate` may change although the live state is frozen. The result is copied too, so that it equals
 // a state that is restored from a snapshot, and shares nothing with the program's constants.
 import type { Bytes } from "../../../core/entry.ts";
-import { heapUsage, RAISE_HEAP } from "../../base/platform/heap.ts";
 import { checksum } from "../../wire/checksum.ts";
 import type { Environment } from "../check/environment.ts";
 import { logCodec, orThrow } from "../machine_codecs.ts";
@@ -13,21 +12,11 @@ import { copyAnyStateInSteps, copyStateInSteps } from "../values/copy.ts";
 import { encodeInSteps, unkeptError } from "../values/encode.ts";
 import type { Link } from "../versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
+import type { RoomCheck } from "./heap_room.ts";
 import { newStage, type Stage } from "./stage.ts";
 
-/** What all copies of a rehearsal take together, for each value of the state. They share its strings. */
-const HEAP_BYTES_PER_VALUE = 120;
-/** That is too much for a state of many numbers, so the need is also limited to this multiple of the heap in use. */
-const HEAP_FACTOR = 3;
-/** The collector gives up before the heap is full. */
-const USABLE_HEAP_SHARE = 0.9;
-/** A smaller state needs no more room than an ordinary request, however full the program has made the heap. */
-const MIN_CHECKED_VALUES = 10_000;
 /** Estimates the number of values from the size of an encoded state. */
 const ENCODED_BYTES_PER_VALUE = 12;
-
-/** Throws if the heap has no room to migrate a state with this many values. */
-type RoomCheck = (values: number) => void;
 
 export interface Migration {
   readonly start: Stage;
@@ -53,29 +42,19 @@ export async function migrateForSwitch(migration: Migration): Promise<unknown> {
 }
 
 /** Like `migrateForSwitch`, but fails instead of risking the heap. */
-export async function migrateIfRoom(migration: Migration): Promise<unknown> {
-  return await complete(await draftOf(migration, roomCheck()), migration);
+export async function migrateIfRoom(migration: Migration, checkRoom: RoomCheck): Promise<unknown> {
+  return await complete(await draftOf(migration, checkRoom), migration);
 }
 
 /** Migrates two copies, each with its own clock and random numbers. Batches wait only for the first copy. */
-export async function rehearseMigration(migration: Migration): Promise<void> {
+export async function rehearseMigration(migration: Migration, checkRoom: RoomCheck): Promise<void> {
   const { links, node, start } = migration;
-  const first = await draftOf(migration, roomCheck());
+  const first = await draftOf(migration, checkRoom);
   const second = await draftOf({ ...migration, start: stageOf(start.link, first), node: unheld(node) }, () => {});
   const runs = TRIAL_SETTINGS.map((setting) => new TrialRun(setting));
   await completeRun(first, migration, runs[0]);
   await completeRun(second, migration, runs[1]);
   runs[0].requireSameAs(runs[1], links[links.length - 1]);
-}
-
-function roomCheck(): RoomCheck {
-  const { limitBytes, usedBytes } = heapUsage();
-  return (values) => {
-    const neededBytes = Math.min(values * HEAP_BYTES_PER_VALUE, HEAP_FACTOR * usedBytes);
-    if (values < MIN_CHECKED_VALUES || usedBytes + neededBytes <= USABLE_HEAP_SHARE * limitBytes) return;
-    const limit = `${Math.round(limitBytes / 2 ** 20)} MiB`;
-    throw new RangeError(`the heap of ${limit} has no room for copies of the state. Raise its limit, ${RAISE_HEAP}`);
-  };
 }
 
 /** Begins to read the state before it returns. */

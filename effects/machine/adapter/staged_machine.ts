@@ -8,6 +8,7 @@ import type { Codec } from "../codec.ts";
 import { describeMissingVersion, type Link } from "../versions/chain.ts";
 import { callMigrate } from "../versions/migration.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
+import { HeapRoom } from "./heap_room.ts";
 import { keepsState, migrateForSwitch, migrateIfRoom, type Migration, rehearseMigration } from "./migrator.ts";
 import { commandCodec } from "./node_codecs.ts";
 import { newStage, type Stage } from "./stage.ts";
@@ -34,6 +35,9 @@ export class StagedMachine implements MachineVersions {
   #view: { readonly time: number; readonly replica: MachineReplica } | null = null;
   /** The last trial, until the next command. */
   #trial: Trial | null = null;
+  /** Resolves when the last trial has ended, even if it is outdated. */
+  #trialEnded: Promise<void> = Promise.resolve();
+  readonly #room = new HeapRoom();
 
   constructor(chain: readonly Link[]) {
     this.#chain = chain;
@@ -82,7 +86,7 @@ export class StagedMachine implements MachineVersions {
     isStale: (time) => this.#needsView && this.#view?.time !== time,
     refresh: async (time) => {
       this.#view = null;
-      this.#setView(time, await migrateIfRoom(this.#migrationTo(this.#newest.version, time)));
+      this.#setView(time, await migrateIfRoom(this.#migrationTo(this.#newest.version, time), this.#room.newCheck()));
     },
   };
 
@@ -119,20 +123,23 @@ export class StagedMachine implements MachineVersions {
   async switchTo({ from, time, to }: Parameters<MachineVersions["switchTo"]>[0]): Promise<void> {
     const first = this.#linkOf(from);
     const last = this.#linkOf(to);
-    const trial = this.stage.link === first ? this.#trial : null;
+    const isTried = this.stage.link === first && this.#trial?.to === to && this.#trial.time === time;
+    const tried = isTried ? this.#trial?.state : undefined;
     this.beforeCommand();
     // The founder of a new cluster may have had fewer old versions than this program.
     const start = this.stage.link === first ? this.stage : this.#newStage(first, this.#beginning);
     const migration = { ...this.#migrationTo(to, time), start, links: this.#linksAfter(from, to) };
-    const migrate = (): unknown =>
-      keepsState(start, migration.links) ? start.replica.settledState() : migrateForSwitch(migration);
-    const isTried = trial?.to === to && trial.time === time;
-    this.#enter(this.#newStage(last, given(await (isTried ? trial.state.catch(migrate) : migrate()))));
+    const migrate = async (): Promise<unknown> => {
+      if (keepsState(start, migration.links)) return start.replica.settledState();
+      await this.#trialEnded; // a deposed leader's heap may have no room for both
+      return await migrateForSwitch(migration);
+    };
+    this.#enter(this.#newStage(last, given(await (tried?.catch(migrate) ?? migrate()))));
   }
 
   async rehearse(to: number, time: number): Promise<void> {
     const migration = this.#migrationTo(to, time);
-    if (!keepsState(migration.start, migration.links)) await rehearseMigration(migration);
+    if (!keepsState(migration.start, migration.links)) await rehearseMigration(migration, this.#room.newCheck());
   }
 
   /** A slow `migrate` may cost a leader its office. Without the stored result, no leader would ever finish its trial. */
@@ -140,7 +147,11 @@ export class StagedMachine implements MachineVersions {
     const migration = this.#migrationTo(to, time);
     if (keepsState(migration.start, migration.links)) return time;
     this.#view = null;
-    const trial = this.#trial = this.#trial?.to === to ? this.#trial : { to, time, state: migrateIfRoom(migration) };
+    const trial = this.#trial?.to === to
+      ? this.#trial
+      : { to, time, state: migrateIfRoom(migration, this.#room.newCheck()) };
+    this.#trial = trial;
+    this.#trialEnded = trial.state.then(() => {}, () => {});
     try {
       await trial.state;
       return trial.time;

@@ -27,11 +27,14 @@ export class HeapWatch {
   readonly #parts: HeapWatchParts;
   #alarm: Alarm | null = null;
   #isLarge = false;
+  /** Whether the node has been busy since the last sample. A collection keeps what was alive when it began. */
+  #wasBusy = false;
 
   /** Call `sample` after each full garbage collection. */
   constructor(parts: HeapWatchParts) {
     this.#parts = parts;
     parts.journal.poll(() => {
+      this.#wasBusy ||= parts.isBusy();
       this.#checkSize();
       return this.#alarm;
     });
@@ -40,8 +43,10 @@ export class HeapWatch {
 
   sample({ limitBytes, usedBytes }: HeapUsage): void {
     const share = usedBytes / limitBytes;
+    const isDistorted = this.#wasBusy || this.#parts.isBusy();
+    this.#wasBusy = false;
     if (share < RECOVERY_SHARE) this.#alarm = null;
-    if (share < WARNING_SHARE || this.#parts.isBusy()) return;
+    if (share < WARNING_SHARE || isDistorted) return;
     const what =
       `its heap of ${Math.round(limitBytes / 2 ** 20)} MiB is over ${100 * WARNING_SHARE} % full after garbage ` +
       "collection, and a snapshot can crash it from 50 % on. See docs/guides/troubleshooting.md#the-heap-is-full";

@@ -28,6 +28,8 @@ Deno.test("the heap's alarm begins at 40 % outside a migration, and ends below 3
   assertEquals([39, 40, 36, 34, 36].map(isRaisedAt), [false, true, true, false, false]);
   node.isBusy = true;
   assertEquals(isRaisedAt(70), false);
+  node.isBusy = false;
+  assertEquals([70, 70].map(isRaisedAt), [false, true]);
 });
 
 Deno.test("a state beyond 100 MB is reported once, unless the timeouts allow for it", () => {
