@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { isDeepStrictEqual } from "node:util";
 import type { MarkKind } from "../../../../../core/marks/mark.ts";
 import * as raft from "../../../../../effects/mod.ts";
-import { MANAGED, managedOf } from "../../../../../effects/machine/managed.ts";
+import { managedOf } from "../../../../../effects/machine/managed.ts";
 import { right } from "../../../../support/either.ts";
 import { type Machine, type Options, PERIOD_MS, Service, type State, STATE_CODEC } from "./service.ts";
 
@@ -125,17 +125,14 @@ class Run {
       this.#count(id, "digested", this.service.nodes.get(id)?.status().applied ?? -1);
       return digestPrefix + canonical(await inner.query(null));
     };
-    const managed = managedOf(inner);
-    const counted = managed && {
-      ...managed,
-      marking: {
-        ...managed.marking,
-        hash: (kind: MarkKind, index: number) => (this.#count(id, kind, index), managed.marking!.hash(kind, index)),
-      },
-    };
+    const marking = managedOf(inner)?.marking;
+    // A node of 0.16.0 has no such part.
+    if (marking) {
+      const { hash } = marking;
+      marking.hash = (kind, index) => (this.#count(id, kind, index), hash(kind, index));
+    }
     const stateMachine = {
       ...inner,
-      ...counted && { [MANAGED]: counted },
       ...this.style === "digest" && { digest },
     };
     const { appVersion, skipEntries } = this.code;
