@@ -17,7 +17,7 @@ import { encodeEnvelope } from "../session/envelope.ts";
 import { NO_OPTIONS, requestOptions } from "./contract/request_options.ts";
 import { MAY_STREAM } from "./replica/snapshots.ts";
 import type { SnapshotFile } from "../storage/storage.ts";
-import { QueryTimeout } from "./replica/apply.ts";
+import { QueryTimeout } from "./replica/query_gate.ts";
 import { ClientSession } from "./requests/client_session.ts";
 import { deadlineOf, extendTimeout, leaderOf } from "./state/engine.ts";
 import type { JobRecord } from "./leadership/job_record.ts";

@@ -3,7 +3,7 @@
 import { withAnySignal } from "../../../base/abortable.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { MigratedView } from "../../../machine/managed.ts";
-import { QueryTimeout } from "../replica/apply.ts";
+import { QueryTimeout } from "../replica/query_gate.ts";
 import type { TrialGuard } from "./trial_guard.ts";
 import type { Trials, TrialsParts } from "./trials.ts";
 

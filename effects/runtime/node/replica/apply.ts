@@ -6,7 +6,7 @@ import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { FailedLoad } from "../../../../core/disk/snapshots.ts";
 import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import { type Cancel, type Clock, TimeSlice } from "../../../base/clock/clock.ts";
+import { type Clock, TimeSlice } from "../../../base/clock/clock.ts";
 import { FAILING_TEST } from "../../findings/difference_advice.ts";
 import type { Logger } from "../../../base/logging/logger.ts";
 import { isInstance } from "../../../base/realm.ts";
@@ -22,6 +22,7 @@ import { type Codec, StateCorruption, type StateMachine } from "../../../machine
 import type { SystemState } from "../state/system_state.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
 import { deleteSnapshot, loadSnapshot, type NoRoom } from "./load_snapshot.ts";
+import { QueryGate } from "./query_gate.ts";
 
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
@@ -534,111 +535,4 @@ function codecInForce<Command, Reply>(
   if (versions === null) return codec;
   const decode: Codec<Command>["decode"] = (data) => (versions.codec() as Codec<Command>).decode(data);
   return { reply: codec.reply, command: { encode: codec.command.encode, decode } };
-}
-
-// ---- Query gate ----
-// A readers-writer lock between queries and changes to the state machine, so that no query sees half a command.
-// Synchronous state machines never wait on it.
-
-/** How often waiting and running queries are checked against their deadlines. */
-const EXPIRY_CHECK_MS = 20;
-
-/** A query did not finish before its deadline, or before the node stopped. */
-export class QueryTimeout extends Error {}
-
-interface PendingQuery {
-  readonly deadline: number;
-  readonly reject: (error: unknown) => void;
-}
-
-export class QueryGate {
-  readonly #clock: Clock;
-  readonly #waiting = new Set<PendingQuery & { readonly start: () => void }>();
-  readonly #running = new Set<PendingQuery>();
-  #isOpen = true;
-  #isStopped = false;
-  #onDrained: (() => void) | null = null;
-  #cancelTimer: Cancel | null = null;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  /** Runs `query` now, or once the gate opens. */
-  run<A>(query: () => A | Promise<A>, deadline: number): A | Promise<A> {
-    if (this.#isOpen) {
-      const answer = query();
-      return isInstance(answer, Promise) && !this.#isStopped ? this.#track(answer, deadline) : answer;
-    }
-    if (this.#isStopped) throw new QueryTimeout("The node has stopped.");
-    return new Promise((resolve, reject) => {
-      const start = (): void => {
-        try {
-          resolve(this.run(query, deadline));
-        } catch (error) {
-          reject(error);
-        }
-      };
-      this.#waiting.add({ deadline, reject, start });
-      this.#scheduleExpiry();
-    });
-  }
-
-  /** Makes new queries wait. */
-  close(): void {
-    this.#isOpen = false;
-  }
-
-  /** Resolves when the running queries have finished or timed out. Null if there are none. */
-  drained(): Promise<void> | null {
-    return this.#running.size === 0 ? null : new Promise((resolve) => this.#onDrained = resolve);
-  }
-
-  /** Starts the waiting queries. Call after every batch, so that a stream of writes cannot starve them. */
-  open(): void {
-    this.#isOpen = true;
-    if (this.#waiting.size === 0) return;
-    const waiting = [...this.#waiting];
-    this.#waiting.clear();
-    for (const { start } of waiting) start();
-  }
-
-  /** Rejects all unfinished queries. */
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancelTimer?.();
-    this.#expire(Infinity);
-  }
-
-  #track<A>(answer: Promise<A>, deadline: number): Promise<A> {
-    return new Promise((resolve, reject) => {
-      const query = { deadline, reject };
-      this.#running.add(query);
-      this.#scheduleExpiry();
-      answer.then(resolve, reject).then(() => {
-        this.#running.delete(query);
-        if (this.#running.size === 0) this.#onDrained?.();
-      });
-    });
-  }
-
-  #scheduleExpiry(): void {
-    this.#cancelTimer ??= this.#clock.after(EXPIRY_CHECK_MS, () => {
-      this.#cancelTimer = null;
-      if (!this.#isOpen) this.#expire(this.#clock.now());
-      if (this.#waiting.size + this.#running.size > 0) this.#scheduleExpiry();
-    });
-  }
-
-  /** An overdue query loses its answer, so that it neither blocks writes forever nor returns a torn read. */
-  #expire(now: number): void {
-    for (const queries of [this.#waiting, this.#running] as Set<PendingQuery>[]) {
-      for (const query of queries) {
-        if (query.deadline > now) continue;
-        queries.delete(query);
-        query.reject(new QueryTimeout("The query timed out."));
-      }
-    }
-    if (this.#running.size === 0) this.#onDrained?.();
-  }
 }

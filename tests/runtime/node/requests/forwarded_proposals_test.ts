@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ForwardedProposals } from "../../../../effects/runtime/node/requests/writes.ts";
+import { ForwardedProposals } from "../../../../effects/runtime/node/requests/forwarded_proposals.ts";
 import { type Bytes, EMPTY_PROPOSAL, type Entry, entryAt, NO_BYTES, proposal } from "../../../../core/entry.ts";
 import { writeStamp } from "../../../../effects/runtime/session/stamp.ts";
 import { Waiter } from "../../../../effects/runtime/node/requests/requests.ts";

@@ -41,11 +41,11 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "reply-to-another-proposal",
     area: "shell",
-    file: "effects/runtime/node/requests/writes.ts",
+    file: "effects/runtime/node/requests/appended_proposals.ts",
     find: "      if (appended.term === id.term) this.#resolve(appended.pending, id.index, outcome);",
     replace: "      if (appended.term > 0) this.#resolve(appended.pending, id.index, outcome);",
     also: [{
-      file: "effects/runtime/node/requests/writes.ts",
+      file: "effects/runtime/node/requests/appended_proposals.ts",
       find: "      if (index < first.index) continue;",
       replace: "      if (index < Infinity) continue;",
     }],
@@ -105,7 +105,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "replaced-by-a-snapshot-is-a-no",
     area: "shell",
-    file: "effects/runtime/node/requests/writes.ts",
+    file: "effects/runtime/node/requests/appended_proposals.ts",
     find: `{ type: "Unknown", message: "A snapshot took the place of the entry.", index: at }`,
     replace: `{ type: "Rejected", reason: "Replaced", leader: { _tag: "None" } }`,
     description:

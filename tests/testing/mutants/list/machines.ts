@@ -23,7 +23,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "adapter-shares-replies",
     description: "A reply shows the effects of later commands.",
-    file: "effects/machine/adapter/state_machine_of.ts",
+    file: "effects/machine/adapter/adapter.ts",
     find: 'replica.copy("reply", reply).copy',
     replace: "reply",
     ...caughtInMachine("later commands change no reply", "adapter/state_machine_of_test.ts"),
@@ -31,8 +31,8 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "adapter-serves-two-starts",
     description: "A state machine that is started again applies its commands twice.",
-    file: "effects/machine/adapter/state_machine_of.ts",
-    find: "applied = index;",
+    file: "effects/machine/adapter/adapter.ts",
+    find: "this.#applied = index;",
     replace: "",
     ...caughtInMachine("a second start on one result", "adapter/state_machine_of_test.ts"),
   },
@@ -55,7 +55,7 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "node-holds-no-replies",
     description: "A node acknowledges replies that a voter has contradicted.",
-    file: "effects/runtime/node/requests/writes.ts",
+    file: "effects/runtime/node/requests/appended_proposals.ts",
     find: "this.#held ??= [];",
     replace: "",
     ...caughtInMarks("acknowledges at most two wrong replies", "replies"),
