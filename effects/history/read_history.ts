@@ -191,7 +191,10 @@ async function chooseStart(snapshots: readonly OpenSnapshot[], stored: StoredLog
   if (log.snapshot.index === 0) return { start: null, log, damage };
   const found = `its log begins at entry ${log.first}, and no intact snapshot holds the earlier state.`;
   if (damage.length > 0) throw new BadInput(`Cannot read a history from ${path}: ${found} ${damage[0]} ${COPY_AGAIN}`);
-  throw unreadable(path, `${found} The copy is incomplete, or the machine has its own database, as RaftKV does.`);
+  throw unreadable(
+    path,
+    `${found} The copy is incomplete, or the machine has its own database, as RaftKV does. ${OF_SQLITE}`,
+  );
 }
 
 async function readStart(file: DiskFile, path: string): Promise<Start> {
@@ -207,6 +210,7 @@ async function readStart(file: DiskFile, path: string): Promise<Start> {
   return { index: ends.right.snapshot.index, records, data: concatBytes(parts) };
 }
 
+const OF_SQLITE = "For a machine in SQLite, give checkMachine the option directory in place of history.";
 const OF_REPLICATE = "it holds the data of replicate or runOnLeader, whose log has no commands of a machine.";
 
 /** Enough of a snapshot or a command to recognize those of the built-in machines. */

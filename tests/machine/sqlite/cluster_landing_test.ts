@@ -194,6 +194,17 @@ Deno.test("an edit of a running node is repaired with default options, and a res
   assertEquals(await cluster.rows(2, "select cents from accounts where id = 4000"), [[4000]]);
 });
 
+Deno.test("a statement's own mistake is an outcome, even beside an index that an operator has added", async () => {
+  await using cluster = await Cluster.running(scripted(), {}, [1]);
+  await cluster.node(1).compact();
+  cluster.edit(1, "create index by_hand on accounts (cents)");
+  assertEquals(failureOf(await cluster.node(1).propose([["select typo from accounts"]])), [
+    "CommandFailed",
+    "SQL_REFUSED",
+  ]);
+  assertEquals(await cluster.send([OPEN, charge(1)]), [[99]]);
+});
+
 Deno.test("commands wait while another program holds the write lock, and a second node cannot open the directory", async () => {
   await using cluster = await Cluster.running(scripted(), {}, [1]);
   assertThrows(() => sqliteMachineOf(scripted(), cluster.directory(1)), Error, "open already");

@@ -19,7 +19,7 @@ export type Request =
   | { readonly type: "propose"; readonly command: readonly Statement[]; readonly key?: string }
   | { readonly type: "report"; readonly text: string }
   | { readonly type: "add"; readonly id: number; readonly address: string }
-  | { readonly type: "digest" | "status" };
+  | { readonly type: "compact" | "digest" | "pad" | "status" | "version" };
 
 const LONG = { timeoutMs: 1_000_000 };
 
@@ -53,11 +53,18 @@ async function answer(request: Request): Promise<unknown> {
       return await database.report(node, request.text);
     case "add":
       return await node.changeMembers({ add: new Map([[request.id, request.address]]) }, LONG);
+    case "pad":
+      for (let i = 0; i < 12; i++) await Promise.all(Array.from({ length: 1_000 }, () => node.propose([], LONG)));
+      return null;
+    case "compact":
+      return await node.barrier(LONG).then(() => node.compact());
+    case "version":
+      return node.status().machine?.version;
     case "digest":
       return (await node.barrier(LONG))._tag === "Right" ? await database.digest?.() : null;
     case "status": {
-      const { applied, machine, role, term } = node.status();
-      const status = { applied, role, term, version: machine?.version, ...worst };
+      const { applied, role, term } = node.status();
+      const status = { applied, role, term, ...worst };
       worst = { blockMs: 0, mib: 0 };
       return status;
     }

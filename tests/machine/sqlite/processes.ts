@@ -26,7 +26,6 @@ export interface MemberStatus {
   readonly applied: number;
   readonly role: string;
   readonly term: number;
-  readonly version: number;
   readonly blockMs: number;
   readonly mib: number;
 }
@@ -96,8 +95,13 @@ export class Processes implements AsyncDisposable {
     }
   }
 
+  /** Also resets the worst values. */
   status(id: number): Promise<MemberStatus | null> {
     return this.ask(id, { type: "status" });
+  }
+
+  version(id: number): Promise<number | null> {
+    return this.ask(id, { type: "version" });
   }
 
   until<A>(
@@ -205,7 +209,7 @@ export async function runFaults(processes: Processes, random: Random, rounds: nu
     await Promise.all(victims.map((victim) => processes.stop(victim, "SIGKILL")));
     await Promise.all(victims.map((victim) => processes.start(victim, releases[round < rounds / 3 ? 0 : 1])));
   }
-  await processes.until("the switch", async () => (await processes.status(1))?.version === 2);
+  await processes.until("the switch", async () => await processes.version(1) === 2);
   await load.audit();
   assertEquals([load.overdrafts > 0, processes.lines.filter((line) => /Integrity problem/.test(line))], [true, []]);
   for (const id of [1, 2, 3]) await processes.stop(id, "SIGTERM");

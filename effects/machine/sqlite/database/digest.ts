@@ -30,9 +30,9 @@ export function schemaOf(database: DatabaseSync): readonly SchemaObject[] {
 }
 
 /** Ignores comments and spacing, because a checkout may change the line ends of a migration, and a minifier its indentation. */
-export function hashSchema(database: DatabaseSync): string {
+export function hashSchema(schema: readonly SchemaObject[]): string {
   const hash = new ValueHash();
-  for (const { sql } of schemaOf(database)) for (const { text } of tokenize(sql)) hash.add(text);
+  for (const { sql } of schema) for (const { text } of tokenize(sql)) hash.add(text);
   return format(hash);
 }
 
@@ -88,7 +88,7 @@ function hashRows(
 
 export function digestOfDatabase(database: DatabaseSync, isAborted?: () => boolean): string {
   const hash = new ValueHash();
-  hash.add(hashSchema(database));
+  hash.add(hashSchema(schemaOf(database)));
   for (const rows of hashTables(database, { hasRowids: true, isAborted }).values()) hash.add(rows);
   return format(hash);
 }

@@ -27,7 +27,8 @@ export function execute(database: DatabaseSync, script: string): void {
 
 /** Opens the connection that applies commands, and creates raftfold's tables if the database is new. */
 export function openWriter(path: string, image: Bytes | null = null): Connection {
-  return open(new DatabaseSync(path), (database) => {
+  const writer = new DatabaseSync(path);
+  return open(writer, (database) => {
     requireSupported(database);
     if (image !== null) current(database).deserialize(withoutWal(image));
     // Setting `auto_vacuum` is a write, and has no effect once the file has a page.
@@ -36,8 +37,10 @@ export function openWriter(path: string, image: Bytes | null = null): Connection
     }
     configure(database, "NORMAL");
     createOwnTables(database);
+    // A savepoint copies each page that its command changes. In a temporary file, that doubles the time of a large command.
+    execute(database, "PRAGMA temp_store = MEMORY");
     execute(database, `PRAGMA cache_size = -${WRITER_CACHE_KIB}; PRAGMA busy_timeout = ${WRITER_BUSY_MS}`);
-  });
+  }, () => isSchemaIntact(writer));
 }
 
 /** Opens a connection for a worker that checkpoints or migrates. Each of its commits is durable. */
@@ -49,11 +52,11 @@ export function openReader(path: string): Connection {
   return open(new DatabaseSync(path, { readOnly: true }), () => {});
 }
 
-function open(database: DatabaseSync, prepare: (database: DatabaseSync) => void): Connection {
+function open(database: DatabaseSync, prepare: (database: DatabaseSync) => void, isIntact?: () => boolean): Connection {
   try {
     execute(database, "PRAGMA busy_timeout = 10000");
     prepare(database);
-    return new Connection(database, () => isSchemaIntact(database));
+    return new Connection(database, isIntact);
   } catch (error) {
     database.close();
     throw error;

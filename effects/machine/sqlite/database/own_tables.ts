@@ -5,7 +5,7 @@ import type { SystemRecord } from "../../system_record.ts";
 import type { Connection } from "../sql/connection.ts";
 import { corruption } from "../sql/errors.ts";
 import { OWN_PREFIX } from "../sql/rules.ts";
-import { hashSchema } from "./digest.ts";
+import { hashSchema, schemaOf } from "./digest.ts";
 
 const POSITION = OWN_PREFIX;
 const RECORDS = `${OWN_PREFIX}_records`;
@@ -24,7 +24,7 @@ export function createOwnTables(database: DatabaseSync): void {
     "BEGIN IMMEDIATE",
     `CREATE TABLE ${POSITION} (applied INTEGER, time REAL, version INTEGER, schema_hash TEXT, syncs INTEGER) STRICT`,
     `CREATE TABLE ${RECORDS} (key TEXT PRIMARY KEY, value BLOB NOT NULL) STRICT, WITHOUT ROWID`,
-    `INSERT INTO ${POSITION} VALUES (0, 0, 0, '${hashSchema(database)}', 0)`,
+    `INSERT INTO ${POSITION} VALUES (0, 0, 0, '${hashNames(database)}', 0)`,
     "COMMIT",
   ];
   for (const text of statements) database.prepare(text).run();
@@ -44,9 +44,14 @@ export function readStored(database: DatabaseSync): Stored {
   return rows[0] as unknown as Stored;
 }
 
-/** Whether the schema is the one that the last migration has left. */
+/** Whether the tables, views and triggers are those that the last migration has left. */
 export function isSchemaIntact(database: DatabaseSync): boolean {
-  return readStored(database).schemaHash === hashSchema(database);
+  return readStored(database).schemaHash === hashNames(database);
+}
+
+/** An index that an operator has added on every node must not make them all count as corrupt. */
+function hashNames(database: DatabaseSync): string {
+  return hashSchema(schemaOf(database).filter(({ type }) => type !== "index"));
 }
 
 export function readRecords(database: DatabaseSync): readonly SystemRecord[] {
@@ -74,7 +79,7 @@ export function deleteRecords(connection: Connection): void {
 export function storeVersion(connection: Connection, version: number): void {
   connection.own(`UPDATE ${POSITION} SET version = ?, schema_hash = ?`).run(
     BigInt(version),
-    hashSchema(connection.database),
+    hashNames(connection.database),
   );
 }
 

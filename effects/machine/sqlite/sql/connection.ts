@@ -39,6 +39,9 @@ export interface Prepared {
 /** Limits the memory for programs that put values into the text. */
 const MAX_CACHED_STATEMENTS = 500;
 
+/** An outside edit of the schema causes these errors on one node only. */
+const MISSING_NAME = /^no such (table|column):|^table \S+ has no column named/;
+
 const NO_ROWS: SqlValue[][] = [];
 
 export class Connection {
@@ -76,7 +79,7 @@ export class Connection {
     arrays: (text, ...values) => this.#execute(this.#prepare(text), values, false).map((row) => row.map(fromStored)),
   };
 
-  /** `isSchemaIntact` is asked after a statement has failed, which must not be an outcome if an outside edit has caused it. */
+  /** `isSchemaIntact` is asked if a statement names something that does not exist, which must not be an outcome if an outside edit has caused it. */
   constructor(database: DatabaseSync, isSchemaIntact: () => boolean = () => true) {
     this.database = database;
     this.#isSchemaIntact = isSchemaIntact;
@@ -175,7 +178,7 @@ export class Connection {
     if (!hasSavepoint) return;
     try {
       if (!keepsWrites) this.own("ROLLBACK TO command").run();
-      this.own("RELEASE command").run();
+      this.own("RELEASE command").get();
     } catch (error) {
       throw this.fail(error);
     }
@@ -211,7 +214,7 @@ export class Connection {
   #write({ columns, kind, statement }: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
     // A migration is undone as a whole. A savepoint would copy every page that it changes.
     if (!this.#hasSavepoint && this.#access === "write") {
-      this.own("SAVEPOINT command").run();
+      this.own("SAVEPOINT command").get(); // `run` would allocate a result
       this.#hasSavepoint = true;
     }
     if (kind === "schema") this.#cache.clear();
@@ -233,7 +236,7 @@ export class Connection {
     this.#functionError = null;
     const shared = sharedErrorOf(error);
     if (shared === null || (this.#hasSavepoint && !this.database.isTransaction)) throw this.fail(error);
-    if (shared.code === "SQLITE_ERROR" && this.#access !== "schema") this.#requireIntactSchema(error);
+    if (MISSING_NAME.test(shared.message) && this.#access !== "schema") this.#requireIntactSchema(error);
     return sharedErrorOf(cause) ?? shared;
   }
 

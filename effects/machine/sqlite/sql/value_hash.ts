@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import type { SqlValue } from "./values.ts";
 
 /** Beyond this length, a native call is faster than a loop. */
-const MAX_LOOP_LENGTH = 128;
+const MAX_LOOP_LENGTH = 24;
 
 const TAG = { null: 1, integer: 2, real: 3, text: 4, blob: 5 } as const;
 
