@@ -12,6 +12,7 @@ import * as kv from "@raftfold/raftfold/kv";
 import * as log from "@raftfold/raftfold/log";
 import * as recording from "@raftfold/raftfold/recording";
 import * as sim from "@raftfold/raftfold/sim";
+import * as sqlite from "@raftfold/raftfold/sqlite";
 
 /** The names in `Module` whose type is `any`. */
 type Untyped<Module> = { [Name in keyof Module]: 0 extends 1 & Module[Name] ? Name : never }[keyof Module];
@@ -30,10 +31,11 @@ const modules = {
   recording,
   replay,
   sim,
+  sqlite,
 };
 
 /** The compiler reports each untyped export as a missing property. */
 export const untyped: { [Name in keyof typeof modules]: Record<Untyped<(typeof modules)[Name]>, never> } = {
   ...{ client: {}, core: {}, effects: {}, explore: {}, host: {}, hostFile: {}, invariants: {} },
-  ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {} },
+  ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {}, sqlite: {} },
 };

@@ -19,6 +19,7 @@ import {
 import { sqliteStore } from "../../kv/store/sqlite_store.ts";
 import { logDirectory } from "../../runtime/backup/restored_directory.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
+import { readStoredState } from "../../machine/sqlite/file/stored_state.ts";
 import type { Durability } from "../../machine/state_machine.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
@@ -164,10 +165,11 @@ function confirm(
   return typed.trim() === `${id}` ? E.right(undefined) : E.left(new Failure("Nothing was changed."));
 }
 
-/** Reads the applied index and system records from the SQLite store, if there is one. */
+/** Reads the applied index and system records from RaftKV's store or from a machine in SQLite, if there is one. */
 function readDurableState(
   { data, store }: RecoverOptions,
 ): TaskEither<Problem, Option<Pick<Durability, "index" | "records">>> {
+  if (isDirectory(`${data}/sqlite`)) return attempt(() => O.some(readStoredState(`${data}/sqlite`)));
   const folder = `${data}/kv`;
   if (store === "memory" || !isDirectory(folder)) return TE.right(O.none);
   return pipe(

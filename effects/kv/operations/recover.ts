@@ -52,7 +52,7 @@ export function planRecovery(storage: OpenStorage, known: KnownConfiguration): E
   const commit = Math.max(hardState.value.commit, known.index, log.snapshot.index);
   if (known.index < log.snapshot.index) {
     return refused(
-      `Cannot recover: the log is compacted up to index ${log.snapshot.index}, but the membership is known only as of index ${known.index}. Check --store.`,
+      `Cannot recover: the log is compacted up to index ${log.snapshot.index}, but the membership is known only as of index ${known.index}. Check --store, or link the directory of a machine in SQLite to sqlite beside raft.`,
     );
   }
   if (known.index > log.last.index) {

@@ -84,7 +84,7 @@ Deno.test("the known configuration must lie within the log", () =>
     assertEquals(
       plan(4),
       E.left(
-        "Cannot recover: the log is compacted up to index 5, but the membership is known only as of index 4. Check --store.",
+        "Cannot recover: the log is compacted up to index 5, but the membership is known only as of index 4. Check --store, or link the directory of a machine in SQLite to sqlite beside raft.",
       ),
     );
     assertEquals(plan(9), E.left("Cannot recover: the log ends at 8, but the state machine has applied index 9."));

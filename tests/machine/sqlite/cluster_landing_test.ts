@@ -2,12 +2,14 @@
 import { assertEquals, assertGreater, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
+import { fileURLToPath } from "node:url";
 import * as raft from "../../../effects/mod.ts";
 import { checkMachine } from "../../../effects/logs/public.ts";
 import { managedOf } from "../../../effects/machine/managed.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
-import { queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
+import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
 import { connect } from "../../../effects/runtime/client/mod.ts";
+import { CONFIG, succeed } from "../../examples/service_cluster.ts";
 import { left, right } from "../../support/either.ts";
 import { waitFor } from "../../support/wait.ts";
 import { Cluster, IDS } from "./cluster.ts";
@@ -20,6 +22,7 @@ const FILL = [
   "with recursive n(i) as (select 2 union all select i + 1 from n where i < 5000) insert into accounts select i, i from n",
 ] as const;
 const ENDLESS = "with recursive n(i) as (select 1 union all select i + 1 from n) select count(*) from n";
+const CLI = fileURLToPath(new URL("../../../effects/cli.ts", import.meta.url));
 const SHORT_LOG = { compaction: { entries: 20, keep: 2 } };
 
 function failureOf(result: Parameters<typeof left>[0]): readonly unknown[] {
@@ -117,7 +120,8 @@ Deno.test("a release migrates every node at one entry, and a failed one changes 
   assertEquals(await cluster.send([charge(1)]), [[99]]);
   await cluster.deploy(scripted(), [1]);
 
-  const second = scripted(ACCOUNTS, "alter table accounts add column at text; update accounts set at = datetime()");
+  const dated = "alter table accounts add column at text; update accounts set at = datetime()";
+  const second = scripted(ACCOUNTS, dated);
   const checked = checkMachine(second, {
     directory: cluster.directory(2),
     commands: [[["select count(at) from accounts"]]],
@@ -129,7 +133,13 @@ Deno.test("a release migrates every node at one entry, and a failed one changes 
   assertEquals(await cluster.send([["select count(at), min(at) > '2020' from accounts"]]), [[5000, 1]]);
   assertEquals((await cluster.digests()).length, 1);
   await assertRejects(() => cluster.deploy(scripted(), [3]), raft.StartFailure, "too late");
-  await cluster.deploy(second, [3]);
+
+  const commandCodec = second.codec.command;
+  const { apply, queries } = second;
+  const alone = defineSqliteMachine({ version: 2, migration: [ACCOUNTS, dated], commandCodec, apply, queries });
+  await cluster.deploy(alone, [3, 1, 2, 4]);
+  right(await cluster.node(1).changeMembers({ add: new Map([[4, "n4"]]) }, { timeoutMs: 60_000 }));
+  assertEquals([await cluster.send([charge(1)], 4), (await cluster.digests()).length], [[[98]], 1]);
 });
 
 Deno.test("a new member and a lagging one get a snapshot, with its idempotency keys", async () => {
@@ -148,6 +158,32 @@ Deno.test("a new member and a lagging one get a snapshot, with its idempotency k
   assertEquals([cluster.files(3), await cluster.rows(4, "select cents from accounts where id = 1")], [["state-2.db"], [[
     39,
   ]]]);
+});
+
+Deno.test("the commands restore a backup, and recover a survivor whose log is compacted", async () => {
+  const definition = scripted(ACCOUNTS, "create index rich on accounts (cents)");
+  await using cluster = await Cluster.running(definition, SHORT_LOG);
+  const cli = (...args: readonly string[]) => succeed(cluster.root, Deno.execPath(), "run", "-A", CONFIG, CLI, ...args);
+  await cluster.send([OPEN, FILL]);
+  const file = right(await cluster.node(2).backup());
+  const bytes = new Uint8Array(file.size);
+  for (let at = 0; at < file.size;) at += file.read(bytes.subarray(at), at);
+  file.close();
+  fs.writeFileSync(`${cluster.root}/a.backup`, bytes);
+  for (let i = 0; i < 30; i++) await cluster.send([charge(1)]);
+  await cluster.node(1).compact();
+  for (const id of [3, 2, 1]) await cluster.node(id).close({ transferLeadership: false });
+
+  await cli("recover", "--force-new-cluster", "--id=1", "--data=1", "--yes");
+  await cluster.deploy(definition, [1]);
+  assertEquals(await cluster.send([charge(1)]), [[69]]);
+
+  await using restored = new Cluster({ cluster: { 1: "n1:1" } }, [1]);
+  await cli("restore", "a.backup", "--new-cluster", "--id=1", "--cluster=1=n1:1", `--data=${restored.root}/1`);
+  for (const cents of [99, 98]) {
+    await restored.deploy(definition);
+    assertEquals([await restored.send([charge(1)]), restored.node(1).status().machine?.version], [[[cents]], 2]);
+  }
 });
 
 const EDIT = "update accounts set cents = 7 where id = 4000";

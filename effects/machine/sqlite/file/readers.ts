@@ -1,9 +1,13 @@
 // The workers that read a past state of the database, while commands continue: for a snapshot, a digest or a report.
 import { follow } from "../../../base/abortable.ts";
+import { systemClock, wait } from "../../../base/clock/clock.ts";
 import { Thread } from "./thread.ts";
 
 /** Starting a worker takes longer than many reports, so one is kept for this long. */
 const IDLE_MS = 5_000;
+
+/** SQLite's check of the pages cannot be interrupted. It only reads, so a shutdown need not wait for its end. */
+const MAX_CLOSE_MS = 2_000;
 
 export class Readers {
   /** One for each read in progress. */
@@ -61,7 +65,9 @@ export class Readers {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.abortAll("the node has stopped");
-    await Promise.all([...this.#reads.values(), this.#idle?.thread.end()]);
+    const waiting = new AbortController();
+    const ended = Promise.all([...this.#reads.values(), this.#idle?.thread.end()]).then(() => waiting.abort());
+    await Promise.race([ended, wait(MAX_CLOSE_MS, systemClock, waiting.signal)]);
   }
 
   async #release(thread: Thread): Promise<void> {
