@@ -52,6 +52,8 @@ interface Link {
   /** Whether a tick has passed since the last note. */
   isDue: boolean;
   run: number;
+  /** Whether a difference in this run has shown other writes. */
+  hasOtherWrites: boolean;
   /** The peer's ranges that this node has yet to apply. */
   readonly pending: Range[];
 }
@@ -61,8 +63,10 @@ export interface ExchangeHost {
   readonly now: () => number;
   /** How long replies are held back for a comparison of the states, or 0 if the states cannot be compared. */
   readonly waitMs: () => number;
-  /** Called with the first difference from a peer. `bits` are those in which the two hashes differ. */
-  readonly onDifference: (peer: NodeId, bits: number) => void;
+  /** Whether hashes that differ in these `bits` show other writes. The states are then awaited without a limit. */
+  readonly showsOtherWrites?: (bits: number) => boolean;
+  /** Called with the first difference from a peer. */
+  readonly onDifference: (peer: NodeId) => void;
 }
 
 export class ReplyExchange {
@@ -95,11 +99,17 @@ export class ReplyExchange {
     return false;
   }
 
+  /** Whether a peer's writes have differed, and the states have not settled that. */
+  get hasOtherWrites(): boolean {
+    return [...this.agreements].some(([peer, { type }]) => type !== "Excused" && this.#links.get(peer)?.hasOtherWrites);
+  }
+
   /** Call when a snapshot has replaced the state, and the trail has restarted. */
   restored(index: number): void {
     this.#run = index;
     this.#needed = 0;
     this.agreements.clear();
+    for (const link of this.#links.values()) link.hasOtherWrites = false;
     if (this.hashAt < index) this.hashAt = 0;
   }
 
@@ -146,6 +156,7 @@ export class ReplyExchange {
     if (link.run !== run) {
       link.run = run;
       link.pending.length = 0;
+      link.hasOtherWrites = false;
       this.agreements.delete(peer);
     }
     if (from < to) addRange(link.pending, { from, to, sum });
@@ -195,13 +206,17 @@ export class ReplyExchange {
     const trail = this.#trail;
     if (from < trail.first) return;
     const bits = hashBetween(trail.pointAt(from), trail.pointAt(to)) ^ sum;
-    const waitMs = bits === 0 ? 0 : this.#host.waitMs();
-    const before = this.agreements.get(peer);
+    const link = this.#linkTo(peer);
+    // An earlier difference that was only in a reply must not excuse this one.
+    const isNewKind = bits !== 0 && !link.hasOtherWrites && this.#host.showsOtherWrites?.(bits) === true;
+    link.hasOtherWrites ||= isNewKind;
+    const waitMs = bits === 0 ? 0 : isNewKind ? Infinity : this.#host.waitMs();
+    const before = isNewKind ? undefined : this.agreements.get(peer);
     const agreement = afterReplies(before, to, bits === 0, waitMs === 0 ? -Infinity : this.#host.now() + waitMs);
     this.agreements.set(peer, agreement);
     if (agreement === before || agreement.type === "Same") return;
     if (waitMs > 0) this.want(to);
-    this.#host.onDifference(peer, bits);
+    this.#host.onDifference(peer);
   }
 
   /** The field `wanted` of a note. A leader serves its own need at once. */
@@ -231,7 +246,7 @@ export class ReplyExchange {
   #linkTo(peer: NodeId): Link {
     let link = this.#links.get(peer);
     if (link === undefined) {
-      link = { sentTo: 0, sentNamed: 0, isDue: true, run: -1, pending: [] };
+      link = { sentTo: 0, sentNamed: 0, isDue: true, run: -1, hasOtherWrites: false, pending: [] };
       this.#links.set(peer, link);
     }
     return link;

@@ -426,6 +426,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#ticker = new Ticker({ engine: this, deliver, writes, clock, random, tickMs, onTick: () => this.#tick() });
     // A handshake can stop the node while its transport is still opening.
     if (this.#stopReason !== null) return void this.#shutDown(this.#stopReason);
+    this.integrity.replies?.review(); // A stored doubt must hold even the first reply back.
     for (const effect of outbox) this.#runEffect(effect);
     this.forming.begin();
     this.lease.reportInheritedPromise();

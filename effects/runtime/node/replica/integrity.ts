@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import { describeDifference, MARKS_ADVICE } from "../../../machine/marks/describe_refusal.ts";
+import { describeDifference, MARKS_ADVICE, nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { KEEP_STATE } from "../../../machine/marks/keep_state.ts";
 import type { Applier } from "./apply.ts";
 import { hasFixedRules } from "./mark_hashes.ts";
@@ -18,6 +18,7 @@ import type { LogFields } from "../../../base/logging/logger.ts";
 import { writeEntries } from "../../../wire/entry.ts";
 import { encode } from "../../../wire/writer.ts";
 import type { IntegrityStatus } from "../contract/raft_node.ts";
+import { doubtIn, withDoubt } from "../state/metadata.ts";
 import { describeDivergence, describeOtherReplies, LIKELY_CAUSE } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
@@ -75,6 +76,12 @@ export class Integrity {
     this.#log = new LogRepair(parts);
     const hasReplyCheck = parts.settings.integrityCheckMs > 0 && !hasFixedRules(parts.machine);
     this.replies = hasReplyCheck ? new ReplyCheck({ ...parts, check: this.check }) : null;
+    const { local } = parts.cluster;
+    if (!parts.settings.strictReplay || parts.marks !== null) local.save(withDoubt(local.metadata, null));
+    const donors = doubtIn(local.metadata)?.donors ?? [];
+    if (donors.length > 0) {
+      this.repair.replace(`Before its restart, ${nodeList(donors)} outvoted this node's state.`, donors);
+    }
     if (parts.marks === null || parts.marks.donor === null) return;
     // The log is replayed first, so that the node knows the current members, and saves all of its own state.
     parts.applier.checkReplay({
@@ -130,7 +137,8 @@ export class Integrity {
 
   /** Call when a snapshot has replaced the state. */
   restored(snapshot: Snapshot, isRepair: boolean): void {
-    const { logger, marks, trail } = this.#parts;
+    const { cluster: { local }, logger, marks, trail } = this.#parts;
+    local.save(withDoubt(local.metadata, null));
     const donor = this.repair.restored(snapshot);
     trail.restart(snapshot.index);
     this.replies?.restored(snapshot.index);
@@ -207,7 +215,7 @@ export class Integrity {
   }
 
   #differenceAlarm(): IntegrityAlarm | null {
-    const { identity: { id }, marks, protocols } = this.#parts;
+    const { engine: { node: { configuration: { voters }, id } }, marks, protocols } = this.#parts;
     if (marks?.difference) {
       const { groups, index } = marks.difference;
       const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
@@ -215,9 +223,15 @@ export class Integrity {
     }
     const { divergence } = this.check;
     if (divergence !== null) {
-      const { differing, index } = divergence;
+      const { differing, digests, index, majority } = divergence;
       const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
-      return this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
+      const alarm = this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
+      const awaited = peersOf(this.#parts).filter((peer) => voters.includes(peer) && !digests.has(peer));
+      if (majority.length > 0 || awaited.length === 0) return alarm;
+      return {
+        ...alarm,
+        advice: `First wait for the digest of ${nodeList(awaited)}, which may decide. ${alarm.advice}`,
+      };
     }
     const replies = this.replies?.difference ?? null;
     if (replies === null) return null;
@@ -242,7 +256,7 @@ export class Integrity {
   }
 
   #repairIfOutvoted(divergence: Divergence): void {
-    const { applier, clock, engine: { node }, logger } = this.#parts;
+    const { applier, clock, cluster, engine: { node }, logger } = this.#parts;
     const { differing, digests, index, majority } = divergence;
     const isOutvoted = majority.length > 0 && differing.includes(node.id);
     if (!isOutvoted || applier.corruption !== null || clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS) return;
@@ -251,6 +265,7 @@ export class Integrity {
       index,
       digests: [...digests].map(([id, digest]) => `${id}=${digest}`).join(" "),
     });
+    cluster.local.save(withDoubt(cluster.local.metadata, majority));
     this.repair.replace(`At index ${index}, ${describeDivergence(divergence)}.`, majority);
   }
 }

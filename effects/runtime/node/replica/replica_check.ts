@@ -68,6 +68,12 @@ export class ReplicaCheck {
     return this.#hashing > 0;
   }
 
+  /** Whether a majority has had one of this node's digests. */
+  get isConfirmed(): boolean {
+    const { configuration: { voters }, id } = this.#parts.engine.node;
+    return this.comparisons().some(([, votes]) => tallyVotes(votes.get(id) ?? "", votes, voters).type === "Confirmed");
+  }
+
   comparisons(): readonly Comparison[] {
     const { id } = this.#parts.engine.node;
     return byIndex(digestsIn(new Map(this.#lastDigests).set(id, this.#ownReport))).filter(([, votes]) => votes.has(id));

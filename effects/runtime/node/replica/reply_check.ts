@@ -12,6 +12,7 @@ import type { StateMachine } from "../../../machine/state_machine.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { supports } from "../state/cluster_record.ts";
+import { doubtIn, withDoubt } from "../state/metadata.ts";
 import type { Applier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
 import type { PeerParts } from "./integrity_requests.ts";
@@ -60,11 +61,12 @@ export class ReplyCheck {
   /** A `digest` and the replies of a handwritten machine may change with `appVersion`. */
   readonly #needsSameAppVersion: boolean;
   readonly #writer = new Writer(64);
-  #hasOtherEffects = false;
+  /** Whether the node has restarted in doubt, and no majority has had its digest since. */
+  #isUnconfirmed: boolean;
   #isHolding = false;
 
   constructor(parts: ReplyCheckParts) {
-    const { check, clock, engine, machine, marks, settings, trail } = parts;
+    const { check, clock, cluster, engine, machine, marks, settings, trail } = parts;
     this.#parts = parts;
     this.#managed = managedOf(machine);
     this.#states = marks ?? (settings.strictReplay && machine.digest !== undefined ? check : null);
@@ -73,8 +75,11 @@ export class ReplyCheck {
       node: () => engine.node,
       now: () => clock.now(),
       waitMs: () => this.#states === null ? 0 : settings.electionMs,
-      onDifference: (peer, bits) => this.#differs(peer, bits),
+      showsOtherWrites: (bits) => this.#states !== null && hasOwnDigest(machine) && bits % 2 ** EFFECT_BITS !== 0,
+      onDifference: (peer) => this.#differs(peer),
     });
+    this.#isUnconfirmed = this.#states === check && doubtIn(cluster.local.metadata)?.donors.length === 0;
+    if (this.#isUnconfirmed) this.#exchange.want(Math.max(1, engine.node.commit));
   }
 
   /** Null if there is none, or if the states will decide. */
@@ -113,7 +118,7 @@ export class ReplyCheck {
   /** Call when a snapshot has replaced the state. */
   restored(index: number): void {
     this.#exchange.restored(index);
-    this.#hasOtherEffects = false;
+    this.#isUnconfirmed = false;
     this.#setHolding(false, WRONG_STATE);
   }
 
@@ -141,7 +146,8 @@ export class ReplyCheck {
   tick(): void {
     if (this.#managed?.wantsComparison?.()) this.#exchange.want(this.#parts.applier.index);
     this.#exchange.tick();
-    if (this.#exchange.isUnsettled && this.#states === this.#parts.check) void this.#parts.check.compareNow();
+    const { check } = this.#parts;
+    if (this.#states === check && (this.#exchange.isUnsettled || this.#isUnconfirmed)) void check.compareNow();
     this.review();
   }
 
@@ -150,11 +156,19 @@ export class ReplyCheck {
     const { applier, engine: { node }, marks } = this.#parts;
     const unverified = marks?.unverified ?? null;
     if (unverified !== null && node.configuration.members.length > 1) this.#exchange.want(unverified);
-    // A digest may take minutes, which a release that only rewords a reply must not cost.
-    const isHashing = (marks !== null || this.#hasOtherEffects) && this.#states?.isHashing === true;
-    const mustHold = this.#exchange.review(applier.index, () => this.#states?.comparisons() ?? [], isHashing);
+    this.#isUnconfirmed &&= !this.#parts.check.isConfirmed;
+    // A digest may take minutes, which a release that only rewords a reply must not cost. So only a mark extends the wait.
+    const isContested = this.#exchange.review(
+      applier.index,
+      () => this.#states?.comparisons() ?? [],
+      marks?.isHashing ?? false,
+    );
     const isWrong = applier.dispute !== null || applier.corruption !== null;
-    this.#setHolding((mustHold || unverified !== null) && !isWrong, isWrong ? WRONG_STATE : null);
+    if (!isWrong && this.#states === this.#parts.check) {
+      this.#storeDoubt(this.#isUnconfirmed || (isContested && this.#exchange.hasOtherWrites));
+    }
+    const mustHold = isContested || this.#isUnconfirmed || unverified !== null;
+    this.#setHolding(mustHold && !isWrong, isWrong ? WRONG_STATE : null);
     this.#followLeader();
   }
 
@@ -164,9 +178,15 @@ export class ReplyCheck {
     if (applier.index === applier.dequeued && applier.corruption === null) this.appliedUpTo(applier.index);
   }
 
-  #differs(peer: NodeId, bits: number): void {
+  /** A database keeps its state across a restart, as when the operator rolls a faulty release back, and so must its doubt. */
+  #storeDoubt(isInDoubt: boolean): void {
+    const { local } = this.#parts.cluster;
+    if (isInDoubt === (doubtIn(local.metadata) !== undefined)) return;
+    local.save(withDoubt(local.metadata, isInDoubt ? [] : null));
+  }
+
+  #differs(peer: NodeId): void {
     if (this.#states === null) return;
-    this.#hasOtherEffects ||= this.#managed?.effectOf !== undefined && bits % 2 ** EFFECT_BITS !== 0;
     this.#parts.logger.log("info", "A peer has given other replies, so the states are compared", { peer });
     this.review();
   }

@@ -79,6 +79,8 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
   readonly lastSwitch?: { readonly to: number; readonly index: number };
   /** The absolute path of the backup from which this directory was restored. */
   readonly backupPath?: string;
+  /** Set while the state of a machine without marks may be wrong. With `donors`, those have outvoted it. */
+  readonly doubt?: { readonly clusterId: string; readonly donors: readonly NodeId[] };
   /** `stored_marks.ts` decodes them separately, so that a damaged mark does not make the metadata malformed. */
   readonly marks?: unknown;
 }
@@ -86,6 +88,16 @@ export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unco
 /** The node's decision to give way, while it is in force. A recovery gives the cluster a new id, which lifts it. */
 export function gaveWayIn({ gaveWay, lineage }: NodeMetadata): GaveWay | undefined {
   return gaveWay?.clusterId === (lineage.id ?? "") ? gaveWay : undefined;
+}
+
+/** The stored doubt. A recovery gives the cluster a new id, and so declares the survivor's state to be right. */
+export function doubtIn({ doubt, lineage }: NodeMetadata): NodeMetadata["doubt"] {
+  return doubt?.clusterId === (lineage.id ?? "") ? doubt : undefined;
+}
+
+/** Null for `donors` ends the doubt. */
+export function withDoubt(metadata: NodeMetadata, donors: readonly NodeId[] | null): NodeMetadata {
+  return { ...metadata, doubt: donors === null ? undefined : { clusterId: metadata.lineage.id ?? "", donors } };
 }
 
 const METADATA_KEY = Number.MAX_SAFE_INTEGER;
@@ -126,6 +138,7 @@ const METADATA: t.Type<NodeMetadata, unknown> = t.intersection([
     lastSwitch: t.type({ to: NATURAL, index: NATURAL }),
     trial: t.type({ start: NATURAL, fingerprint: t.string }),
     marks: t.unknown,
+    doubt: t.type({ clusterId: t.string, donors: t.readonlyArray(NATURAL) }),
     copiedAt: NATURAL,
     isEstablished: t.boolean,
     unpromisedStart: NATURAL,
