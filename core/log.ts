@@ -252,6 +252,7 @@ export class Log {
     return this.chunkAt(index)[(index - this.body.base) % CHUNK_SIZE];
   }
 
+  /** The error for an index outside the log. */
   private missing(index: number): RangeError {
     const contents = this.length === 0
       ? `It is empty after index ${this.lastIndex}`

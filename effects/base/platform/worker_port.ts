@@ -7,7 +7,11 @@ import { mayRead } from "./permissions.ts";
 
 type Environment = Record<string, string | undefined>;
 
-/** A module that serves requests, and calls `serveIfWorker`. */
+/**
+ * A module that serves requests, and calls `serveIfWorker`.
+ *
+ * @internal
+ */
 export interface WorkerModule {
   /** The name of its file without the extension, which is also that of its bundle. */
   readonly name: string;
