@@ -2,7 +2,6 @@
 // numbers, `undefined` and NUL.
 import { blob } from "../../../base/platform/sqlite_blob.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { describeKind } from "../../values/unkept.ts";
 import { refusal } from "./errors.ts";
 
 /**
@@ -51,7 +50,7 @@ export function toBound(value: unknown, position: number): SqlValue {
     : "Pass each value as an argument of its own, and an object as JSON";
   throw unbindable(
     position,
-    `must be a number, bigint, string, boolean, Uint8Array or null, got ${describeKind(value)}. ${remedy}`,
+    `must be a number, bigint, string, boolean, Uint8Array or null, got ${typeof value}. ${remedy}`,
   );
 }
 
