@@ -50,7 +50,7 @@ landingTest("a scenario's link has no actions, keeps its captions, and may chang
     const frames = framesOf(preset);
     assertEquals(formatLink({ preset, runs: [frames], runIndex: 0, cursor: 0 }), `#playground=${preset.id}&seed=1`);
   }
-  const chaptersOf = (link: string) => right(parseLink(link)).runs[1].map(({ chapter }) => chapter);
+  const chaptersOf = (link: string) => right(parseLink(link)).frames.map(({ chapter }) => chapter);
   assertEquals(chaptersOf("#playground=split-vote&run=crash:1,campaign:2,tick"), [0, 0, 0, null]);
   const [one, other] = [1, 7].map((seed) => right(parseLink(`#playground=five&seed=${seed}&run=tick:3`)));
   assertEquals([logOf(one.runs[0]) === logOf(other.runs[0]), formatLink(other)], [

@@ -32,6 +32,11 @@ export interface Session {
   readonly cursor: number;
 }
 
+export interface OpenedLink extends Session {
+  /** The visible run. */
+  readonly frames: Run;
+}
+
 export function isPlaygroundLink(fragment: string): boolean {
   return /^#(?:.*&)?playground(?:[=&]|$)/.test(fragment);
 }
@@ -82,14 +87,14 @@ function scriptLength(preset: Preset): number {
 }
 
 /** Plays the runs of a fragment. A `Left` says why that is not possible. */
-export function parseLink(fragment: string): Either<string, Session> {
+export function parseLink(fragment: string): Either<string, OpenedLink> {
   return E.tryCatch(
     () => playLink(fragment),
     (error) => `This link cannot be opened: ${reasonOf(error).replace(/\.$/, "")}.`,
   );
 }
 
-function playLink(fragment: string): Session {
+function playLink(fragment: string): OpenedLink {
   if (fragment.length > MAX_LINK_CHARS) throw new Error(`it has more than ${many(MAX_LINK_CHARS, "character")}`);
   // `URLSearchParams` would decode the commands before they are separated.
   const fields = (name: string): string[] =>
@@ -100,9 +105,9 @@ function playLink(fragment: string): Session {
   const script = framesOf(preset);
   const runs = playRuns(script, fields("run").at(0), fields("fork"));
   const [runIndex = runs.length - 1] = fields("on").map(parseNumber);
-  const visible = runAt(runs, runIndex);
-  const [cursor = visible === script ? 0 : Infinity] = fields("at").map(parseNumber);
-  return { preset, runs, runIndex, cursor: Math.min(cursor, visible.length - 1) };
+  const frames = runAt(runs, runIndex);
+  const [cursor = frames === script ? 0 : Infinity] = fields("at").map(parseNumber);
+  return { preset, runs, runIndex, frames, cursor: Math.min(cursor, frames.length - 1) };
 }
 
 function playRuns(script: Run, original: string | undefined, forks: readonly string[]): readonly Run[] {
