@@ -74,6 +74,7 @@ Deno.test("startHost: a turn resumes one waiting batch, however many there are",
     sendFailure: () => undefined,
     isProbablyRemoved: () => false,
     isServing: () => true,
+    isHolding: () => false,
     requestTurn() {},
   });
   let [applied, resumptions] = [0, 0];

@@ -37,7 +37,7 @@ function kindsIn(json: string): readonly string[] {
 async function viewed(path: string): Promise<string> {
   const output = new CapturedOutput();
   const options = { files: [path], run: undefined, port: 0, open: false, follow: false, json: false };
-  assertEquals(right(await view(options, output, AbortSignal.abort())()), 0);
+  assertEquals(await view(options, output, AbortSignal.abort()), 0);
   return output.errors.join("\n");
 }
 

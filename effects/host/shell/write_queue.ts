@@ -5,6 +5,7 @@ import { O } from "../../../core/fp_ts.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
 import { encodeWrite, type HostFields, type HostStorage } from "../storage/storage.ts";
+import type { ArrayFields } from "./array_fields.ts";
 import type { Identities } from "./identities.ts";
 
 const MAX_WAITING_BYTES = 64 * 2 ** 20;
@@ -20,7 +21,9 @@ const HARD_STATE_ONLY: Persist = {
   then: [],
 };
 
-type StoredIdentities = Pick<Identities, "text" | "isOwnStored" | "arrayFields">;
+type StoredIdentities = Pick<Identities, "text" | "isOwnStored"> & {
+  readonly arrayFields: Pick<ArrayFields, "areKept">;
+};
 
 export class WriteQueue {
   readonly #storage: HostStorage;

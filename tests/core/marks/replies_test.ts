@@ -2,7 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import type { Comparison } from "../../../core/marks/peers.ts";
 import { afterReplies, afterStates, type Agreement, extended, mustHold } from "../../../core/marks/replies.ts";
-import { compareTrails, pointsToCheck, withAnchor } from "../../../core/marks/trail.ts";
+import { compareTrails, pointsToCheck, type TrailPoint, withAnchor } from "../../../core/marks/trail.ts";
 import { START } from "./guards.ts";
 
 /** What node 1 knows of a peer: whether its replies are the same, and whether its state is. Null is unknown. */
@@ -61,7 +61,7 @@ Deno.test("a wait for the states can be extended only while it lasts", () => {
   assertEquals([holdsAt(UNTIL - 1), holdsAt(UNTIL)], [true, false]);
 });
 
-const points = (...sums: readonly number[]) => sums.map((sum, i) => ({ index: i + 2, sum }));
+const points = (...sums: readonly number[]): readonly TrailPoint[] => sums.map((sum, i) => ({ index: i + 2, sum }));
 
 Deno.test("other replies count as a change only if those before the mark are the same", () => {
   const stored = points(2 ** 32 - 1, 4, 9);

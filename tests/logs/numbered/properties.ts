@@ -277,7 +277,7 @@ export async function checkCommands(seed: number): Promise<string> {
   assertEquals(resultOf([explained]).findings, original.findings, `${label}: explain`);
   await succeeds("diff", logs, logs);
   const viewing = { files: [logs], run: undefined, port: 0, open: false, follow: false, json: false };
-  assertEquals(right(await view(viewing, new CapturedOutput(), AbortSignal.abort())()), 0);
+  assertEquals(await view(viewing, new CapturedOutput(), AbortSignal.abort()), 0);
   const outline = outlineOf(lines.join("\n"));
   for (const command of [["export", logs], ["fork", logs, "--at", "5"]]) {
     await succeeds(...command, "--to", "log", "--out", copy);
