@@ -22,9 +22,8 @@ export class TrialGuard {
     this.#local = local;
     this.#signal = signal;
     // Another build, or a larger heap, deserves its own trial.
-    this.#fingerprint = `${all.at(-1)} ${
-      checksum(new TextEncoder().encode(migrationSource))
-    } ${heapUsage().limitBytes}`;
+    const source = checksum(new TextEncoder().encode(migrationSource));
+    this.#fingerprint = `${all.at(-1)} ${source} ${heapUsage().limitBytes}`;
     const hasCrashed = crashes.includes(starts) && trial?.start === starts - 1;
     this.refusal = hasCrashed && trial.fingerprint === this.#fingerprint ? CRASHED : null;
   }

@@ -246,7 +246,7 @@ function sidesOf(disk: Disk): { readonly local: LocalView; readonly handshake: H
   const isRecorded = !isEmpty && peers.get(id)?.incarnation === incarnation;
   const profile = {
     ...{ ...metadata, applied, isEmpty, isRecorded, starts, cluster: name },
-    ...{ version: 0, appVersion: 0, refusedToken: null, recipientRemoved: false },
+    ...{ version: 0, appVersion: 0, refusedToken: null, recipientRemoved: false, foundedAt: 0, term: 0 },
   };
   const versions = { minVersion: 0, minAppVersion: 0 };
   const sides = {
