@@ -81,6 +81,7 @@ import "../runtime/node/forming/views_test.ts";
 import "../runtime/node/forming/voters_test.ts";
 import "../runtime/node/leaderless_test.ts";
 import "../runtime/node/leadership/failover_test.ts";
+import "../runtime/node/leadership/fences_test.ts";
 import "../runtime/node/leadership/incident_log_test.ts";
 import "../runtime/node/leadership/leadership_test.ts";
 import "../runtime/node/leadership/leadership_view_test.ts";

@@ -5,10 +5,12 @@
 // N as the token of an empty commit by writer 0. In version 4, a fence is N plus the term. From version 5, it is 2N
 // plus the term. After a restore or a recovery, the term is itself a date, and the fence is the term plus the greater
 // of N and the term.
+//
+// These clusters stay below the cluster version in which the record has a base, so `whileLeader` gives them the bare term.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";
-import { MAX_COUNTED_TERM } from "../../runtime/node/forming/sole_member.ts";
+import { datedFence } from "../../runtime/node/state/fences.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Codec, StateMachine } from "../../machine/state_machine.ts";
 
@@ -35,15 +37,6 @@ export async function fenceFor(
     if (base.get() === 0) await wait(RETRY_DELAY_MS, clock, leading);
   }
   return datedFence(base.get(), term);
-}
-
-/**
- * Twice the date at which the cluster was last created, restored, recovered or taken over by a sole member, plus the
- * elections since. Each of those events therefore raises it, in any order. It is doubled to exceed `base + term`, the
- * fence of older releases, in which both numbers can be dates.
- */
-function datedFence(base: number, term: number): number {
-  return term > MAX_COUNTED_TERM ? Math.max(base, term) + term : 2 * base + term;
 }
 
 const FOREIGN_DATA = "runOnLeader found another application's data. Give it its own dataDir and ports.";

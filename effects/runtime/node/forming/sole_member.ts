@@ -8,10 +8,8 @@ import { type Clock, dateOf } from "../../../base/clock/clock.ts";
 import { isStamped, readStamp, type Stamped } from "../../session/stamp.ts";
 import type { Found, OpenStorage } from "../../storage/storage.ts";
 import { type NodeMetadata, saveMetadata } from "../state/metadata.ts";
+import { MAX_COUNTED_TERM } from "../state/fences.ts";
 import { raiseTerm } from "./start_over.ts";
-
-/** A higher term is a date, to which the terms were raised. */
-export const MAX_COUNTED_TERM = 1e12;
 
 /** What a node starts from. */
 interface Stored {

@@ -11,6 +11,8 @@ import type { Cancel } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import { hasAppliedEarlierTerms, type NodeContext } from "../state/engine.ts";
+import { BASE_VERSION } from "../state/cluster_record.ts";
+import { datedFence } from "../state/fences.ts";
 import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
 import type { ReadRounds } from "../requests/reads.ts";
@@ -127,7 +129,8 @@ export class LeaderWork {
       try {
         await started;
         // Work that only listens for the abort event would never end if it were given an aborted signal.
-        if (task.term !== null && this.#tasks.has(task)) return E.right(await work(task.controller.signal, task.term));
+        if (task.term === null || !this.#tasks.has(task)) continue;
+        return E.right(await work(task.controller.signal, this.#fenceOf(task.term)));
       } finally {
         this.#calls--;
         this.#tasks.delete(task);
@@ -150,6 +153,7 @@ export class LeaderWork {
     this.#waitingSince = isWaiting ? this.#waitingSince ?? clock.now() : null;
     const isStarved = isWaiting && keepsLeading(node, node.term);
     if (isStarved) this.#warnIfStarved();
+    const hasRecord = this.#parts.system.cluster.version > BASE_VERSION; // the first record has the base of the fences
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
         if (isStarved && task.term === node.term) {
@@ -159,7 +163,7 @@ export class LeaderWork {
           if (!this.wasBlocked) this.#endTenure(); // without a quorum, the work could save nothing
         }
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
-      } else if (remainingMs > 0 && hasAppliedEarlierTerms(node)) {
+      } else if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord) {
         if (leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("info", OPTION_UNUSED);
         task.term = node.term;
         this.#tenure ??= { term: node.term, controller: new AbortController() };
@@ -189,6 +193,12 @@ export class LeaderWork {
     this.#cancelTimer();
     this.#cancelTimer = null;
     this.#parts.readRounds.renewLease();
+  }
+
+  /** A cluster that an earlier release has founded has no base. */
+  #fenceOf(term: number): number {
+    const { fenceBase } = this.#parts.system.cluster;
+    return fenceBase === undefined ? term : datedFence(fenceBase, term);
   }
 
   /** Every tick ends with an update, so a long gap is a block. The lease may lapse just after it, during the renewal. */

@@ -5,6 +5,7 @@ import { isJoint } from "../../../../core/configuration.ts";
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
+import { dateOf } from "../../../base/clock/clock.ts";
 import { randomName } from "../../../base/random/random.ts";
 import { managedOf } from "../../../machine/managed.ts";
 import { tableLimitsOf } from "../../session/sessions.ts";
@@ -17,6 +18,7 @@ import {
   supports,
 } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
+import { MAX_COUNTED_TERM } from "../state/fences.ts";
 import type { ClusterGuard } from "./admission.ts";
 
 export interface StateReader {
@@ -91,10 +93,13 @@ export class RecordUpdates {
     const { engine, settings, system: { cluster } } = this.#parts;
     const sessionLimits = tableLimitsOf(settings.sessions);
     const isRecorded = JSON.stringify(sessionLimits) === JSON.stringify(cluster.sessionLimits);
+    // A lower date, as of a test's clock, would count as elections, and exceed the fence of a later cluster.
+    const date = dateOf(settings.clock);
     const isFounding = cluster.version === BASE_VERSION && hasNoCommands(engine.node.log);
     return {
       ...supports(version, "sessionLimits") && !isRecorded && { sessionLimits },
       ...supports(version, "exactInitial") && isFounding && { hasExactInitial: true },
+      ...supports(version, "fenceBase") && isFounding && date > MAX_COUNTED_TERM && { fenceBase: date },
     };
   }
 

@@ -60,6 +60,8 @@ export const FEATURE_VERSIONS = {
   arrayFields: 10,
   /** The exact copy of a machine's `initial` in a new cluster. */
   exactInitial: 10,
+  /** The base of the fences of `whileLeader` in the record of a new cluster. */
+  fenceBase: 10,
   /** The limits of the session table in the cluster record. */
   sessionLimits: 10,
   /** The notes with which peers compare their replies. A peer that supports this version gets them in any cluster. */
@@ -96,6 +98,8 @@ export interface ClusterRecord {
   readonly machineVersion?: number;
   /** Set if the cluster has begun with an exact copy of its machine's `initial`. Only its first update may set this. */
   readonly hasExactInitial?: boolean;
+  /** The date of the founding in Unix milliseconds, from which the fences of `whileLeader` count (`fences.ts`). */
+  readonly fenceBase?: number;
   /** The limits of the session table. Until a leader has recorded its own, each node uses its option `sessions`. */
   readonly sessionLimits?: TableLimits;
   /** The peer address of each member. */
@@ -163,6 +167,7 @@ export function updateRecord(
   const removedUpTo = Math.max(record.removedUpTo ?? 0, ...[...wasEphemeral.keys()].filter((id) => !members.has(id)));
   const machineVersion = Math.max(record.machineVersion ?? 0, update.machineSwitch?.to ?? 0);
   const { hasExactInitial = record.hasExactInitial, sessionLimits = record.sessionLimits } = update;
+  const fenceBase = record.fenceBase ?? update.fenceBase;
   return {
     lineage: isFixed ? record.lineage : lineage,
     version,
@@ -178,6 +183,7 @@ export function updateRecord(
     ...ephemeral.size > 0 && { ephemeral },
     ...removedUpTo > 0 && { removedUpTo },
     ...hasExactInitial && { hasExactInitial },
+    ...fenceBase !== undefined && { fenceBase },
     ...sessionLimits !== undefined && { sessionLimits },
   };
 }
@@ -294,6 +300,7 @@ const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
   ephemeral: byNode(NATURAL),
   removedUpTo: NATURAL,
   hasExactInitial: t.boolean,
+  fenceBase: NATURAL,
   sessionLimits: t.type({ entries: NATURAL, sessions: NATURAL, max: NATURAL }),
 });
 
