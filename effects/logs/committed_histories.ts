@@ -35,13 +35,13 @@ export function committedHistories(log: string | Bytes | Iterable<string>): read
     throw unusable("it is one line without JSON. If that is a path, read the file and pass its content.");
   }
   if (isInstance(log, Uint8Array) && E.isRight(readFormat(log, "recording"))) throw unusable(OF_START_NODE);
-  const { log: { native }, story } = replayText(log, {}, () => ({ defersCauses: true })).findings;
-  if (native === null) {
+  const { log: { origin }, story } = replayText(log, {}, () => ({ defersCauses: true })).findings;
+  if (origin.kind === "foreign") {
     throw unusable(
       "it has no header or repeated state of recordLog, so the nodes' entries are unknown. Pass a longer part of it.",
     );
   }
-  const runs = story.groups.map(({ events }) => foldRun(events, native.disk));
+  const runs = story.groups.map(({ events }) => foldRun(events, origin.disk));
   if (runs.some(isOfStartNode)) throw unusable(OF_START_NODE);
   const histories = runs.flatMap((run, i) => historiesOf(run, runs.length > 1 ? ` of run ${i + 1}` : ""));
   if (histories.some(({ commands }) => commands.length > 0)) return histories;

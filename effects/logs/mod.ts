@@ -78,3 +78,4 @@ export {
 } from "./report/report.ts";
 export { type ScannedStep, scanWithFindings } from "./scan_log.ts";
 export type { ReadLogOptions } from "./stages.ts";
+export { isFromRecorder } from "./check/log_origin.ts";

@@ -18,6 +18,7 @@ import { withCauses } from "./report/causes.ts";
 import { readExcerpts } from "./report/excerpts.ts";
 import { citedLines, collectFindings, type Findings } from "./report/findings.ts";
 import { type LogReport, reportOf } from "./report/report.ts";
+import { isFromRecorder } from "./check/log_origin.ts";
 
 /** Called once for each log, before it is checked. */
 export type HooksFor = (lines: LogLines) => ReplayHooks;
@@ -59,7 +60,7 @@ export function* replayFiles(
 
   const log = { ...prepared.log, tests: selectTests(prepared.log.tests, hooks.test) };
   const checked = checkEvents(log, hooks);
-  if (checked.groups.length === 0 && log.native !== null) throw noMessagesError(log.name);
+  if (checked.groups.length === 0 && log.origin.kind !== "foreign") throw noMessagesError(log.name);
 
   const { fileNames } = places;
   const joining = { files: fileNames, isJoined: fileNames.length > 1 && isRenumbered, isIncomplete: isApart };
@@ -75,7 +76,7 @@ export function* replayFiles(
     story,
     saved: places.logs,
     hasSwappedStatements: files.some(({ output }) => output.statements.isSwapped),
-    isRecorded: log.native?.isRecorded ?? false,
+    isRecorded: isFromRecorder(log.origin),
     nodes: checked.nodes,
   };
 }

@@ -1,9 +1,9 @@
 // The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/reference/formats.md defines it.
-import * as O from "fp-ts/lib/Option.js";
 import { parseJson } from "../base/parse_json.ts";
 import { isShell } from "../json/shell_marks.ts";
 import { isObject } from "../json/struct.ts";
 import { tableChecksum } from "../wire/checksum.ts";
+import { orNull } from "../base/or_null.ts";
 
 export interface LineId {
   /** The id of the recorder. */
@@ -72,14 +72,14 @@ export function readExact(line: string): NumberedLine | null {
 /** Also reads an object that was parsed and printed again, as by `jq`, or to which a logger has added fields. */
 export function readReformatted(object: string): NumberedLine | null {
   const exact = readExact(object);
-  const value = exact === null ? O.toNullable(O.tryCatch((): unknown => parseJson(object))) : null;
+  const value = exact === null ? orNull((): unknown => parseJson(object)) : null;
   if (!isObject(value) || typeof value.raftfold !== "string") return exact;
   const { at, disk, message, node, nodes, options, raftfold, repeated, state, version } = value;
   // A logger may have added the name of its machine as `host`.
   const host = isShell(value.host) ? value.host : undefined;
   const own = nodes === undefined ? { node, at, message, state } : { version, nodes, options, host, repeated, disk };
   // A value can be nested too deeply to be printed.
-  const json = O.toNullable(O.tryCatch(() => JSON.stringify(own)));
+  const json = orNull(() => JSON.stringify(own));
   return json === null ? null : readExact(`${MARKER_START}${raftfold}",${escaped(json).slice(1)}`);
 }
 

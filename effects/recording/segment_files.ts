@@ -10,6 +10,7 @@ import type { Logger } from "../base/logging/logger.ts";
 import { FORMATS } from "../wire/version.ts";
 import { SegmentDecoder } from "./segment_decoder.ts";
 import { segmentName, sequenceOf } from "./segment_name.ts";
+import { orNull } from "../base/or_null.ts";
 
 const LOCK_FILE = "lock";
 
@@ -177,7 +178,7 @@ export class SegmentFiles {
 
 /** The number in the first record, if that can be read. */
 function statedSequence(head: Bytes): number | undefined {
-  const record = O.toUndefined(O.tryCatch(() => new SegmentDecoder("").push(head)))?.at(0)?.record;
+  const record = orNull(() => new SegmentDecoder("").push(head))?.at(0)?.record;
   return record?.type === "Segment" ? record.sequence : undefined;
 }
 

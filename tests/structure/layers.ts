@@ -63,6 +63,7 @@ const BASE_LAYERS = [
   "bytes.ts",
   "futile_work.ts",
   "group_by.ts",
+  "or_null.ts",
   "parse_json.ts",
   "parts_of.ts",
   "realm.ts",

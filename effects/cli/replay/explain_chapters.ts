@@ -107,7 +107,7 @@ function selectKeyWrites(
 function clientErrorChapter(timeline: Timeline, text: string, words: DescribeOptions): Chapter {
   const { clues, meaning, sentences } = explainClientError(timeline, text, words);
   if (sentences.length > 0) return { title: `Found by ${clues.join(", ")}`, sentences };
-  const said = meaning === "" ? "" : `${meaning.replace(/ The recordings say:$/, "")} `;
+  const said = meaning === "" ? "" : `${meaning} `;
   if (clues.length === 0) {
     throw new BadInput(
       `--client-error: ${said}The text contains no log index, timestamp or recorded key. Paste the whole log line, or ` +

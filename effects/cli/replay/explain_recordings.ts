@@ -12,7 +12,7 @@ import {
   type Timeline,
   timeRangeOf,
 } from "../../debugger/mod.ts";
-import { describeReport, type Hint } from "../../logs/mod.ts";
+import { describeReport, type Hint, isFromRecorder } from "../../logs/mod.ts";
 import { findingsBehind, type NodeRecording, remainingBytes, reportsOf } from "../../debugger/open/mod.ts";
 import { Problem } from "../../base/problem.ts";
 import { nodesInWords } from "../../base/words.ts";
@@ -121,7 +121,7 @@ function withSafetyReport(
   if (!isIllustration && !hasFaultyPart && reports.every(({ violations }) => violations.length === 0)) {
     return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
   }
-  if (findingsBehind(recordings).every(({ log }) => log.native?.isRecorded)) {
+  if (findingsBehind(recordings).every(({ log }) => isFromRecorder(log.origin))) {
     return [safety, ...chapters.map((one) => isOverview && one.title === "" ? { ...one, title: "Incidents" } : one)];
   }
   const caveat = isIllustration
@@ -183,8 +183,8 @@ async function loadTimelines(input: CommandInput, options: ExplainOptions): Prom
     return { timelines: await input.timelines({ step, withoutPayloads }), preface: [] };
   } catch (error) {
     if (step === undefined || !(error instanceof ReplayDiverged)) throw error;
-    const [difference] = error.message.split("\n");
-    const text = `Replayed with ${options.with}, which diverges from the recording: ${difference}`;
+
+    const text = `Replayed with ${options.with}, which diverges from the recording: ${error.summary}`;
     return {
       timelines: await input.timelines({ step, verify: false, withoutPayloads }),
       preface: [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }],

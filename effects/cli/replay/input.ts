@@ -148,7 +148,7 @@ export class CommandInput {
       if (E.isRight(built)) return built.right;
       if (!(built.left instanceof Disagreement)) throw built.left;
       const hint = "replay shows what differs, and replay --with <module> tries another reducer version.";
-      throw new ReplayDiverged(`${built.left.message}\n  ${hint}`, built.left.place);
+      throw new ReplayDiverged(built.left.message, [hint], built.left.place);
     });
   }
 

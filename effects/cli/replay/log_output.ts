@@ -29,7 +29,9 @@ export function logOf(
   const logs = findingsBehind(recordings);
   const startsLate = !recordings.some(({ report, sequenced }) => sequenced || report !== undefined);
   // Lines that a log has lost stay missing in its export.
-  const isPartial = logs.length === 0 ? lacksSteps(timeline) : logs.every(({ log }) => log.native?.isPartial);
+  const isPartial = logs.length === 0
+    ? lacksSteps(timeline)
+    : logs.every(({ log }) => log.origin.kind !== "foreign" && log.origin.isPartial);
   const traits = isPartial ? { partial: true } as const : {};
   function* linesOf(style: Partial<LogStyle>): Generator<string> {
     const all = withAppliedCommands(withRepeatedStates(events(), timeline, logs), timeline, logs);

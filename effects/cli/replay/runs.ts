@@ -33,8 +33,7 @@ export async function readRuns(
   const [wrong] = replay.wrong;
   if (wrong !== undefined) {
     const { difference: { details, place, step } } = wrong;
-    const lines = [`${describePlace(place)}: step ${step}: ${details}`, ...describeWrongStep(wrong)];
-    throw new ReplayDiverged(lines.join("\n  "), place);
+    throw new ReplayDiverged(`${describePlace(place)}: step ${step}: ${details}`, describeWrongStep(wrong), place);
   }
   if (collector.runs.length === 0) {
     throw new BadInput(`${name}: this recording has no complete keyframe to replay from.`);

@@ -1,6 +1,6 @@
 // The last line of `shrink`: which test can show that the mistake in a log is fixed.
 import { eventsOfLog, type Target } from "../../debugger/mod.ts";
-import { type Findings, isFaultOfMachine, type Observation } from "../../logs/mod.ts";
+import { type Findings, isFaultOfMachine, isFromRecorder, type Observation } from "../../logs/mod.ts";
 import { isPeerType } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
 
@@ -39,7 +39,7 @@ const CHECK_STORAGE = "test your storage with checkStorage from /host";
 /** `shrunk` has the findings of the result. */
 export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): Advice {
   const { log } = findings;
-  if (!log.native?.isRecorded) {
+  if (!isFromRecorder(log.origin)) {
     const storage = log.format === "raftfold" ? ` If a node has restarted, also ${CHECK_STORAGE}.` : "";
     const text = "Next: a log cannot be fed to this implementation. To test a fix, run it under fuzzRaft or fuzz " +
       `(docs/guides/fuzz.md).${storage}`;

@@ -57,7 +57,7 @@ export async function shrinkLog(
 /** Names the result's files after `--out`. They have numbers only if there are several. */
 function fileNamer(out: string, { log }: Findings): ExcerptContext["nameOf"] {
   const base = out.replace(/\.(jsonl|log)$/, "");
-  const extension = log.format === "raftfold" && log.native !== null ? "jsonl" : "log";
+  const extension = log.format === "raftfold" && log.origin.kind !== "foreign" ? "jsonl" : "log";
   return (index, count) => count > 1 ? `${base}-${index + 1}.${extension}` : `${base}.${extension}`;
 }
 

@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { describeMessage, position, roleInWords } from "../../describe/describe.ts";
+import { describeMessage, detailsOf, position, roleInWords } from "../../describe/describe.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { eventsOfLog, type LogFile, type RunEvent } from "../../debugger/mod.ts";
 import { type Findings, foldLine, isEmpty } from "../../logs/mod.ts";
@@ -51,8 +51,8 @@ function describeEvents(events: readonly RunEvent[]): string {
 }
 
 function describeInputOf(message: Message): string {
-  const text = describeMessage(message);
-  return "from" in message && !isFromPeer(message) ? text.replace(/ from \d+/, " from itself") : text;
+  if (!("from" in message) || isFromPeer(message)) return describeMessage(message);
+  return [`${message.type} from itself`, `term ${message.term}`, detailsOf(message)].filter(Boolean).join(", ");
 }
 
 const STATE_VERBS = { start: "starts", restart: "restarts", jump: "continues in another state," };

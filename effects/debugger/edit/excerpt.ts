@@ -9,6 +9,7 @@ import {
   asCollectedLine,
   asPlainLine,
   detached,
+  isFromRecorder,
   type LogSource,
   MAX_SAVED_LINE_CHARS,
   type Passes,
@@ -218,9 +219,9 @@ class ExcerptSearch {
   }
 
   /** The deliveries in a recorded log that no step of it has sent. Other logs do not show what is sent. */
-  #countUnsent({ findings: { log: { native } }, group }: Target): number {
-    if (!native?.isRecorded) return 0;
-    const { actions } = scenarioOf(() => eventsOfLog(group.events, native.disk, this.context.checkMemory));
+  #countUnsent({ findings: { log: { origin } }, group }: Target): number {
+    if (!isFromRecorder(origin)) return 0;
+    const { actions } = scenarioOf(() => eventsOfLog(group.events, origin.disk, this.context.checkMemory));
     return actions.filter((one) => one.type === "input" ? isFromPeer(one.message) : !wasSent(one)).length;
   }
 }

@@ -1,6 +1,9 @@
-// Reconstructs the recorded outcome of a diverging step. A recording keeps only 16 bits each of the state and outbox
-// hashes, so small variations of the current reducer's outcome are tried until one matches. One wrong guess in 65,536
-// also matches.
+// Reconstructs what the recorded reducer did in a step that today's reducer takes differently.
+//
+// A recording has no outcomes, only a checksum of each: 16 bits for the state, and 16 for the outbox. Two versions of a
+// reducer usually differ in one detail, such as a vote or a commit index. So this file varies today's outcome in one
+// detail at a time, first the state and then the outbox, until the checksum matches. One wrong variant in 65,536 also
+// matches, which is why the report calls the result a guess.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -28,30 +31,27 @@ export interface UnknownOutcome {
 /** The maximum number of steps hashed over all guesses. */
 const MAX_HASHED_STEPS = 3_000_000;
 
+/** The two halves of a step's checksum. */
+const STATE_BITS = 0xffff_0000;
+const OUTBOX_BITS = 0x0000_ffff;
+
+/** A number in a message is varied by up to this much. */
+const MAX_OFFSET = 8;
+
 /** Returns a small variation of the actual outcome that matches the recorded checksum, if one is found. */
-export function guess(step: UnknownOutcome): O.Option<Step> {
+export function guess(step: UnknownOutcome): Step | null {
   const { actual: [node, outbox], check, keyframe, message, outcomes } = step;
-  const before = outcomes.length === 0 ? keyframe : outcomes[outcomes.length - 1][0];
-  let tries = Math.floor(MAX_HASHED_STEPS / (outcomes.length + 1));
-  const checkOf = (candidate: Step): number => {
-    tries--;
-    return checksumAfter(step, candidate);
-  };
-  const find = <A>(candidates: Iterable<A>, fits: (candidate: A) => boolean): A | null => {
-    for (const candidate of candidates) {
-      if (tries <= 0) return null;
-      if (fits(candidate)) return candidate;
-    }
-    return null;
-  };
-  const state = find([node, ...stateVariants(before, node, message)], (candidate) => {
-    return checkOf([candidate, outbox]) >>> 16 === check >>> 16;
-  });
-  if (state === null) return O.none;
-  const effects = find([outbox, ...outboxVariants(outbox, state)], (candidate) => {
-    return (checkOf([state, candidate]) & 0xffff) === (check & 0xffff);
-  });
-  return effects === null ? O.none : O.some([state, effects]);
+  const before = outcomes.at(-1)?.[0] ?? keyframe;
+  // Each try hashes all steps since the keyframe again.
+  let triesLeft = Math.floor(MAX_HASHED_STEPS / (outcomes.length + 1));
+  const firstMatch = (candidates: readonly Step[], bits: number): Step | undefined =>
+    candidates.find((candidate) => triesLeft-- > 0 && (checksumAfter(step, candidate) & bits) === (check & bits));
+
+  const states = [node, ...stateVariants(before, node, message)];
+  const [state] = firstMatch(states.map((one) => [one, outbox]), STATE_BITS) ?? [];
+  if (state === undefined) return null;
+  const outboxes = [outbox, ...outboxVariants(outbox, state)];
+  return firstMatch(outboxes.map((one) => [state, one]), OUTBOX_BITS) ?? null;
 }
 
 function checksumAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, outbox]: Step): number {
@@ -64,26 +64,32 @@ function checksumAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, 
 
 /** Yields variations of `after`: one field set to a nearby value, or some fields reverted to `before`. */
 function* stateVariants(before: Node, after: Node, message: Message): Generator<Node> {
-  const ids = [...after.configuration.members, ..."from" in message ? [message.from] : []];
-  for (const vote of [O.none, ...ids.map(O.some)]) yield { ...after, vote };
-  for (const lead of [O.none, ...ids.map(O.some)]) yield { ...after, lead };
-  const numbers = new Set([
-    ...numericValues(message),
-    ...numericValues(before),
-    ...numericValues(after),
-    after.log.last.index,
-  ]);
-  for (const name of ["term", "commit", "stable", "applied", "electionElapsed"] as const) {
-    for (const n of [after[name] - 1, after[name] + 1, ...numbers]) if (n >= 0) yield { ...after, [name]: n };
+  const senders = "from" in message ? [message.from] : [];
+  const ids = [O.none, ...[...after.configuration.members, ...senders].map(O.some)];
+  for (const vote of ids) yield { ...after, vote };
+  for (const lead of ids) yield { ...after, lead };
+
+  // The other reducer has probably taken a number from somewhere else, or is off by one.
+  const numbers = new Set([...[message, before, after].flatMap(numericValues), after.log.last.index]);
+  for (const name of NUMERIC_FIELDS) {
+    for (const value of [after[name] - 1, after[name] + 1, ...numbers]) {
+      if (value >= 0) yield { ...after, [name]: value };
+    }
   }
-  for (const n of [...numbers, null]) yield { ...after, timeout: O.fromNullable(n) };
-  const names = COMMON_FIELDS.filter((name) => before[name] !== after[name]);
-  for (let mask = 1; mask < 1 << names.length; mask++) {
-    const members = names.filter((_, i) => (mask >> i) & 1).map((name) => [name, before[name]] as const);
-    yield { ...after, ...Object.fromEntries(members) };
+  for (const timeout of [...[...numbers].map(O.some), O.none]) yield { ...after, timeout };
+
+  const changed = COMMON_FIELDS.filter((name) => before[name] !== after[name]);
+  for (const reverted of nonEmptySubsets(changed)) {
+    yield { ...after, ...Object.fromEntries(reverted.map((name) => [name, before[name]])) };
   }
   yield before;
 }
+
+function* nonEmptySubsets<A>(items: readonly A[]): Generator<readonly A[]> {
+  for (let bits = 1; bits < 2 ** items.length; bits++) yield items.filter((_, i) => (bits >> i) & 1);
+}
+
+const NUMERIC_FIELDS = ["term", "commit", "stable", "applied", "electionElapsed"] as const;
 
 /** Frequently changing fields that all roles share. */
 const COMMON_FIELDS = [
@@ -99,7 +105,7 @@ const COMMON_FIELDS = [
 ] as const;
 
 function numericValues(value: Message | Node): readonly number[] {
-  return Object.values(value).filter((member) => typeof member === "number");
+  return Object.values(value).filter((field) => typeof field === "number");
 }
 
 /**
@@ -120,7 +126,9 @@ function* outboxVariants(outbox: Outbox, { commit, term, vote }: Node): Generato
 }
 
 function* effectVariants(effect: Effect): Generator<Effect> {
-  if (effect.type === "Send") { for (const message of messageVariants(effect.message)) yield { ...effect, message }; }
+  if (effect.type === "Send") {
+    for (const message of messageVariants(effect.message)) yield { ...effect, message };
+  }
   if (effect.type !== "Persist") return;
   const { then } = effect;
   yield { ...effect, hardState: O.none };
@@ -135,10 +143,10 @@ function* effectVariants(effect: Effect): Generator<Effect> {
 function* messageVariants<M extends Message>(message: M): Generator<M> {
   if ("granted" in message) yield { ...message, granted: !message.granted };
   for (const name of ["index", "commit", "term"] as const) {
-    if (!(name in message)) continue;
-    for (let by = -8; by <= 8; by++) {
-      const value: unknown = Reflect.get(message, name);
-      if (typeof value === "number" && by !== 0 && value + by >= 0) yield { ...message, [name]: value + by };
+    const value: unknown = Reflect.get(message, name);
+    if (typeof value !== "number") continue;
+    for (let other = Math.max(0, value - MAX_OFFSET); other <= value + MAX_OFFSET; other++) {
+      if (other !== value) yield { ...message, [name]: other };
     }
   }
 }

@@ -85,7 +85,7 @@ export function* withRepeatedStates(
 /** The line and the file of each node's first message after a stated state, and whether that state follows a gap. */
 function placesAfterStates(logs: readonly Findings[]): Map<string | null, boolean> {
   const places = new Map<string | null, boolean>();
-  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native !== null)) {
+  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.origin.kind !== "foreign")) {
     for (const { events } of groups) {
       const stated = new Map<NodeId, boolean>();
       for (const { happened, line: number, node } of events) {
@@ -123,7 +123,11 @@ export function* withAppliedCommands(
 
 function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedCommand[]> {
   const commands = new Map<string, AppliedCommand[]>();
-  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.native?.hasStatements)) {
+  for (
+    const { story: { groups, locate } } of logs.filter(({ log }) =>
+      log.origin.kind !== "foreign" && log.origin.hasStatements
+    )
+  ) {
     // A host may apply entries when it starts, before the first step in its file.
     const latest = new Map<string, number>();
     const early = new Map<string, AppliedCommand[]>();

@@ -2,7 +2,6 @@
 //
 // A recording holds only hashes of outcomes. The recorded outcome is known if another reducer reproduces it, or if a
 // keyframe holds the state.
-import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Step, step as coreStep } from "../../../core/step.ts";
@@ -176,9 +175,9 @@ export function withGuess(wrong: WrongStep): WrongStep {
   const { actual, before, expected, unknownOutcome } = wrong;
   if (before === null || actual === null || expected !== null || unknownOutcome === null) return wrong;
   const guessed = guess(unknownOutcome);
-  if (O.isNone(guessed)) return wrong;
-  const differences = stepDifferences(before, guessed.value, actual);
-  return { ...wrong, expected: guessed.value, guessed: true, differences };
+  if (guessed === null) return wrong;
+  const differences = stepDifferences(before, guessed, actual);
+  return { ...wrong, expected: guessed, guessed: true, differences };
 }
 
 /**

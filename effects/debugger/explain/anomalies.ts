@@ -172,12 +172,10 @@ function narrateEnding(timeline: Timeline, narrator: Narrator): void {
     const last = log.last.index;
     if (commit < last) {
       const verb = last - commit === 1 ? "is" : "are";
-      const entries = commit + 1;
+      const entries = many(last - commit, "entry", "entries");
       narrator.say(
         0,
-        `At the end leader ${node} holds ${
-          many(last - commit, "entry", "entries")
-        } that ${verb} not committed: ${entries} to ${last}.`,
+        `At the end leader ${node} holds ${entries} that ${verb} not committed: ${commit + 1} to ${last}.`,
       );
     }
     configuration.members.forEach((member, i) => {

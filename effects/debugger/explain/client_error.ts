@@ -42,7 +42,8 @@ export function explainClientError(
   const times = candidateTimes(timeline, clues);
   const meaning = isRead ? OUTCOME_SENTENCES.read : executed === null ? "" : OUTCOME_SENTENCES[executed];
   const narrator = new Narrator();
-  if (meaning !== "") narrator.say(0, meaning);
+  const isOpen = !isRead && executed === "perhaps";
+  if (meaning !== "") narrator.say(0, isOpen ? `${meaning} The recordings say:` : meaning);
   const found = time === null ? [] : [...node === null ? [] : [`node ${node}`], time.text];
   if (tookMs !== null) found.push(`after ${durationInWords(tookMs)}`);
   const explanation = (by: readonly string[], story: readonly Sentence[]): ClientErrorExplanation => {
@@ -83,7 +84,7 @@ export function explainClientError(
 
 const OUTCOME_SENTENCES = {
   no: "The error says that the request was not executed.",
-  perhaps: "The error does not say whether the request was executed. The recordings say:",
+  perhaps: "The error does not say whether the request was executed.",
   read: "The request was a read, so it changed nothing and is not in the log.",
 } as const;
 

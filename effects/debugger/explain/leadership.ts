@@ -90,11 +90,10 @@ function narrateLeaderlessTerms(
   const unheard = answers.filter(({ response }) => neverArrived(response)).length;
   const lost = unasked.length - down;
   const verb = refused === 1 ? "was" : "were";
+  const requests = many(answers.length, "vote request");
   narrator.say(
     1,
-    `Of ${
-      many(answers.length, "vote request")
-    }, ${lost} never arrived, ${whileDown}${whileIgnored}${refused} ${verb} refused, ` +
+    `Of ${requests}, ${lost} never arrived, ${whileDown}${whileIgnored}${refused} ${verb} refused, ` +
       `and ${many(unheard, "answer")} never arrived.`,
   );
 }

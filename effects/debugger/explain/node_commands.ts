@@ -1,5 +1,4 @@
 // Describes the commands in a recording of `startNode`, whose entries wrap each command with its time and its session.
-import * as O from "fp-ts/lib/Option.js";
 import { inspect } from "node:util";
 import type { Bytes } from "../../../core/entry.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
@@ -8,6 +7,7 @@ import { isTagged } from "../../machine/values/format.ts";
 import type { Describer } from "./describe_entry.ts";
 import type { KeyOptions } from "./key_writes.ts";
 import { commandIn, describeKvData } from "./kv_data.ts";
+import { orNull } from "../../base/or_null.ts";
 
 /** The maximum number of characters shown of a JSON command. */
 const MAX_SHOWN_CHARS = 200;
@@ -32,12 +32,12 @@ export function nodeCommandWords(own?: OwnDescriber): KeyOptions {
 
 /** The text on one line, if the bytes are JSON, or a value that JSON cannot hold. */
 function jsonIn(command: Bytes): string | null {
-  return O.toNullable(O.tryCatch(() => {
+  return orNull(() => {
     if (isTagged(command)) return escapeControls(inspect(decodeValue(command), ONE_LINE));
     const text = new TextDecoder("utf-8", { fatal: true }).decode(command);
     JSON.parse(text);
     return escapeControls(text.trim().replaceAll(/[\t\n\r]+/g, " "));
-  }));
+  });
 }
 
 function abridge(json: string): string {

@@ -1,12 +1,12 @@
 // Tracks when each node was running, to distinguish network loss from a stopped receiver.
 import type { NodeId } from "../../../core/entry.ts";
-import { shellOf } from "../../json/shell_marks.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import type { StepOrder } from "./order.ts";
 import type { Fate } from "./timeline.ts";
 import type { Track, TrackRun } from "./track.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
+import { InFlightMessages } from "./in_flight.ts";
 
 /** "unknown" means that no recording covers the moment. */
 type NodeState = "running" | "down" | "unknown";
@@ -20,14 +20,10 @@ interface RunSpan {
 
 type UptimeTrack = Pick<Track, "node" | "places" | "runs" | "tags">;
 
-/** The number of a node's last steps that show whether its links reorder messages. */
-const RECENT_STEPS = 256;
-
-const TICK = MESSAGE_TYPES.code("Tick");
-
 export interface UptimeOptions {
   /** Whether the step order is the line order of a single file. */
   readonly inOrder: boolean;
+  /** Whether the steps have times. */
   readonly timed: boolean;
   /** Whether the source may end while messages are in flight, even if it has no times. */
   readonly isOpenEnded?: boolean;
@@ -36,33 +32,32 @@ export interface UptimeOptions {
 }
 
 export class NodeUptime {
-  /** For each link, the first step whose messages may have been in flight when the receiver's recording ended. */
-  readonly #inFlightFrom = new Map<string, number>();
+  /** Null if the source ends only when no message is in flight. */
+  readonly #inFlight: InFlightMessages | null;
+  /** The runs of each node that have steps, in order. */
   readonly #spans = new Map<NodeId, RunSpan[]>();
+  /** The step that has sent each message, by the message's number. */
   readonly #sent: Int32Array;
+  /** The time of each step. That of step 1 comes first. */
   readonly #at: Float64Array;
   readonly #losses: UptimeOptions["losses"];
 
   constructor(tracks: readonly UptimeTrack[], ordered: StepOrder, options: UptimeOptions) {
     const { inOrder, isOpenEnded = false, losses, timed } = options;
-    const { fates, numbers } = ordered;
-    this.#sent = fates.sent;
+    this.#sent = ordered.fates.sent;
     this.#at = ordered.at;
     this.#losses = losses;
-    if (timed) tracks.forEach((_, t) => this.#findInFlight(tracks, ordered, t));
-    else if (isOpenEnded) tracks.forEach((_, t) => this.#findInFlightByTicks(tracks, ordered, t));
-    const firstStep = Math.min(...tracks.flatMap(({ places }) => places.slice(0, 1).map(({ at }) => at)));
-    tracks.forEach(({ node, runs }, t) => {
-      const spans = this.#spans.get(node) ?? [];
-      for (const run of runs) {
-        const { afterLast, first } = run;
-        const ranBefore = inOrder && run.place.at <= firstStep;
-        if (afterLast > first) {
-          spans.push({ run, first: ranBefore ? 0 : numbers[t][first], last: numbers[t][afterLast - 1] });
-        }
+    this.#inFlight = timed || isOpenEnded ? new InFlightMessages(tracks, ordered, timed ? "times" : "ticks") : null;
+    const firstPlace = Math.min(...tracks.map(({ places }) => places.at(0)?.at ?? Infinity));
+    for (const [index, { node, runs }] of tracks.entries()) {
+      const steps = ordered.numbers[index];
+      for (const run of runs.filter(({ afterLast, first }) => afterLast > first)) {
+        // In a single file, the nodes of the header run from the start, however late their first steps come.
+        const runsFromStart = inOrder && run.place.at <= firstPlace;
+        pushTo(this.#spans, node, { run, first: runsFromStart ? 0 : steps[run.first], last: steps[run.afterLast - 1] });
       }
-      this.#spans.set(node, spans.sort((a, b) => a.first - b.first));
-    });
+    }
+    for (const spans of this.#spans.values()) spans.sort((a, b) => a.first - b.first);
   }
 
   /** The outcome of the message with this number, which no recorded step received. */
@@ -72,35 +67,7 @@ export class NodeUptime {
     const receiver = this.#stateAt(to, number);
     if (receiver !== "running") return receiver;
     if (this.#isNearGap(from, number) || this.#isNearGap(to, number)) return "unknown";
-    return number >= (this.#inFlightFrom.get(`${from} ${to}`) ?? Infinity) ? "unknown" : "lost";
-  }
-
-  /**
-   * A message has one whole tick to arrive, or twice the delay of the link's last message if that is longer. It counts as
-   * lost once a later message has overtaken it, unless a shell's link has reordered its last messages.
-   */
-  #findInFlight(tracks: readonly UptimeTrack[], { at, cause, late, numbers, track }: StepOrder, t: number): void {
-    const own = numbers[t];
-    const end = at[own[own.length - 1] - 1];
-    if (!(end > at[0])) return;
-    const isShell = tracks[t].runs.some(({ state }) => shellOf(state) !== undefined);
-    const tickBefore = (limit: number): number =>
-      own.findLastIndex((_, i) => i < limit && tracks[t].tags.at(i) === TICK);
-    const lastWholeTick = own[tickBefore(tickBefore(own.length))] ?? Infinity;
-    tracks.forEach(({ node }, sender) => {
-      if (sender === t) return;
-      const isOnLink = (step: number): boolean => cause[step - 1] > 0 && track[cause[step - 1] - 1] === sender;
-      const received = own.findLast(isOnLink);
-      const sent = received === undefined ? 0 : cause[received - 1];
-      const delayMs = received === undefined ? 0 : at[received - 1] - at[sent - 1];
-      const overdue = Math.min(lastWholeTick, countUpTo(at.length, (i) => at[i], end - 2 * delayMs));
-      const overtaken = (isShell ? own.slice(-RECENT_STEPS) : []).filter((step) => late.has(step) && isOnLink(step));
-      const slowestMs = Math.max(delayMs, ...overtaken.map((step) => at[step - 1] - at[cause[step - 1] - 1]));
-      const first = overtaken.length === 0
-        ? Math.max(sent, overdue + 1)
-        : Math.min(overdue, countUpTo(at.length, (i) => at[i], end - 2 * slowestMs)) + 1;
-      this.#inFlightFrom.set(`${node} ${tracks[t].node}`, first);
-    });
+    return this.#inFlight?.has(from, to, number) ? "unknown" : "lost";
   }
 
   /** Whether a message of step `number` may have arrived after the recording of `node` breaks off, or before it resumes. */
@@ -110,21 +77,6 @@ export class NodeUptime {
     const isNear = (step: number): boolean =>
       Math.abs(this.#at[step - 1] - this.#at[number - 1]) < THRESHOLDS.slowMessageMs;
     return (span.run.end === "gap" && isNear(span.last)) || (span.run.followsMissing === true && isNear(span.first));
-  }
-
-  /** Without times, a message counts as lost once it is overtaken, or once its receiver has ticked for an election timeout. */
-  #findInFlightByTicks(tracks: readonly UptimeTrack[], { cause, numbers, track }: StepOrder, t: number): void {
-    const own = numbers[t];
-    const { node: receiver, runs, tags } = tracks[t];
-    const overdue = own.filter((_, i) => tags.at(i) === TICK).at(-runs[0].state.options.electionTick) ?? 0;
-    const overtaken = tracks.map(() => 0);
-    for (const step of own) {
-      const sent = cause[step - 1];
-      if (sent > 0) overtaken[track[sent - 1]] = Math.max(overtaken[track[sent - 1]], sent);
-    }
-    tracks.forEach(({ node }, sender) => {
-      if (sender !== t) this.#inFlightFrom.set(`${node} ${receiver}`, Math.max(overdue, overtaken[sender]));
-    });
   }
 
   /** Whether `node` was running after timeline step `number`. */

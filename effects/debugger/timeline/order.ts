@@ -2,7 +2,7 @@
 // Timestamps order the remaining steps.
 //
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
-// those pairs. The merges in `message_log/` need no common clock, only an order in which the rules can be checked.
+// those pairs. The merges in `logs/join/` need no common clock, only an order in which the rules can be checked.
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJumps } from "./clocks.ts";

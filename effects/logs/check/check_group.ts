@@ -7,6 +7,7 @@ import { ForeignCheck } from "../foreign/check/foreign_check.ts";
 import { type GroupOptions, type GroupResult, withStatements } from "./group_options.ts";
 import { NativeCheck } from "./native_check.ts";
 import { surveyEvents } from "./survey_events.ts";
+import { drivenRunOf } from "./log_origin.ts";
 
 /** Applied commands can contradict each other even if no node has a message. */
 export function hasAnythingToCheck(events: Events, nodes: readonly NodeId[]): boolean {
@@ -14,43 +15,21 @@ export function hasAnythingToCheck(events: Events, nodes: readonly NodeId[]): bo
 }
 
 export function checkGroup(events: Events, options: GroupOptions): GroupResult {
-  const { native } = options;
+  const { indexOffset, origin } = options;
   const surveyed = surveyEvents(events, options);
-  const check = native === null
-    ? new ForeignCheck(events, options, surveyed)
-    : new NativeCheck(events, { ...options, native }, surveyed);
+  const check = origin.kind === "foreign"
+    ? new ForeignCheck(events, { ...options, origin }, surveyed)
+    : new NativeCheck(events, { ...options, origin }, surveyed);
   events.forEach((event, i) => check.take(event, i));
-  const applied = checkApplied(withStatements(events, options), options);
-  const order = options.driven && checkOrder(events, options.driven, options.indexOffset);
+  const driven = drivenRunOf(origin);
+  const appliedOptions = { ...options, driven };
+  const applied = checkApplied(withStatements(events, options), appliedOptions);
+  const order = driven && checkOrder(events, driven, indexOffset);
   check.skippedRules.push(...order?.skipped ?? []);
   check.finish([
-    ...(order?.violations ?? []).map((found) => withSilentEntry(found, events, options)),
+    ...(order?.violations ?? []).map((found) => withSilentEntry(found, events, appliedOptions)),
     ...applied.violations,
   ]);
   check.notes.push(...applied.notes);
-  // The evidence is as large as the log's entries, and nothing needs it any more.
-  const { deviations, gap, hints, hostHints, leaders, nodes, notes, skippedRules, violations, voters } = check;
-  const { deploymentHints, duplicateId, hasLostSteps, hasObjection, nodesWithLostSteps, omissions, shell, stray } =
-    check;
-  return {
-    gap,
-    violations,
-    deviations,
-    hints,
-    hostHints,
-    shell,
-    deploymentHints,
-    duplicateId,
-    voters,
-    leaders,
-    skippedRules,
-    notes,
-    omissions,
-    hasObjection,
-    hasLostSteps,
-    nodesWithLostSteps,
-    stray,
-    jointRestartLine: check instanceof NativeCheck ? check.jointRestart.line : undefined,
-    nodes,
-  };
+  return check.result();
 }

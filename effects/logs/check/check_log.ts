@@ -8,13 +8,18 @@ import { checkForeignSection, hasMixedTests } from "../foreign/check/foreign_sec
 import type { ReplayHooks } from "./group_options.ts";
 import { hintsOf, withReportedCauses } from "./rank_hints.ts";
 import { STRAY_VOTERS, withoutStrayVoters } from "./voter_statements.ts";
+import type { NativeOrigin } from "./log_origin.ts";
 
 export function checkEvents(log: ParsedLog, hooks: ReplayHooks): CheckedLog {
   const notes = new Set<string>();
   const selected = new Set<LoggedTest | null>(hooks.test === undefined ? [null, ...log.tests] : log.tests);
   const sections = log.sections.filter(({ test }) => selected.has(test));
-  const checkSection = log.native === null ? checkForeignSection : checkNativeSection;
-  const groups = sections.flatMap((section) => checkSection(log, section, hooks, notes));
+  const { origin } = log;
+  const groups = sections.flatMap((section) =>
+    origin.kind === "foreign"
+      ? checkForeignSection({ ...log, origin }, section, hooks, notes)
+      : checkNativeSection({ ...log, origin }, section, hooks, notes)
+  );
   const nodes = new Map(groups.flatMap(({ result }) => [...result.nodes]));
   return {
     groups,
@@ -30,12 +35,12 @@ export function checkEvents(log: ParsedLog, hooks: ReplayHooks): CheckedLog {
 
 /** A native log has no tests, and its headers name its nodes, so each of its sections is one group. */
 function checkNativeSection(
-  log: ParsedLog,
+  log: ParsedLog & { readonly origin: NativeOrigin },
   section: FilledSection,
   hooks: ReplayHooks,
   notes: Set<string>,
 ): readonly CheckedGroup[] {
-  const nodes = [...new Set(log.native?.nodes)].sort((a, b) => a - b);
+  const nodes = [...new Set(log.origin.nodes)].sort((a, b) => a - b);
   const events = withoutStrayVoters(section.events, nodes, log);
   if (events !== section.events && nodes.length > 0) notes.add(STRAY_VOTERS);
   if (!hasAnythingToCheck(events, nodes)) return [];
@@ -44,12 +49,10 @@ function checkNativeSection(
   const result = checkGroup(events, {
     ...log,
     ...hooks,
-    native: log.native && section.isOneLog ? { ...log.native, isJoined: false } : log.native,
+    origin: log.origin.kind === "joined" && section.isOneLog ? { ...log.origin, kind: "recorded" } : log.origin,
     gap: log.gap ?? section.gap ?? null,
     unfolded: section.unfolded,
     numbered: section.numbered,
-    allowsOutsiders: false,
-    played,
   });
   return [checkedGroupOf(log, { test: null, events, nodes, played, isUnit: false, driven: undefined, result })];
 }

@@ -7,21 +7,21 @@ import type { DrivenRun } from "../foreign/test_output/driven_run.ts";
 import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
 import type { FilledSection } from "../foreign/join/sections.ts";
 import type { GroupOptions, GroupResult } from "./group_options.ts";
+import type { LogOrigin } from "./log_origin.ts";
 
 /** A file, or several merged ones, after parsing. */
 export interface ParsedLog extends
   Pick<
     GroupOptions,
     | "describeLine"
-    | "exactTerms"
     | "format"
     | "gap"
     | "hasLostNumbers"
     | "indexOffset"
     | "isNumbered"
     | "names"
-    | "native"
   > {
+  readonly origin: LogOrigin;
   readonly name: string;
   readonly events: Events;
   readonly tests: readonly LoggedTest[];

@@ -5,13 +5,12 @@ import type { Shell } from "../../json/shell_marks.ts";
 import type { Deviation, DuplicateId, FoundViolation, Gap, SkippedRules } from "../../checks/mod.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import { LazyList } from "../../base/collections/lazy_list.ts";
-import type { DrivenRun } from "../foreign/test_output/driven_run.ts";
 import type { LogFormat } from "../events/format_traits.ts";
 import type { Events, Hint, LogEvent, NodeNames } from "../events/log_event.ts";
 import type { LogStep } from "../fold/log_fold.ts";
-import type { DiskMode } from "../native/log_line.ts";
 import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
 import type { StrayMessage } from "./stray_message.ts";
+import type { ForeignGroupOrigin, LogOrigin, NativeOrigin } from "./log_origin.ts";
 
 /** Checking the messages of a group stops after this many violations. */
 export const MAX_VIOLATIONS = 100;
@@ -33,43 +32,23 @@ export interface ReplayHooks {
 }
 
 /** What is known about a group before its events are checked. */
-export interface GroupOptions extends ReplayHooks {
+export interface GroupOptions<Origin = NativeOrigin | ForeignGroupOrigin> extends ReplayHooks {
+  readonly origin: Origin;
   readonly format: LogFormat;
   /** Why deliveries may be missing, if the format or the test already says so. */
   readonly gap: Gap | null;
-  readonly exactTerms: boolean;
-  /** What `fuzz` knows about the run, if it wrote the log. */
-  readonly driven?: DrivenRun | undefined;
-  /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
-  readonly unfolded?: Events | undefined;
-  /** Whether the files lack numbered lines, which may belong to this group. */
-  readonly hasLostNumbers?: boolean;
-  /** Whether every file has numbered lines, so that no line between two others can be lost unnoticed. */
-  readonly isNumbered?: boolean;
-  /** Set for a joined run with numbered lines. */
-  readonly numbered?: NumberedRun | undefined;
-  /** Whether a test may call handlers in the name of a leader that does not exist. */
-  readonly allowsOutsiders: boolean;
   /** What was added to the log's indexes, so that they count from 1. */
   readonly indexOffset: number;
   /** Whether the order of the events was reconstructed from the logs of single nodes, in any format. */
   readonly isReordered: boolean;
-  /** The nodes whose messages a test may have made up. */
-  readonly played: ReadonlySet<NodeId>;
-  /** Null if the reducer can only illustrate the log. */
-  readonly native: {
-    /** Whether a program wrote the log. */
-    readonly isRecorded: boolean;
-    /** Whether its header says that the source of the log lacks steps. */
-    readonly isPartial: boolean;
-    readonly isStartAssumed: boolean;
-    /** Whether `join/` has ordered the steps of several processes. It also marks the messages from lost endings. */
-    readonly isJoined: boolean;
-    /** What the reader has seen, which saves passes over a long log. */
-    readonly hasStatements: boolean;
-    readonly nodes: readonly NodeId[];
-    readonly disk: DiskMode;
-  } | null;
+  /** Whether every file has numbered lines, so that no line between two others can be lost unnoticed. */
+  readonly isNumbered?: boolean;
+  /** Whether the files lack numbered lines, which may belong to this group. */
+  readonly hasLostNumbers?: boolean;
+  /** Set for a joined run with numbered lines. */
+  readonly numbered?: NumberedRun | undefined;
+  /** Further deliveries of a recorded run, in any order, whose receivers are in unknown states. */
+  readonly unfolded?: Events | undefined;
   readonly names: NodeNames;
   readonly describeLine: (line: number, word?: string) => string;
 }
@@ -123,6 +102,6 @@ export interface GroupResult {
 }
 
 /** The events for a check that has nothing to do unless the log has statements. */
-export function withStatements(events: Events, { native }: Pick<GroupOptions, "native">): Events {
-  return native?.hasStatements === false ? LazyList.of([]) : events;
+export function withStatements(events: Events, { origin }: { readonly origin: LogOrigin }): Events {
+  return origin.kind === "foreign" || origin.hasStatements ? events : LazyList.of([]);
 }

@@ -14,9 +14,15 @@ import {
   type FoundViolation,
 } from "../../checks/mod.ts";
 import { HostCheck } from "../fold/host_contract/host_check.ts";
-import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { type Events, type Hint, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
-import { type GroupLeader, type GroupOptions, type GroupViolation, MAX_VIOLATIONS } from "./group_options.ts";
+import {
+  type GroupLeader,
+  type GroupOptions,
+  type GroupResult,
+  type GroupViolation,
+  MAX_VIOLATIONS,
+} from "./group_options.ts";
 import { JointRestart } from "./joint_restart.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
@@ -25,12 +31,11 @@ import { LostSteps } from "../fold/host_contract/lost_steps.ts";
 import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
 import { describeStray } from "./describe_stray.ts";
 import { UnsentMessages, withOriginal, withStrayAsReason } from "./unsent_messages.ts";
-
-type NativeOptions = GroupOptions & { readonly native: NonNullable<GroupOptions["native"]> };
+import { isFromRecorder, isStartAssumed, type NativeOrigin } from "./log_origin.ts";
 
 export class NativeCheck extends RuleCheck {
-  readonly jointRestart: JointRestart = new JointRestart();
-  readonly #native: NativeOptions["native"];
+  readonly #origin: NativeOrigin;
+  readonly #jointRestart = new JointRestart();
   readonly #recordingEnds: SurveyedEvents["recordingEnds"];
   readonly #reducerCheck: ReducerCheck;
   readonly #hostCheck: HostCheck | null;
@@ -48,19 +53,29 @@ export class NativeCheck extends RuleCheck {
   /** The latest line with a message from such a step. */
   #unconfirmedLine = 0;
   readonly #electionReview = new ElectionReview();
+  // These are the fields of the same names in `GroupResult`.
+  #hostHints: readonly Hint[] = [];
+  #deploymentHints: readonly Hint[] = [];
+  #shell: GroupResult["shell"];
+  #duplicateId: GroupResult["duplicateId"];
+  #hasObjection = false;
+  readonly #nodesWithLostSteps: NodeId[] = [];
+  #stray: GroupResult["stray"];
 
-  constructor(events: Events, options: NativeOptions, surveyed: SurveyedEvents) {
+  constructor(events: Events, options: GroupOptions<NativeOrigin>, surveyed: SurveyedEvents) {
     super(events, options, surveyed);
-    const { describeLine, native } = options;
+    const { describeLine, origin } = options;
     const { recordingEnds, survey } = surveyed;
-    this.#native = native;
+    this.#origin = origin;
+    const isRecorded = isFromRecorder(origin);
     this.#recordingEnds = recordingEnds;
     this.#unsent = new UnsentMessages(events, options);
     this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);
-    this.#hostCheck = native.isRecorded ? new HostCheck(native.isJoined, this.#lostSteps) : null;
-    this.#deployment = native.isRecorded ? new DeploymentCheck() : null;
+    this.#hostCheck = isRecorded ? new HostCheck(this.#isJoined, this.#lostSteps) : null;
+    this.#deployment = isRecorded ? new DeploymentCheck() : null;
     this.#reducerCheck = new ReducerCheck({
-      ...native,
+      isRecorded,
+      isStartAssumed: isStartAssumed(origin),
       isComplete: () => this.evidence.assumptions.complete,
       receivers: survey.receivers,
       mayBeLost: (_, line) => line === this.#unconfirmedLine,
@@ -68,14 +83,32 @@ export class NativeCheck extends RuleCheck {
       sends: this.sends,
       report: (violation) => this.report(violation),
       // The replayed states of a recorded log are exact, unless it lacks lines.
-      note: (text) => native.isRecorded ? this.omit(text) : this.notes.push(text),
+      note: (text) => isRecorded ? this.omit(text) : this.notes.push(text),
       describeLine,
     });
   }
 
+  get #isJoined(): boolean {
+    return this.#origin.kind === "joined";
+  }
+
+  override result(): GroupResult {
+    return {
+      ...super.result(),
+      hostHints: this.#hostHints,
+      deploymentHints: this.#deploymentHints,
+      shell: this.#shell,
+      duplicateId: this.#duplicateId,
+      hasObjection: this.#hasObjection,
+      nodesWithLostSteps: this.#nodesWithLostSteps,
+      stray: this.#stray,
+      jointRestartLine: this.#jointRestart.line,
+    };
+  }
+
   protected checkEvent(event: LogEvent): void {
     const { happened, line } = event;
-    if (this.#native.isRecorded) this.jointRestart.take(event, this.nodes.get(event.node));
+    if (isFromRecorder(this.#origin)) this.#jointRestart.take(event, this.nodes.get(event.node));
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
     if (happened.kind === "message") {
       this.#takeDelivery(happened.message, line);
@@ -93,7 +126,7 @@ export class NativeCheck extends RuleCheck {
   }
 
   protected override trustsStates(): boolean {
-    return !this.#native.isStartAssumed && !this.#reducerCheck.hasWrongStart;
+    return !isStartAssumed(this.#origin) && !this.#reducerCheck.hasWrongStart;
   }
 
   protected override report(violation: GroupViolation): void {
@@ -103,16 +136,16 @@ export class NativeCheck extends RuleCheck {
 
   override finish(applied: readonly FoundViolation[]): void {
     const { violations } = this;
-    if (this.#native.isJoined) this.#review();
+    if (this.#isJoined) this.#review();
     if (this.options.unfolded !== undefined) this.#checkUnfolded(this.options.unfolded);
     if (violations.length === 0) this.#reducerCheck.noteUnproven();
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
-    if (!this.#reducerCheck.hasWrongStart) this.hostHints = this.#hostCheck?.finish() ?? [];
+    if (!this.#reducerCheck.hasWrongStart) this.#hostHints = this.#hostCheck?.finish() ?? [];
     this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
     if (this.#deployment !== null) this.#finishDeployment(this.#deployment);
     for (const node of this.#lostSteps?.doubted ?? []) {
       this.omit(
-        node === this.duplicateId?.node
+        node === this.#duplicateId?.node
           ? `Two processes seem to have run as node ${node} at once, so its restarts were not checked.`
           : `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
             "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.",
@@ -120,19 +153,19 @@ export class NativeCheck extends RuleCheck {
     }
     super.finish(applied);
     this.#reportUnexplained();
-    if (this.#native.isRecorded) this.#traceStray();
+    if (isFromRecorder(this.#origin)) this.#traceStray();
   }
 
   #finishDeployment(deployment: DeploymentCheck): void {
-    this.shell = deployment.shell;
+    this.#shell = deployment.shell;
     // The order of the lines may prove that one process has followed the other.
     const found = deployment.duplicateId();
     const isOrdered = this.options.isNumbered && !this.options.numbered?.unordered.has(found?.node ?? 0);
     if (found !== null && !isOrdered) {
-      this.duplicateId = found;
-      this.deploymentHints = [hintOfDuplicateId(found)];
-    } else if (!this.hasLostSteps && !this.#reducerCheck.hasDifference && this.hostHints.length === 0) {
-      this.deploymentHints = deployment.shellHints();
+      this.#duplicateId = found;
+      this.#deploymentHints = [hintOfDuplicateId(found)];
+    } else if (!this.hasLostSteps && !this.#reducerCheck.hasDifference && this.#hostHints.length === 0) {
+      this.#deploymentHints = deployment.shellHints();
     }
   }
 
@@ -147,7 +180,8 @@ export class NativeCheck extends RuleCheck {
   #traceStray(): void {
     const { options: { describeLine, hasLostNumbers, isNumbered }, skippedRules, violations } = this;
     const proven = this.#unsent.strayBehind(violations);
-    const stray = this.stray = proven ?? this.#unsent.firstUnexplained();
+    const stray = proven ?? this.#unsent.firstUnexplained();
+    this.#stray = stray;
     if (stray === undefined) return;
     if (proven === undefined) this.omit(describeStray(stray, describeLine));
     else {
@@ -161,9 +195,9 @@ export class NativeCheck extends RuleCheck {
   /** Returns whether the report has a better explanation for an unsent message than omitted inputs. */
   #explainDifference(sender: NodeId, line: number): boolean {
     if (this.#unsent.addIfUnexplained(sender, line)) return true;
-    const mayBeExported = this.#native.isRecorded && this.#recordingEnds.has(sender) && this.#stepped.has(sender);
+    const mayBeExported = isFromRecorder(this.#origin) && this.#recordingEnds.has(sender) && this.#stepped.has(sender);
     if (!mayBeExported || !this.#unsent.hasEnded(sender, line)) return false;
-    this.nodesWithLostSteps.push(sender);
+    this.#nodesWithLostSteps.push(sender);
     this.omit(
       `The recording of node ${sender} ends before it sends the message at ${this.options.describeLine(line)}. ` +
         "A node that crashes or is still running may not have written its last steps.",
@@ -229,13 +263,13 @@ export class NativeCheck extends RuleCheck {
       }
     }
     const isExact = !this.#reducerCheck.hasWrongStart;
-    this.hasObjection ||= isExact && steps.some(hasObjection);
+    this.#hasObjection ||= isExact && steps.some(hasObjection);
     this.options.onEvent?.(event, steps, isExact);
   }
 
   #takeDelivery(message: Message, line: number): void {
     if (!this.isChecked(message)) return;
-    const { isJoined } = this.#native;
+    const isJoined = this.#isJoined;
     this.#checkMerge(message, line);
     this.checkDelivery(message, line, () => {
       this.checkMessage(isJoined ? withChangesAsCommands(message) : message, line);
@@ -248,7 +282,7 @@ export class NativeCheck extends RuleCheck {
   #checkOwnVote(message: Message, line: number): void {
     if (message.type !== "RequestVoteResponse" || message.from !== message.to) return;
     const { from, term } = message;
-    if (!this.#native.isJoined || !this.survey.restarted.has(from)) return;
+    if (!this.#isJoined || !this.survey.restarted.has(from)) return;
     this.check(from, term, line, (evidence) => castVote(evidence, from, from, term));
   }
 
@@ -273,7 +307,7 @@ export class NativeCheck extends RuleCheck {
     const { configuration, id, term } = state;
     this.majorities.addConfiguration(configuration);
     const before = this.#stepped.has(id) ? this.nodes.get(id) : undefined;
-    if (this.#native.isJoined) {
+    if (this.#isJoined) {
       // Nodes that start from stored states together are covered by what the survey lets them inherit.
       const hasMore = before === undefined ? term > 0 && this.#stepped.size > 0 : hasMoreThan(state, before);
       if (!hasMore && !isRepeated) return;
@@ -321,7 +355,7 @@ export class NativeCheck extends RuleCheck {
     ) return;
     // A host that steps old states forgets steps that its log has.
     if (this.#hostCheck?.hasOldState) return;
-    this.nodesWithLostSteps.push(node);
+    this.#nodesWithLostSteps.push(node);
     this.omit(
       `The log of node ${node} lacks some steps, as ${this.options.describeLine(line)} is the first to show. ` +
         "They are assumed to be correct. To lose none when a process is killed, write each line before step returns. " +

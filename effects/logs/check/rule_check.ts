@@ -37,6 +37,7 @@ import {
   withStatements,
 } from "./group_options.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
+import { isFromRecorder } from "./log_origin.ts";
 
 /** The rules that need to know exactly what each follower has acknowledged. */
 const FOLLOWER_RULES = COMPLETE_LOG_RULES.filter((rule) => !MAJORITY_RULES.includes(rule));
@@ -46,23 +47,15 @@ export const FOLD_RULES: readonly SafetyRule[] = [...COMPLETE_LOG_RULES, "contra
 
 const STATE_THE_START = " If the nodes start empty, print the line `raftfold: voters A B C` before the first message.";
 
-export abstract class RuleCheck implements GroupResult {
-  readonly gap: Gap | null;
-  readonly violations: GroupViolation[] = [];
-  readonly deviations: Deviation[] = [];
-  readonly hints: Hint[] = [];
-  hostHints: readonly Hint[] = [];
-  deploymentHints: readonly Hint[] = [];
-  shell: GroupResult["shell"];
-  duplicateId: GroupResult["duplicateId"];
-  readonly leaders: GroupLeader[] = [];
+export abstract class RuleCheck {
   readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];
-  readonly omissions: string[] = [];
-  hasObjection = false;
-  hasLostSteps: boolean;
-  readonly nodesWithLostSteps: NodeId[] = [];
-  stray: GroupResult["stray"];
+  protected readonly gap: Gap | null;
+  protected readonly violations: GroupViolation[] = [];
+  protected readonly deviations: Deviation[] = [];
+  protected readonly hints: Hint[] = [];
+  protected readonly leaders: GroupLeader[] = [];
+  protected hasLostSteps: boolean;
   protected readonly options: GroupOptions;
   protected readonly survey: Survey;
   protected readonly majorities: Majorities;
@@ -72,6 +65,7 @@ export abstract class RuleCheck implements GroupResult {
   readonly #surveyed: SurveyedEvents;
   /** The violations that fewer voters would explain, each with the number of violations before it. */
   readonly #doubted: (readonly [FoundViolation, number])[] = [];
+  readonly #omissions: string[] = [];
   readonly #reported = new Set<string>();
   readonly #playedLines = new Set<number>();
   #hasCreditedStart = false;
@@ -79,18 +73,22 @@ export abstract class RuleCheck implements GroupResult {
   #current: PeerMessage | null = null;
 
   constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
-    const { driven, exactTerms, format, native } = options;
-    const { followerGap, gap, survey, voters } = this.#surveyed = surveyed;
+    const { format, isReordered, origin } = options;
+    const { followerGap, gap, survey, voters } = surveyed;
+    const foreign = origin.kind === "foreign" ? origin : null;
+    const driven = foreign?.driven;
+    this.#surveyed = surveyed;
     this.options = options;
     this.hasLostSteps = options.hasLostNumbers ?? false;
     this.survey = survey;
     this.gap = gap;
-    const header = native === null ? undefined : voters;
-    const majorities = this.majorities = new Majorities(withStatements(events, options), survey, {
-      ...options,
-      header,
-      isRecorded: native?.isRecorded ?? false,
+    const majorities = new Majorities(withStatements(events, options), survey, {
+      header: foreign === null ? voters : undefined,
+      isRecorded: isFromRecorder(origin),
+      isReordered,
+      allowsOutsiders: foreign?.allowsOutsiders ?? false,
     });
+    this.majorities = majorities;
     // A log that only states what is applied has no messages for these rules to miss.
     if (events.every(isStatement)) {
       this.notes.push("Where no message is logged, only the applied commands are compared.");
@@ -98,7 +96,7 @@ export abstract class RuleCheck implements GroupResult {
       const lacksStates = this.gap.kind === "noHeader" || this.gap.kind === "noStepAfterHeader";
       this.skip(lacksStates ? FOLD_RULES : COMPLETE_LOG_RULES, this.gap, true);
     } else if (majorities.gap !== null) this.skip(MAJORITY_RULES, majorities.gap);
-    const evidence = survey.evidence(this.gap === null, exactTerms, majorities.voters);
+    const evidence = survey.evidence(this.gap === null, foreign?.exactTerms ?? true, majorities.voters);
     this.evidence = {
       ...evidence,
       votersFor: majorities.votersFor,
@@ -107,15 +105,38 @@ export abstract class RuleCheck implements GroupResult {
       checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
     };
     if (gap === null && followerGap !== null) this.skip(FOLLOWER_RULES, followerGap, true);
-    this.fold = new LogFold(native?.disk ?? "instant", options.step ?? withQuickCampaigns(coreStep));
+    this.fold = new LogFold(
+      origin.kind === "foreign" ? "instant" : origin.disk,
+      options.step ?? withQuickCampaigns(coreStep),
+    );
   }
 
-  get nodes(): ReadonlyMap<NodeId, Node> {
+  protected get nodes(): ReadonlyMap<NodeId, Node> {
     return this.fold.nodes;
   }
 
-  get voters(): readonly NodeId[] | null {
-    return this.majorities.lastVoters;
+  /** Call after `finish`. It leaves out the evidence, which is as large as the log's entries. */
+  result(): GroupResult {
+    const { deviations, gap, hasLostSteps, hints, leaders, nodes, notes, skippedRules, violations } = this;
+    return {
+      gap,
+      violations,
+      deviations,
+      hints,
+      voters: this.majorities.lastVoters,
+      leaders,
+      skippedRules,
+      notes,
+      omissions: this.#omissions,
+      hasLostSteps,
+      nodes,
+      // Only a native log shows these.
+      hostHints: [],
+      deploymentHints: [],
+      hasObjection: false,
+      nodesWithLostSteps: [],
+      stray: undefined,
+    };
   }
 
   take(event: LogEvent, position: number): void {
@@ -160,7 +181,8 @@ export abstract class RuleCheck implements GroupResult {
 
   /** Runs the checks of one delivery, whose violations then say what the reducer does in the sender's place. */
   protected checkDelivery(message: PeerMessage, line: number, checks: () => void): void {
-    if (this.options.played.has(message.from)) this.#playedLines.add(line);
+    const { origin } = this.options;
+    if (origin.kind === "foreign" && origin.played.has(message.from)) this.#playedLines.add(line);
     this.#current = message;
     checks();
     this.#current = null;
@@ -183,14 +205,15 @@ export abstract class RuleCheck implements GroupResult {
     if (nodeFacts(after, node, term).hasLed && !nodeFacts(before, node, term).hasLed) {
       this.leaders.push({ term, node, line });
     }
+    const holdsWithFewestVoters = (found: FoundViolation): boolean => {
+      const [, remaining] = check({ ...before, line, votersFor: this.majorities.fewestVotersFor });
+      return remaining.some(({ rule }) => rule === found.rule);
+    };
     for (const found of violations) {
       const isMadeUp = [found, ...found.evidence].some(({ line }) => this.#playedLines.has(line));
       if (FOLLOWER_RULES.includes(found.rule) && this.#skipIfDoubtful(found)) continue;
       if (isMadeUp || this.isExcused(found, node)) continue;
-      const isDoubted = MAJORITY_RULES.includes(found.rule) &&
-        !check({ ...before, line, votersFor: this.majorities.fewestVotersFor })[1].some(({ rule }) =>
-          rule === found.rule
-        );
+      const isDoubted = MAJORITY_RULES.includes(found.rule) && !holdsWithFewestVoters(found);
       if (!isDoubted) this.report(this.majorities.withAssumption(found));
       else if (this.#doubted.length < MAX_VIOLATIONS) this.#doubted.push([found, this.violations.length]);
     }
@@ -203,14 +226,14 @@ export abstract class RuleCheck implements GroupResult {
     check: (evidence: Evidence) => CheckResult,
   ): boolean {
     if (this.#hasCreditedStart || !found.some(({ rule }) => COMPLETE_LOG_RULES.includes(rule))) return false;
-    const { describeLine, native } = this.options;
+    const { describeLine, origin } = this.options;
     if (!this.survey.mayLackStart(this.trustsStates())) return false;
     this.#hasCreditedStart = true;
     this.evidence = this.survey.creditMissingStart(this.evidence);
     const [, remaining] = check({ ...this.evidence, line });
     const excused = found.find(({ rule }) => !remaining.some((one) => one.rule === rule));
     if (excused !== undefined && !this.#playedLines.has(line)) {
-      const remedy = native === null ? STATE_THE_START : "";
+      const remedy = origin.kind === "foreign" ? STATE_THE_START : "";
       this.omit(
         `The log may lack its first lines. Otherwise ${describeLine(line)} would break the rule ${excused.rule}: ` +
           `${describeViolation(excused.facts)}.${remedy}`,
@@ -235,7 +258,7 @@ export abstract class RuleCheck implements GroupResult {
 
   protected omit(note: string): void {
     this.notes.push(note);
-    this.omissions.push(note);
+    this.#omissions.push(note);
   }
 
   protected skip(rules: readonly SafetyRule[], gap: Gap, isPartial: boolean = false): void {
@@ -247,7 +270,7 @@ export abstract class RuleCheck implements GroupResult {
     const text = this.options.names.inText(describeViolation(violation.facts));
     // Retransmissions repeat a violation, and a broken rule says more than the contradiction that comes with it.
     // In a joined run, it is chance whether the two share a line, so both are reported.
-    const isRedundant = violation.rule === "contradicts-reducer" && !this.options.native?.isJoined &&
+    const isRedundant = violation.rule === "contradicts-reducer" && this.options.origin.kind !== "joined" &&
       violations.at(-1)?.line === violation.line;
     if (isRedundant || this.#reported.has(text) || violations.length >= MAX_VIOLATIONS) return;
     this.#reported.add(text);
@@ -262,7 +285,7 @@ export abstract class RuleCheck implements GroupResult {
     if (sent !== undefined && addressed(sent) === addressed(logged)) return null;
     // An illustration's state is a guess, so only its answer to the same request is worth showing.
     const isAnswer = logged.type.endsWith("Response") && sent?.term === logged.term;
-    return isAnswer || this.options.native !== null
+    return isAnswer || this.options.origin.kind !== "foreign"
       ? this.sends.describe(logged, sender, this.options.describeLine)
       : null;
   }

@@ -7,6 +7,7 @@ import { isStart } from "../runs/groups.ts";
 import { nodesOf } from "../events/event_nodes.ts";
 import { type Events, isUnreadable, peerMessageOf } from "../events/log_event.ts";
 import type { GroupOptions } from "./group_options.ts";
+import { drivenRunOf, isFromRecorder } from "./log_origin.ts";
 
 export interface SurveyedEvents {
   readonly survey: Survey;
@@ -28,7 +29,8 @@ export interface SurveyedEvents {
 
 export function surveyEvents(events: Events, options: GroupOptions): SurveyedEvents {
   const survey = new Survey();
-  survey.isKnownComplete = options.driven?.isComplete ?? options.native?.isJoined ?? false;
+  const { origin } = options;
+  survey.isKnownComplete = origin.kind === "joined" || drivenRunOf(origin)?.isComplete === true;
   // A default log has little but elections, and a survey of each would only confirm that it is partial.
   if (FORMATS[options.format].isDefaultLog && options.gap !== null) survey.markPartial(options.gap);
   const doubtfulAcks = new Map<number, Gap>();
@@ -41,7 +43,7 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
   let hasDisks = false;
   // In the other formats, a line may also hold a restart or a membership change, whose effect lasts.
   const hasRpcs = FORMATS[options.format].hasWholeCalls === true;
-  const isRecorded = options.native?.isRecorded ?? false;
+  const isRecorded = isFromRecorder(origin);
   const resumed: NodeId[] = [];
   const opening = events.find((event) => event.happened.kind === "voters" || peerMessageOf(event) !== null);
   survey.hasEarlyResponses = hasRpcs && options.isReordered;
@@ -124,7 +126,7 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
   }
   if (!hasDisks) recordingEnds.clear();
   for (const node of resumed) recordingEnds.set(node, 0);
-  if (options.native?.isJoined) recordingEnds.clear();
+  if (origin.kind === "joined") recordingEnds.clear();
   const gap = gapBeforeDoubt === undefined
     ? survey.whyPartial(isRecorded ? "recorder" : options.format === "raftfold" ? "person" : "other")
     : gapBeforeDoubt;

@@ -6,7 +6,6 @@
 // - A file without a header is checked by itself if each of its lines is valid in the native format.
 // - An invalid line is an error, unless the log starts with `raftfold: test NAME`, or with a message that has
 //   `candidateId` or `leaderId`. The whole log is then read as RPCs.
-import * as O from "fp-ts/lib/Option.js";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { ForeignReader } from "../foreign/formats/foreign_reader.ts";
 import { RecordingError } from "../../base/input/recording_error.ts";
@@ -28,6 +27,7 @@ import { isRecordedStep, LogReader } from "../native/log_reader.ts";
 import { MixedRecorders } from "./mixed_recorders.ts";
 import type { SavedLine } from "../lines/saved_line.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
+import { orNull } from "../../base/or_null.ts";
 
 export type ReaderChoice =
   | {
@@ -205,7 +205,7 @@ function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
       return true;
     }
     seen.shorthand ||= NATIVE_START.test(text.slice(0, 100)) && text.endsWith("}") && text.includes("type");
-    if (statementOf(text, Number) !== null) return O.exists(Boolean)(O.tryCatch(() => native.take(text).length > 0));
+    if (statementOf(text, Number) !== null) return orNull(() => native.take(text).length > 0) === true;
     foreign.take(text);
     return foreign.messages === 0;
   };

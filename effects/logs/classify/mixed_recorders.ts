@@ -1,8 +1,8 @@
 // Recognizes the lines of several recorders under one prefix, as when the nodes of one program share a logger.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { endsLikeRecordedHeader, RECORDED_STEP, recordedHeaderStart } from "../native/log_line.ts";
 import type { SavedLine } from "../lines/saved_line.ts";
+import { orNull } from "../../base/or_null.ts";
 
 export class MixedRecorders {
   /** The first step of a node that the latest recorder of its source does not know. Null if there is none. */
@@ -26,5 +26,5 @@ export class MixedRecorders {
 
 function nodesIn(header: string): readonly NodeId[] | null {
   const idOf = (node: NodeId | { readonly id: NodeId }): NodeId => typeof node === "number" ? node : node.id;
-  return O.toNullable(O.tryCatch(() => JSON.parse(header).nodes.map(idOf)));
+  return orNull(() => JSON.parse(header).nodes.map(idOf));
 }

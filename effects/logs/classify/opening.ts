@@ -1,5 +1,4 @@
 // Reads the first lines of a file, to learn what it holds and whether it continues another file.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { ForeignReader } from "../foreign/formats/foreign_reader.ts";
 import { isDamagedMessage, MAX_LINE_CHARS } from "../events/log_event.ts";
@@ -16,6 +15,7 @@ import { isEndOfObject } from "../lines/restore_lines.ts";
 import type { SavedLine } from "../lines/saved_line.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
 import { LineScanner } from "../lines/line_scanner.ts";
+import { orNull } from "../../base/or_null.ts";
 
 export interface Opening {
   /**
@@ -132,5 +132,5 @@ class OpeningReader {
 /** A header gives a new node as its id, or as a state in term 0. */
 function listsOnlyNewNodes(header: string): boolean {
   const isNew = (node: number | { readonly term: number }): boolean => typeof node === "number" || node.term === 0;
-  return O.exists(Boolean)(O.tryCatch(() => JSON.parse(header).nodes.every(isNew)));
+  return orNull(() => JSON.parse(header).nodes.every(isNew)) === true;
 }

@@ -32,6 +32,7 @@ function prepareParsed(files: readonly ParsedFile[], names: NodeNames, termNotes
   const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
     FORMATS[reader.format].gap ?? reader.gap ?? []
   );
+  const exactTerms = !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms);
   const indexNotes = base.prev === 0 ? [] : [INDEXES_FROM_ZERO];
   const losses = describeLosses(files, []);
   return {
@@ -45,11 +46,10 @@ function prepareParsed(files: readonly ParsedFile[], names: NodeNames, termNotes
       describeLine: places.describeLine,
       names,
       format,
-      native: null,
+      origin: { kind: "foreign", exactTerms },
       events: LazyList.concat(sections.map(({ events }) => events)),
       sections,
       gap: gaps.at(0) ?? (gap === null ? null : { kind: gap }),
-      exactTerms: !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms),
       indexOffset: base.prev,
       isCommitAmbiguous: base.isCommitAmbiguous,
       hasLostNumbers: false,

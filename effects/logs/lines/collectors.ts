@@ -1,8 +1,8 @@
 // Recognizes what log collectors put around a program's line: a prefix, or a JSON record.
-import * as O from "fp-ts/lib/Option.js";
 import { isObject } from "../../json/struct.ts";
 import { decodeWithEscapes } from "../../base/input/escaped_bytes.ts";
 import { parseJson } from "../../base/parse_json.ts";
+import { orNull } from "../../base/or_null.ts";
 
 /** A program's output, and what its collector says about it. */
 export interface Collected {
@@ -120,7 +120,7 @@ export class RecordReader {
   /** Returns null if the line is not a record. */
   read(line: string): Collected | null {
     if (!line.startsWith("{") || !MAY_BE_RECORD.test(line)) return null;
-    const record = O.toNullable(O.tryCatch((): unknown => parseJson(line)));
+    const record = orNull((): unknown => parseJson(line));
     // An object with a term is a message, whatever its other fields are called.
     if (!isObject(record) || "term" in record || "Term" in record) return null;
     return this.#readDocker(record) ?? readJournal(record) ?? (GO_TEST_START.test(line) ? readGoTest(record) : null);

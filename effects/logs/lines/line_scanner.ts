@@ -1,7 +1,6 @@
 // Finds the numbered lines in a program's output: after any prefix, before any suffix, inside JSON strings, CSV or XML,
 // and spread over several lines. The checksum decides whether a line was found whole, so nothing here knows any
 // logger.
-import * as O from "fp-ts/lib/Option.js";
 import { splitLines } from "../../base/input/text_lines.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { withoutColors } from "./restore_lines.ts";
@@ -16,6 +15,7 @@ import {
   readReformatted,
 } from "../../recorder/mod.ts";
 import { quotingOf, readInspected, readWithEscapedQuotes, readXmlText, type Unquote } from "./requoted_lines.ts";
+import { orNull } from "../../base/or_null.ts";
 
 /** Receives what a scanner finds. `saved` is the line of the file on which it begins. */
 export interface ScanListener {
@@ -246,5 +246,5 @@ function startOfString(text: string, at: number): number {
 }
 
 function parseString(json: string): string | null {
-  return O.toNullable(O.tryCatch((): string => JSON.parse(json)));
+  return orNull((): string => JSON.parse(json));
 }

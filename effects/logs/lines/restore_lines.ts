@@ -10,7 +10,6 @@
 //   6. The bytes of a character that was split are decoded.
 //
 // Where a step finds that something is missing, it passes on an interruption instead.
-import * as O from "fp-ts/lib/Option.js";
 import { withoutEscapes } from "../../base/input/escaped_bytes.ts";
 import { splitLines } from "../../base/input/text_lines.ts";
 import { timeOf, TIMESTAMP } from "../foreign/formats/timestamp.ts";
@@ -21,6 +20,7 @@ import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
 import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
 import { EXACT_MARKER } from "../../recorder/mod.ts";
+import { orNull } from "../../base/or_null.ts";
 
 /** Compose may show the times of a container whose program writes records. */
 const MAX_COLLECTORS = 4;
@@ -143,7 +143,7 @@ export class LineRestorer {
       const elementEnd = valueEnd(text, start);
       if (elementEnd === null) break;
       const element = text.slice(start, next.lastIndex = end = elementEnd);
-      const string = element.startsWith('"') ? O.toNullable(O.tryCatch((): string => JSON.parse(element))) : null;
+      const string = element.startsWith('"') ? orNull((): string => JSON.parse(element)) : null;
       // The checks of tests and of hosts compare line numbers, so each of their lines gets its own.
       if ((string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) && numbered++ > 0) this.line++;
       this.#unwrap(plainLine(string ?? element, this.line), 0);
@@ -240,7 +240,7 @@ export function withoutColors(text: string): string {
 
 /** Whether a line is an array that the program itself has printed, such as its arguments, or a time and a message. */
 function isPrintedList(text: string): boolean {
-  const list = text.length > MAX_LIST_CHARS ? null : O.toNullable(O.tryCatch((): unknown[] => JSON.parse(text)));
+  const list = text.length > MAX_LIST_CHARS ? null : orNull((): unknown[] => JSON.parse(text));
   return list !== null && (list.some((one) => typeof one !== "string") || !/[ {]/.test(list.join()));
 }
 

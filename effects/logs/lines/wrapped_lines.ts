@@ -2,10 +2,10 @@
 //
 // Each such line is one JSON object, which shows where it ends. The lines of other implementations do not, so their
 // reader only reports them as cut.
-import * as O from "fp-ts/lib/Option.js";
 import { RECORDED_HEADER_START } from "../native/log_line.ts";
 import { areJournalParts, joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, type SavedLine } from "./saved_line.ts";
+import { orNull } from "../../base/or_null.ts";
 
 const STEP_START = '{"node":';
 
@@ -91,8 +91,9 @@ export function splitsCharacter(parts: readonly string[]): boolean {
   return parts.some((part, i) => i > 0 && part.startsWith("\ufffd") && parts[i - 1].endsWith("\ufffd"));
 }
 
+/** For text that begins like an object, and so cannot be the JSON `null`. */
 function isJson(text: string): boolean {
-  return O.isSome(O.tryCatch(() => JSON.parse(text)));
+  return orNull(() => JSON.parse(text)) !== null;
 }
 
 /** Follows the braces of a JSON object that arrives in parts. */

@@ -1,7 +1,6 @@
 // Reads a message log in this library's own format.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { isPeerType, MESSAGE_TYPES } from "../../wire/message_table.ts";
@@ -38,6 +37,7 @@ import { plainMessage } from "./plain_message.ts";
 import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
 import { StatedLogs } from "./stated_logs.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../json/struct.ts";
+import { orNull } from "../../base/or_null.ts";
 
 /** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
 export const MAX_TICKS = 10_000;
@@ -45,9 +45,8 @@ export const MAX_TICKS = 10_000;
 /** Whether a line is a step or a state of `recordLog`, and not another implementation's message in the same envelope. */
 export function isRecordedStep(text: string): boolean {
   if (text.search(RECORDED_STEP) !== 0) return false;
-  return O.exists(({ message }: JsonObject["value"]) => message === undefined || E.isRight(Message.decode(message)))(
-    O.tryCatch(() => parseJson(text)),
-  );
+  const line: JsonObject["value"] | null = orNull(() => parseJson(text));
+  return line !== null && (line.message === undefined || E.isRight(Message.decode(line.message)));
 }
 
 /** The limit of a `Date`. */

@@ -10,11 +10,11 @@ import { describeLookalikes, describeLosses, describeReading } from "../report/r
 import type { LogReport } from "../report/report.ts";
 import { describeMarkedRuns } from "../report/test_notes.ts";
 import { asLossNote, asNote, type CheckResult, placesIn, type PreparedLog } from "./prepared_log.ts";
+import { isFromRecorder } from "../check/log_origin.ts";
 
-/** A native log has exact terms, counts its entries from 1, and has no output of a test runner. */
+/** A native log counts its entries from 1, and has no output of a test runner. */
 const NATIVE_TRAITS = {
   format: "raftfold",
-  exactTerms: true,
   indexOffset: 0,
   isCommitAmbiguous: false,
   hasSkippedMatches: false,
@@ -41,7 +41,7 @@ export function prepareNative(
   const places = placesIn(files, placeOf);
   const events = LazyList.concat(sections.map(({ events }) => events));
   const readers = files.flatMap(({ reader }) => reader instanceof LogReader ? reader : []);
-  const { native, notes } = describeNative(readers, events, isJoined);
+  const { notes, origin } = describeNative(readers, events, isJoined);
   const losses = describeLosses(files, holes);
   return {
     files,
@@ -53,7 +53,7 @@ export function prepareNative(
       ...known,
       name: places.fileNames.join(", "),
       describeLine: places.describeLine,
-      native,
+      origin,
       events,
       sections,
       isReordered: isJoined || files.length > 1,
@@ -76,7 +76,7 @@ export function prepareNative(
 
 /** Says if lines that `recordLog` wrote without numbers, and that were then lost, could explain the findings. */
 export function describeUnnoticedLoss({ checked, log }: CheckResult): readonly Note[] {
-  return log.native?.isRecorded ? describeLookalikes(checked.groups.map(({ result }) => result)) : [];
+  return isFromRecorder(log.origin) ? describeLookalikes(checked.groups.map(({ result }) => result)) : [];
 }
 
 /** Says if the files have more runs than the lines `raftfold: test NAME` account for. */
@@ -90,12 +90,12 @@ function describeNative(
   readers: readonly LogReader[],
   events: Events,
   isJoined: boolean,
-): Pick<ParsedLog, "native"> & Pick<LogReport, "notes"> {
+): Pick<ParsedLog, "origin"> & Pick<LogReport, "notes"> {
   const reader = readers.find(({ isRecorded, lacksHeader }) => isRecorded && !lacksHeader) ?? readers[0];
   if (reader.lacksHeader) {
     const note = 'The log has no header such as {"nodes":[1,2,3]}, so its nodes and their states are inferred. ' +
       "Add one to see the reducer's replies to each line.";
-    return { native: null, notes: reader.skipsText ? [] : [note] };
+    return { origin: { kind: "foreign", exactTerms: true }, notes: reader.skipsText ? [] : [note] };
   }
   const notes: string[] = [];
   const has = (...types: readonly string[]): boolean =>
@@ -114,9 +114,10 @@ function describeNative(
       'The log has Persisted messages, so it must also list each node\'s own votes and acknowledgements. Put "disk":"instant" in the header to have them added.',
     );
   }
-  const { isRecorded, isStartAssumed } = reader;
   const hasStatements = readers.some(({ hasStatements }) => hasStatements);
   const isPartial = readers.every(({ isPartial }) => isPartial);
   const nodes = readers.flatMap(({ nodes }) => [...nodes]);
-  return { native: { disk, isRecorded, isPartial, isStartAssumed, isJoined, hasStatements, nodes }, notes };
+  const details = { disk, isPartial, hasStatements, nodes };
+  if (reader.isRecorded) return { origin: { ...details, kind: isJoined ? "joined" : "recorded" }, notes };
+  return { origin: { ...details, kind: "handwritten", isStartAssumed: reader.isStartAssumed }, notes };
 }

@@ -26,6 +26,7 @@ import { isStart } from "../runs/groups.ts";
 import { HANDLER_HINTS, isHandlerHint } from "../check/hints/kinds.ts";
 import { majorityOf } from "../check/hints/hint.ts";
 import { type Events, handlerReplyOf, type LogEvent, messageOf } from "../events/log_event.ts";
+import { isFromRecorder } from "../check/log_origin.ts";
 
 /** The events on each side of a violation that its history has. A cause shows shortly before its effect. */
 const WINDOW = 2_000;
@@ -84,7 +85,7 @@ function inContext(
   if (result.hostHints.length > 0 || result.duplicateId !== undefined) return [suspect("earlier-hint", true)];
   const ofHosts = suspects.filter(({ id }) => BUGS_OF_HOSTS.includes(id));
   if (log.isNumbered && result.stray !== undefined) return causesWithStray(result.stray, line, ofHosts);
-  if (log.native?.isRecorded && result.violations.every(({ facts }) => facts.kind !== "unsent-message")) {
+  if (isFromRecorder(log.origin) && result.violations.every(({ facts }) => facts.kind !== "unsent-message")) {
     return [suspect("message-changed", result.stray?.original?.isLikely === true), ...ofHosts];
   }
   // The report prints such a hint above the violation.
@@ -194,7 +195,7 @@ function historyOf(
   return new History(isVerbatim ? [...answered, ...lost] : messages, nodeEvents.sort((a, b) => a.at - b.at), {
     hasAllDeliveries,
     hasAllSends: hasAllDeliveries && isVerbatim && end === events.length,
-    hasAllCrashes: driven !== undefined || log.native?.isRecorded === true,
+    hasAllCrashes: driven !== undefined || isFromRecorder(log.origin),
     hasExactArrivals,
     hasSkippedMatches: log.hasSkippedMatches,
   });

@@ -76,7 +76,7 @@ export function omissionOfUnreadable(events: Events): Omission {
  * Some logs never had every step. A person leaves out what is not of interest, a unit test makes up messages, and an
  * export has only what its recordings have.
  */
-export function omissionOfMissingSteps({ isUnit }: CheckedGroup, { native }: ParsedLog): Omission {
-  const isPartial = native === null ? isUnit : !native.isRecorded || native.isPartial;
+export function omissionOfMissingSteps({ isUnit }: CheckedGroup, { origin }: ParsedLog): Omission {
+  const isPartial = origin.kind === "foreign" ? isUnit : origin.kind === "handwritten" || origin.isPartial;
   return isPartial ? "limited-format" : "missing-lines";
 }

@@ -1,13 +1,13 @@
 // Shortens a line with a node's whole state for a report. Its options alone would fill the quote, and hide what a reader
 // compares after a restart: the term, the vote and the log.
-import * as O from "fp-ts/lib/Option.js";
 import { isObject } from "../../json/struct.ts";
+import { orNull } from "../../base/or_null.ts";
 
 const MAX_QUOTED_ENTRIES = 3;
 
 /** Marks each omission with an ellipsis. Any other line is returned as it is. */
 export function withShortState(line: string): string {
-  const json = line.includes('"electionElapsed"') ? O.toNullable(O.tryCatch((): unknown => JSON.parse(line))) : null;
+  const json = line.includes('"electionElapsed"') ? orNull((): unknown => JSON.parse(line)) : null;
   if (!isObject(json)) return line;
   const state = Array.isArray(json.nodes) && json.nodes.length === 1 ? json.nodes[0] : json.state;
   if (!isObject(state) || !("options" in state) || !isObject(state.log) || !Array.isArray(state.log.entries)) {

@@ -107,7 +107,7 @@ export function describeReading(
       })),
     ];
   });
-  return [...remarks, ...checked.native === null ? describeUnreadable(files, checked) : []];
+  return [...remarks, ...checked.origin.kind === "foreign" ? describeUnreadable(files, checked) : []];
 }
 
 function describeIgnored(

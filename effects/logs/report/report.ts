@@ -113,7 +113,7 @@ export function reportOf(findings: Findings, textAt: (line: number) => string | 
   const report: Omit<LogReport, "causes" | "verdict"> = {
     file: log.name,
     format: log.format,
-    isIllustration: log.native === null,
+    isIllustration: log.origin.kind === "foreign",
     messages,
     skippedLines,
     notes: findings.notes.map(say),

@@ -3,13 +3,13 @@ import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:c
 import { readdirSync, readFileSync } from "node:fs";
 import process from "node:process";
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { isInstance } from "../../base/realm.ts";
 import { type Language, languageOf } from "./field_advice.ts";
 import { type CompactingNode, Hang, type RaftHost, type Subject } from "./host.ts";
 import { parseExactly } from "./values.ts";
+import { orNull } from "../../base/or_null.ts";
 
 /** Go encodes an empty list as null. */
 const Answer = t.partial({
@@ -240,7 +240,7 @@ function killDescendants(pid: number): void {
     for (const [id, parent] of processes) if (parent === member) family.add(id);
   }
   family.delete(pid);
-  for (const id of family) O.tryCatch(() => process.kill(id, "SIGKILL")); // it may have exited
+  for (const id of family) orNull(() => process.kill(id, "SIGKILL")); // it may have exited
 }
 
 /** The id of each process, and that of its parent. Containers often lack `ps`. */
@@ -250,7 +250,7 @@ function listProcesses(): readonly (readonly number[])[] {
     return table.split("\n").map((row) => row.trim().split(/\s+/).map(Number));
   }
   return readdirSync("/proc").filter((name) => /^\d+$/.test(name)).map((id) => {
-    const status = O.toNullable(O.tryCatch(() => readFileSync(`/proc/${id}/status`, "utf8")));
+    const status = orNull(() => readFileSync(`/proc/${id}/status`, "utf8"));
     return [Number(id), Number(/^PPid:\s*(\d+)/m.exec(status ?? "")?.[1])];
   });
 }

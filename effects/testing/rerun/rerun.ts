@@ -49,7 +49,7 @@ function read(log: string | Bytes | Iterable<string>): ReturnType<typeof scanWit
   } catch (error) {
     throw unusable(`pass the contents of a log that replay reads (${reasonOf(error)}).`);
   }
-  if (scanned.findings.log.native !== null && scanned.steps.length > 0) return scanned;
+  if (scanned.findings.log.origin.kind !== "foreign" && scanned.steps.length > 0) return scanned;
   throw unusable("it needs the header and the steps that recordLog writes.");
 }
 

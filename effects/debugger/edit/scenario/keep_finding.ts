@@ -20,12 +20,12 @@ import { beginSearch, type Judge, shrinkScenario, type Verdict } from "./shrink_
  * is another implementation's, or lacks steps on which its findings depend.
  */
 export function shrinkByPlaying(target: Target, tries: Tries, checkMemory: () => void): readonly string[] | null {
-  const { findings: { log: { native } }, group, hint } = target;
-  if (native === null) return null;
+  const { findings: { log: { origin } }, group, hint } = target;
+  if (origin.kind === "foreign") return null;
   const proof = [...hint === null ? [] : [lineOf(hint.finding)], ...citedLines(target)];
   const last = Math.max(...proof);
   const logged = group.events.slice(0, group.events.findLastIndex(({ line }) => line <= last) + 1);
-  const events = (): Iterable<RunEvent> => eventsOfLog(logged, native.disk, checkMemory);
+  const events = (): Iterable<RunEvent> => eventsOfLog(logged, origin.disk, checkMemory);
   const scenario = scenarioOf(events);
   const judgeIn = judgesOf(target, events);
   // Times would show the removed steps as pauses.
@@ -39,7 +39,7 @@ export function shrinkByPlaying(target: Target, tries: Tries, checkMemory: () =>
   };
   // Unsent messages stay only if they are the host's mistake. Some proofs hold only for separate processes.
   for (const actions of sent.length < scenario.actions.length ? [sent, scenario.actions] : [sent]) {
-    for (const isByProcess of native.isJoined ? [false, true] : [false]) {
+    for (const isByProcess of origin.kind === "joined" ? [false, true] : [false]) {
       const options = { judge: judgeIn({ ...style, isByProcess }), reducer, tries };
       const first = beginSearch({ ...scenario, actions }, proof, options);
       const verdict = first === null ? null : shrinkScenario(scenario, first, options).verdict;

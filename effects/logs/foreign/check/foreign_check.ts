@@ -21,6 +21,7 @@ import { type Events, isUnreadable, type LogEvent, type NodeStatus, peerMessageO
 import type { GroupOptions } from "../../check/group_options.ts";
 import { RuleCheck } from "../../check/rule_check.ts";
 import type { SurveyedEvents } from "../../check/survey_events.ts";
+import type { ForeignGroupOrigin } from "../../check/log_origin.ts";
 
 /** The rules that rely on a node to keep its state. */
 const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-log", "acked-entry-lost"];
@@ -46,9 +47,11 @@ export class ForeignCheck extends RuleCheck {
   /** The places so far at which lines may be lost, each with the number of deliveries before it. */
   readonly #seams: { readonly line: number; readonly deliveries: number }[] = [];
   #deliveries = 0;
+  readonly #hasExactTerms: boolean;
 
-  constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
+  constructor(events: Events, options: GroupOptions<ForeignGroupOrigin>, surveyed: SurveyedEvents) {
     super(events, options, surveyed);
+    this.#hasExactTerms = options.origin.exactTerms;
     this.#isTraced = events.some(({ happened }) => happened.kind === "step");
     if (FORMATS[options.format].hasWholeCalls) this.#findLostTerms(events);
     if (this.gap === null) this.#allowForLostTerms();
@@ -104,7 +107,7 @@ export class ForeignCheck extends RuleCheck {
 
   protected override isExcused({ rule }: FoundViolation, node: NodeId): boolean {
     // Unless terms are exact, only the order shows which request a vote answers.
-    if (rule === "two-votes" && this.#isInDoubt && !this.options.exactTerms) return true;
+    if (rule === "two-votes" && this.#isInDoubt && !this.#hasExactTerms) return true;
     return this.#removed.has(node) && DURABILITY_RULES.includes(rule);
   }
 

@@ -26,10 +26,13 @@ import { checkGroup, hasAnythingToCheck } from "../../check/check_group.ts";
 import { type CheckedGroup, checkedGroupOf, type ParsedLog } from "../../check/checked_log.ts";
 import { MAX_NODES, type ReplayHooks } from "../../check/group_options.ts";
 import { STRAY_VOTERS, withoutStrayVoters, withoutUnclearVoters } from "../../check/voter_statements.ts";
+import type { ForeignGroupOrigin, ForeignOrigin } from "../../check/log_origin.ts";
+
+type ForeignLog = ParsedLog & { readonly origin: ForeignOrigin };
 
 /** What the groups of one section share. */
 interface SectionContext {
-  readonly log: ParsedLog;
+  readonly log: ForeignLog;
   readonly section: FilledSection;
   readonly hooks: ReplayHooks;
   readonly notes: Set<string>;
@@ -54,7 +57,7 @@ const UNTITLED_TESTS =
 const CREATED_AGAIN = "The cluster is created again in this log. Each one is checked separately.";
 
 export function checkForeignSection(
-  log: ParsedLog,
+  log: ForeignLog,
   section: FilledSection,
   hooks: ReplayHooks,
   notes: Set<string>,
@@ -145,18 +148,15 @@ function checkPart(all: Events, context: SectionContext): readonly CheckedGroup[
     ? events.filter(({ happened }) => happened.kind !== "violation")
     : events;
   const hasCalls = FORMATS[log.format].hasWholeCalls === true;
-  const result = checkGroup(hasCalls ? withOrderChecked(checked) : checked, {
-    ...log,
-    ...hooks,
-    gap,
+  const origin: ForeignGroupOrigin = {
+    kind: "foreign",
+    exactTerms: log.origin.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
     driven,
-    unfolded,
-    numbered,
-    exactTerms: log.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
     allowsOutsiders: hasCalls && driven === undefined && test !== null && test.outcome !== "failed",
     played,
-    isReordered,
-  });
+  };
+  const options = { ...log, ...hooks, origin, gap, unfolded, numbered, isReordered };
+  const result = checkGroup(hasCalls ? withOrderChecked(checked) : checked, options);
   return [checkedGroupOf(log, { test, events, nodes, played, isUnit, driven, result })];
 }
 

@@ -26,6 +26,7 @@ import {
 } from "../../events/logged_rpc.ts";
 import { canonical, isNull, LATER_NAMES, lookUp, NAMES, type Names, natural, pick, signed } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
+import { orNull } from "../../../base/or_null.ts";
 
 /** A line with one of these words may be an RPC in any form. The test keeps unrelated lines cheap. */
 export const FIGURE_2_WORDS =
@@ -348,7 +349,7 @@ function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf: IdOf, 
 /** It uses ids of its own, because the log's `idOf` would add a node for each name. */
 function hasRoute(part: Part, prefix: string, isOneWay: boolean): boolean {
   const names = new NodeNames();
-  return O.isSome(O.tryCatch(() => routeOf(part, prefix, names.idOf, isOneWay)));
+  return orNull(() => routeOf(part, prefix, names.idOf, isOneWay)) !== null;
 }
 
 const nodeName = cached((text) => {

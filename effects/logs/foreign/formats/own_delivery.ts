@@ -1,9 +1,9 @@
 // The line that `fuzz` writes for a delivery of this library's own messages, which a host may have batched.
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Reading } from "./fields.ts";
 import { Message } from "../../../recorder/mod.ts";
+import { orNull } from "../../../base/or_null.ts";
 
 const START = /^\{"from":\d,"to":(\d),"raftfold":\[/;
 const UNREADABLE: Reading = { node: 0, happened: { kind: "marker", marker: "unreadable" } };
@@ -19,7 +19,7 @@ export function isOwnDelivery(line: string): boolean {
 
 /** Such a line is another Raft's message, with a field of its own that is named `raftfold`. */
 function hasOtherFields(line: string): boolean {
-  return O.exists((count: number) => count > 3)(O.tryCatch(() => Object.keys(JSON.parse(line)).length));
+  return Object.keys(orNull(() => JSON.parse(line)) ?? {}).length > 3;
 }
 
 /** Returns null for any other line. A message for another node is omitted, because a correct host drops it. */
