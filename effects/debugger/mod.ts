@@ -12,15 +12,8 @@ export { eventsOfLog, eventsOfTimeline, type RunEvent, withFinalTicks } from "./
 export { shrinkByPlaying } from "./edit/scenario/keep_finding.ts";
 export { shortenRun } from "./edit/scenario/keep_property.ts";
 export { eventsOfScript, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "./edit/script.ts";
-export {
-  type AnyProperty,
-  type CheckedStep,
-  doesTheSame,
-  firstViolatedOf,
-  shrink,
-  type Shrunken,
-  type StepCheck,
-} from "./edit/shrink.ts";
+export { shrink, type Shrunken } from "./edit/shrink.ts";
+export { type AnyProperty, type CheckedStep, doesTheSame, firstViolatedOf, type StepCheck } from "./edit/property.ts";
 export { type Target, targetOf } from "./edit/target.ts";
 export { describeLine, type PropertyForm, testOf } from "./edit/test_file.ts";
 export { type LogStyle, writeLog } from "./edit/write_log.ts";

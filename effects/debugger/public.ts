@@ -18,17 +18,15 @@ export { type FirstDifference, firstDifference } from "./edit/first_difference.t
 export { EditError, type Edits, forkRun } from "./edit/fork.ts";
 export { forkTimeline } from "./edit/fork_timeline.ts";
 export type { Script, ScriptLine } from "./edit/script.ts";
+export { shrink, type ShrinkOptions, type Shrunken } from "./edit/shrink.ts";
 export {
   type CheckedStep,
   doesTheSame,
   type Objection,
   objectionTo,
   type Property,
-  shrink,
-  type ShrinkOptions,
-  type Shrunken,
   type StepCheck,
-} from "./edit/shrink.ts";
+} from "./edit/property.ts";
 export { explainIndex } from "./explain/entry.ts";
 export { explainLeadership, explainTerm } from "./explain/leadership.ts";
 export { type DiagramRange, sequenceDiagram } from "./explain/mermaid.ts";

@@ -67,15 +67,8 @@ export { describeGap } from "./report/describe_gap.ts";
 export type { Findings, ReportedViolation } from "./report/findings.ts";
 export { type EventSample, foldLine, LogSummary, MAX_FOLDED_LINES, type NotableEvent } from "./report/log_summary.ts";
 export { isFaultOfMachine } from "./report/machine_faults.ts";
-export {
-  describeFindings,
-  describeJoining,
-  describeReport,
-  describeSkippedRules,
-  type LogReport,
-  type LogViolation,
-  type VerdictCause,
-} from "./report/report.ts";
+export { type LogReport, type LogViolation, type VerdictCause } from "./report/report.ts";
+export { describeFindings, describeJoining, describeReport, describeSkippedRules } from "./report/describe_report.ts";
 export { type ScannedStep, scanWithFindings } from "./scan_log.ts";
 export type { ReadLogOptions } from "./stages.ts";
 export { isFromRecorder } from "./check/log_origin.ts";

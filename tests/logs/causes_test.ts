@@ -4,7 +4,7 @@ import { causeIds, describeDiagnosis, diagnose, type Support } from "../../effec
 import { withCauses } from "../../effects/logs/report/causes.ts";
 import { checkMessage, initialEvidence } from "../../effects/logs/public.ts";
 import { findingsIn } from "../../effects/logs/read_log.ts";
-import { describeFindings } from "../../effects/logs/report/report.ts";
+import { describeFindings } from "../../effects/logs/report/describe_report.ts";
 import { right } from "../support/either.ts";
 import { ask, asMessages, send } from "./rpc_lines.ts";
 

@@ -6,7 +6,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { linesOfSentences } from "../../effects/describe/sentence.ts";
 import { checkLog, type LogReport } from "../../effects/logs/public.ts";
 import { replayLogs } from "../../effects/logs/read_log.ts";
-import { describeReport } from "../../effects/logs/report/report.ts";
+import { describeReport } from "../../effects/logs/report/describe_report.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { elect, goTest, kv, staleVote, traced } from "./tinykv_lines.ts";

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../effects/logs/public.ts";
 import { replayLogs } from "../../effects/logs/read_log.ts";
-import { describeReport } from "../../effects/logs/report/report.ts";
+import { describeReport } from "../../effects/logs/report/describe_report.ts";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { randomFrom } from "./foreign/conventions/runs.ts";

@@ -3,7 +3,6 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { describeMessage, detailsOf, position, roleInWords } from "../../describe/describe.ts";
-import { isFromPeer } from "../../../core/message_origin.ts";
 import { eventsOfLog, type LogFile, type RunEvent } from "../../debugger/mod.ts";
 import { type Findings, foldLine, isEmpty } from "../../logs/mod.ts";
 import { groupBy } from "../../base/group_by.ts";
@@ -51,7 +50,7 @@ function describeEvents(events: readonly RunEvent[]): string {
 }
 
 function describeInputOf(message: Message): string {
-  if (!("from" in message) || isFromPeer(message)) return describeMessage(message);
+  if (!("from" in message) || message.from !== message.to) return describeMessage(message);
   return [`${message.type} from itself`, `term ${message.term}`, detailsOf(message)].filter(Boolean).join(", ");
 }
 

@@ -12,7 +12,8 @@ import { RecordingError } from "../../base/input/recording_error.ts";
 import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
 import { statementOf } from "../events/statements.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import { isTraceLine, TestReader } from "../foreign/test_output/test_reader.ts";
+import { TestReader } from "../foreign/test_output/test_reader.ts";
+import { isTraceLine } from "../foreign/test_output/trace_reader.ts";
 import { isDamagedMessage, isUnreadable, type LogEvent, NodeNames } from "../events/log_event.ts";
 import {
   EMBEDDED_HEADER,

@@ -3,7 +3,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { writersOf } from "../events/event_nodes.ts";
 import type { Events } from "../events/log_event.ts";
-import { withoutDebugOutput } from "./formats/resolve_rpcs.ts";
+import { withoutDebugOutput } from "./formats/debug_output.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
 import { isExcerpt, isNative, isRecorded, type ParsedFiles, parseFiles } from "../parse/parse_files.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";

@@ -5,7 +5,7 @@ import type { Note } from "../events/notes.ts";
 import { type Events, peerMessageOf } from "../events/log_event.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";
 import { writersOf } from "../events/event_nodes.ts";
-import { withoutDebugOutput } from "../foreign/formats/resolve_rpcs.ts";
+import { withoutDebugOutput } from "../foreign/formats/debug_output.ts";
 
 /** `otherFiles` have no messages. A leader's file may be among them, because a leader need not handle any call. */
 export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: readonly string[]): readonly Note[] {

@@ -3,7 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as E from "fp-ts/lib/Either.js";
 import { checkLog } from "../../../effects/logs/public.ts";
-import { describeReport } from "../../../effects/logs/report/report.ts";
+import { describeReport } from "../../../effects/logs/report/describe_report.ts";
 import { right } from "../../support/either.ts";
 import { eventsIn, violationsIn } from "./samples.ts";
 

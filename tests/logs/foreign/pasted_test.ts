@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { explainLoggedTerms, loggedTerms } from "../../../effects/debugger/explain/logged.ts";
 import { checkLog } from "../../../effects/logs/public.ts";
 import { replayLogs } from "../../../effects/logs/read_log.ts";
-import { describeReport } from "../../../effects/logs/report/report.ts";
+import { describeReport } from "../../../effects/logs/report/describe_report.ts";
 import { right } from "../../support/either.ts";
 import { etcdElection, eventsIn, violationsIn } from "./samples.ts";
 import { LANDING } from "../../support/tiers.ts";

@@ -4,7 +4,7 @@ import type { Reducer } from "../../../recording/mod.ts";
 import type { Tries } from "../../../base/collections/minimize.ts";
 import type { RunEvent } from "../run_events.ts";
 import { type Script, scriptOfEvents } from "../script.ts";
-import { type AnyProperty, PropertyRunner } from "../shrink.ts";
+import { type AnyProperty, PropertyRunner } from "../property.ts";
 import { scenarioOf } from "./scenario.ts";
 import { type Judge, shrinkScenario, tryScenario, type Verdict } from "./shrink_scenario.ts";
 

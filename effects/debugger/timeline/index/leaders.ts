@@ -161,6 +161,12 @@ function moveReasonsByTerm(timeline: Timeline): ReadonlyMap<number, string> {
   return reasons;
 }
 
+/** The recorded leaders, then the inferred ones. */
+export function knownLeaders(timeline: Timeline): readonly Pick<Leadership, "node" | "term">[] {
+  const { inferred, leaderships } = leadersOf(timeline);
+  return [...leaderships, ...inferred];
+}
+
 /** The last node that became leader before a time. */
 export function leaderAt(timeline: Timeline, time: number): NodeId | null {
   return leadersOf(timeline).changes.findLast(({ at }) => at < time)?.node ?? null;

@@ -17,7 +17,8 @@ import {
 } from "../../timeline/logged_timeline.ts";
 import { eventsOf } from "../events.ts";
 import { ForkedView } from "../forked_view.ts";
-import { describeLoggedChanges, type StepDetails, stepDetails } from "../step_details.ts";
+import { type StepDetails, stepDetails } from "../step_details.ts";
+import { describeLoggedChanges } from "../state_changes.ts";
 import type { Branch, FromWorker, Request, RequestEnvelope, ServedSources, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
 import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../diagnosis.ts";

@@ -1,80 +1,11 @@
-// Finds candidates that keep losing, and what each of their peers does instead of voting for them.
-import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import { FORMATS } from "../../events/format_traits.ts";
-import { type LogEvent, type LogGroup, messageOf } from "../../events/log_event.ts";
-import { isNewer } from "../../../checks/mod.ts";
-import { isFromPeer } from "../../../../core/message_origin.ts";
-import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
-import { entryOf } from "../../../base/collections/entry_of.ts";
+// Finds why a group has no leader: late answers, votes that elect nobody, split votes or lost campaigns.
+import type { LogGroup } from "../../events/log_event.ts";
 import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf } from "./hint.ts";
 import type { FoundHint } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";
-import { nodesIn } from "./kinds.ts";
-
-/** What a peer does with a candidate's requests. Lines are 0 if there is none. */
-interface Voter {
-  /** The requests since the last answer: sent, delivered, and reported as failed. */
-  sent: number;
-  delivered: number;
-  failed: number;
-  /** The requests that were still open after the last answer. */
-  overdue: number;
-  /** The line that best shows the unanswered request. */
-  requestLine: number;
-  answer: {
-    readonly line: number;
-    readonly term: number;
-    /** `unexplained` means that the log shows no ground for the refusal. */
-    readonly verdict: Vote["verdict"] | "unexplained";
-  } | null;
-}
-
-/** The campaigns of one node since it last had a leader. */
-interface Candidacy {
-  readonly node: NodeId;
-  readonly firstLine: number;
-  /** The highest term in which the node asked for real votes. */
-  term: number;
-  last: EntryId | null;
-  /** Logs show a campaign in different ways, so each way is counted, and `rounds` is the highest count. */
-  readonly counts: Map<string, { count: number; term: number }>;
-  /** All terms in which the node asked for real votes. `rounds` is at least their number. */
-  readonly terms: Set<number>;
-  rounds: number;
-  /** The first lines of the last two rounds. */
-  roundLines: readonly [previous: number, latest: number];
-  readonly voters: Map<NodeId, Voter>;
-  /** The terms in which a majority's votes reached the node. */
-  readonly wonTerms: Set<number>;
-  /** The rounds since its last real campaign in which a majority's pre-votes reached it. */
-  readonly wonPreVotes: Set<number>;
-  /** The peers whose votes made its latest majority, with their lines, and the most votes of peers in any majority. */
-  winningVotes: readonly (readonly [voter: NodeId, line: number])[];
-  maxVotes: number;
-  /** The highest term that the node is known to have asked for, with pre-votes too. */
-  askedTerm: number;
-  /** The answers that arrived after it had begun another campaign, with the line and the round of the latest. */
-  late: { readonly count: number; readonly line: number; readonly round: number };
-  /** Whether the node went back to being a follower. */
-  hasYielded: boolean;
-  /** Whether its last campaign ended the outage. */
-  hasWon: boolean;
-}
-
-/** A time without a new leader. */
-interface Outage {
-  readonly candidacies: Map<NodeId, Candidacy>;
-  /** For each term, its candidates and the first line of each. */
-  readonly terms: Map<number, Map<NodeId, number>>;
-  stepDown: { readonly node: NodeId; readonly line: number } | null;
-  /** The last line on which the previous leader shows that it was still leading until then, or 0. */
-  leadingLine: number;
-  /** The line on which the next leader appears, or 0. */
-  endLine: number;
-}
-
-/** A voter's timer expires within a few of another node's campaigns, unless their requests reset it. */
-const MIN_ROUNDS_WITHOUT_RIVAL = 5;
+import { nodesIn } from "./kinds/row.ts";
+import { type Candidacy, Elections, type Outage } from "./outages.ts";
+import { findLostCampaigns } from "./lost_campaigns.ts";
 
 const MIN_LATE_ANSWERS = 6;
 
@@ -83,406 +14,94 @@ export function electionFinder(group: LogGroup): Finder {
   return {
     take: (event) => elections.take(event),
     finish() {
-      const current = elections.diagnose(elections.outage);
+      const current = diagnose(elections.outage, elections);
       // Operators often bring the log of an outage that has ended.
       const ended = current.length > 0 ? null : elections.longestOutage;
-      return ended === null ? current : elections.diagnose(ended);
+      return ended === null ? current : diagnose(ended, elections);
     },
   };
 }
 
-function newOutage(): Outage {
-  return { candidacies: new Map(), terms: new Map(), stepDown: null, leadingLine: 0, endLine: 0 };
+function diagnose(outage: Outage, elections: Elections): readonly FoundHint[] {
+  const { group } = elections;
+  // A node that is cut off campaigns in vain while the others work. That is normal, unless no peer has ever
+  // reached it.
+  const isLeaderless = ({ roundLines }: Candidacy): boolean =>
+    Math.max(outage.leadingLine, outage.endLine > 0 ? 0 : elections.leaderActiveLine) < roundLines[0];
+  const losing = [...outage.candidacies.values()]
+    .filter((one) =>
+      (isLeaderless(one) || elections.isNeverReached(one)) && (isDefaultLog(group) || !group.played.has(one.node))
+    )
+    .sort((a, b) => b.rounds - a.rounds);
+  // Late answers would otherwise look like missing ones, or like votes that are not counted.
+  const late = losing.flatMap((candidacy) => findLateAnswers(candidacy, elections)).slice(0, 1);
+  const hints = [
+    ...late.length > 0 ? late : losing.flatMap((candidacy) => findUnclaimedWin(candidacy, elections)).slice(0, 1),
+    ...losing.length > 0 ? findSplitVotes(outage, elections) : [],
+  ];
+  if (hints.length === 0) hints.push(...losing.flatMap((candidacy) => findLostCampaigns(candidacy, outage, elections)));
+  if (hints.length > 0 || outage.stepDown === null || outage.endLine > 0) return hints.slice(0, 2);
+  const { line, node } = outage.stepDown;
+  return [{ facts: { kind: "quorum-lost", leader: node }, quotes: [[line, "it steps down"]] }];
 }
 
-/** The most campaigns of one node, among those that were still campaigning after the previous leader was deposed. */
-function roundsOf({ candidacies, leadingLine }: Outage): number {
-  return [...candidacies.values()].reduce(
-    (max, { roundLines, rounds }) => leadingLine < roundLines[0] ? Math.max(max, rounds) : max,
-    0,
-  );
-}
-
-class Elections {
-  outage: Outage = newOutage();
-  /** The longest outage of a default log that began and ended with a leader. */
-  longestOutage: Outage | null = null;
-  readonly #group: LogGroup;
-  #leader: NodeId = 0;
-  #leaderTerm = 0;
-  #isLeading = false;
-  /** The last line on which the latest leader got a response from a follower. */
-  #leaderActiveLine = 0;
-  #voters: readonly NodeId[] | null = null;
-  /** The voters in the latest state that the log gives each node. */
-  readonly #ownVoters = new Map<NodeId, readonly NodeId[]>();
-  /** An upper bound on each node's last entry. A node that is absent has shown no log. */
-  readonly #logs = new Map<NodeId, EntryId>();
-  /** The highest term of the messages that have reached each node. */
-  readonly #seenTerms = new Map<NodeId, number>();
-  /** The nodes that any message of a peer has reached. */
-  readonly #reached = new Set<NodeId>();
-
-  constructor(group: LogGroup) {
-    this.#group = group;
-  }
-
-  take(event: LogEvent): void {
-    const { happened, line, node } = event;
-    const reign = leaderOf(event);
-    const campaign = campaignOf(event);
-    const vote = voteOf(event);
-    const { isStart, role, term = 0, voters = [] } = happened.kind === "status" ? happened.status : {};
-    // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
-    if (this.#isLeading && node === this.#leader && happened.kind === "status" && role !== "leader") {
-      if (!isStart && role !== undefined && term > this.#leaderTerm) this.outage.leadingLine = line;
-      this.#isLeading = !isStart && role === undefined;
-    }
-    if (voters.length > 0) this.#voters = voters;
-    if (happened.kind === "state") this.#ownVoters.set(node, happened.state.configuration.voters);
-    if (reign !== null) this.#takeLeader(reign, event);
-    if (campaign !== null) this.#takeCampaign(campaign, line);
-    if (vote?.isDelivered) this.#noteLateness(vote, event);
-    if (vote !== null) this.#takeVote(vote, line);
-    const candidacy = this.outage.candidacies.get(node);
-    if (candidacy !== undefined && role !== undefined) candidacy.hasYielded = role === "follower";
-    const remark = happened.kind === "remark" ? happened.remark : null;
-    // A leader that was cut off may step down after its successor is elected.
-    if (remark?.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
-    if (remark?.type === "unreachable" && candidacy !== undefined) {
-      const voter = this.#voter(candidacy, remark.peer);
-      voter.failed = voter.failed + 1;
-      voter.requestLine = line;
-      candidacy.hasYielded = false;
-    }
-    const message = happened.kind === "message" ? happened.message : null;
-    if (message !== null && isFromPeer(message)) this.#reached.add(node);
-    if (message !== null && isFromPeer(message) && !message.type.includes("PreVote")) {
-      this.#seenTerms.set(node, Math.max(message.term, this.#seenTerms.get(node) ?? 0));
-    }
-    // A sole voter wins without a peer. Only the acknowledgement of its own entry shows that.
-    if (message?.type === "AppendResponse" && !isFromPeer(message) && candidacy?.voters.size === 0) {
-      this.outage.candidacies.delete(node);
-    }
-    const isAnswer = message?.type === "AppendResponse" || message?.type === "HeartbeatResponse";
-    if (isAnswer && message.term === this.#leaderTerm) this.#leaderActiveLine = line;
-  }
-
-  #takeLeader({ leader, line, term }: Reign, event: LogEvent): void {
-    if (term >= this.#leaderTerm) this.#leader = leader;
-    if (term > this.#leaderTerm) {
-      const ended = Object.assign(this.outage, { endLine: line });
-      const winner = ended.candidacies.get(leader);
-      if (winner !== undefined) winner.hasWon = true;
-      const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
-      if (isDefaultLog(this.#group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
-      this.#isLeading = true;
-      this.#leaderTerm = term;
-      this.outage = newOutage();
-      for (const [id, candidacy] of ended.candidacies) {
-        if (id !== leader && this.#isNeverReached(candidacy)) this.outage.candidacies.set(id, candidacy);
-      }
-    }
-    const { candidacies } = this.outage;
-    const message = messageOf(event);
-    if (message === null) {
-      candidacies.delete(event.node);
-      this.outage.stepDown = null;
-      return;
-    }
-    if (message.type === "Append") this.#noteLog(message.to, message.entries.at(-1) ?? message.prev);
-    if (message.type === "InstallSnapshot") this.#noteLog(message.to, message.snapshot);
-    // The leader may hold entries of its term that it never delivered.
-    this.#noteLog(leader, { index: Infinity, term });
-    if (event.happened.kind === "message" && term >= (candidacies.get(message.to)?.term ?? Infinity)) {
-      candidacies.delete(message.to);
-    }
-  }
-
-  /** Whether a recorded node campaigns without ever having heard from a peer, as with a wrong address. */
-  #isNeverReached({ counts, node }: Candidacy): boolean {
-    const isRecorded = counts.has("own RequestPreVoteResponse") || counts.has("own RequestVoteResponse");
-    return isRecorded && !this.#group.lossless && !this.#reached.has(node);
-  }
-
-  #takeCampaign(campaign: Campaign, line: number): void {
-    const { candidate, request, term } = campaign;
-    if (request !== undefined && term > 0 && term <= this.#leaderTerm) return;
-    const candidacy = this.#countRound(campaign, line);
-    if (request === undefined) return;
-    this.#logs.set(candidate, candidacy.last = request.last);
-    const voter = this.#voter(candidacy, request.to);
-    voter[request.isDelivered ? "delivered" : "sent"]++;
-    if (request.isDelivered || voter.delivered + voter.failed === 0) voter.requestLine = line;
-  }
-
-  #noteLateness(vote: Vote, event: LogEvent): void {
-    const candidacy = this.outage.candidacies.get(vote.candidate);
-    const message = messageOf(event);
-    if (candidacy === undefined || message === null || !("term" in message)) return;
-    // In a recorded log, a node's vote for itself shows when each campaign begins.
-    if (vote.voter === vote.candidate) return void (candidacy.askedTerm = message.term);
-    const voter = this.#voter(candidacy, vote.voter);
-    const isOverdue = voter.delivered === 0 && voter.overdue > 0;
-    voter.overdue = Math.max(0, (voter.delivered || voter.overdue) - 1);
-    if (isOverdue || (vote.verdict === "granted" && message.term < candidacy.askedTerm)) {
-      candidacy.late = { count: candidacy.late.count + 1, line: event.line, round: candidacy.rounds };
-    }
-  }
-
-  #takeVote(vote: Vote, line: number): void {
-    const { isDelivered, term, verdict } = vote;
-    const candidacy = this.outage.candidacies.get(vote.candidate);
-    if (candidacy === undefined) return;
-    const voter = Object.assign(this.#voter(candidacy, vote.voter), { sent: 0, delivered: 0, failed: 0 });
-    const earlier = voter.answer?.verdict ?? "granted";
-    // The voter's own line gives the reason, and the candidate's line only repeats the refusal.
-    if (verdict === "refused" && isDefaultLog(this.#group) && earlier !== "granted" && earlier !== "refused") return;
-    voter.answer = { line, term, verdict: this.#isUnexplained(vote, candidacy) ? "unexplained" : verdict };
-    if (verdict !== "granted" || !isDelivered) return;
-    // A later term has ended the campaign.
-    if (term > 0 && (term !== candidacy.term || term < (this.#seenTerms.get(vote.candidate) ?? 0))) return;
-    // Pre-votes have no term, so only a lossless run shows which round they belong to.
-    if (term === 0 && (!this.#group.lossless || candidacy.wonTerms.size > 0)) return;
-    const since = term === 0 ? candidacy.roundLines[1] : 0;
-    const votes = [...candidacy.voters].flatMap(([id, { answer }]) =>
-      answer?.verdict === "granted" && answer.term === term && answer.line > since && !this.#group.played.has(id)
-        ? [[id, answer.line] as const]
-        : []
-    );
-    if (votes.length + 1 < majorityOf(this.#size)) return;
-    if (term > 0) candidacy.wonTerms.add(term);
-    else candidacy.wonPreVotes.add(candidacy.rounds);
-    candidacy.winningVotes = votes;
-    candidacy.maxVotes = Math.max(candidacy.maxVotes, votes.length);
-  }
-
-  get #size(): number {
-    return (this.#group.voters ?? this.#group.nodes).length;
-  }
-
-  #isUnexplained(vote: Vote, { last, node, term }: Candidacy): boolean {
-    // Under message loss, a rival's campaign or a voter's newer entry may not show in the log.
-    if (vote.verdict !== "refused" || !hasFailed(this.#group) || isDefaultLog(this.#group) || term === 0) return false;
-    const hasRival = [...this.outage.terms.get(term)?.keys() ?? []].some((id) => id !== node);
-    const held = this.#logs.get(vote.voter);
-    return !hasRival && vote.term <= term && last !== null && held !== undefined && !isNewer(held, last);
-  }
-
-  #noteLog(node: NodeId, last: EntryId): void {
-    const known = this.#logs.get(node);
-    if (known === undefined || isNewer(last, known)) this.#logs.set(node, last);
-  }
-
-  #countRound({ candidate: node, sign, term }: Campaign, line: number): Candidacy {
-    const candidacy = entryOf(this.outage.candidacies, node, (): Candidacy => ({
+function findLateAnswers({ firstLine, late, node, rounds }: Candidacy, elections: Elections): readonly FoundHint[] {
+  const isLasting = late.count >= Math.max(MIN_LATE_ANSWERS, rounds / 5) && late.round >= rounds * 2 / 3;
+  // Only the reducer's own logs have the exact order of arrivals.
+  if (!isLasting || elections.group.format !== "raftfold" || elections.group.lossless) return [];
+  const voters = { silent: [], deaf: [], refusals: [], isUnrivalled: false };
+  return [{
+    facts: {
+      kind: "lost-elections",
       node,
-      firstLine: line,
-      term: 0,
-      last: null,
-      counts: new Map(),
-      terms: new Set(),
-      rounds: 0,
-      roundLines: [line, line],
-      voters: new Map(),
-      wonTerms: new Set(),
-      wonPreVotes: new Set(),
-      winningVotes: [],
-      maxVotes: 0,
-      askedTerm: 0,
-      late: { count: 0, line: 0, round: 0 },
-      hasYielded: false,
-      hasWon: false,
-    }));
-    const seen = entryOf(candidacy.counts, sign, () => ({ count: 0, term: 0 }));
-    if (term > 0) {
-      if (term <= seen.term) return candidacy;
-      seen.term = term;
-      candidacy.wonPreVotes.clear();
-      if (candidacy.wonTerms.size === 0) candidacy.maxVotes = 0;
-      candidacy.term = Math.max(candidacy.term, term);
-      entryOf(entryOf(this.outage.terms, term, () => new Map()), node, () => line);
-      // Each voter's log may show different campaigns.
-      candidacy.terms.add(term);
-    }
-    const rounds = Math.max(++seen.count, candidacy.terms.size);
-    if (rounds > candidacy.rounds) {
-      candidacy.rounds = rounds;
-      candidacy.roundLines = [candidacy.roundLines[1], line];
-    }
-    return candidacy;
-  }
+      campaigns: rounds,
+      hasSteppedDown: false,
+      ...voters,
+      lateAnswers: late.count,
+    },
+    quotes: [[firstLine, "its first campaign"], [late.line, "a late answer"]],
+  }];
+}
 
-  #voter({ voters }: Candidacy, id: NodeId): Voter {
-    return entryOf(voters, id, () => ({ sent: 0, delivered: 0, failed: 0, overdue: 0, requestLine: 0, answer: null }));
-  }
+function findUnclaimedWin(
+  { maxVotes, node, term, winningVotes, wonPreVotes, wonTerms }: Candidacy,
+  elections: Elections,
+): readonly FoundHint[] {
+  const { group } = elections;
+  const isPreVote = wonTerms.size === 0;
+  const wins = (isPreVote ? wonPreVotes : wonTerms).size;
+  if (isDefaultLog(group) || wins < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)) return [];
+  // The appends that followed an earlier win may have been lost.
+  if (!wonTerms.has(term) && !group.lossless) return [];
+  return [{
+    facts: {
+      kind: "votes-without-leader",
+      node,
+      term: [...wonTerms].at(-1) ?? term,
+      isPreVote,
+      hasSpareVote: maxVotes >= majorityOf(elections.voterCount),
+      ...group.lossless && { hasAllVotes: maxVotes === elections.voterCount - 1 },
+    },
+    quotes: winningVotes.map(([id, line]) => [line, `${nodesIn(group, id)} grants its vote`]),
+  }];
+}
 
-  diagnose(outage: Outage): readonly FoundHint[] {
-    const group = this.#group;
-    // A node that is cut off campaigns in vain while the others work. That is normal, unless no peer has ever
-    // reached it.
-    const isLeaderless = ({ roundLines }: Candidacy): boolean =>
-      Math.max(outage.leadingLine, outage.endLine > 0 ? 0 : this.#leaderActiveLine) < roundLines[0];
-    const losing = [...outage.candidacies.values()]
-      .filter((one) =>
-        (isLeaderless(one) || this.#isNeverReached(one)) && (isDefaultLog(group) || !group.played.has(one.node))
-      )
-      .sort((a, b) => b.rounds - a.rounds);
-    // Late answers would otherwise look like missing ones, or like votes that are not counted.
-    const late = losing.flatMap((candidacy) => this.#lateAnswers(candidacy)).slice(0, 1);
-    const hints = [
-      ...late.length > 0 ? late : losing.flatMap((candidacy) => this.#unclaimedWin(candidacy)).slice(0, 1),
-      ...losing.length > 0 ? this.#splitVotes(outage) : [],
-    ];
-    if (hints.length === 0) hints.push(...losing.flatMap((candidacy) => this.#lostCampaigns(candidacy, outage)));
-    if (hints.length > 0 || outage.stepDown === null || outage.endLine > 0) return hints.slice(0, 2);
-    const { line, node } = outage.stepDown;
-    return [{ facts: { kind: "quorum-lost", leader: node }, quotes: [[line, "it steps down"]] }];
-  }
-
-  #lateAnswers({ firstLine, late, node, rounds }: Candidacy): readonly FoundHint[] {
-    const isLasting = late.count >= Math.max(MIN_LATE_ANSWERS, rounds / 5) && late.round >= rounds * 2 / 3;
-    // Only the reducer's own logs have the exact order of arrivals.
-    if (!isLasting || this.#group.format !== "raftfold" || this.#group.lossless) return [];
-    const voters = { silent: [], deaf: [], refusals: [], isUnrivalled: false };
-    return [{
-      facts: {
-        kind: "lost-elections",
-        node,
-        campaigns: rounds,
-        hasSteppedDown: false,
-        ...voters,
-        lateAnswers: late.count,
-      },
-      quotes: [[firstLine, "its first campaign"], [late.line, "a late answer"]],
-    }];
-  }
-
-  #unclaimedWin({ maxVotes, node, term, winningVotes, wonPreVotes, wonTerms }: Candidacy): readonly FoundHint[] {
-    const group = this.#group;
-    const isPreVote = wonTerms.size === 0;
-    const wins = (isPreVote ? wonPreVotes : wonTerms).size;
-    if (isDefaultLog(group) || wins < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)) return [];
-    // The appends that followed an earlier win may have been lost.
-    if (!wonTerms.has(term) && !group.lossless) return [];
-    return [{
-      facts: {
-        kind: "votes-without-leader",
-        node,
-        term: [...wonTerms].at(-1) ?? term,
-        isPreVote,
-        hasSpareVote: maxVotes >= majorityOf(this.#size),
-        ...group.lossless && { hasAllVotes: maxVotes === this.#size - 1 },
-      },
-      quotes: winningVotes.map(([id, line]) => [line, `${nodesIn(group, id)} grants its vote`]),
-    }];
-  }
-
-  #splitVotes({ candidacies, terms }: Outage): readonly FoundHint[] {
-    const group = this.#group;
-    const split = [...terms].filter(([, candidates]) => candidates.size > 1);
-    const answers = [...candidacies.values()].flatMap(({ voters }) => [...voters.values()].map(({ answer }) => answer));
-    // Nodes that cannot reach each other also campaign in the same terms.
-    const isContested = group.lossless ||
-      answers.some((answer) => answer?.verdict === "refused" || answer?.verdict === "voted");
-    if (
-      !isContested || split.length < (hasFailed(group) || isDefaultLog(group) ? 3 : 6) ||
-      3 * split.length < 2 * terms.size
-    ) return [];
-    return [{
-      facts: { kind: "split-votes", terms: split.length },
-      quotes: split.slice(-2).flatMap(([term, candidates]) =>
-        [...candidates].slice(0, 3).map((
-          [id, line],
-        ): Quote => [line, `${nodesIn(group, id)} campaigns in term ${term}`])
-      ),
-    }];
-  }
-
-  #lostCampaigns(candidacy: Candidacy, { candidacies, endLine, stepDown }: Outage): readonly FoundHint[] {
-    const group = this.#group;
-    const { firstLine, hasYielded, node, roundLines, rounds } = candidacy;
-    // A removed node, or one with an uncommitted change, has other voters than the stated ones.
-    const hasOwnVoters = isDefaultLog(group) ||
-      [node, ...candidacy.voters.keys()].some((id) => !group.voters?.includes(id));
-    if (hasYielded && FORMATS[group.format].hidesFoundLeaders && rounds < 3) return [];
-    // If no request and no answer has arrived, only the node's state shows whom it asks.
-    const asked = candidacy.voters.size === 0 && !this.#seenTerms.has(node) ? this.#ownVoters.get(node) : undefined;
-    const peers = (this.#voters ?? asked ?? (hasOwnVoters ? null : group.voters) ?? [...candidacy.voters.keys()])
-      .filter((id) => id !== node).map((id) => ({ id, ...this.#voter(candidacy, id) }));
-    const isQuiet = ({ answer, delivered, failed, sent }: Voter): boolean =>
-      answer === null || Math.max(sent, delivered, failed) >= 2;
-    const deaf = peers.filter((peer) => isQuiet(peer) && peer.delivered >= Math.min(2, rounds) && !isDefaultLog(group));
-    // Where sends are logged, a peer without a request is not known to have been asked.
-    const silent = peers.filter((peer) =>
-      isQuiet(peer) && peer.delivered === 0 && (peer.requestLine > 0 || !isDefaultLog(group))
-    );
-    const refusing = peers.flatMap(({ answer, id }, i) =>
-      answer === null || answer.verdict === "granted" || isQuiet(peers[i])
-        ? []
-        : [{ id, line: answer.line, reason: answer.verdict }]
-    );
-    const blocks = (count: number): boolean => peers.length + 1 - count < majorityOf(peers.length + 1);
-    const unexplained = refusing.find(({ reason }) => reason === "unexplained");
-    const isSuspicious = hasWaited(group) && (deaf.length > 0 || unexplained !== undefined);
-    const isCutOff = isDefaultLog(group) && blocks(peers.filter(({ failed }) => failed > 0).length) && peers.length > 1;
-
-    const { hasWholeCalls } = FORMATS[group.format];
-    const hasGivenUp = hasWaited(group) && rounds === 1 && deaf.length === 0 && hasWholeCalls &&
-      (this.#seenTerms.get(node) ?? 0) < candidacy.term + MIN_ROUNDS_WITHOUT_RIVAL;
-    const rivalTerm = Math.max(0, ...refusing.map(({ id }) => candidacies.get(id)?.term ?? 0));
-    const isUnrivalled = hasWholeCalls === true && unexplained === undefined &&
-      refusing.every(({ id }) => candidacy.terms.has(this.#voter(candidacy, id).answer?.term ?? 0)) &&
-      [...candidacy.terms].filter((term) => term > rivalTerm).length >= MIN_ROUNDS_WITHOUT_RIVAL;
-    const minRounds = isSuspicious || isCutOff || hasGivenUp
-      ? 1
-      : hasWaited(group) || isDefaultLog(group)
-      ? 2
-      : hasFailed(group)
-      ? 3
-      : 6;
-    const opposed = deaf.length + silent.length + refusing.length;
-    if (
-      rounds < minRounds ||
-      (isDefaultLog(group)
-        ? opposed === 0 && (rounds < 3 || peers.some(({ answer }) => answer !== null))
-        : !blocks(opposed))
-    ) return [];
-
-    const kind = hasGivenUp
-      ? "no-new-election"
-      : deaf.length > 0
-      ? "votes-unanswered"
-      : refusing.length > 0 && (silent.length === 0 || !blocks(silent.length))
-      ? "votes-refused"
-      : silent.length > 0
-      ? "voters-unreachable"
-      : "lost-elections";
-    const campaigns = candidacy.hasWon ? rounds - 1 : rounds;
-    if (campaigns === 0) return [];
-    const hasSteppedDown = stepDown?.node === node;
-    return [{
-      facts: {
-        kind,
-        node,
-        campaigns,
-        hasSteppedDown,
-        silent: silent.map(({ id }) => id),
-        deaf: deaf.map(({ id }) => id),
-        refusals: refusing.map(({ id, reason }) => ({ voter: id, reason })),
-        isUnrivalled,
-      },
-      quotes: [
-        [hasSteppedDown ? stepDown.line : 0, "it steps down"],
-        [endLine, "a leader is elected"],
-        ...refusing.slice(0, 2).map(({ id, line }): Quote => [line, `${nodesIn(group, id)} refuses`]),
-        ...[...deaf, ...silent].slice(0, 2).map(({ id, requestLine }): Quote => [
-          requestLine,
-          `${nodesIn(group, id)} does not answer`,
-        ]),
-        [firstLine, "its first campaign"],
-        [roundLines[1], candidacy.hasWon ? "the campaign that it wins" : "its last campaign"],
-      ],
-    }];
-  }
+function findSplitVotes({ candidacies, terms }: Outage, elections: Elections): readonly FoundHint[] {
+  const { group } = elections;
+  const split = [...terms].filter(([, candidates]) => candidates.size > 1);
+  const answers = [...candidacies.values()].flatMap(({ voters }) => [...voters.values()].map(({ answer }) => answer));
+  // Nodes that cannot reach each other also campaign in the same terms.
+  const isContested = group.lossless ||
+    answers.some((answer) => answer?.verdict === "refused" || answer?.verdict === "voted");
+  const minSplitTerms = hasFailed(group) || isDefaultLog(group) ? 3 : 6;
+  const isTypical = 3 * split.length >= 2 * terms.size;
+  if (!isContested || split.length < minSplitTerms || !isTypical) return [];
+  return [{
+    facts: { kind: "split-votes", terms: split.length },
+    quotes: split.slice(-2).flatMap(([term, candidates]) =>
+      [...candidates].slice(0, 3).map((
+        [id, line],
+      ): Quote => [line, `${nodesIn(group, id)} campaigns in term ${term}`])
+    ),
+  }];
 }

@@ -5,7 +5,7 @@ import type { Quote } from "../../events/notes.ts";
 import type { Reign } from "./campaigns.ts";
 import { isDefaultLog } from "./hint.ts";
 import type { FoundHint } from "./hint_facts.ts";
-import { nodesIn } from "./kinds.ts";
+import { nodesIn } from "./kinds/row.ts";
 
 /** A default log covers days. Its leader changes are routine if they are further apart than this, on average. */
 const MAX_MEAN_TERM_MS = 300_000;

@@ -8,7 +8,7 @@ import { type Finder, hasFailed, isDefaultLog } from "./hint.ts";
 import { isFromLeader } from "../../../../core/message_origin.ts";
 import type { FoundHint, Silence } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";
-import { nodesIn } from "./kinds.ts";
+import { nodesIn } from "./kinds/row.ts";
 
 /** Shorter gaps come from a simulation, whose log has the times of the machine and not of the nodes. */
 const MIN_HEARTBEAT_MS = 5;

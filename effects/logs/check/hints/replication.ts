@@ -10,7 +10,7 @@ import type { Reign } from "./campaigns.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf, type NumberedGroup } from "./hint.ts";
 import { type FoundHint, type Loss, LOSSES } from "./hint_facts.ts";
-import { nodesIn } from "./kinds.ts";
+import { nodesIn } from "./kinds/row.ts";
 import { Streak } from "./streak.ts";
 
 interface Shorter {

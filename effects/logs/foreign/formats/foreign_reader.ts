@@ -22,7 +22,7 @@ import { FIGURE_2_WORDS, formOf, readRpc } from "./figure2.ts";
 import { HashicorpLogReader } from "./hashicorp_log.ts";
 import { type JoinedLine, LineJoiner } from "./line_joiner.ts";
 import type { LoggedRpc, RpcForm } from "../../events/logged_rpc.ts";
-import { messagesIn } from "./resolve_rpcs.ts";
+import { messagesIn } from "./rpc_lists.ts";
 import { dialectOf, translateMessage } from "./raftpb.ts";
 import { elementsOf, parseJsonObjects } from "./struct_json.ts";
 import { inCommonSyntax, parseProtobufText, parseStructs } from "./struct_text.ts";

@@ -1,10 +1,5 @@
 // Reads what a test runner and the program add to a message log: the tests with their outcomes, assertions and errors.
-// It also reads the trace lines that `docs/guides/tinykv.md` adds to `Step`. Every other line goes to the reader of the
-// log's format.
-import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
-import { isFromPeer } from "../../../../core/message_origin.ts";
-import type { TracedState, TracedStep } from "../../../checks/mod.ts";
+// Trace lines go to `trace_reader.ts`, and every other line to the reader of the log's format.
 import type { StatedBase } from "../formats/index_base.ts";
 import { type DrivenRun, withLine } from "./driven_run.ts";
 import { LineShapes } from "./line_shapes.ts";
@@ -16,7 +11,6 @@ import {
   type LineOrigin,
   type LogEvent,
   type NodeNames,
-  peerMessageOf,
   type TestOutcome,
   unreadable,
 } from "../../events/log_event.ts";
@@ -24,6 +18,7 @@ import { errorHint, ErrorReader, goFrameOf, GoroutineDump, labgobHint, type Prog
 import { StatementReview } from "./statement_review.ts";
 import { statementOf } from "../../events/statements.ts";
 import { type RunnerLine, runnerLineOf } from "./test_runners.ts";
+import { TraceReader } from "./trace_reader.ts";
 
 /** One run of a test or subtest. */
 export interface LoggedTest {
@@ -52,15 +47,10 @@ export interface Section {
   isUntitled?: boolean;
 }
 
-/** Stands in for node 0 while a line is parsed, because readers refuse a message without both ends. */
-const UNNAMED = 999_999;
-
 const MAX_ASSERTIONS = 20;
 const MAX_ASSERTION_CHARS = 2_000;
 
 const OUTCOMES: Readonly<Record<string, TestOutcome>> = { PASS: "passed", FAIL: "failed", SKIP: "skipped" };
-/** By first letter, because solutions rename the roles. */
-const ROLES: Readonly<Record<string, TracedState["role"]>> = { f: "follower", c: "candidate", l: "leader" };
 
 const TEST_OUTPUT = /^(?:=== RUN |--- FAIL: |PASS$|FAIL$|ok {2}\t)/;
 /** Not anchored, because the output before it may lack a line break. */
@@ -84,30 +74,10 @@ const ASSERTION = /^\s{1,40}[\w.-]{1,100}\.go:\d{1,9}: /;
 const CRASH = /^(?:panic|fatal error): |\[fatal\] (?<=^.{0,100}\[fatal\] )/;
 const HANG = /^panic: test timed out|all goroutines are asleep/;
 const STATED_BASE = /raftfold: (?:first-index=([01])|commit=(index|count))\b/;
-const TRACE = /raft-(before|sent|after) (?:id=(\d{1,6}) )?/;
-const STATE =
-  /role=(?:State)?([FCL])[\w-]{0,20} term=(\d{1,15}) vote=(\d{1,15})(?: lead=(\d{1,15}))? elapsed=(-?\d{1,15}) commit=(\d{1,20}) last=(\d{1,20}) log=\[([\d/ ]*)\] match=map\[([\d: ]*)\]/iy;
-const INPUT = /MsgType:Msg(\w{1,40}) To:\d+ From:(\d+) Term:\d+ LogTerm:\d+ Index:\d+/;
-
-/** A call of `Step` that has not returned yet. */
-interface OpenStep {
-  readonly line: number;
-  /** The state, as printed. */
-  readonly before: string;
-  /** Null if the step cannot be checked, because its input is of no interest or some of its lines are unreadable. */
-  message: TracedStep["message"] | null;
-  /** The start of the input, which a nested call repeats. */
-  readonly input: string;
-  readonly sent: { readonly message: PeerMessage; readonly line: number }[];
-  /** The calls of `Step` from within this one. They are part of it, so their lines are skipped. */
-  nested: number;
-}
 
 export class TestReader {
   readonly tests: LoggedTest[] = [];
   readonly sections: Section[] = [{ line: 0, test: null, isMixed: false }];
-  /** The number of lines that the inner reader counted as messages, although they were sends. */
-  sends = 0;
   /** Whether any line comes from `go test`. */
   hasOutput = false;
   /** Whether any test is a Go test. */
@@ -137,9 +107,7 @@ export class TestReader {
   readonly #shapes = new LineShapes();
   readonly #byName = new Map<string, LoggedTest>();
   readonly #parallel = new Set<LoggedTest>();
-  readonly #steps = new Map<NodeId, OpenStep>();
-  /** The latest state of each node, as printed. */
-  readonly #states = new Map<NodeId, string>();
+  readonly #traces: TraceReader;
   #origin: LineOrigin = { line: 0, prefix: "", source: null, at: null };
   #isVerbose = false;
   /** The latest line that was neither a message nor a test's. */
@@ -152,6 +120,12 @@ export class TestReader {
   constructor(reader: EventReader, names: NodeNames) {
     this.#names = names;
     this.#reader = reader;
+    this.#traces = new TraceReader(reader, names);
+  }
+
+  /** The number of lines that the inner reader counted as messages, although they were sends. */
+  get sends(): number {
+    return this.#traces.sends;
   }
 
   get #line(): number {
@@ -162,16 +136,13 @@ export class TestReader {
     this.#origin = origin;
     const stated = this.#readStatement(text);
     if (stated !== null) return stated;
-    const trace = text.includes("raft-") && !text.includes("=== ") ? TRACE.exec(text) : null;
-    const events = trace === null
-      ? this.#readLine(text)
-      : this.#readTrace(trace[1], Number(trace[2] ?? 0), text, trace.index + trace[0].length);
-    if (trace !== null && events.at(0)?.line === this.#line) this.#shapes.learn(text, events[0], this.#reader.format);
+    const traced = this.#traces.take(text, origin);
+    const events = traced ?? this.#readLine(text);
+    if (traced?.at(0)?.line === this.#line) this.#shapes.learn(text, events[0], this.#reader.format);
     this.statements.addOtherLine(text, this.#line, events.length > 0);
     const section = this.sections[this.sections.length - 1];
     section.driven = withLine(section.driven, text, this.#line, events);
-    // The line may have belonged to any step that is in progress.
-    if (events.some(isUnreadable)) { for (const open of this.#steps.values()) open.message = null; }
+    if (events.some(isUnreadable)) this.#traces.doubtOpenSteps();
     return events;
   }
 
@@ -209,16 +180,18 @@ export class TestReader {
     const text = this.#isTap && plain.trim() === "..." ? "" : runner?.rest ?? plain;
     if (runner !== null) this.#isRepetition = false;
     this.#isRepetition ||= CAPTURED_LOG.test(text) && this.#current !== null && this.#logging.has(this.#current);
-    // An assertion may print a message that was never delivered. Only its wording tells it from `t.Logf("%+v", m)`.
-    const isTestLine = this.#isRepetition ||
-      (runner !== null && runner.role !== "title" && runner.rest === undefined) ||
-      text.includes("=== ") && TEST_START.test(text) ||
-      text.includes("Test") && LAB_START.test(text) ||
-      (ASSERTION.test(text) && /\b(?:want|expected|got)\b/i.test(text)) || FAILURE_REPORT.test(text);
+    const isRunnersLine = runner !== null && runner.role !== "title" && runner.rest === undefined;
+    const isTestLine = this.#isRepetition || isRunnersLine || isTitleOrAssertion(text);
     const events = reader.take(isTestLine ? "(a test's line)" : text, this.#origin);
     const isLogging = events.some(({ happened }) => happened.kind === "rpc" && happened.rpc.form !== "loose");
     if (isLogging && this.#current !== null) this.#logging.add(this.#current);
     if (events.at(-1)?.line !== this.#line || CRASH.test(text)) this.#readOtherLine(text);
+    return this.#withDamageMarked(events, isTestLine);
+  }
+
+  /** Compares the lines that the inner reader has just completed with the shapes of earlier messages. */
+  #withDamageMarked(events: readonly LogEvent[], isTestLine: boolean): readonly LogEvent[] {
+    const reader = this.#reader;
     // Nearly every line holds one whole message.
     const only = reader.latestLines?.length === 1 ? reader.latestLines[0] : undefined;
     if (only?.isUnknown === false && events.length === 1 && events[0].line === only.line) {
@@ -273,9 +246,11 @@ export class TestReader {
     const known = name === undefined ? this.#current : this.#find(name);
     switch (role) {
       case "count":
-        return void (this.#count = Math.max(this.#count, count));
+        this.#count = Math.max(this.#count, count);
+        return;
       case "title":
-        return void (this.#title = name ?? "");
+        this.#title = name ?? "";
+        return;
       case "summary":
         // These runners name only the tests that fail.
         for (const test of this.tests) if (test.outcome === "unfinished") test.outcome = "passed";
@@ -329,6 +304,12 @@ export class TestReader {
     if (title !== undefined) return this.#start("RUN", title.replace(/ ?(?:\(\w+ network\))?\.\.\.\s*$/, ""));
     if (hasPassed) return void this.sections.push({ line, test: null, isMixed: false });
     if (PACKAGE_END.test(text) && (this.hasOutput || this.#current !== null)) return this.#endPackage();
+    this.#readFailure(text);
+  }
+
+  /** Reads a line that may begin or continue an assertion or a crash of the current test. */
+  #readFailure(text: string): void {
+    const line = this.#line;
     const assertions = this.#current?.assertions ?? [];
     const last = assertions.length - 1;
     if (CRASH.test(text)) {
@@ -382,9 +363,9 @@ export class TestReader {
     this.sections.push({ line: this.#line, test, isMixed });
     this.#current = test;
     this.#continues = null;
-    this.isGo = this.#reader.isGoTest = true;
-    this.#steps.clear();
-    this.#states.clear();
+    this.isGo = true;
+    this.#reader.isGoTest = true;
+    this.#traces.forgetNodes();
   }
 
   #end(outcome: TestOutcome, name: string): void {
@@ -414,134 +395,14 @@ export class TestReader {
     this.#byName.set(lastPartOf(name), test).set(name, test);
     return test;
   }
-
-  /** Tests often leave the sender or receiver at 0. The traced node is one end, and the other gets the name `0`. */
-  #readMessage(text: string, node: NodeId, isSent: boolean): readonly LogEvent[] {
-    const [own, other] = isSent ? ["From", "To"] : ["To", "From"];
-    const events = this.#reader.take(
-      text.replace(` ${own}:0 `, ` ${own}:${node} `).replace(` ${other}:0 `, ` ${other}:${UNNAMED} `),
-      this.#origin,
-    );
-    const rename = (id: NodeId): NodeId => id === UNNAMED ? this.#names.idOf("0") : id;
-    return events.map((event) => {
-      const message = peerMessageOf(event);
-      if (message === null || (message.from !== UNNAMED && message.to !== UNNAMED)) return event;
-      return {
-        ...event,
-        happened: { kind: "message", message: { ...message, from: rename(message.from), to: rename(message.to) } },
-      };
-    });
-  }
-
-  /** The inner reader gets every line, if only as a blank one, because that ends a struct of several lines. */
-  #readTrace(kind: string, node: NodeId, text: string, start: number): readonly LogEvent[] {
-    const line = this.#line;
-    const open = this.#steps.get(node);
-    const [input = "", type = "", from = "0"] = INPUT.exec(text) ?? [];
-    const isOwnInput = input === open?.input || /^(?:Hup|Beat|Propose)$/.test(type) || [0, node].includes(Number(from));
-    const isDamaged = node === 0 || TRACE.test(text.slice(start)) || INPUT.test(text.slice(0, start));
-    if (!isDamaged && open !== undefined && (kind === "before" ? isOwnInput : open.nested > 0)) {
-      open.nested += kind === "before" ? 1 : kind === "after" ? -1 : 0;
-      return this.#reader.take("", this.#origin);
-    }
-    // A step that never ends or never began has lost a line. Only the start of an excerpt may lack one.
-    if (isDamaged || (kind === "before" ? open !== undefined : open === undefined && this.#states.has(node))) {
-      this.#steps.delete(node);
-      return [...this.#reader.take("", this.#origin), unreadable(line)];
-    }
-    STATE.lastIndex = start;
-    const printed = kind === "sent" ? undefined : STATE.exec(text)?.[0];
-    const rest = text.slice(start + (printed?.length ?? 0));
-    const events = kind === "after"
-      ? this.#reader.take("", this.#origin)
-      : this.#readMessage(text.slice(0, text.indexOf("raft-")) + rest, node, kind === "sent");
-    const [message = null] = events.flatMap(({ happened }) => happened.kind === "message" ? [happened.message] : []);
-    const isLost = kind !== "after" &&
-      (rest.trim() === "" || this.#reader.latestLines?.at(-1)?.isUnknown || events.some(isUnreadable));
-    if (kind === "sent") {
-      if (message !== null) this.sends++;
-      if (message === null || !isFromPeer(message)) return isLost ? [unreadable(line)] : [];
-      open?.sent.push({ message, line });
-      return [{ node, at: events[0].at, line, happened: { kind: "sent", sent: message } }];
-    }
-    if (kind === "after") this.#steps.delete(node);
-    if (printed === undefined || isLost || (kind === "after" && rest.includes("{"))) {
-      return [...events.filter((event) => !isUnreadable(event)), unreadable(line)];
-    }
-    const previous = this.#states.get(node);
-    const state = printed === previous ? previous : detached(printed);
-    this.#states.set(node, state);
-    if (kind === "after") {
-      if (open === undefined || open.message === null) return [];
-      const step = new PrintedStep(node, open.message, open, state, line);
-      return [{ node, at: null, line, happened: { kind: "step", step } }];
-    }
-    this.#steps.set(node, { before: state, line, message, input, sent: [], nested: 0 });
-    const isRebuilt = previous !== undefined && previous !== state && isBehind(stateOf(state), stateOf(previous));
-    return isRebuilt
-      ? [{ node, at: null, line, happened: { kind: "marker", marker: "newCluster" } }, ...events]
-      : events;
-  }
 }
 
-function isBehind(state: TracedState, previous: TracedState): boolean {
-  return state.term < previous.term || state.last < previous.last;
+/** An assertion may print a message that was never delivered. Only its wording sets it apart from `t.Logf("%+v", m)`. */
+function isTitleOrAssertion(text: string): boolean {
+  const isTitle = (text.includes("=== ") && TEST_START.test(text)) || (text.includes("Test") && LAB_START.test(text));
+  return isTitle || (ASSERTION.test(text) && /\b(?:want|expected|got)\b/i.test(text)) || FAILURE_REPORT.test(text);
 }
 
 function lastPartOf(name: string): string {
   return name.split(/::| > |(?<=^\w+)\.(?=test)/).at(-1) ?? name;
-}
-
-export function isTraceLine(text: string): boolean {
-  return text.includes("raft-") && TRACE.test(text);
-}
-
-/** A step that keeps its states as text, which is much smaller, and parses them on each read. */
-class PrintedStep implements TracedStep {
-  readonly line: number;
-  readonly sent: TracedStep["sent"];
-  readonly #before: string;
-  readonly #after: string;
-
-  constructor(
-    readonly node: NodeId,
-    readonly message: TracedStep["message"],
-    { before, line, sent }: OpenStep,
-    after: string,
-    readonly afterLine: number,
-  ) {
-    this.line = line;
-    this.sent = sent.slice(); // without the room that the array has reserved
-    this.#before = before;
-    this.#after = after;
-  }
-
-  get before(): TracedState {
-    return stateOf(this.#before);
-  }
-
-  get after(): TracedState {
-    return stateOf(this.#after);
-  }
-}
-
-/** `text` must match {@linkcode STATE}. */
-function stateOf(text: string): TracedState {
-  STATE.lastIndex = 0;
-  const [, role, ...fields] = STATE.exec(text) ?? [];
-  const [term, vote, lead, elapsed, commit, last] = fields.slice(0, 6).map(Number);
-  const pairs = (list: string): readonly (readonly [number, number])[] =>
-    [...list.matchAll(/\b(\d{1,15})[/:](\d{1,15})\b/g)].map(([, a, b]) => [Number(a), Number(b)]);
-  const entries = pairs(fields[6]).map(([index, term]): EntryId => ({ index, term }));
-  return {
-    role: ROLES[role.toLowerCase()],
-    term,
-    vote,
-    lead: Number.isNaN(lead) ? null : lead,
-    elapsed,
-    commit,
-    last,
-    entries,
-    match: new Map(pairs(fields[7])),
-  };
 }

@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog } from "../../../../effects/logs/public.ts";
-import { describeReport } from "../../../../effects/logs/report/report.ts";
+import { describeReport } from "../../../../effects/logs/report/describe_report.ts";
 import { right } from "../../../support/either.ts";
 import { LANDING, RELEASE } from "../../../support/tiers.ts";
 import { times } from "../../../support/times.ts";

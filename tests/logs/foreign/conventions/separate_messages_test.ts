@@ -3,7 +3,8 @@ import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkLog, foldLog } from "../../../../effects/logs/public.ts";
 import { replayLogs } from "../../../../effects/logs/read_log.ts";
-import { describeReport, type LogReport } from "../../../../effects/logs/report/report.ts";
+import type { LogReport } from "../../../../effects/logs/report/report.ts";
+import { describeReport } from "../../../../effects/logs/report/describe_report.ts";
 import { right } from "../../../support/either.ts";
 
 type Position = { readonly index: number; readonly term: number };

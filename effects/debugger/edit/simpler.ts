@@ -1,0 +1,156 @@
+// Generates simpler scripts, whose states and messages have smaller values.
+import * as E from "fp-ts/lib/Either.js";
+import * as O from "fp-ts/lib/Option.js";
+import { isVoter } from "../../../core/configuration.ts";
+import { NO_BYTES } from "../../../core/entry.ts";
+import { Log } from "../../../core/log.ts";
+import type { Message } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
+import { bootstrap } from "../../../core/start.ts";
+import { isInstance } from "../../base/realm.ts";
+import type { Script, ScriptLine } from "./script.ts";
+
+/** Scripts that are simpler than `script` as a whole, the simplest first. */
+export function* simplerScripts(script: Script): Generator<Script> {
+  const fresh = script.nodes.map(asFreshNode);
+  if (fresh.some((node, i) => node !== script.nodes[i])) yield { ...script, nodes: fresh };
+  const terms = termsIn(script);
+  const ranks = new Map(terms.map((term, i) => [term, i]));
+  if (terms.some((term, i) => term !== i)) yield mapTerms(script, (term) => ranks.get(term) ?? term);
+  for (let i = terms.length - 1; i > 0; i--) {
+    const lower = terms[i - 1];
+    const term = terms[i];
+    if (term > lower + 1) yield mapTerms(script, (other) => other >= term ? other - (term - lower - 1) : other);
+  }
+  yield mapLines(script, (message) => withEmptyPayloads(message));
+}
+
+/** Lines that are simpler than `line`, the simplest first. */
+export function* simplerLines(line: ScriptLine): Generator<ScriptLine> {
+  if (line.type === "started") return;
+  for (const value of simplerValues(line.message)) {
+    const message = asMessage(line.message, value);
+    if (message !== null) yield { ...line, message };
+  }
+}
+
+/** A measure of complexity, by which simpler values rank lower. */
+export function complexityOf(value: unknown): number {
+  if (typeof value === "number") return Number.isFinite(value) ? 1 + Math.log2(1 + Math.abs(value)) : 1;
+  if (typeof value !== "object" || value === null) return 1;
+  if (isInstance(value, Uint8Array)) return 1 + value.length;
+  if (value instanceof Log) return complexityOf([value.snapshot, ...value.slice(value.first, value.last.index)]);
+  let sum = 1;
+  for (const field of Array.isArray(value) ? value : Object.values(value)) sum += complexityOf(field);
+  return sum;
+}
+
+/** The node's state in a freshly bootstrapped cluster with the same voters. */
+function asFreshNode(node: Node): Node {
+  const { id, options, configuration } = node;
+  if (!isVoter(configuration, id)) return node;
+  const { voters } = configuration;
+  const started = bootstrap({ id, options }, voters);
+  return E.isRight(started) && complexityOf(started.right) < complexityOf(node) ? started.right : node;
+}
+
+function mapLines(script: Script, change: (message: Message) => Message): Script {
+  const lines = script.lines.map((line) => line.type === "told" ? { ...line, message: change(line.message) } : line);
+  return { ...script, lines };
+}
+
+function mapTerms(script: Script, change: (term: number) => number): Script {
+  const nodes = script.nodes.map((node) => asNode(node, mapTermFields(node, change)));
+  const changed = mapLines(script, (message) => asMessage(message, mapTermFields(message, change)) ?? message);
+  return { ...changed, nodes };
+}
+
+function termsIn({ nodes, lines }: Script): readonly number[] {
+  const terms = new Set<number>([0]);
+  const collect = (term: number): number => {
+    terms.add(term);
+    return term;
+  };
+  for (const node of nodes) mapTermFields(node, collect);
+  for (const line of lines) if (line.type === "told") mapTermFields(line.message, collect);
+  return [...terms].sort((a, b) => a - b);
+}
+
+function mapTermFields(value: unknown, change: (term: number) => number): unknown {
+  if (typeof value !== "object" || value === null || isInstance(value, Uint8Array)) return value;
+  if (value instanceof Log) {
+    const moved = (id: { readonly term: number }) => ({ ...id, term: change(id.term) });
+    const { index, term } = value.snapshot;
+    return Log.of(
+      { index, term: change(term) },
+      value.slice(value.first, value.last.index).map((entry) => ({ ...entry, ...moved(entry) })),
+    );
+  }
+  if (Array.isArray(value)) return value.map((field) => mapTermFields(field, change));
+  const changed: Record<string, unknown> = {};
+  for (const [name, field] of Object.entries(value)) {
+    changed[name] = name === "term" && typeof field === "number" ? change(field) : mapTermFields(field, change);
+  }
+  return changed;
+}
+
+function withEmptyPayloads(message: Message): Message {
+  switch (message.type) {
+    case "Append":
+      return { ...message, entries: message.entries.map((entry) => ({ ...entry, data: NO_BYTES })) };
+    case "Propose":
+    case "ForwardedPropose":
+      return { ...message, entries: message.entries.map((entry) => ({ ...entry, data: NO_BYTES })) };
+    default: // nothing else carries commands
+      return message;
+  }
+}
+
+/** Yields copies of `value` with one field simplified. Sender and receiver are kept. */
+function* simplerValues(value: unknown, name = ""): Generator<unknown> {
+  if (typeof value === "number") {
+    if (FIXED_FIELDS.has(name)) return;
+    const min = name === "term" ? 1 : 0; // term 0 would mean that the message has no term
+    for (const smaller of new Set([min, 1, Math.floor(value / 2), Math.floor(value) - 1])) {
+      if (smaller >= min && smaller < value) yield smaller;
+    }
+    return;
+  }
+  if (typeof value !== "object" || value === null) return;
+  if (isInstance(value, Uint8Array)) {
+    if (value.length > 0) yield NO_BYTES;
+    if (value.length > 1) yield value.slice(0, value.length >> 1);
+    return;
+  }
+  if ("_tag" in value && value._tag === "Some" && "value" in value) {
+    yield O.none;
+    for (const inner of simplerValues(value.value, name)) yield O.some(inner);
+    return;
+  }
+  if (Array.isArray(value)) {
+    if (value.length > 1) yield value.slice(0, 1);
+    for (let i = value.length - 1; i >= 0; i--) yield value.toSpliced(i, 1);
+    for (let i = 0; i < value.length; i++) for (const inner of simplerValues(value[i])) yield value.with(i, inner);
+    return;
+  }
+  const isEntry = "data" in value && "index" in value; // entries must stay consecutive
+  for (const [key, field] of Object.entries(value)) {
+    if (isEntry && key !== "data") continue;
+    for (const inner of simplerValues(field, key)) yield { ...value, [key]: inner };
+  }
+}
+
+const FIXED_FIELDS: ReadonlySet<string> = new Set(["from", "to", "id", "node", "size", "transferee", "peer"]);
+
+/** Returns `value` if it has the fields of `original`. */
+function asMessage<M extends Message>(original: M, value: unknown): M | null {
+  return hasFieldsOf(original, value) ? value : null;
+}
+
+function asNode(original: Node, value: unknown): Node {
+  return hasFieldsOf(original, value) ? value : original;
+}
+
+function hasFieldsOf<A extends object>(original: A, value: unknown): value is A {
+  return typeof value === "object" && value !== null && Object.keys(original).every((name) => name in value);
+}

@@ -1,0 +1,108 @@
+// Derives a timeline's columns, which have one value for each step, and marks the steps whose messages were lost.
+import type { NodeId } from "../../../core/entry.ts";
+import { shellOf } from "../../json/shell_marks.ts";
+import type { NodeUptime } from "./node_uptime.ts";
+import type { StepOrder } from "./order.ts";
+import { MARKS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
+import type { Track } from "./track.ts";
+
+export function columnsOf(
+  { uptime, ordered, timed, tracks }: {
+    readonly tracks: readonly Track[];
+    readonly ordered: StepOrder;
+    readonly uptime: NodeUptime;
+    readonly timed: boolean;
+  },
+  nodes: readonly NodeId[],
+): TimelineColumns {
+  const { length } = ordered.track;
+  const node = new Uint16Array(length);
+  const message = new Uint8Array(length);
+  const role = new Uint8Array(length);
+  const marks = new Uint8Array(length);
+  const term = new Float64Array(length);
+  const commit = new Float64Array(length);
+  const positions = tracks.map((track) => nodes.indexOf(track.node));
+  for (let i = 0; i < length; i++) {
+    const track = tracks[ordered.track[i]];
+    const local = ordered.local[i];
+    node[i] = positions[ordered.track[i]];
+    message[i] = track.tags.at(local);
+    role[i] = track.roles.at(local);
+    marks[i] = track.marks.at(local);
+    term[i] = track.terms.at(local);
+    commit[i] = track.commits.at(local);
+  }
+  for (const number of ordered.late) marks[number - 1] |= MARKS.late;
+  for (const numbers of ordered.fates.duplicates.values()) {
+    for (const number of numbers) marks[number - 1] |= MARKS.late;
+  }
+  markLost(marks, ordered, tracks, uptime);
+  const at = timed ? ordered.at : new Float64Array(length).fill(NaN);
+  return { node, message, cause: ordered.cause, at, role, term, commit, marks };
+}
+
+/** Builds the columns that diagnosis needs. */
+export function evidenceOf(
+  tracks: readonly Track[],
+  { fates: { bases, received, sent, superseded }, local, track }: StepOrder,
+): TimelineEvidence {
+  const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(track.length));
+  for (let i = 0; i < track.length; i++) {
+    from[i] = tracks[track[i]].senders.at(local[i]);
+    unapplied[i] = tracks[track[i]].unapplied.at(local[i]);
+    unappliedKib[i] = tracks[track[i]].unappliedKib.at(local[i]);
+  }
+  const to = new Int32Array(sent.length);
+  const waits = new Uint8Array(sent.length);
+  tracks.forEach(({ receivers, waits: waiting }, t) => {
+    to.set(receivers.finish(), bases[t]);
+    waits.set(waiting.finish(), bases[t]);
+  });
+  return { from, unapplied, unappliedKib, messages: { sent, to, received, waits, superseded } };
+}
+
+/** A repetition that would count as lost may never have left its host. */
+export function markWithheld({ fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
+  for (const [t, { node, receivers, repeats, runs, sends }] of tracks.entries()) {
+    if (runs.every(({ state }) => shellOf(state) === undefined)) continue;
+    /** By their keys, the other messages that count as lost. */
+    const lost = new Map<number, number>();
+    /** By their keys, the steps that have received a repetition. */
+    const arrivals = new Map<number, number>();
+    for (let i = 0, message = fates.bases[t]; i < repeats.length; i++, message++) {
+      const isReceived = fates.received[message] !== 0;
+      if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), message) !== "lost") continue;
+      const key = sends.at(i);
+      if (repeats.at(i) === 1) {
+        if (isReceived) arrivals.set(key, fates.received[message]);
+        else fates.superseded[message] = 1;
+      } else if (!isReceived) lost.set(key, message);
+      // Equal messages are matched by time, so the arrival of a repetition may really be that of any equal message
+      // that was sent before this arrival.
+      const doubted = lost.get(key);
+      if (doubted !== undefined && fates.sent[doubted] < (arrivals.get(key) ?? 0)) fates.superseded[doubted] = 1;
+    }
+  }
+}
+
+/** Marks the steps that sent a message known not to have been received. */
+function markLost(
+  marks: Uint8Array,
+  { fates, numbers }: StepOrder,
+  tracks: readonly Track[],
+  uptime: NodeUptime,
+): void {
+  for (const [t, track] of tracks.entries()) {
+    for (let local = 0; local < track.length; local++) {
+      const to = local + 1 < track.length ? track.sendsBefore.at(local + 1) : track.sends.length;
+      for (let i = track.sendsBefore.at(local); i < to; i++) {
+        if (fates.received[fates.bases[t] + i] !== 0 || fates.superseded[fates.bases[t] + i] === 1) continue;
+        const number = numbers[t][local];
+        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), fates.bases[t] + i) !== "unknown") {
+          marks[number - 1] |= MARKS.lost;
+        }
+      }
+    }
+  }
+}
