@@ -7,7 +7,7 @@ import { filesIn } from "./lessons.ts";
 export function saveServiceGuide(edit = (server: string): string => server): string {
   const guide = filesIn("docs/guides/service.md");
   const server = guide["server.ts"];
-  const [counting] = codeBlocksOf("docs/reference/machines.md", "Releases under `startHost`");
+  const [counting] = codeBlocksOf("docs/reference/start-host.md", "Releases");
   const [auction3, deliver] = codeBlocksOf("docs/guides/expiry.md", "Expiry and notifications");
   const [follow] = codeBlocksOf("docs/guides/clients.md", "Watches");
   const serverOf = (version: number, afterStart: string): string =>

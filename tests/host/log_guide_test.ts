@@ -85,7 +85,7 @@ releaseTest("the logs of the example lead to tests that fail until the fix", asy
   };
 
   const [hostTest] = codeBlocksOf("docs/reference/shells.md", "Test your shell");
-  const [machineTest] = codeBlocksOf("docs/reference/machines.md", "`checkMachine`");
+  const [machineTest] = codeBlocksOf("docs/reference/start-host.md", "Test with a message log");
   Deno.writeTextFileSync(`${cwd}/storage_test.ts`, STORAGE_TEST);
   const correct = Deno.readTextFileSync(`${cwd}/host/file_storage.ts`);
   Deno.writeTextFileSync(`${cwd}/host/file_storage.ts`, FAULTY_STORAGE);

@@ -1,4 +1,4 @@
-// Follows "Compose" in deployment.md, and "With Compose" in backups.md.
+// Follows "Compose" in deployment.md, and "With Compose" in raftkv-backups.md.
 import assert from "node:assert/strict";
 import { checkRestore, Client, CLIENT_COMMAND } from "./client.ts";
 import { KILL_PROGRAM, type Workspace } from "./workspace.ts";

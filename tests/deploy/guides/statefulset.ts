@@ -1,4 +1,4 @@
-// Follows "Kubernetes" in deployment.md, and "In Kubernetes" in backups.md.
+// Follows "Kubernetes" in deployment.md, and "In Kubernetes" in raftkv-backups.md.
 import assert from "node:assert/strict";
 import { checkRestore } from "./client.ts";
 import { Namespace, type Pod } from "./namespace.ts";
