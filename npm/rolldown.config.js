@@ -22,6 +22,9 @@ const PARTIAL_ENTRIES = {
   tools: ["./debugger", "./explore"],
 };
 
+/** The size, with comments, up to which a module without imports goes into the chunk that all entry points share. */
+const MAX_LEAF_CHARS = 3000;
+
 const { dependencies, exports } = JSON.parse(readFileSync("package.json", "utf8"));
 const ENTRY_PATHS = Object.keys(exports).filter((name) => name !== "./package.json").map(pathOf);
 
@@ -109,7 +112,14 @@ function loadedBy(name, graph) {
 function groupOf(id, graph) {
   if (!loadedBy(".", graph).has(id)) return null;
   const rows = Object.entries(PARTIAL_ENTRIES).filter(([, names]) => names.some((one) => loadedBy(one, graph).has(id)));
-  return rows.map(([row]) => row).join("-") || "root";
+  const names = rows.map(([row]) => row);
+  if (names.length > 1 && !names.includes("core") && isSmallLeaf(graph.getModuleInfo(id))) return "shared";
+  return names.join("-") || "root";
+}
+
+/** Such a module takes less time to run needlessly than a chunk of its own takes to load, and it loads nothing else. */
+function isSmallLeaf({ code, importedIds }) {
+  return importedIds.length === 0 && code.length <= MAX_LEAF_CHARS;
 }
 
 /** Puts a chunk into the part that most of its modules are from, by which `fuzzRaft` filters stack traces. */
