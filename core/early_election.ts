@@ -160,7 +160,8 @@ export function hasJustClosed(before: Node, node: Node, id: NodeId): boolean {
 
 export function connectionTo({ election }: Node, id: NodeId): Connection {
   const connected = election.peers.find(({ peer }) => peer === id)?.connected;
-  return connected === undefined ? "unreported" : connected ? "open" : "closed";
+  if (connected === undefined) return "unreported";
+  return connected ? "open" : "closed";
 }
 
 /** The early election of the node's term, if any. */

@@ -75,7 +75,10 @@ export function afterStep(ids: StorageIds, before: Node, after: Node): StorageId
 
 /** The ids for a message to the node `to`, if they are too many to list all: both ends, and then the voters. */
 export function selectFor(ids: StorageIds, { configuration, id: from }: Node, to: NodeId): StorageIds {
-  const rank = (id: NodeId): number => id === from || id === to ? 0 : isVoter(configuration, id) ? 1 : 2;
+  const rank = (id: NodeId): number => {
+    if (id === from || id === to) return 0;
+    return isVoter(configuration, id) ? 1 : 2;
+  };
   return new Map([...ids].toSorted(([a], [b]) => rank(a) - rank(b)).slice(0, MAX_LISTED_IDS));
 }
 

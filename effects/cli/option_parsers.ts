@@ -57,13 +57,12 @@ function inRange(pattern: RegExp, kind: string, { min = 0, max = Infinity }: Ran
   return (text) => {
     const number = pattern.test(text) ? Number(text) : NaN;
     if (number >= min && number <= max) return E.right(number);
-    const limits = max < Infinity
-      ? ` from ${min} to ${max}`
-      : min === 1
-      ? " above 0"
-      : min > 0
-      ? ` of at least ${min}`
-      : "";
-    return E.left(`"${text}" is not ${kind}${limits}`);
+    return E.left(`"${text}" is not ${kind}${describeLimits(min, max)}`);
   };
+}
+
+function describeLimits(min: number, max: number): string {
+  if (max < Infinity) return ` from ${min} to ${max}`;
+  if (min === 1) return " above 0";
+  return min > 0 ? ` of at least ${min}` : "";
 }

@@ -19,7 +19,9 @@ export async function runProgram(
 ): Promise<ExitCode> {
   const escaped = withEscapedControls(output);
   let code: ExitCode = 0;
-  const done = (result: ExitCode): void => void (code = result);
+  const done = (result: ExitCode): void => {
+    code = result;
+  };
   const program = new Command(name)
     .description(description)
     .version(VERSION)

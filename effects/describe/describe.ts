@@ -155,7 +155,8 @@ export function describeOwnStatus(status: Omit<OwnStatus, "type">): string {
 }
 
 function describeConnection({ connected }: { readonly connected?: boolean }): string {
-  return connected === undefined ? "" : connected ? "connected, " : "has closed its connection, ";
+  if (connected === undefined) return "";
+  return connected ? "connected, " : "has closed its connection, ";
 }
 
 /** Formats a duration: `1,200 ms`. */

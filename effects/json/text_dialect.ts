@@ -21,8 +21,10 @@ export const TEXT_DIALECT: JsonDialect = {
 /** Also accepts an fp-ts `Option` as `JSON.stringify` writes it. */
 function nullOrOption<A>(codec: JsonCodec<A>): JsonCodec<Option<A>> {
   const { encode, is, name, validate } = option(codec);
-  const plain = (value: unknown): unknown =>
-    !isObject(value) || !("_tag" in value) ? value : value._tag === "None" ? null : value.value;
+  const plain = (value: unknown): unknown => {
+    if (!isObject(value) || !("_tag" in value)) return value;
+    return value._tag === "None" ? null : value.value;
+  };
   return new t.Type<Option<A>, unknown>(name, is, (value, context) => validate(plain(value), context), encode);
 }
 

@@ -66,7 +66,10 @@ export const anyNumber: JsonCodec<number> = /* @__PURE__ */ mapCodec(
     if (typeof value === "number") return E.right(value);
     return NON_JSON_NUMBERS.has(value) ? E.right(Number(value)) : E.left(`expected a number, got "${value}"`);
   },
-  (value) => Object.is(value, -0) ? "-0" : Number.isFinite(value) ? value : String(value),
+  (value) => {
+    if (Object.is(value, -0)) return "-0";
+    return Number.isFinite(value) ? value : String(value);
+  },
 );
 
 const NON_JSON_NUMBERS: ReadonlySet<string> = new Set(["NaN", "Infinity", "-Infinity", "-0"]);

@@ -18,7 +18,7 @@ import { passesOver, type ReadLogOptions, requireMessages } from "./stages.ts";
 
 export type { LineBatches, LogSource, OpenLines } from "./lines/saved_log.ts";
 
-/** A report compares commands but rarely shows one, so it needs only the hashes of the later ones. */
+/** The total size of the commands that a check keeps whole. A report rarely shows one, so later ones become hashes. */
 export const MAX_PAYLOAD_BYTES: number = 2 ** 20;
 
 /**
@@ -64,18 +64,34 @@ export function replayText(
   options: ReadLogOptions = {},
   hooksFor: HooksFor = () => ({}),
 ): ReplayedLog {
-  const source = typeof log === "string" ? splitLines(log) : isInstance(log, Uint8Array) ? decompressed(log) : [...log];
+  const linesFor = lineSourceOf(log);
   const passes = passesOver(["log"], hooksFor, options);
-  for (let next = passes.next();; next = passes.next()) {
-    if (next.done) return next.value[0];
-    (Array.isArray(source) ? source : linesOf(source, next.value)).every(next.value.take);
+  let next = passes.next();
+  while (!next.done) {
+    const pass = next.value;
+    for (const line of linesFor(pass)) {
+      const wantsMore = pass.take(line);
+      if (!wantsMore) break;
+    }
+    next = passes.next();
   }
+  return next.value[0];
+}
+
+/** Bytes are decoded anew for each pass, because the pass says how. */
+function lineSourceOf(log: string | Bytes | Iterable<string>): (pass: FilePass) => readonly string[] {
+  if (isInstance(log, Uint8Array)) {
+    const bytes = decompressed(log);
+    return (pass) => linesOf(bytes, pass);
+  }
+  const lines = typeof log === "string" ? splitLines(log) : [...log];
+  return () => lines;
 }
 
 function decompressed(bytes: Bytes): Bytes {
+  const otherFormat = describeOtherCompression(bytes);
+  if (otherFormat !== null) throw new BadInput(`log: the bytes cannot be decompressed: ${otherFormat}.`);
   try {
-    const reason = describeOtherCompression(bytes);
-    if (reason !== null) throw new Error(reason);
     return gunzipped(bytes);
   } catch (error) {
     throw new BadInput(`log: the bytes cannot be decompressed: ${reasonOf(error)}.`);

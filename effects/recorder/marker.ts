@@ -1,4 +1,4 @@
-// The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/reference/formats.md defines it.
+// The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/maintainers/layouts.md defines it.
 import { parseJson } from "../base/parse_json.ts";
 import { isShell } from "../json/shell_marks.ts";
 import { isObject } from "../json/struct.ts";

@@ -25,7 +25,8 @@ export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): G
       sequence++;
       yield { ...segment, before, sequence, run: before === 0 ? sequence : segment.run };
     }
-    yield* keyframeRecords(run, continuesRun ? "gap" : before === 0 ? "start" : "segment");
+    const reason = continuesRun ? "gap" : before === 0 ? "start" : "segment";
+    yield* keyframeRecords(run, reason);
     yield* stepRecords(run, reducer);
     if (next?.segment.run !== segment.run) yield endRecord(run);
   }

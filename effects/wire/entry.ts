@@ -75,7 +75,10 @@ export function readEntries(reader: Reader, before: EntryId = ORIGIN): readonly 
   if (count === 0) return NO_ENTRIES;
   const entries = new Array<Entry>(count);
   let previous = before;
-  for (let i = 0; i < count; i++) previous = entries[i] = readEntry(reader, previous);
+  for (let i = 0; i < count; i++) {
+    entries[i] = readEntry(reader, previous);
+    previous = entries[i];
+  }
   return entries;
 }
 

@@ -25,7 +25,10 @@ export function readLog(reader: Reader): Log {
   let log = Log.after(before);
   for (let left = reader.count(MIN_ENTRY_BYTES); left > 0; left -= BATCH_SIZE) {
     const run = new Array<Entry>(Math.min(left, BATCH_SIZE));
-    for (let i = 0; i < run.length; i++) before = run[i] = readNext(reader, before);
+    for (let i = 0; i < run.length; i++) {
+      run[i] = readNext(reader, before);
+      before = run[i];
+    }
     log = log.append(run);
   }
   return log;

@@ -24,7 +24,10 @@ export class Slab {
   allocate(length: number): Uint8Array<ArrayBuffer> {
     // A large array gets its own buffer, which limits the waste at the end of a slab.
     if (length > this.#size >> 3) return new Uint8Array(length);
-    if (length > this.#free) this.#slab = new ArrayBuffer(this.#free = this.#size);
+    if (length > this.#free) {
+      this.#free = this.#size;
+      this.#slab = new ArrayBuffer(this.#free);
+    }
     const at = length === 0 ? 0 : this.#size - this.#free;
     this.#free -= length;
     return new Uint8Array(this.#slab, at, length);

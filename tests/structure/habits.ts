@@ -29,6 +29,32 @@ function isSwap({ left, right }: Deno.lint.AssignmentExpression, { sourceCode }:
   return itemsOf(left).join() === itemsOf(right).reverse().join();
 }
 
+/** Whether the node is a whole statement, the body of an arrow function, or in the header of a loop. */
+function standsAlone(node: Node): boolean {
+  if (node.type === "Program") return false;
+  return node.parent.type === "ExpressionStatement" || node.parent.type === "ArrowFunctionExpression" ||
+    isInLoopHeader(node);
+}
+
+function isInLoopHeader(node: Node): boolean {
+  if (node.type === "Program" || node.type.endsWith("Statement")) return false;
+  const { type } = node.parent;
+  return type === "ForStatement" || type === "WhileStatement" || isInLoopHeader(node.parent);
+}
+
+/** The nodes whose value has a name: that of a variable or a field. */
+const NAMED_VALUES: readonly string[] = ["VariableDeclarator", "AssignmentExpression", "Property"];
+
+function isConditional(node: Node): node is Deno.lint.ConditionalExpression {
+  return node.type === "ConditionalExpression";
+}
+
+/** Whether the conditional has the form `a ? b : c`, or `name = a ? b : c ? d : e`. */
+function isSimpleChoice({ alternate, consequent, parent, test }: Deno.lint.ConditionalExpression): boolean {
+  if (isConditional(test) || isConditional(consequent)) return false;
+  return !isConditional(alternate) || (NAMED_VALUES.includes(parent.type) && !isConditional(alternate.alternate));
+}
+
 const plugin: Deno.lint.Plugin = {
   name: "habits",
   rules: {
@@ -44,6 +70,32 @@ const plugin: Deno.lint.Plugin = {
         },
       };
     }),
+    "no-hidden-effect": sourceRule((context) => {
+      const report = (node: Node): void =>
+        context.report({ node, message: "This hides an effect in a value.", hint: "Give it a statement of its own." });
+      return {
+        AssignmentExpression(node) {
+          // `??=` as a value is the usual form of a lazy initialization.
+          if (node.operator !== "??=" && !standsAlone(node)) report(node);
+        },
+        SequenceExpression(node) {
+          if (!isInLoopHeader(node)) report(node);
+        },
+        ReturnStatement({ argument }) {
+          if (argument?.type === "UnaryExpression" && argument.operator === "void") report(argument);
+        },
+      };
+    }),
+    "no-deep-conditional": sourceRule((context) => ({
+      ConditionalExpression(node) {
+        if (isConditional(node.parent) || isSimpleChoice(node)) return;
+        context.report({
+          node,
+          message: "This nests conditional expressions.",
+          hint: "Give a choice among three values a name. For more, write a function with if or switch.",
+        });
+      },
+    })),
     "no-spread-literal": sourceRule((context) => ({
       SpreadElement(node) {
         if (node.argument.type !== "ObjectExpression") return;

@@ -106,7 +106,9 @@ export function wait(ms: number, clock: Pick<Clock, "after">, signal?: AbortSign
 /** Returns a clock whose reading is reused until the microtasks already queued have run. */
 export function turnTime(clock: Pick<Clock, "now">): Pick<Clock, "now"> {
   let time: number | null = null;
-  const forget = (): void => void (time = null);
+  const forget = (): void => {
+    time = null;
+  };
   return {
     now() {
       if (time === null) {

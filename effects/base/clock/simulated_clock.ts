@@ -70,7 +70,9 @@ export class SimulatedClock implements Clock {
   /** Advances until `promise` settles and returns its value. Throws after `ms` milliseconds (default: 60,000). */
   async waitFor<A>(promise: Promise<A>, ms = 60_000): Promise<A> {
     let done = false;
-    const settle = (): void => void (done = true);
+    const settle = (): void => {
+      done = true;
+    };
     promise.then(settle, settle);
     if (!await this.runUntil(() => done, ms)) {
       throw new Error(`The promise did not settle within ${ms} ms of simulated time.`);

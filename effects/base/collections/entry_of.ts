@@ -3,6 +3,9 @@
 /** The value for `key`, which is created on first use. */
 export function entryOf<K, V>(map: Map<K, V>, key: K, create: () => V): V {
   let value = map.get(key);
-  if (value === undefined) map.set(key, value = create());
+  if (value === undefined) {
+    value = create();
+    map.set(key, value);
+  }
   return value;
 }

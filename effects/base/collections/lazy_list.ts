@@ -2,6 +2,7 @@
 // elements, so a pass over millions of them leaves only short-lived garbage.
 import { isInstance } from "../../base/realm.ts";
 import { lastUpTo } from "./binary_search.ts";
+import { startOffsets } from "./start_offsets.ts";
 
 type Test<A> = (value: A, index: number) => unknown;
 
@@ -21,8 +22,9 @@ export class LazyList<A> implements Iterable<A> {
   static concat<A>(lists: readonly LazyList<A>[]): LazyList<A> {
     const parts = lists.filter(({ length }) => length > 0);
     if (parts.length === 1) return parts[0];
-    let total = 0;
-    const starts = parts.map(({ length }) => (total += length) - length);
+    const lengths = parts.map(({ length }) => length);
+    const total = lengths.reduce((sum, length) => sum + length, 0);
+    const starts = startOffsets(lengths);
     const startOf = (part: number): number => starts[part];
     return new LazyList(total, (i) => {
       const part = lastUpTo(parts.length, startOf, i);
@@ -64,7 +66,10 @@ export class LazyList<A> implements Iterable<A> {
   filter(test: Test<A>): LazyList<A> {
     const passes = new Uint8Array(this.length);
     let count = 0;
-    for (let i = 0; i < this.length; i++) count += passes[i] = test(this.get(i), i) ? 1 : 0;
+    for (let i = 0; i < this.length; i++) {
+      passes[i] = test(this.get(i), i) ? 1 : 0;
+      count += passes[i];
+    }
     if (count === this.length) return this;
     const indexes = new Uint32Array(count);
     for (let i = 0, next = 0; next < count; i++) if (passes[i] === 1) indexes[next++] = i;

@@ -95,10 +95,13 @@ export class PackedNumbers {
       this.#chunks.push(this.#chunk);
       this.#usedBytes = 0;
     }
-    return (this.#usedBytes += bytes) - bytes;
+    this.#usedBytes += bytes;
+    return this.#usedBytes - bytes;
   }
 }
 
 function widthOf(distance: number): Width {
-  return distance < 2 ** 8 ? 1 : distance < 2 ** 16 ? 2 : distance < 2 ** 32 ? 4 : 8;
+  if (distance < 2 ** 8) return 1;
+  if (distance < 2 ** 16) return 2;
+  return distance < 2 ** 32 ? 4 : 8;
 }

@@ -182,7 +182,10 @@ class Memory implements MemoryDisk {
   mayFail(type: DiskOperationType, path: string): void {
     const after = this.#failing.get(type);
     if (after === undefined) return;
-    if (after > 0) return void this.#failing.set(type, after - 1);
+    if (after > 0) {
+      this.#failing.set(type, after - 1);
+      return;
+    }
     this.#failing.delete(type);
     throw new DiskError("Failed", path, `Input/output error (${path})`);
   }
@@ -440,9 +443,11 @@ function survivalOf(outcome: typeof OUTCOMES[number], distance: number, random: 
     case "all":
       return "whole";
     case "first":
-      return distance < 0 ? "whole" : distance === 0 ? "torn" : "lost";
+      if (distance < 0) return "whole";
+      return distance === 0 ? "torn" : "lost";
     case "some":
-      return random.next() < 0.5 ? "torn" : random.next() < 0.5 ? "whole" : "lost";
+      if (random.next() < 0.5) return "torn";
+      return random.next() < 0.5 ? "whole" : "lost";
   }
 }
 

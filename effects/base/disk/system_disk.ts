@@ -151,7 +151,8 @@ class SystemFile implements DiskFile {
   close(): void {
     const file = this.#file;
     const syncFile = this.#syncFile;
-    this.#file = this.#syncFile = CLOSED;
+    this.#file = CLOSED;
+    this.#syncFile = CLOSED;
     try {
       attempt(this.#path, () => fs.closeSync(file));
     } finally {

@@ -36,7 +36,10 @@ export function withoutEscapes(text: string): string {
 
 /** The length of the character of UTF-8 that begins with this byte, or 0 if none does. */
 function lengthFrom(first: number): number {
-  return first < 0x80 ? 1 : first < 0xc0 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  if (first < 0x80) return 1;
+  if (first < 0xc0) return 0;
+  if (first < 0xe0) return 2;
+  return first < 0xf0 ? 3 : 4;
 }
 
 /** 0 unless a whole character begins there. */

@@ -43,7 +43,8 @@ export function spaceLimitOf(error: unknown, options: NoSpaceOptions = {}): Spac
   if (isSqliteIoError(error)) return directory === undefined ? null : probe(directory);
   // Without a name for the error, Deno puts the system's number into the message, and Node negates it.
   const number = /\(os error (\d+)\)/.exec(message)?.[1] ?? (platform === "win32" ? 0 : -errno);
-  return (platform === "win32" ? WINDOWS : platform === "linux" ? LINUX : MACOS_AND_BSD)[Number(number)] ?? null;
+  const codes = platform === "win32" ? WINDOWS : platform === "linux" ? LINUX : MACOS_AND_BSD;
+  return codes[Number(number)] ?? null;
 }
 
 /** Returns an error whose cause `spaceLimitOf` still finds after space has been freed. */

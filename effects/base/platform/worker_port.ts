@@ -68,7 +68,8 @@ export class WorkerPort<Request, Reply> {
     const { port1: port, port2 } = new MessageChannel();
     // With `on("message")`, Deno would search every received byte for ports.
     port.onmessage = ({ data }: MessageEvent<Reply>) => {
-      this.#fallbacks.length = this.#unanswered.length = 0;
+      this.#fallbacks.length = 0;
+      this.#unanswered.length = 0;
       this.#listener.receive(data);
     };
     const terminate = startWorker(this.#module, port2, this.#fallbacks.shift(), (error) => this.#restartOrFail(error));

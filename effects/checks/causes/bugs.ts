@@ -158,7 +158,10 @@ export type Suspect = Cause<null> & { readonly id: BugId };
 
 /** `true` stands for "possible", and `false` for "refuted". */
 export function suspect(id: BugId, support: Support | boolean, proof: readonly ProofLine[] = []): Suspect {
-  const when = (): Support => support === true ? "possible" : support === false ? "refuted" : support;
+  const when = (): Support => {
+    if (support === true) return "possible";
+    return support === false ? "refuted" : support;
+  };
   return { id, when, text: BUGS[id], proof: () => proof };
 }
 

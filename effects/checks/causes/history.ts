@@ -295,16 +295,25 @@ export function hasRealTerm({ type }: PeerMessage): boolean {
 
 const NO_ENTRY: EntryId = { index: 0, term: 0 };
 
+/** The log position that a request names. */
+function positionIn(message: PeerMessage): EntryId {
+  switch (message.type) {
+    case "Append":
+      return message.prev;
+    case "InstallSnapshot":
+      return message.snapshot;
+    case "RequestVote":
+    case "RequestPreVote":
+      return message.last;
+    default:
+      return NO_ENTRY;
+  }
+}
+
 export function summaryOf(message: PeerMessage): Summary {
   const { from, term, to, type } = message;
   const entries = type === "Append" ? message.entries : [];
-  const position = type === "Append"
-    ? message.prev
-    : type === "InstallSnapshot"
-    ? message.snapshot
-    : type === "RequestVote" || type === "RequestPreVote"
-    ? message.last
-    : NO_ENTRY;
+  const position = positionIn(message);
   const end = { index: position.index + entries.length, term: entries.at(-1)?.term ?? position.term };
   return { from, to, term, type, position, entries, end, isPositive: !isRefusal(message) };
 }

@@ -111,6 +111,8 @@ export class HistoryChecker {
   }
 
   #update(node: Node, incarnation: number): HostView {
-    return this.#hosts[node.id - 1] = { id: node.id, incarnation, node, log: () => node.log };
+    const host = { id: node.id, incarnation, node, log: () => node.log };
+    this.#hosts[node.id - 1] = host;
+    return host;
   }
 }

@@ -96,9 +96,10 @@ const DEPLOYMENT_CAUSES: readonly string[] = [
 export function adviseUserOf(shell: Shell, diagnosis: Diagnosis): Diagnosis {
   const parts = PARTS[shell];
   const causes = diagnosis.causes
-    .flatMap(({ id, text }) =>
-      id in ADVICE ? [{ id, text: ADVICE[id](parts, shell) }] : DEPLOYMENT_CAUSES.includes(id) ? [{ id, text }] : []
-    )
+    .flatMap(({ id, text }) => {
+      if (id in ADVICE) return [{ id, text: ADVICE[id](parts, shell) }];
+      return DEPLOYMENT_CAUSES.includes(id) ? [{ id, text }] : [];
+    })
     .filter(({ text }, i, all) => all.findIndex((first) => first.text === text) === i);
   if (causes.length > 0) return { ...diagnosis, causes };
   const text = `The log cannot tell why. The run uses ${shell}, so check the network, the storage and the nodes' ` +

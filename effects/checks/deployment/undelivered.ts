@@ -64,7 +64,10 @@ export class UndeliveredData {
       else this.#ignoring.delete(after.id);
     }
 
-    if (after.role !== "leader") return void this.#leaders.delete(after.id);
+    if (after.role !== "leader") {
+      this.#leaders.delete(after.id);
+      return;
+    }
     const leadership = entryOf(this.#leaders, after.id, () => ({ node: after, ticks: 0, pending: new Map() }));
     leadership.node = after;
     if (message.type === "Tick") leadership.ticks++;

@@ -66,7 +66,10 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
 
   function promised(id: NodeId): NodePromises {
     let known = promises.get(id);
-    if (known === undefined) promises.set(id, known = { vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } });
+    if (known === undefined) {
+      known = { vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } };
+      promises.set(id, known);
+    }
     return known;
   }
 

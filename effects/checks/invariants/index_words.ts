@@ -13,7 +13,10 @@ export class IndexWords {
   set(index: number, word: number): void {
     const number = Math.floor(index / PAGE_SIZE);
     let page = this.#pages.get(number);
-    if (page === undefined) this.#pages.set(number, page = new Int32Array(PAGE_SIZE));
+    if (page === undefined) {
+      page = new Int32Array(PAGE_SIZE);
+      this.#pages.set(number, page);
+    }
     page[index % PAGE_SIZE] = word;
   }
 }

@@ -67,7 +67,10 @@ export function commitsHaveMajorities(): Check {
   function record({ from, term, index, hint }: AppendResponse): void {
     if (O.isSome(hint)) return;
     let indexes = acknowledged.get(term);
-    if (indexes === undefined) acknowledged.set(term, indexes = new Map());
+    if (indexes === undefined) {
+      indexes = new Map();
+      acknowledged.set(term, indexes);
+    }
     if (index > (indexes.get(from) ?? 0)) indexes.set(from, index);
   }
 

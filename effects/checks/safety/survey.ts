@@ -124,7 +124,8 @@ export class Survey {
 
   /** Notes a leader that needed no election, and the entries that it starts with. */
   appoint(term: number, index: number): void {
-    this.appointedTerm = this.#firstTerm = term;
+    this.appointedTerm = term;
+    this.#firstTerm = term;
     this.#term(term);
     this.inherit({ index, term: 0 });
   }
@@ -207,7 +208,10 @@ export class Survey {
   #orderTerms(): readonly OrderedTerm[] {
     let index = 0;
     return [...this.#terms].sort(([a], [b]) => a - b)
-      .map(([term, { lastIndex, leader }]) => ({ term, leader, index: index = Math.max(index, lastIndex) }));
+      .map(([term, { lastIndex, leader }]) => {
+        index = Math.max(index, lastIndex);
+        return { term, leader, index };
+      });
   }
 
   /** The configuration entries that a cluster starts with change nothing. */

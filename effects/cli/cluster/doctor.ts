@@ -210,8 +210,10 @@ function describeDiscovering({ unanswered }: CollectedReports): readonly string[
 
 /** Ongoing findings first, then alerts, then those with consequences, then the most recent. */
 function sortByImportance(findings: readonly Finding[]): readonly Finding[] {
-  const weight = ({ cause, effects, to }: Finding): number =>
-    (to === null ? 3 : 0) + (cause.type === "Alert" ? 2 : effects.length > 0 ? 1 : 0);
+  const weight = ({ cause, effects, to }: Finding): number => {
+    const severity = cause.type === "Alert" ? 2 : effects.length > 0 ? 1 : 0;
+    return to === null ? 3 + severity : severity;
+  };
   return findings.toSorted((a, b) => weight(b) - weight(a) || b.from - a.from).slice(0, MAX_FINDINGS);
 }
 

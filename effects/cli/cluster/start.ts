@@ -291,7 +291,8 @@ export class Supervisor {
       print(`${describe(end)}\nThe other nodes keep running. Restarting node ${end.id} in ${pause / 1_000} s.`);
       await this.#wait(pause);
       if (this.#stopping.signal.aborted) return O.none;
-      const node = this.#nodes[i] = start();
+      const node = start();
+      this.#nodes[i] = node;
       pause = Math.min(2 * pause, MAX_RESTART_MS);
       void node.ready.then(() => {
         pause = INITIAL_RESTART_MS;

@@ -122,7 +122,10 @@ type OnLinesWritten = (lines: number) => Promise<void>;
 
 function progressCallback(bar: Progress, count: { readonly bytes: number }): OnLinesWritten {
   let written = 0;
-  return (lines) => bar.update(count.bytes, written += lines);
+  return (lines) => {
+    written += lines;
+    bar.update(count.bytes, written);
+  };
 }
 
 /** Writes lines to a file, gzipped if its name ends in `.gz`. Returns the line count. */

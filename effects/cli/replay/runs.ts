@@ -22,8 +22,8 @@ export async function readRuns(
   const replay = new DetailedReplay();
   const count = { bytes: 0 };
   let steps = 0;
-  for await (const some of records(count)) {
-    for (const placed of some) {
+  for await (const batch of records(count)) {
+    for (const placed of batch) {
       collector.take(placed);
       if (verify) replay.take(placed);
       if (placed.record.type === "Steps") steps += placed.record.messages.length;
@@ -47,19 +47,19 @@ export function runOption(run: string | undefined): { readonly segment?: number;
   return /^\d+$/.test(run) ? { segment: Number(run) } : { run };
 }
 
-/** Selects the run that contains step `number`. `wanted`, a run's first segment, is required if several do. */
+/** Selects the run that contains step `step`. `firstSegment` is required if several do. */
 export function selectRun(
   { name, runs }: LoadedRecording,
-  wanted: number | undefined,
-  number?: number,
+  firstSegment: number | undefined,
+  step?: number,
 ): Run {
-  const chosen = wanted === undefined ? runs : runs.filter(({ segment }) => segment.run === wanted);
+  const chosen = firstSegment === undefined ? runs : runs.filter(({ segment }) => segment.run === firstSegment);
   if (chosen.length === 1) return chosen[0];
   if (chosen.length === 0) {
-    throw new BadInput(`${name}: there is no run ${wanted}. The recording has ${describeRuns(runs)}.`);
+    throw new BadInput(`${name}: there is no run ${firstSegment}. The recording has ${describeRuns(runs)}.`);
   }
   const fitting = chosen.filter(({ before, inputs }) => {
-    return number === undefined || (number >= before && number <= before + inputs.length);
+    return step === undefined || (step >= before && step <= before + inputs.length);
   });
   if (fitting.length === 1) return fitting[0];
   throw new BadInput(`${name}: choose a run with --run. The recording has ${describeRuns(runs)}.`);

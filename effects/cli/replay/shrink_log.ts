@@ -1,20 +1,9 @@
 // `shrink` without a property: turns a failing message log into a small one, describes its steps, and says how to test the fix.
-import { many } from "../../describe/describe.ts";
-import { linesOfSentences } from "../../describe/sentence.ts";
-import {
-  type ExcerptContext,
-  type LogFile,
-  shrinkByPlaying,
-  shrinkToExcerpt,
-  type Target,
-  targetOf,
-} from "../../debugger/mod.ts";
+import { type ExcerptContext, shrinkByPlaying, shrinkToExcerpt, type Target, targetOf } from "../../debugger/mod.ts";
 import { Tries } from "../../base/collections/minimize.ts";
-import { describeReport, type Findings, type LogReport, replayLogs } from "../../logs/mod.ts";
+import { type Findings, replayLogs } from "../../logs/mod.ts";
 import type { FoundRecording } from "../../debugger/open/mod.ts";
-import { COMPLETE_LOG_RULES } from "../../checks/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { listInWords } from "../../base/words.ts";
 import type { Output } from "../terminal/output.ts";
 import { type CheckedFiles, checkLogFiles } from "./check_log_files.ts";
 import { HeapFull, heapGuard } from "./heap_limit.ts";
@@ -23,11 +12,9 @@ import { NotFound } from "./failures.ts";
 import type { ShrinkOptions } from "./options.ts";
 import { prepareOutputPath, writeFile } from "./output_files.ts";
 import { adviceOn, FOR_START_NODE, GUIDE } from "./shrink_advice.ts";
+import { describeOutcome, type Outcome, type SearchResult, toJson } from "./shrink_outcome.ts";
 import { withTries } from "./shrink_progress.ts";
 import { describeLines, quoteLines } from "./shrink_story.ts";
-
-/** A result that is still longer is left to `explain` and `view`. */
-const MAX_STORY_LINES = 200;
 
 /** Returns the output lines. */
 export async function shrinkLog(
@@ -93,86 +80,32 @@ function chooseTarget(logs: readonly Findings[]): Target {
   );
 }
 
-interface SearchResult {
-  readonly files: readonly LogFile[];
-  /** Why it consists of lines of the original, as a clause. Null if it is a new run. */
-  readonly excerptBecause: string | null;
-  readonly tries: Tries;
-}
-
 async function search(target: Target, context: ExcerptContext, tries: Tries): Promise<SearchResult> {
-  let excerptBecause = "the reducer cannot repeat this run";
+  let kind: SearchResult["kind"] = "excerpt";
   try {
     const lines = shrinkByPlaying(target, tries, context.checkMemory);
-    if (lines !== null) return { files: [{ name: context.nameOf(0, 1), lines }], excerptBecause: null, tries };
+    if (lines !== null) return { files: [{ name: context.nameOf(0, 1), lines }], kind: "replayed", tries };
   } catch (error) {
     if (!(error instanceof HeapFull)) throw error;
-    excerptBecause = "repeating this run needs a larger heap, which DENO_V8_FLAGS=--max-old-space-size=MIB sets";
+    kind = "excerpt-for-lack-of-heap";
   }
   const files = await shrinkToExcerpt(target, context, tries);
-  if (files !== null) return { files, excerptBecause, tries };
+  if (files !== null) return { files, kind, tries };
   throw new NotFound(
     "No plain log with the same findings was found. They depend on how these files were saved, such as where they " +
       "may have lost lines. replay quotes the lines that prove them.",
   );
 }
 
-/** All that the command reports. */
-interface Outcome extends SearchResult {
-  readonly target: Target;
-  readonly lineCount: number;
-  /** What `replay` finds in the result. */
-  readonly report: LogReport;
-  /** One sentence, or one quotation, for each line of the result. */
-  readonly story: readonly string[];
-  readonly advice: ReturnType<typeof adviceOn>;
-}
-
 async function checkResult(target: Target, result: SearchResult): Promise<Outcome> {
-  const { excerptBecause, files } = result;
+  const { files, kind } = result;
   const [{ findings, report }] = await replayLogs(files.map(({ lines, name }) => ({ name, open: () => [lines] })));
   return {
     ...result,
     target,
     lineCount: files.reduce((sum, { lines }) => sum + lines.length, 0),
     report,
-    story: excerptBecause === null ? describeLines(findings) : quoteLines(files),
+    story: kind === "replayed" ? describeLines(findings) : quoteLines(files),
     advice: adviceOn(target, findings),
   };
-}
-
-function toJson({ advice, files, lineCount, report, story, target, tries }: Outcome): object {
-  return {
-    files: files.map(({ name }) => name),
-    lines: lineCount,
-    originalMessages: target.findings.messages,
-    tries: tries.count,
-    isMinimal: !tries.over,
-    story,
-    violations: report.violations,
-    hints: report.hints,
-    test: advice.test,
-    advice: advice.text,
-  };
-}
-
-function describeOutcome(
-  { advice, excerptBecause, files, lineCount, report, story, target, tries }: Outcome,
-): readonly string[] {
-  const names = listInWords(files.map(({ name }) => name));
-  const original = many(target.findings.messages, "message");
-  const lines = [`${names}: ${many(lineCount, "line")}, from ${original}, after ${many(tries.count, "try", "tries")}.`];
-  if (tries.over) {
-    lines.push("That is the limit of tries, so this is the best result so far. --tries raises the limit.");
-  }
-  if (excerptBecause !== null) lines.push(describeExcerpt(target, excerptBecause));
-  lines.push(...story.slice(0, MAX_STORY_LINES).map((text) => `  ${text}`));
-  if (story.length > MAX_STORY_LINES) lines.push(`  … and ${many(story.length - MAX_STORY_LINES, "more line")}`);
-  return [...lines, "", ...linesOfSentences(describeReport(report)), "", advice.text];
-}
-
-function describeExcerpt({ violation }: Target, reason: string): string {
-  const arguesFromAbsence = violation !== null && COMPLETE_LOG_RULES.includes(violation.rule);
-  const caveat = arguesFromAbsence ? " Only the whole log proves that the missing messages were never received." : "";
-  return `They are lines of the original, because ${reason}.${caveat}`;
 }

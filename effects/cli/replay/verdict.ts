@@ -57,12 +57,13 @@ export function conclude(outcome: Outcome, { allowMissing = false, strict = fals
   const lacksLines = !allowMissing && [...kinds].some((kind) => kind !== "limited-format");
   const verdict = failures.length > 0 ? "failed" : reasons.length > 0 ? "incomplete" : "passed";
   const others = reasons.length > 1 ? ` replay --json lists ${many(reasons.length - 1, "more reason")}.` : "";
+  const headline = {
+    failed: `failed: ${listInWords(failures.map(([, text]) => text))}.`,
+    incomplete: `incomplete. ${reasons[0]}${others}`,
+    passed: `passed. ${success}`,
+  }[verdict];
   const sentences = [
-    verdict === "failed"
-      ? `failed: ${listInWords(failures.map(([, text]) => text))}.`
-      : verdict === "passed"
-      ? `passed. ${success}`
-      : `incomplete. ${reasons[0]}${others}`,
+    headline,
     ...verdict === "incomplete" && lacksLines ? [ALLOW_MISSING] : [],
     ...scope === undefined ? [] : [scope],
   ];

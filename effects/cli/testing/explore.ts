@@ -104,10 +104,11 @@ function reportLines(
     ...(isPartial(exploration)
       ? [["proven", "nothing: the search stopped early, and the remaining states are unchecked"] as const]
       : []),
-    ...exploration.goals.map(({ name, trace }, i): readonly [string, string] => [
-      i === 0 ? "goals" : "",
-      `${name}: ${trace === null ? (exhausted ? "never" : "not so far") : `after ${trace.story.length} actions`}`,
-    ]),
+    ...exploration.goals.map(({ name, trace }, i): readonly [string, string] => {
+      const unreached = exhausted ? "never" : "not so far";
+      const result = trace === null ? unreached : `after ${trace.story.length} actions`;
+      return [i === 0 ? "goals" : "", `${name}: ${result}`];
+    }),
   ];
   const lines = table(rows, 13);
   return why === null ? lines : [...lines, "", ...why.split("\n")];

@@ -69,7 +69,9 @@ function printProgress(
       : `Seed ${runs.failedSeed} has failed. Shrinking its schedule.`;
     err(`${stage} The program has answered ${formatCount(answers)} events.`);
   };
-  return (passed, failedSeed) => void (runs = { passed, failedSeed });
+  return (passed, failedSeed) => {
+    runs = { passed, failedSeed };
+  };
 }
 
 async function reportFailure(

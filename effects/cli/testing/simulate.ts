@@ -131,7 +131,9 @@ async function runAll(
   const progress = new Progress(output, forMs ?? countSeeds(seeds));
   const began = clock.now();
   let stopped = false;
-  const stop = (): void => void (stopped = true);
+  const stop = (): void => {
+    stopped = true;
+  };
   Deno.addSignalListener("SIGINT", stop); // Ctrl-C still prints the results so far
   try {
     await runSeeds({

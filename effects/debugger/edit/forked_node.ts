@@ -167,7 +167,8 @@ export class ForkedNode {
     this.#process.hasCrashed = true;
     this.#process = { hasCrashed: false };
 
-    const { applied, commit, configuration, log, pendingSnapshot, snapshot, stable } = this.node = node;
+    this.node = node;
+    const { applied, commit, configuration, log, pendingSnapshot, snapshot, stable } = this.node;
     this.#disk = diskOf(node);
     if (stable < log.lastIndex && log.knows(stable)) {
       const before = { ...this.#disk, log: Log.of(log.snapshot, log.slice(log.first, stable)) };

@@ -39,7 +39,8 @@ export interface AppliedEvent extends Pick<LogStep, "at" | "line"> {
 export type RunEvent = StepEvent | StateEvent | AppliedEvent;
 
 export function nodeOf(event: RunEvent): NodeId {
-  return event.type === "step" ? event.after.id : event.type === "applied" ? event.applied.node : event.state.id;
+  if (event.type === "step") return event.after.id;
+  return event.type === "applied" ? event.applied.node : event.state.id;
 }
 
 /** A log shows a state only through a step, so this adds a tick after a restart that ends its node's events. */
@@ -74,7 +75,8 @@ export function* eventsOfTimeline(timeline: Timeline, last: number = timeline.le
 
 /** `previous` is the run of the same node before it. After a gap, the same process continues. */
 export function kindOfRun(previous: TimelineRun | undefined, { run }: TimelineRun): StateEvent["type"] {
-  return previous === undefined ? "start" : previous.end === "gap" && previous.run === run ? "jump" : "restart";
+  if (previous === undefined) return "start";
+  return previous.end === "gap" && previous.run === run ? "jump" : "restart";
 }
 
 export const EVENTS_PER_CHECK = 1_024;

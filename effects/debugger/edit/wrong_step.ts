@@ -192,7 +192,11 @@ export async function withExpected(
   if (wrong.before === null || wrong.message === null || wrong.actual === null) return wrong;
   let reached = false;
   const replayer = new Replayer({
-    watch: { stepped: (stepped) => void (reached ||= stepped.run === run && stepped.number === step) },
+    watch: {
+      stepped: (stepped) => {
+        reached ||= stepped.run === run && stepped.number === step;
+      },
+    },
   });
   for await (const some of records) {
     for (const placed of some) replayer.take(placed);

@@ -219,7 +219,10 @@ function splitWords(text: string): readonly string[] {
   const words = text.match(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"'()[\]{},;]+/g) ?? [];
   const all = words.flatMap((word) => {
     const inner = /^(["'])(.*)\1$/s.exec(word)?.[2];
-    if (inner !== undefined) return inner === "" ? [] : /\s/.test(inner) ? [word, ...splitWords(inner)] : [inner];
+    if (inner !== undefined) {
+      if (inner === "") return [];
+      return /\s/.test(inner) ? [word, ...splitWords(inner)] : [inner];
+    }
     return withAndWithoutPunctuation(word);
   });
   return [...new Set(all.filter((word) => word !== ""))];

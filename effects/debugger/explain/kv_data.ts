@@ -231,7 +231,8 @@ function describeTtl(lifetime: Lifetime): string {
 }
 
 function describeCondition({ condition }: Pick<Set, "condition">): string {
-  return condition === "always" ? "" : condition === "ifAbsent" ? " if the key does not exist" : " if the key exists";
+  if (condition === "always") return "";
+  return condition === "ifAbsent" ? " if the key does not exist" : " if the key exists";
 }
 
 function formatPair({ key, value }: Pair): string {

@@ -47,8 +47,10 @@ function groupTerms(timeline: Timeline): readonly (readonly number[])[] {
   let failed: number[] = [];
   for (const term of activeTerms(timeline)) {
     const led = ledTerms.has(term);
-    if (led || failed.length === 0) groups.push(failed = [term]);
-    else failed.push(term);
+    if (led || failed.length === 0) {
+      failed = [term];
+      groups.push(failed);
+    } else failed.push(term);
     if (led) failed = [];
   }
   return groups;

@@ -219,8 +219,11 @@ function countNote(notes: Map<string, LogNote>, note: LogNote, kind: string): vo
 }
 
 function sortNotes(notes: ReadonlyMap<string, LogNote>, nodes: readonly NodeId[]): readonly LogNote[] {
-  const rank = ({ finding, level, node }: LogNote): number =>
-    level === "error" ? 0 : finding !== null ? 1 : node !== null && nodes.includes(node) ? 2 : 3;
+  const rank = ({ finding, level, node }: LogNote): number => {
+    if (level === "error") return 0;
+    if (finding !== null) return 1;
+    return node !== null && nodes.includes(node) ? 2 : 3;
+  };
   return [...notes.values()].sort((a, b) => rank(a) - rank(b) || a.at - b.at);
 }
 

@@ -269,7 +269,10 @@ function linksOf(
     if (receiver === undefined || receiver === from || superseded?.[i] === 1) continue;
     const way = from * nodes.length + receiver;
     let link = links.get(way);
-    if (link === undefined) links.set(way, link = { from: nodes[from], to: to[i], sent: [], received: [], heard: [] });
+    if (link === undefined) {
+      link = { from: nodes[from], to: to[i], sent: [], received: [], heard: [] };
+      links.set(way, link);
+    }
     const arrival = received[i] === 0 ? NaN : at[received[i] - 1];
     if (!Number.isNaN(arrival)) link.heard.push(arrival);
     // A heartbeat response makes the reducer repeat an `Append`, which the node does not send while it is in flight.

@@ -110,7 +110,8 @@ function* lateTicks(
   let from = NaN;
   // A node that waits for its own write steps a `Beat` in place of a `Tick`.
   for (const step of stepsWhere(timeline, { ...run, types: ["Tick", "Beat"] })) {
-    const gap = { from, to: from = timeAt(timeline, step) };
+    const gap = { from, to: timeAt(timeline, step) };
+    from = gap.to;
     if (lengthOf(gap) >= tickMs + byMs && coveredMs(gap, stalls) === 0) yield gap;
   }
 }

@@ -126,7 +126,8 @@ export function reportsOf(recordings: readonly NodeRecording[]): readonly LogRep
 function reopenPerPass(file: string, reader: FileReader, count: ReadCount = { bytes: 0 }): OpenLines {
   let counted = 0;
   return async function* (options) {
-    const start = count.bytes -= counted;
+    count.bytes -= counted;
+    const start = count.bytes;
     for await (const lines of reader.lines(file, count, options)) {
       counted = count.bytes - start;
       yield lines;

@@ -113,7 +113,8 @@ class Moments {
   /** Returns the index of the event. */
   add(line: number, at: number | null): number {
     this.firstTime ??= at;
-    this.#times.push(this.#latest = at ?? this.#latest);
+    this.#latest = at ?? this.#latest;
+    this.#times.push(this.#latest);
     this.#lines.push(line);
     return this.#lines.length - 1;
   }

@@ -226,7 +226,7 @@ function estimateOffset(
 function clampToBounds({ min, max }: OffsetBounds, began: number | null, isExact: boolean): number {
   const middle = Number.isFinite(min) && Number.isFinite(max) ? (min + max) / 2 : null;
   if (began === null || (middle !== null && min > max)) {
-    return middle ?? (Number.isFinite(min) ? min : Number.isFinite(max) ? max : 0);
+    return middle ?? [min, max].find(Number.isFinite) ?? 0;
   }
   // Older recorders sampled the wall clock late, so stay closer to the midpoint.
   const margin = isExact || middle === null ? 0 : (max - min) / 4;

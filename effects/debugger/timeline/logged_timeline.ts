@@ -306,14 +306,16 @@ function reportedBy(status: NodeStatus, before: Shown, node: NodeId): Shown {
   const shown = inTerm(before, status.role === "preCandidate" ? 0 : status.term ?? 0);
   const role = status.role ?? shown.role;
   const { commit = shown.commit, last = shown.last, vote = role === "candidate" ? node : shown.vote } = status;
-  const lead = status.leader ?? (role === "leader" ? node : role === shown.role ? shown.lead : 0);
+  const impliedLead = role === "leader" ? node : role === shown.role ? shown.lead : 0;
+  const lead = status.leader ?? impliedLead;
   return { role, term: shown.term, vote, lead, commit, last };
 }
 
 export function describeStatus({ commit, isStart, last, reason, role, term, vote }: NodeStatus): string {
   const unknownRole = term === undefined ? "it is running" : "it is";
+  const opening = isStart ? "it starts" : role === undefined ? unknownRole : `it is ${roleInWords(role)}`;
   const parts = [
-    isStart ? "it starts" : role === undefined ? unknownRole : `it is ${roleInWords(role)}`,
+    opening,
     term === undefined ? "" : ` in term ${term}`,
     vote ? `, and has voted for node ${vote}` : "",
     last === undefined ? "" : `, with last entry ${position(last)}`,

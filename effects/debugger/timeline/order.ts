@@ -95,7 +95,10 @@ function sharedTimes(
       // No single difference describes a clock that was set during the run.
       if (resumesAt === undefined) run.aheadMs = aheadMs;
       else if (Math.abs(offsets[t][i] - offsets[t][i - 1]) > TIME_TOLERANCE_MS.exact) run.aheadMs = null;
-      for (let at = first; at < afterLast; at++) times[t][at] = last = Math.max(last, times[t][at] + offsets[t][i]);
+      for (let at = first; at < afterLast; at++) {
+        last = Math.max(last, times[t][at] + offsets[t][i]);
+        times[t][at] = last;
+      }
     });
   });
   return times;

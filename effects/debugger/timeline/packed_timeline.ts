@@ -275,7 +275,8 @@ class PackedStep implements TimelineStep {
       const to = "to" in sent ? sent.to : this.node;
       if (received === 0 && sent.type === "Persisted") return;
       if (isSuperseded) {
-        return void deliveries.push({ message: sent, to, fate: "unknown", received: null, duplicates, isSuperseded });
+        deliveries.push({ message: sent, to, fate: "unknown", received: null, duplicates, isSuperseded });
+        return;
       }
       const ignored = this.#ignoredIn(received);
       deliveries.push(

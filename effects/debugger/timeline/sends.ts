@@ -1,5 +1,6 @@
 // Matches received messages to sent ones. Identical messages, such as an idle leader's heartbeats, are matched by time
 // (`matchByDelay`).
+import { startOffsets } from "../../base/collections/start_offsets.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { NO_KEY, type Track } from "./track.ts";
 
@@ -164,11 +165,6 @@ export class SendIndex {
 /** The delay above which a message counts as lost, if another send can explain the receipt. */
 const LATE_MS = 10_000;
 
-function startOffsets(lengths: readonly number[]): readonly number[] {
-  let count = 0;
-  return lengths.map((length) => (count += length) - length);
-}
-
 function trackOfItem(bases: readonly number[], item: number): number {
   let track = bases.length - 1;
   while (bases[track] > item) track--;
@@ -180,7 +176,11 @@ function groupByKey(lists: readonly { readonly length: number; at(index: number)
   const begins = new Int32Array(keys + 1);
   let count = 0;
   for (const list of lists) {
-    for (let i = 0; i < list.length; i++) if (list.at(i) !== NO_KEY) count++, begins[list.at(i) + 1]++;
+    for (let i = 0; i < list.length; i++) {
+      if (list.at(i) === NO_KEY) continue;
+      count++;
+      begins[list.at(i) + 1]++;
+    }
   }
   for (let key = 1; key < begins.length; key++) begins[key] += begins[key - 1];
   const next = begins.slice();
@@ -244,7 +244,8 @@ export function matchByDelay(
   for (let i = fewer - 1, limit = more; i >= 0; i--) {
     let at = Math.min(limit - 1, max[i]) - min[i];
     while (isBest[i][at] === 0) at--;
-    pairs[i] = limit = min[i] + at;
+    limit = min[i] + at;
+    pairs[i] = limit;
   }
   return pairs;
 }

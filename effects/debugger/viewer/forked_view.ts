@@ -213,7 +213,8 @@ export class ForkedView implements Timeline {
       drawn.node[to] = this.nodes.indexOf(node);
       drawn.message[to] = MESSAGE_TYPES.code(message.type);
       drawn.cause[to] = this.#causes[i];
-      drawn.at[to] = recorded === null ? (to === 0 ? NaN : drawn.at[to - 1]) : columns.at[recorded - 1];
+      const previousAt = to === 0 ? NaN : drawn.at[to - 1];
+      drawn.at[to] = recorded === null ? previousAt : columns.at[recorded - 1];
       drawn.role[to] = ROLE_NAMES.code(after.role);
       drawn.term[to] = after.term;
       drawn.commit[to] = after.commit;

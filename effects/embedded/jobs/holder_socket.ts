@@ -193,8 +193,8 @@ export class RivalSockets {
       connection.on("error", (error) => {
         const { code } = Object(error);
         if (isConnectShortage(error)) reject(error); // "unknown" would let the note's expiry decide
-        // The queue of a blocked holder may be full.
-        else resolve(code === "EAGAIN" ? "listening" : code === "ECONNREFUSED" ? "refused" : "unknown");
+        else if (code === "EAGAIN") resolve("listening"); // the queue of a blocked holder may be full
+        else resolve(code === "ECONNREFUSED" ? "refused" : "unknown");
       });
     });
   }

@@ -212,7 +212,8 @@ class Standby {
       this.#poller.announce();
       if (!note.confirm()) return undefined;
       this.#rivals.removeDead();
-      return hold = new Hold({ directory, id, lock, note, path, socket }, this.#clock);
+      hold = new Hold({ directory, id, lock, note, path, socket }, this.#clock);
+      return hold;
     } finally {
       if (hold === undefined) socket?.close();
     }

@@ -95,7 +95,8 @@ export function* serialize(root: object): Generator<string> {
 
 /** Copies a value that `toJson` accepts, including its `undefined` properties. */
 export function copyOf(value: unknown): unknown {
-  return Array.isArray(value) ? value.map(copyOf) : isContainer(value) ? mapObject(value, copyOf) : value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  return isContainer(value) ? mapObject(value, copyOf) : value;
 }
 
 const SIZES = new WeakMap<Container, number>();

@@ -89,7 +89,8 @@ export class JobRunner {
     this.#record.setClosing(isFinishing);
     if (isFinishing) void this.#node.notifyLeadership({ type: "RunFinishing", isFinishing });
     this.#closing.abort();
-    await (this.#graceEnded = wait(this.#graceMs, this.#clock, returned));
+    this.#graceEnded = wait(this.#graceMs, this.#clock, returned);
+    await this.#graceEnded;
     if (isFinishing) void this.#node.notifyLeadership({ type: "RunFinishing", isFinishing: false });
     this.#record.setClosing(false);
     this.#closed.abort();

@@ -132,7 +132,10 @@ async function exitAfterClosing(signal: Signal): Promise<void> {
 
 /** An exit hook such as `signal-exit` ends the process only if it is the sole listener, so this one must go first. */
 function listenFirst(signal: Signal, listener: () => void): void {
-  if (!("Deno" in globalThis)) return void process.prependListener(signal, listener);
+  if (!("Deno" in globalThis)) {
+    process.prependListener(signal, listener);
+    return;
+  }
   // Deno always calls listeners in the order of their registration.
   const others = process.rawListeners(signal) as (() => void)[];
   process.on(signal, listener);

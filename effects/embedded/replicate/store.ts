@@ -411,7 +411,8 @@ export class Store {
         this.#loggedFailure = failure.message;
       }
     } while ((this.#requests.size > 0 || owesTurn) && !this.#stopped.signal.aborted);
-    this.#writing = this.#diskFull = null;
+    this.#writing = null;
+    this.#diskFull = null;
   }
 
   /** Commits one batch, or deals with what stands in its way. */
@@ -464,7 +465,8 @@ export class Store {
     }
     this.#obstacle = TIMED_OUT;
     this.#legacy.reportReplay();
-    return this.#isSynced = true;
+    this.#isSynced = true;
+    return this.#isSynced;
   }
 
   /** The node itself waits for a leader, so only quickly repeated failures within one term need a pause. */
@@ -495,7 +497,10 @@ export class Store {
     if (this.#stopped.signal.aborted) return Promise.resolve(true);
     return new Promise((resolve) => {
       const cancel = this.#clock.after(ms, () => resolve(false));
-      this.#wake = () => (cancel(), resolve(true));
+      this.#wake = () => {
+        cancel();
+        resolve(true);
+      };
     });
   }
 
@@ -616,7 +621,8 @@ export class Store {
     const text = JSON.stringify(patch);
     draft.patches.push(text);
     draft.length += text.length;
-    draft.states.push(draft.state = after);
+    draft.state = after;
+    draft.states.push(draft.state);
   }
 
   /** Every deploy of ephemeral members leaves tokens behind. The newest stay, because their writers may still run. */

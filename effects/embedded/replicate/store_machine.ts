@@ -268,7 +268,10 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     }
     const isObserved = known !== null || this.#observer.wantsEachState();
     patches.forEach((patch, i) => {
-      if (!isObserved) return void (this.#state = this.json.applyToDraft(this.#state, patch));
+      if (!isObserved) {
+        this.#state = this.json.applyToDraft(this.#state, patch);
+        return;
+      }
       const before = this.state;
       this.#state = known !== null && initial === undefined ? known[i] : this.json.apply(before, patch);
       if (this.state !== before) this.#observer.changed(this.state, version, this.revision + 1);

@@ -196,7 +196,10 @@ export class StoreView {
 
   /** Listeners run outside `apply`, so they may throw or dispatch. */
   #notify(state: unknown, version: number, subscriptions: Iterable<Subscription> = this.#subscriptions): void {
-    if (this.#defect !== null) return void this.#notifyOnceTrusted();
+    if (this.#defect !== null) {
+      this.#notifyOnceTrusted();
+      return;
+    }
     this.#hasWithheldState = false;
     for (const subscription of subscriptions) {
       Promise.resolve()

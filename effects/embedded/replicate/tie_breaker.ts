@@ -59,14 +59,17 @@ class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void>
 
   constructor(clock: Clock) {
     const ignore = (): void => {};
-    const store: StoreMachine = this.#store = new StoreMachine((state) => state, clock, {
+    this.#store = new StoreMachine((state) => state, clock, {
       wantsEachState: () => false,
       changed: ignore,
       initialized: ignore,
       partApplied: ignore,
       // The first commit contains the whole state, and ends the distrust.
-      legacyApplied: () => void (store.distrust = NEEDS_REDUCER),
+      legacyApplied: () => {
+        store.distrust = NEEDS_REDUCER;
+      },
     });
+    const store: StoreMachine = this.#store;
     const ofJob = this.#job.codec;
     const ofStore = store.codec;
     this.codec = {

@@ -202,7 +202,8 @@ class StorageFile {
   /** Writes the snapshot into the inode that has the access rights. The snapshot is already durable in another one. */
   async #returnToOriginal(original: string, content: Bytes): Promise<void> {
     try {
-      const file = this.#replacement = this.#disk.open(original);
+      const file = this.#disk.open(original);
+      this.#replacement = file;
       file.truncate(0);
       await writeDurably(file, content, 0);
     } catch (error) {
@@ -242,7 +243,8 @@ class StorageFile {
   async #writeReplacement(temporary: string, content: Bytes): Promise<void> {
     const { copyAccess, path } = this.#location;
     try {
-      const file = this.#replacement = this.#disk.open(temporary, { create: true });
+      const file = this.#disk.open(temporary, { create: true });
+      this.#replacement = file;
       file.truncate(0);
       try {
         copyAccess(temporary);
@@ -296,7 +298,8 @@ class StorageFile {
   #closeFiles(): void {
     const file = this.#file;
     const replacement = this.#replacement;
-    this.#file = this.#replacement = null;
+    this.#file = null;
+    this.#replacement = null;
     try {
       file?.close();
     } finally {

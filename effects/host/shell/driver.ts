@@ -77,7 +77,8 @@ export class Driver {
   constructor(node: Node, { copies, identities, network, replica, settings, stored, warn }: DriverParts) {
     this.node = node;
     this.copies = copies;
-    const arrayFields = this.arrayFields = identities.arrayFields;
+    const arrayFields = identities.arrayFields;
+    this.arrayFields = arrayFields;
     this.replica = replica;
     this.#settings = settings;
     this.#network = network;
@@ -272,7 +273,10 @@ export class Driver {
   }
 
   #route(message: PeerMessage | Persisted): void {
-    if (message.type === "Persisted" || message.to === this.node.id) return void this.#reports.push(message);
+    if (message.type === "Persisted" || message.to === this.node.id) {
+      this.#reports.push(message);
+      return;
+    }
     if (!this.#identities.isOwnStored) return this.writes.sendAfterWrite(message);
     if (!this.#catchUp.shouldSend(this.node, message)) return;
     if (message.type === "InstallSnapshot" && !this.isServing) return;

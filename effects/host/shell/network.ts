@@ -116,7 +116,10 @@ export class Network {
   receivePart(part: PartMessage, accept: (received: Received) => void): void {
     this.parts.receive(part, (text) => {
       const all: unknown = E.toUnion(E.tryCatch(() => JSON.parse(text), () => null));
-      if (!Array.isArray(all)) return void this.#drop(ALTERED_PART);
+      if (!Array.isArray(all)) {
+        this.#drop(ALTERED_PART);
+        return;
+      }
       for (const json of all) {
         const received = this.decode(json);
         // A program may have authenticated the field `from` of the parts.

@@ -270,7 +270,10 @@ export class Requests {
           this.futileWork.hasReplied ||= data.length > 0 && E.isRight(outcome);
           request.batch.onFinish?.(request, outcome);
         }
-        if (showsState && this.#host.isHolding()) return void this.#held.set(request, result);
+        if (showsState && this.#host.isHolding()) {
+          this.#held.set(request, result);
+          return;
+        }
         deadline.remove(request);
         resolve(this.#complete(outcome, request.batch.phase));
       };

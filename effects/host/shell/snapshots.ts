@@ -65,7 +65,8 @@ export class Snapshots {
 
   /** A snapshot has replaced the whole log. */
   restored(): void {
-    this.#oldWeight = this.#newWeight = 0;
+    this.#oldWeight = 0;
+    this.#newWeight = 0;
     this.#failure = null;
   }
 
@@ -85,7 +86,8 @@ export class Snapshots {
     const isNewer = applied > snapshotIndex(node);
     const mayRetry = this.#isRequested || (this.#failure?.ticksLeft ?? 0) <= 0;
     const isDue = ((this.#isRequested || this.isWanted) && isNewer) || (!needsLog && this.#need(node) !== "None");
-    this.#isRequested = this.isWanted = false;
+    this.#isRequested = false;
+    this.isWanted = false;
     return isDue && mayRetry ? this.trySave() : null;
   }
 

@@ -58,7 +58,8 @@ export class WriteQueue {
     this.#identities = identities;
     this.#marks = marks.current;
     this.#storedFields = { ...this.#fields, marks: marks.stored };
-    this.#hardState = this.#stored = { term, vote, commit };
+    this.#stored = { term, vote, commit };
+    this.#hardState = this.#stored;
     this.storedSnapshot = storedSnapshot;
   }
 
@@ -105,7 +106,8 @@ export class WriteQueue {
     this.#inFlight = this.#write(merged);
     // A failed write stays in flight, so that no other write follows it.
     this.#inFlight.then(() => {
-      this.#inFlight = this.#merged = null;
+      this.#inFlight = null;
+      this.#merged = null;
       deliver(merged.then);
     }, (error) => {
       if (this.#isClosing) return; // `close` awaits this write

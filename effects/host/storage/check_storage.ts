@@ -140,7 +140,8 @@ async function perform(
   };
   const reopen = async (): Promise<string | null> => {
     await close();
-    const opened = storage = await call("open", () => open(done.length === 0));
+    const opened = await call("open", () => open(done.length === 0));
+    storage = opened;
     const writes = done.filter((one) => one !== "reopen");
     const stored = await call("read", () => opened.read());
     return findDifference(writes, stored) ?? (handwritten ? null : findLostField(writes.length, stored));

@@ -36,7 +36,10 @@ export const KEY_COMMANDS: readonly DataCommand[] = [
     "Renames a key if the destination does not exist",
     ([key, to]) => ({
       command: { type: "Copy", cf, key, to, replace: false, remove: true },
-      reply: (reply) => reply.type !== "Failed" ? ONE : reply.reason === "Exists" ? ZERO : asResult(reply),
+      reply: (reply) => {
+        if (reply.type !== "Failed") return ONE;
+        return reply.reason === "Exists" ? ZERO : asResult(reply);
+      },
     }),
   ),
   // Not `typed`: copying a collection must count towards the limits of a request.
@@ -101,7 +104,8 @@ function encodingOf(context: Context, key: Bytes, type: KeyType): string {
   if (type === "list" || type === "stream") return type === "list" ? "quicklist" : type;
   if (type === "string") {
     const value = context.string(key) ?? NO_BYTES;
-    return O.isSome(parseInt64(value)) ? "int" : value.length > 44 ? "raw" : "embstr";
+    if (O.isSome(parseInt64(value))) return "int";
+    return value.length > 44 ? "raw" : "embstr";
   }
   const found = context.find(key, type);
   if (type === "set") return sortedIntegers(found) === undefined ? "hashtable" : "intset";

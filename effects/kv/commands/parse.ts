@@ -43,11 +43,8 @@ export function float(word: Bytes, otherwise: string | ErrorReply = NOT_A_FLOAT)
 /** The timeout of a blocking command, converted from seconds to milliseconds. */
 export function timeout(word: Bytes): number {
   const ms = Math.ceil(1_000 * float(word, "timeout is not a float or out of range"));
-  return ms < 0
-    ? fail("timeout is negative")
-    : ms >= 9.2e18
-    ? fail("timeout is out of range")
-    : Math.min(ms, MAX_MS) || 0;
+  if (ms < 0) return fail("timeout is negative");
+  return ms >= 9.2e18 ? fail("timeout is out of range") : Math.min(ms, MAX_MS) || 0;
 }
 
 /** 2^52, about 140,000 years. Longer times are clamped, so that sums stay exact. */
@@ -72,7 +69,8 @@ export function parseOptions(
     const name = keyword(words[i++]);
     const handler = Object.hasOwn(handlers, name) && handlers[name];
     if (!handler || i + handler.length > words.length) fail(SYNTAX_ERROR);
-    handler(...words.slice(i, i += handler.length));
+    handler(...words.slice(i, i + handler.length));
+    i += handler.length;
   }
 }
 

@@ -24,7 +24,8 @@ export function asResult(reply: KvReply): RespReply {
 
 /** OK, or nil if a condition did not hold. */
 export function asStatus(reply: KvReply): RespReply {
-  return reply.type === "Failed" ? asResult(reply) : reply.type === "Written" && !reply.written ? NIL : OK;
+  if (reply.type === "Failed") return asResult(reply);
+  return reply.type === "Written" && !reply.written ? NIL : OK;
 }
 
 export function asOldValue(reply: KvReply): RespReply {

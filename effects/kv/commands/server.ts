@@ -121,7 +121,8 @@ export function timeReply(ms: number): RespReply {
 }
 
 export function pong(args: Args): RespReply {
-  return args.length > 1 ? wrongArity("ping") : args.length === 1 ? bulk(args[0]) : line("PONG");
+  if (args.length > 1) return wrongArity("ping");
+  return args.length === 1 ? bulk(args[0]) : line("PONG");
 }
 
 function flush(words: Args): Translation {

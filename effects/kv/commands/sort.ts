@@ -50,7 +50,10 @@ function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Step
       offset = Math.max(0, int(first));
       count = int(length);
     },
-    by: (pattern) => isUnsorted = !(by = asLatin1(pattern)).includes("*") || isUnsorted,
+    by: (pattern) => {
+      by = asLatin1(pattern);
+      if (!by.includes("*")) isUnsorted = true;
+    },
     get: (pattern) => patterns.push(asLatin1(pattern)),
     store: mayStore && ((destination) => destinations[0] = destination),
   });

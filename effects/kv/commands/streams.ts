@@ -250,10 +250,16 @@ function setId(context: Context, [key, word, ...words]: Args): RespReply {
   let added = -1n;
   let maxDeleted = 0n;
   parseOptions(words, {
-    entriesadded: (count) => (added = int64(count)) < 0n && fail("entries_added must be positive"),
-    maxdeletedid: (other) =>
-      (maxDeleted = parseId(other)) > id &&
-      fail("The ID specified in XSETID is smaller than the provided max_deleted_entry_id"),
+    entriesadded: (count) => {
+      added = int64(count);
+      if (added < 0n) fail("entries_added must be positive");
+    },
+    maxdeletedid: (other) => {
+      maxDeleted = parseId(other);
+      if (maxDeleted > id) {
+        fail("The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+      }
+    },
   });
   const stream = context.find(key, "stream");
   const { exists, secondary, size, tree } = stream;

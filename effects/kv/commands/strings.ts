@@ -211,8 +211,14 @@ function setOptions(words: Args, name: "set" | "getex"): SetOptions {
     px: timed("px"),
     exat: timed("exat"),
     pxat: timed("pxat"),
-    nx: isSet && (() => conditions.add(options.condition = "ifAbsent")),
-    xx: isSet && (() => conditions.add(options.condition = "ifPresent")),
+    nx: isSet && (() => {
+      options.condition = "ifAbsent";
+      conditions.add(options.condition);
+    }),
+    xx: isSet && (() => {
+      options.condition = "ifPresent";
+      conditions.add(options.condition);
+    }),
     get: isSet && (() => options.returnOld = true),
     keepttl: isSet && (() => expireBy("keepttl", () => ({ type: "Kept" }))),
     persist: !isSet && (() => expireBy("persist", () => ({ type: "Forever" }))),

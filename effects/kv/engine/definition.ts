@@ -103,10 +103,8 @@ function combine(type: "oneof" | "block", parts: readonly Argument[]): Argument 
 }
 
 function countRequired(args: readonly Argument[]): number {
-  return args.reduce(
-    (sum, one) => sum + (one.optional ? 0 : one.type === "block" ? countRequired(one.arguments ?? []) : 1),
-    0,
-  );
+  return args.filter(({ optional }) => !optional)
+    .reduce((sum, one) => sum + (one.type === "block" ? countRequired(one.arguments ?? []) : 1), 0);
 }
 
 /** Covers the keys at fixed positions: those before `numkeys` and before any optional argument. */

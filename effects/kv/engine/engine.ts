@@ -130,7 +130,8 @@ export function* runCall(
   const changesBefore = changes.length;
   const context = new Context(environment, DATA_COMMANDS, call);
   space.journal.beginCall(isReadOnly ? space.limits.forReads : space.limits.current, used);
-  const meter = space.journal.meter = call.allowance && !isReadOnly ? new GrowthMeter(call.allowance, space) : null;
+  const meter = call.allowance && !isReadOnly ? new GrowthMeter(call.allowance, space) : null;
+  space.journal.meter = meter;
   try {
     if (!call.multi && call.requests.length !== 1) {
       return error("ERR a call without multi must have exactly one request");

@@ -59,7 +59,8 @@ export function propose<A>(
  * Older releases stored idempotency keys without a digest of the command. A mismatched reply type still reveals reuse.
  */
 function isReplyTo({ type }: KvCommand, reply: KvReply): boolean {
-  return reply.type === (type === "Delete" ? "Count" : type === "Transaction" ? "Executed" : "Written");
+  const expected = type === "Delete" ? "Count" : type === "Transaction" ? "Executed" : "Written";
+  return reply.type === expected;
 }
 
 const KEY_REUSED = nodeProblem({ type: "Rejected", reason: "KeyReused", leader: O.none }, "write");

@@ -98,7 +98,8 @@ export const MAX_RESULTS = 8_000;
 
 export function typeOf(value: Value): string {
   if (value === undefined) return "nil";
-  return typeof value !== "object" ? typeof value : value instanceof Table ? "table" : value.kind;
+  if (typeof value !== "object") return typeof value;
+  return value instanceof Table ? "table" : value.kind;
 }
 
 export function isTruthy(value: Value): boolean {
@@ -131,7 +132,8 @@ export function toText(value: Value): string | undefined {
 
 /** The error for a value that cannot be a table key. */
 export function keyError(key: Value): string | undefined {
-  return key === undefined ? "table index is nil" : Number.isNaN(key) ? "table index is NaN" : undefined;
+  if (key === undefined) return "table index is nil";
+  return Number.isNaN(key) ? "table index is NaN" : undefined;
 }
 
 /** Builds a string within the limits of a script. */

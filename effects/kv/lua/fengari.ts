@@ -112,7 +112,10 @@ function patchStrings(lstring: Untyped): void {
     meter.allocate(bytes.length);
     return new LuaString(asLatin1(bytes));
   };
-  const read = ({ text }: LuaString): string => (meter.scan(text.length >> 4), text);
+  const read = ({ text }: LuaString): string => {
+    meter.scan(text.length >> 4);
+    return text;
+  };
   Object.assign(lstring, {
     TString: LuaString,
     luaS_bless: create,

@@ -51,8 +51,10 @@ export class Interpreter<State> {
   #caller: Untyped;
 
   private constructor(fengari: Fengari) {
-    const { api, pop, push } = this.#fengari = fengari;
-    const main = this.#main = api.luaL_newstate();
+    this.#fengari = fengari;
+    const { api, pop, push } = this.#fengari;
+    const main = api.luaL_newstate();
+    this.#main = main;
     api.lua_sethook(main, () => {}, COUNT_HOOK, 0);
     api.lua_atnativeerror(main, (thread: Untyped) => {
       const error = api.lua_touserdata(thread, -1);
@@ -153,7 +155,8 @@ export class Interpreter<State> {
       try {
         status = metered(usage, () => this.#resume(thread, null, 0));
       } finally {
-        this.#execution = this.#caller = undefined;
+        this.#execution = undefined;
+        this.#caller = undefined;
         for (const name in globals) this.globals.set(name, false);
       }
       if (execution.pause === undefined) return metered(usage, () => finish(this.#outcome(thread, status)));

@@ -25,12 +25,14 @@ export class Meter {
   /** Memory is charged to `journal`. Without one, nothing is limited. */
   constructor(journal?: Journal) {
     this.journal = journal ?? new Journal();
-    this.#instructions = this.#bytes = journal === undefined ? -Infinity : 0;
+    this.#bytes = journal === undefined ? -Infinity : 0;
+    this.#instructions = this.#bytes;
     this.#maxInstructions = journal?.limits?.instructions ?? DEFAULT_INSTRUCTIONS;
   }
 
   execute(instructions: number): void {
-    if ((this.#instructions += instructions) > this.#maxInstructions) {
+    this.#instructions += instructions;
+    if (this.#instructions > this.#maxInstructions) {
       const setting = this.journal.limits === undefined ? "" : " (script-max-instructions)";
       throw new LimitExceeded(`the script executed more than ${this.#maxInstructions} instructions${setting}`);
     }
@@ -54,7 +56,8 @@ export class Meter {
    * Both include garbage, because the time of a collection differs between replicas.
    */
   allocate(nominal: number, real: number = nominal): void {
-    if ((this.#bytes += nominal) > BASE_ALLOCATED_MIB << 20 && this.journal.limits === undefined) {
+    this.#bytes += nominal;
+    if (this.#bytes > BASE_ALLOCATED_MIB << 20 && this.journal.limits === undefined) {
       throw new LimitExceeded(`the script allocated more than ${BASE_ALLOCATED_MIB} MiB of memory`);
     }
     this.journal.borrow(real);

@@ -109,7 +109,8 @@ function sandbox(): Promise<Interpreter<State>> {
     for (const value of [stringMetatable, globals.metatable, ...globals.entries().flat()]) {
       if (value instanceof Table) value.isReadonly = true;
     }
-    return loaded = lua;
+    loaded = lua;
+    return loaded;
   });
 }
 

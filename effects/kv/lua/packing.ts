@@ -106,9 +106,12 @@ class Packer {
     words[start + Header.StackSize] = f.maxstacksize;
     words[start + Header.FirstLine] = f.linedefined;
     words[start + Header.LastLine] = f.lastlinedefined;
-    let at = words[start + Header.Lines] = code.finish(f.code, words, start + Header.Size);
-    at = words[start + Header.Constants] = lines.finish(f.lineinfo, words, at);
-    at = words[start + Header.Functions] = constants.finish(f.k, words, at);
+    let at = code.finish(f.code, words, start + Header.Size);
+    words[start + Header.Lines] = at;
+    at = lines.finish(f.lineinfo, words, at);
+    words[start + Header.Constants] = at;
+    at = constants.finish(f.k, words, at);
+    words[start + Header.Functions] = at;
     for (const inner of f.p) words[at++] = inner;
     words[start + Header.Upvalues] = at;
     for (const { idx, instack, name } of f.upvalues) {
@@ -134,7 +137,10 @@ class Packer {
 
   #indexOf(value: Value): number {
     let index = this.#indexes.get(value);
-    if (index === undefined) this.#indexes.set(value, index = this.#chunk.addValue(value));
+    if (index === undefined) {
+      index = this.#chunk.addValue(value);
+      this.#indexes.set(value, index);
+    }
     return index;
   }
 }

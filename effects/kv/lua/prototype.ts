@@ -183,9 +183,10 @@ class CodeView implements ProxyHandler<Prototype> {
     if (end - start <= MAX_DECODED && ++this.#reads * DECODED_PER_READ > end - start) {
       this.#reads = 0;
       decoded.instructions = undefined;
-      this.#decoded = decoded = {
+      decoded = {
         instructions: Array.from(words.subarray(start, end), (word) => new Instruction(word)),
       };
+      this.#decoded = decoded;
     }
     return new Instruction(words[start + Number(pc)]);
   }

@@ -81,19 +81,24 @@ export function toReply(value: Value, protocol: Protocol, depth = 0): RespReply 
 
 /** A table with one of these fields stands for a reply type that Lua lacks. */
 function typedReply(table: Table, convert: (item: Value) => RespReply): RespReply | undefined {
-  let field: Value;
-  if (typeof (field = table.get("err")) === "string") return error(charged(field));
-  if (typeof (field = table.get("ok")) === "string") return line(charged(field));
-  if (typeof (field = table.get("double")) === "number") return double(field);
-  if (typeof (field = table.get("big_number")) === "string") {
-    const digits = field.replace(/[\r\n]/g, " ");
+  const message = table.get("err");
+  if (typeof message === "string") return error(charged(message));
+  const status = table.get("ok");
+  if (typeof status === "string") return line(charged(status));
+  const number = table.get("double");
+  if (typeof number === "number") return double(number);
+  const bigNumber = table.get("big_number");
+  if (typeof bigNumber === "string") {
+    const digits = bigNumber.replace(/[\r\n]/g, " ");
     return versioned(`(${digits}`, convert(digits));
   }
-  if ((field = table.get("verbatim_string")) instanceof Table && typeof (field = field.get("string")) === "string") {
-    return { type: "Verbatim", bytes: fromLatin1(charged(field)) };
-  }
-  if ((field = table.get("map")) instanceof Table) return map(field.entries().flat().map(convert));
-  return (field = table.get("set")) instanceof Table ? set(field.entries().map(([key]) => convert(key))) : undefined;
+  const verbatim = table.get("verbatim_string");
+  const text = verbatim instanceof Table ? verbatim.get("string") : undefined;
+  if (typeof text === "string") return { type: "Verbatim", bytes: fromLatin1(charged(text)) };
+  const pairs = table.get("map");
+  if (pairs instanceof Table) return map(pairs.entries().flat().map(convert));
+  const members = table.get("set");
+  return members instanceof Table ? set(members.entries().map(([key]) => convert(key))) : undefined;
 }
 
 function charged(text: string): string {

@@ -68,7 +68,10 @@ export class Table {
   /** The key must not be nil or NaN. */
   set(key: Value, value: Value): void {
     this.flags = 0;
-    if (this.#isInArray(key)) return void (this.#array[key - 1] = value);
+    if (this.#isInArray(key)) {
+      this.#array[key - 1] = value;
+      return;
+    }
     const at = this.#positionOf(key);
     if (at === undefined) this.#insert(key, value);
     else this.#slots[at].value = value;
@@ -144,8 +147,10 @@ export class Table {
       const free = this.#lastFree;
       if (free < 0) return this.#rehashAndSet(key, value);
       let previous = this.#mainPosition(occupant.key, occupant.hash);
-      if (previous === at) at = occupant.next = free;
-      else {
+      if (previous === at) {
+        at = free;
+        occupant.next = free;
+      } else {
         for (; slots[previous].next !== at; meter.scan(1)) previous = slots[previous].next;
         slots[previous].next = free;
         slots[free] = occupant;

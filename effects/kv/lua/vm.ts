@@ -88,7 +88,9 @@ class Frame {
 }
 
 export function pushFrame(thread: Untyped): Frame {
-  return thread.ci = thread.ci.next = new Frame(thread.ci);
+  thread.ci.next = new Frame(thread.ci);
+  thread.ci = thread.ci.next;
+  return thread.ci;
 }
 
 function openFrame(thread: Untyped, at: number, results: number, top: number): Frame {
@@ -130,7 +132,9 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
           allocateObjects(stack.length - thread.chargedSlots);
           thread.chargedSlots = stack.length;
         }
-        const A = fieldA(instruction), B = fieldB(instruction), C = fieldC(instruction);
+        const A = fieldA(instruction);
+        const B = fieldB(instruction);
+        const C = fieldC(instruction);
         const opcode: Op = opcodeOf(instruction);
         const at = base + A;
         switch (opcode) {
@@ -394,11 +398,13 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
   /** Completes a tail call by moving the newest frame onto the one before it. */
   function replaceCaller(thread: Untyped): void {
     const { ci: callee, stack } = thread;
-    const frame = thread.ci = callee.previous;
+    const frame = callee.previous;
+    thread.ci = frame;
     const distance = callee.funcOff - frame.funcOff;
     const end = callee.l_base + callee.func.value.p.numparams;
     for (let at = callee.funcOff; at < end; at++) copy(stack[at], stack[at - distance]);
-    frame.top = thread.top -= distance;
+    thread.top -= distance;
+    frame.top = thread.top;
     frame.l_base = callee.l_base - distance;
     frame.l_savedpc = 0;
     frame.callstatus |= CIST_TAIL;
@@ -431,7 +437,8 @@ export function instructionLoop(modules: Untyped, onPause: (thread: Untyped) => 
     meter.execute(base - funcOff);
     const count = Math.max(0, base - funcOff - func.value.p.numparams - 1);
     if (wanted === ALL_RESULTS) {
-      luaD_checkstack(thread, wanted = count);
+      wanted = count;
+      luaD_checkstack(thread, wanted);
       setTop(thread, to + count);
     }
     for (let i = 0; i < wanted; i++) {
@@ -503,8 +510,15 @@ export interface Slot {
   value: Untyped;
 }
 
-/** fengari's type tags. */
-export const NIL = 0, BOOLEAN = 1, USERDATA = 2, NUMBER = 3, TABLE = 5, LUA_FUNCTION = 6, THREAD = 8, STRING = 20;
+// fengari's type tags.
+export const NIL = 0;
+export const BOOLEAN = 1;
+export const USERDATA = 2;
+export const NUMBER = 3;
+export const TABLE = 5;
+export const LUA_FUNCTION = 6;
+export const THREAD = 8;
+export const STRING = 20;
 const NATIVE_FUNCTION = 22;
 
 /** Where an interpreter object caches its `Reference`, which must be unique to serve as a table key. */
@@ -528,7 +542,8 @@ export class LuaString {
 export function readSlot({ type, value }: Slot): Value {
   if (type === STRING) return value.text;
   if (type === NUMBER || type === TABLE) return value;
-  return type === NIL ? undefined : type === BOOLEAN ? Boolean(value) : referenceTo(type, value);
+  if (type === NIL) return undefined;
+  return type === BOOLEAN ? Boolean(value) : referenceTo(type, value);
 }
 
 export function writeSlot(slot: Slot, value: Value): void {
@@ -539,13 +554,9 @@ export function writeSlot(slot: Slot, value: Value): void {
     slot.type = value.type;
     slot.value = value.value;
   } else {
-    slot.type = typeof value === "object"
-      ? TABLE
-      : typeof value === "number"
-      ? NUMBER
-      : value === undefined
-      ? NIL
-      : BOOLEAN;
+    if (typeof value === "object") slot.type = TABLE;
+    else if (typeof value === "number") slot.type = NUMBER;
+    else slot.type = value === undefined ? NIL : BOOLEAN;
     slot.value = value ?? null;
   }
 }

@@ -433,7 +433,8 @@ function writeBytes(writer: Writer, bytes: Bytes): void {
 }
 
 function writeDeadline(writer: Writer, deadline: Option<number>): void {
-  writer.u8(O.isNone(deadline) ? 0 : deadline.value === Infinity ? 1 : 2);
+  const tag = O.isNone(deadline) ? 0 : deadline.value === Infinity ? 1 : 2;
+  writer.u8(tag);
   if (O.isSome(deadline) && deadline.value < Infinity) writer.varint(deadline.value);
 }
 

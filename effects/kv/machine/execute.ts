@@ -106,7 +106,8 @@ function set(space: KeySpace, command: Set | SetLiving): Written | Failed {
   const written = condition === "always" || space.has(cf, key) === (condition === "ifPresent");
   if (written && deadline <= space.time) space.remove(cf, key);
   else if (written) space.put(cf, key, value, deadline === Infinity ? PLAIN_STRING : { ...PLAIN_STRING, deadline });
-  return returnOld ? { type: "Written", written, old } : written ? WRITTEN : NOT_WRITTEN;
+  if (returnOld) return { type: "Written", written, old };
+  return written ? WRITTEN : NOT_WRITTEN;
 }
 
 function* setMany(space: KeySpace, { type, cf, pairs }: SetMany | SetNew): Steps<SingleReply> {

@@ -76,11 +76,10 @@ export class Journal {
   beginTyped(limits: ClusterLimits | undefined): void {
     this.undo = [];
     this.limits = limits;
-    this.bytes =
-      this.borrowed =
-      this.#kept =
-      this.#elements =
-        0;
+    this.bytes = 0;
+    this.borrowed = 0;
+    this.#kept = 0;
+    this.#elements = 0;
     this.#isBeyondBase = false;
     this.#maxMemory = limits?.isStrict ? limits.memoryBytes : Infinity;
   }
@@ -122,15 +121,19 @@ export class Journal {
   }
 
   commit(): void {
-    this.undo = this.meter = null;
+    this.undo = null;
+    this.meter = null;
     this.limits = undefined;
-    this.#maxBytes = this.#maxElements = this.#maxMemory = Infinity;
+    this.#maxBytes = Infinity;
+    this.#maxElements = Infinity;
+    this.#maxMemory = Infinity;
   }
 
   *rollBack(): Steps<void> {
     const undo = this.undo ?? [];
     this.commit();
-    this.borrowed = this.#kept = 0;
+    this.borrowed = 0;
+    this.#kept = 0;
     yield* mapSteps(undo.reverse(), (revert) => revert());
   }
 

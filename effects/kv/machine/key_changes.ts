@@ -55,7 +55,8 @@ export function toWatchers(
       if (command.type === "SetRange") return command.value.length === 0 ? null : reply;
       if (command.type === "SetBit") return { type: "Count", count: reply.length ?? 0 };
       if (command.type === "AppendValue" || command.type === "Copy") return reply;
-      return reply.count === 0 ? null : reply.removed !== undefined ? reply : undefined;
+      if (reply.count === 0) return null;
+      return reply.removed !== undefined ? reply : undefined;
     case "Executed":
       return command.type === "Transaction" && reply.executed ? executedSteps(command, reply) : null;
     case "Ran":

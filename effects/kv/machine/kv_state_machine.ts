@@ -63,20 +63,18 @@ export function kvStateMachine(
 
   function* applyBatch(batch: Batch<KvCommand, KvReply>): Steps<readonly KvReply[] | Promise<readonly KvReply[]>> {
     const { commands, index, time = appliedTime, stamped = time !== appliedTime } = batch;
-    space.time = appliedTime = time;
+    space.time = time;
+    appliedTime = time;
     // Batch boundaries differ between replicas, but a timestamp starts a batch on all of them.
     swept = stamped ? yield* space.sweep() : [];
     for (const key of swept) expired.add(key);
     const replies: KvReply[] = [];
     if (detailed.size > 0) detailed.clear();
     for (const command of commands) {
-      const work: Work<KvReply> = command.type === "Run"
-        ? engine.apply(command)
-        : command.type === "Transaction"
-        ? transact(space, command)
-        : mayAmplify(command)
-        ? executeLimited(space, command)
-        : execute(space, command);
+      let work: Work<KvReply>;
+      if (command.type === "Run") work = engine.apply(command);
+      else if (command.type === "Transaction") work = transact(space, command);
+      else work = mayAmplify(command) ? executeLimited(space, command) : execute(space, command);
       const full = isSteps(work) ? yield* work : work;
       const reply = withoutDetails(full);
       if (reply !== full) detailed.set(reply, full);

@@ -140,7 +140,11 @@ export class Pages {
     const row = isInstance(held, Uint8Array) ? held : this.#encode(held).slice();
     this.#journal.charge(row.length, 0);
     const page = row[0] === LEAF ? undefined : decode(row);
-    if (page === undefined || page.isLeaf) return void (yield void this.#change(to, row));
+    if (page === undefined || page.isLeaf) {
+      this.#change(to, row);
+      yield;
+      return;
+    }
     const items = page.items.map((child) => ({ ...child, id: this.nextNumber() }));
     this.put(to, branch(items));
     for (const [i, { id }] of items.entries()) yield* this.copy(page.items[i].id, id);

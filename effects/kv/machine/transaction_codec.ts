@@ -62,11 +62,10 @@ export function readTransaction(reader: Reader, { read }: CommandCodec): Omit<Tr
 
 function writeExpectation(writer: Writer, { key, exists, value, deadline }: Expectation): void {
   writer.bytes(key);
-  writer.u8(
-    (exists ? EXISTS : 0) |
-      (value === undefined ? 0 : O.isSome(value) ? VALUE_GIVEN | HAS_VALUE : VALUE_GIVEN) |
-      (deadline === undefined ? 0 : O.isSome(deadline) ? DEADLINE_GIVEN | HAS_DEADLINE : DEADLINE_GIVEN),
-  );
+  let flags = exists ? EXISTS : 0;
+  if (value !== undefined) flags |= O.isSome(value) ? VALUE_GIVEN | HAS_VALUE : VALUE_GIVEN;
+  if (deadline !== undefined) flags |= O.isSome(deadline) ? DEADLINE_GIVEN | HAS_DEADLINE : DEADLINE_GIVEN;
+  writer.u8(flags);
   if (value !== undefined && O.isSome(value)) writer.bytes(value.value);
   if (deadline !== undefined && O.isSome(deadline)) writer.varint(deadline.value);
 }

@@ -70,6 +70,7 @@ export class Allowances {
     const isMeasured = (tightest?.freeBytes ?? Infinity) < AMPLE_BYTES;
     const isFull = diskFull !== undefined;
     this.#history = withMeasurement(this.#history, tightest, now);
-    return this.#last = { checkedAt: now, durableBytes, isFull, tightest: isMeasured ? tightest : undefined };
+    this.#last = { checkedAt: now, durableBytes, isFull, tightest: isMeasured ? tightest : undefined };
+    return this.#last;
   }
 }

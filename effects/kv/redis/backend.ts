@@ -283,7 +283,8 @@ export class Fallback {
       if (unexpected !== undefined && unexpected >= watched.length) continue;
       writeLogs(access, logs);
       const last = replies.at(-1);
-      return executed ? reply : last?.type === "Failed" ? FAILURES[last.reason] : NO_LIST;
+      if (executed) return reply;
+      return last?.type === "Failed" ? FAILURES[last.reason] : NO_LIST;
     }
     return CONTENDED;
   }
@@ -335,7 +336,10 @@ class LocalCopy {
       get: pairs.get.bind(pairs),
       put: pairs.put.bind(pairs),
       remove: pairs.remove.bind(pairs),
-      clear: (family) => (this.#isCleared = true, pairs.clear(family)),
+      clear: (family) => {
+        this.#isCleared = true;
+        return pairs.clear(family);
+      },
       scan: (family, start, limit) => isPartial(family) ? this.#scan(start, limit) : pairs.scan(family, start, limit),
       count: (family) => isPartial(family) ? this.#count() : pairs.count(family),
     });
@@ -375,6 +379,9 @@ class LocalCopy {
   }
 
   #recorded<A>(read: Promise<A>): Promise<A | undefined> {
-    return read.catch((cause) => void (this.failure = replyOfError(cause)));
+    return read.catch((cause) => {
+      this.failure = replyOfError(cause);
+      return undefined;
+    });
   }
 }

@@ -107,7 +107,10 @@ export class BlockedClients {
     const type = command.isWrite ? poppedType(command) : "stream";
     // Register first, so that no change between the attempt and the wait is missed.
     const lines = awaitedKeys(command, request).map((key) => this.#join(type, key, waiter));
-    if (this.#watch === undefined) void this.#follow(this.#watch = new AbortController());
+    if (this.#watch === undefined) {
+      this.#watch = new AbortController();
+      void this.#follow(this.#watch);
+    }
     client.unblock = waiter.end;
     try {
       const reply = await this.#attempt(waiter, command, request, false);
@@ -146,7 +149,10 @@ export class BlockedClients {
     if (!allows(client.rights, command.isWrite ? "write" : "read")) return NO_AUTH;
     const call = { ...this.#backend.callOf([request]), isRetry };
     if (!command.isWrite) return await this.#readInTurn(call, client);
-    const withdrawn = (): RespReply | undefined => client.hasLeft ? NOTHING : isRetry ? waiter.result : undefined;
+    const withdrawn = (): RespReply | undefined => {
+      if (client.hasLeft) return NOTHING;
+      return isRetry ? waiter.result : undefined;
+    };
     const reply = await this.pops.pop({ ...call, ticket }, withdrawn);
     if (!client.hasLeft) return reply;
     await this.pops.putBack(command, request, reply);
@@ -275,7 +281,7 @@ export class BlockedClients {
     grace?.cancel();
     line.grace = undefined;
     if (others.size === 0 || line.skipsAhead || line.waiters.size === 0) return;
-    const started: NonNullable<Line["grace"]> = line.grace = {
+    const started: NonNullable<Line["grace"]> = {
       tickets: others,
       isOver: false,
       cancel: this.#access.clock.after(GRACE_MS, () => {
@@ -283,6 +289,7 @@ export class BlockedClients {
         this.#signal(line);
       }),
     };
+    line.grace = started;
   }
 
   async #follow({ signal }: AbortController): Promise<void> {
@@ -465,7 +472,8 @@ class Pops {
 /** The strings in a reply, in order. */
 function wordsIn(general: RespReply): readonly Bytes[] {
   const reply = forProtocol(general, 2);
-  return "items" in reply ? reply.items.flatMap(wordsIn) : "bytes" in reply ? [reply.bytes] : [];
+  if ("items" in reply) return reply.items.flatMap(wordsIn);
+  return "bytes" in reply ? [reply.bytes] : [];
 }
 
 /** The requests that revert a pop. */

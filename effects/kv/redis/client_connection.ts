@@ -188,8 +188,10 @@ export class Connection {
 
   #endReadCheck(): void {
     this.#cancelReadCheck?.();
-    this.#cancelReadCheck = this.#pausedAt = undefined;
-    this.#isStuck = this.#handler.writer.mayExceedLimit = false;
+    this.#cancelReadCheck = undefined;
+    this.#pausedAt = undefined;
+    this.#isStuck = false;
+    this.#handler.writer.mayExceedLimit = false;
   }
 
   /**

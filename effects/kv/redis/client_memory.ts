@@ -117,7 +117,8 @@ export class PendingRequests {
     if (bytes === 0 || incomplete + bytes <= SMALL_REQUEST_BYTES) return undefined;
     this.#large.add(receiver);
     if (this.#waiting.size === 0 && this.#fits(bytes) || this.#mayExceed(receiver)) {
-      return void this.#reserve(receiver, bytes);
+      this.#reserve(receiver, bytes);
+      return;
     }
     const turn = new Promise<void>((resolve) => this.#waiting.set(receiver, { bytes, resolve }));
     this.#stalls.clear(receiver);

@@ -64,7 +64,10 @@ export class ReplyWriter {
       this.#switch(reply);
       return this.write(reply.reply);
     }
-    if (this.#suppressed > 0) return void this.#suppressed--;
+    if (this.#suppressed > 0) {
+      this.#suppressed--;
+      return;
+    }
     this.#encode(reply);
     if (putBack !== undefined) this.#pops.push({ end: this.#totalTaken + this.size, reply, putBack });
   }
@@ -161,7 +164,8 @@ export class ReplyWriter {
     const written = this.#buffer;
     this.#buffer = this.#other.length === 0 ? new Uint8Array(INITIAL_SIZE) : this.#other;
     this.#other = written.length > Math.min(maxReused, MAX_REUSED_BYTES) ? new Uint8Array(0) : written;
-    this.#from = this.#to = 0;
+    this.#from = 0;
+    this.#to = 0;
     return segments;
   }
 

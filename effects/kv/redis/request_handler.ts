@@ -362,7 +362,8 @@ export class Pipeline {
         ) {
           return append(last, action, slot);
         }
-        return void this.#reads.push({ number: ++this.#lastGroup, actions: [action], slots: [slot] });
+        this.#reads.push({ number: ++this.#lastGroup, actions: [action], slots: [slot] });
+        return;
       }
       case "Put":
         if (this.#puts?.slots.length === MAX_GROUP_SIZE || this.#putBytes + size > MAX_GROUP_BYTES) this.#startPuts();
@@ -370,9 +371,11 @@ export class Pipeline {
         return append(this.#puts ??= { actions: [], slots: [] }, action, slot);
       case "Write":
         this.#startPuts();
-        return void this.#write([slot], () => this.#server.backend.write(action), mayBeLarge(action.command));
+        this.#write([slot], () => this.#server.backend.write(action), mayBeLarge(action.command));
+        return;
       case "RunAlone":
-        return void this.#write([slot], action.run, false);
+        this.#write([slot], action.run, false);
+        return;
     }
   }
 

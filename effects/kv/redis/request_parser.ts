@@ -202,7 +202,8 @@ export class RequestParser {
     if (at < this.#to && this.#buffer[at] !== CR) return this.#failed("expected CRLF after a bulk string");
     if (at + 2 > this.#to) return false;
     if (this.#buffer[at + 1] !== LF) return this.#failed("expected CRLF after a bulk string");
-    this.#from = this.#searched = at + 2;
+    this.#searched = at + 2;
+    this.#from = this.#searched;
     return true;
   }
 
@@ -230,7 +231,8 @@ export class RequestParser {
       return NONE;
     }
     this.#lineFrom = from;
-    this.#from = this.#searched = at + 1;
+    this.#searched = at + 1;
+    this.#from = this.#searched;
     return at > from && this.#buffer[at - 1] === CR ? at - 1 : at;
   }
 

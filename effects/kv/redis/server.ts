@@ -210,7 +210,8 @@ function secureContexts(tls: NonNullable<RespServerOptions["tls"]>): () => Secur
     const current = currentOf(tls);
     if (current.certificate === cert && current.key === key) return context;
     ({ certificate: cert, key } = current);
-    return context = createSecureContext({ cert, key, honorCipherOrder: true });
+    context = createSecureContext({ cert, key, honorCipherOrder: true });
+    return context;
   };
 }
 

@@ -50,7 +50,10 @@ export class Subscriptions {
     if (matchesKeyEvents(kind, name)) this.#keyEventTopics.add(topic);
     topic.clients.add(client);
     client.topics[kind].set(key, topic.name);
-    if (this.#watch === null) void this.#follow(this.#watch = new AbortController());
+    if (this.#watch === null) {
+      this.#watch = new AbortController();
+      void this.#follow(this.#watch);
+    }
   }
 
   unsubscribe(client: Client, kind: TopicKind, name: Bytes): void {

@@ -68,7 +68,8 @@ export class ClientLimit {
     const { clock } = this.#parts;
     if (clock.now() - this.#countedAt < COUNT_CACHE_MS) return this.#count;
     this.#countedAt = clock.now();
-    return this.#count = this.#files.count();
+    this.#count = this.#files.count();
+    return this.#count;
   }
 
   #warn(what: string): void {

@@ -308,7 +308,10 @@ function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]
     }),
     TE.bindW(
       "clients",
-      ({ http }) => TE.right(clientLimit = host ? undefined : clientLimitOf(logger, () => http.closeIdle?.())),
+      ({ http }) => {
+        clientLimit = host ? undefined : clientLimitOf(logger, () => http.closeIdle?.());
+        return TE.right(clientLimit);
+      },
     ),
     TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
     TE.bindW("resp", ({ bound, clients, node, security: { adminToken, readToken, tls, token } }) => {

@@ -99,7 +99,8 @@ export class OrderedMap<V> {
 
   #descend(parent: Branch<V>, key: Bytes): Node<V> {
     let slot = childOf(parent.keys, key);
-    let child = parent.children[slot] = this.#own(parent.children[slot]);
+    let child = this.#own(parent.children[slot]);
+    parent.children[slot] = child;
     if (child.keys.length >= MAX_KEYS) {
       this.#split(parent, slot, key);
       if (compareBytes(parent.keys[slot + 1], key) <= 0) slot++;

@@ -42,13 +42,15 @@ function checkNativeSection(
 ): readonly CheckedGroup[] {
   const nodes = [...new Set(log.origin.nodes)].sort((a, b) => a - b);
   const events = withoutStrayVoters(section.events, nodes, log);
-  if (events !== section.events && nodes.length > 0) notes.add(STRAY_VOTERS);
+  const hadStrayVoters = events !== section.events;
+  if (hadStrayVoters && nodes.length > 0) notes.add(STRAY_VOTERS);
   if (!hasAnythingToCheck(events, nodes)) return [];
   hooks.onRun?.();
   const played = new Set<NodeId>();
   const result = checkGroup(events, {
     ...log,
     ...hooks,
+    // Among joined files, a run that one recorder has written whole is checked as strictly as a single file.
     origin: log.origin.kind === "joined" && section.isOneLog ? { ...log.origin, kind: "recorded" } : log.origin,
     gap: log.gap ?? section.gap ?? null,
     unfolded: section.unfolded,

@@ -316,7 +316,9 @@ export class ReducerCheck {
 
   #updateHost(node: Node): HostView {
     const at = this.#hosts.findIndex(({ id }) => id === node.id);
-    return this.#hosts[at < 0 ? this.#hosts.length : at] = { id: node.id, incarnation: 1, node, log: () => node.log };
+    const host = { id: node.id, incarnation: 1, node, log: () => node.log };
+    this.#hosts[at < 0 ? this.#hosts.length : at] = host;
+    return host;
   }
 
   #run(line: number, call: (check: Check) => void): void {

@@ -127,8 +127,7 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
   if (!hasDisks) recordingEnds.clear();
   for (const node of resumed) recordingEnds.set(node, 0);
   if (origin.kind === "joined") recordingEnds.clear();
-  const gap = gapBeforeDoubt === undefined
-    ? survey.whyPartial(isRecorded ? "recorder" : options.format === "raftfold" ? "person" : "other")
-    : gapBeforeDoubt;
+  const author = isRecorded ? "recorder" : options.format === "raftfold" ? "person" : "other";
+  const gap = gapBeforeDoubt === undefined ? survey.whyPartial(author) : gapBeforeDoubt;
   return { survey, voters, gap: options.gap ?? gap, followerGap, doubtfulAcks, recordingEnds };
 }

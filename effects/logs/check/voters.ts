@@ -106,7 +106,10 @@ export class StatedVoters {
   #state(voters: readonly NodeId[], line: number, commit: number, endIndex: number): void {
     const known = this.#memberships.get(voters.join());
     // The cluster may have returned to these voters, or a lagging node is applying an old change.
-    if (known !== undefined) return void (known.endIndex = Infinity);
+    if (known !== undefined) {
+      known.endIndex = Infinity;
+      return;
+    }
     for (const one of this.#memberships.values()) {
       if (one.voters.some((id) => voters.includes(id))) one.endIndex = Math.min(one.endIndex, endIndex);
     }

@@ -214,7 +214,8 @@ function* surveyRecordedLines(log: SavedLog): Passes<RecordedLines> {
   const mixed = new MixedRecorders();
   yield* log.read((line) => {
     mixed.take(line);
-    return hasOnlyUnrelatedText &&= isSafe(line);
+    hasOnlyUnrelatedText &&= isSafe(line);
+    return hasOnlyUnrelatedText;
   });
   return {
     mixedLine: mixed.firstLine,

@@ -11,8 +11,9 @@ export function* isWholeHandwrittenLog(log: SavedLog): Passes<boolean> {
   let mayBe = true;
   yield* log.read((line) => {
     const events = orNull(() => reader.take(line.text, line));
-    return mayBe &&= events !== null && !reader.isRecorded && !reader.lacksHeader &&
+    mayBe &&= events !== null && !reader.isRecorded && !reader.lacksHeader &&
       (reader.headers.length > 0 || !events.some(isHostReport));
+    return mayBe;
   });
   return mayBe && reader.messages > 0;
 }

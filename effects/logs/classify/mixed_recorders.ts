@@ -15,7 +15,10 @@ export class MixedRecorders {
     if (interruption !== undefined) this.#nodes.clear();
     if (source === null) return;
     const header = endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
-    if (header >= 0) return void this.#nodes.set(source, new Set(nodesIn(text.slice(header))));
+    if (header >= 0) {
+      this.#nodes.set(source, new Set(nodesIn(text.slice(header))));
+      return;
+    }
     const step = RECORDED_STEP.exec(text);
     const nodes = this.#nodes.get(source);
     if (step?.index !== 0 || nodes === undefined) return;

@@ -73,7 +73,11 @@ class OpeningReader {
   readonly nodes = new Set<NodeId>();
   readonly #foreign = new ForeignReader();
   #isNumbered = false;
-  readonly #scanner = new LineScanner({ intact: () => void (this.#isNumbered = true) }, MAX_LINE_CHARS);
+  readonly #scanner = new LineScanner({
+    intact: () => {
+      this.#isNumbered = true;
+    },
+  }, MAX_LINE_CHARS);
   beginsWithinLine = false;
   /** Whether the first line lists nodes. It is a header only if a message follows, and may be a configuration otherwise. */
   #listsNodes = false;

@@ -36,10 +36,16 @@ class PayloadWriter extends Writer {
     super();
   }
 
+  /** Takes the bytes from the budget, and returns whether it covered them. */
+  #spend(bytes: number): boolean {
+    this.budgetBytes -= bytes;
+    return this.budgetBytes >= 0;
+  }
+
   /** The reducer reads some payloads, such as membership changes. Those are `isNeeded`. */
   payload(data: Bytes, isNeeded: boolean): void {
     const isWhole = !(data instanceof LeftOut) &&
-      (isNeeded || data.length < MIN_OMITTED_BYTES || (this.budgetBytes -= data.length) >= 0);
+      (isNeeded || data.length < MIN_OMITTED_BYTES || this.#spend(data.length));
     const form = isWhole ? WHOLE : data instanceof LeftOut && O.isNone(data.of) ? LENGTH : HASH;
     this.varint(4 * data.length + form);
     if (form === WHOLE) this.raw(data);

@@ -45,7 +45,8 @@ class Column extends PackedNumbers {
 
   set(row: number, value: number): void {
     while (this.length < row) this.push(this.#latest);
-    this.push(this.#latest = value);
+    this.#latest = value;
+    this.push(this.#latest);
   }
 }
 
@@ -248,7 +249,8 @@ export class EventPacker {
     let reference = this.#recentLists.get(slot) ?? -1;
     const known = this.#objects[reference] as readonly Entry[] | undefined;
     if (known?.length !== shared.length || shared.some((entry, i) => entry !== known[i])) {
-      this.#recentLists.set(slot, reference = this.#keep(shared));
+      reference = this.#keep(shared);
+      this.#recentLists.set(slot, reference);
     }
     return reference;
   }

@@ -299,7 +299,8 @@ class CausalMerge {
     if (message.type !== "RequestVoteResponse" || !message.granted) return kind;
     // A vote that a host has altered belongs after the step that sent the refusal, and thus after its request.
     const refusal = this.#messages.copiesOf({ ...message, granted: false });
-    return refusal.sent > 0 ? "altered" : refusal.isKnown ? `${kind} until later` : kind;
+    if (refusal.sent > 0) return "altered";
+    return refusal.isKnown ? `${kind} until later` : kind;
   }
 
   #mayBeLost({ from, term, type }: PeerMessage): boolean {

@@ -1,4 +1,5 @@
 // Combines the files that get one report into sections of events, with one numbering for all their lines.
+import { startOffsets } from "../../base/collections/start_offsets.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import { LazyList } from "../../base/collections/lazy_list.ts";
@@ -23,8 +24,7 @@ export interface CombinedFiles extends Omit<ResolvedRpcs, "runs"> {
 
 /** For each file, the number of lines in the files before it. */
 export function offsetsOf(files: readonly ParsedFile[]): readonly number[] {
-  let total = 0;
-  return files.map(({ lines }) => (total += lines) - lines);
+  return startOffsets(files.map(({ lines }) => lines));
 }
 
 /** Counts the lines of unnumbered files one after the other, and merges their events. */

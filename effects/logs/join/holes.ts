@@ -195,9 +195,10 @@ function holeBehind({ from, log, text, to }: Symptom, isHabit: boolean): Hole | 
   const seam = passed.findLast(({ isEverywhere, position }) => isEverywhere || position >= from);
   if (seam === undefined) return null;
   const start = to - SUSPECTED_EVENTS;
-  const suspected = passed.flatMap(({ isEverywhere, position }) =>
-    isEverywhere ? Math.max(position, start) : position >= start ? position : []
-  );
+  const suspected = passed.flatMap(({ isEverywhere, position }) => {
+    if (isEverywhere) return Math.max(position, start);
+    return position >= start ? position : [];
+  });
   const position = suspected.at(0) ?? seam.position;
   const lineAt = (at: number): number => log.events.get(Math.min(at, log.events.length - 1)).line;
   return { file: log.file, seam, line: lineAt(to), symptom: text, end: { position, line: lineAt(position) } };

@@ -1,4 +1,5 @@
 // Joins the logs that `recordLog` wrote in separate processes into runs, each of which is then checked like one log.
+import { startOffsets } from "../../base/collections/start_offsets.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { DisjointSets } from "../../base/collections/disjoint_sets.ts";
@@ -266,8 +267,7 @@ function numberLines(merges: readonly Merge[], excerpts: readonly Excerpt[]): Me
   }
   // A run that lacks a node may belong to one of the others.
   const hasLostLines = merges.some(({ numbered }) => numbered?.hasLostLines);
-  let total = 0;
-  const offsets = merges.map(({ order }) => (total += order.length) - order.length);
+  const offsets = startOffsets(merges.map(({ order }) => order.length));
   return {
     runs: merges.map(({ agreement, isOneLog, marked, numbered, order }, i) => ({
       marked,

@@ -28,7 +28,8 @@ export class MergedOrder {
     if (this.length % BLOCK_EVENTS === 0) this.#open.clear();
     let span = this.#open.get(source);
     if (span === undefined) {
-      this.#open.set(source, span = this.#sources.push(source) - 1);
+      span = this.#sources.push(source) - 1;
+      this.#open.set(source, span);
       this.#firsts.push(position);
     }
     this.#spans.push(span);

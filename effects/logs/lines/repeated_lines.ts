@@ -45,7 +45,8 @@ export class RepeatedLines {
 
   /** Call after each file. */
   flush(): void {
-    this.#starts = this.#tail = [];
+    this.#tail = [];
+    this.#starts = [];
     for (const raw of this.#held.splice(0)) this.#pass(raw);
   }
 

@@ -29,7 +29,8 @@ export type Unquote = (text: string) => readonly string[];
 
 /** The quoting of the marker that `text` begins with, from its word `raftfold` on. */
 export function quotingOf(text: string): Unquote | null {
-  return /^raftfold\\*""/.test(text) ? fromCsv : /^raftfold\\*&/.test(text) ? fromXml : null;
+  if (/^raftfold\\*""/.test(text)) return fromCsv;
+  return /^raftfold\\*&/.test(text) ? fromXml : null;
 }
 
 /** A cell doubles its quotes. The quotes around it are dropped, so the other cells become a prefix and a suffix. */

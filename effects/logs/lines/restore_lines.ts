@@ -142,7 +142,9 @@ export class LineRestorer {
       const start = next.lastIndex;
       const elementEnd = valueEnd(text, start);
       if (elementEnd === null) break;
-      const element = text.slice(start, next.lastIndex = end = elementEnd);
+      end = elementEnd;
+      next.lastIndex = end;
+      const element = text.slice(start, next.lastIndex);
       const string = element.startsWith('"') ? orNull((): string => JSON.parse(element)) : null;
       // The checks of tests and of hosts compare line numbers, so each of their lines gets its own.
       if ((string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) && numbered++ > 0) this.line++;
@@ -186,7 +188,10 @@ export class LineRestorer {
       split.chars += part.length;
     }
     split.isStripped ||= collected.isStripped;
-    if (isPartial) return void this.#split.set(key, split);
+    if (isPartial) {
+      this.#split.set(key, split);
+      return;
+    }
     this.#split.delete(key);
     const { chars, first, parts } = split;
     if (chars >= this.#maxChars) return this.#wrapped.push(this.#tooLong(first));

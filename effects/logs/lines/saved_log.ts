@@ -128,7 +128,9 @@ export class SavedLog {
   *read(take: (line: SavedLine) => boolean, isStrict: boolean = false): Passes<number> {
     let wantsMore = true;
     const takeOwn = this.isMixed ? (line: SavedLine): boolean => !this.#hasLine(line.line) || take(line) : take;
-    const restorer = new LineRestorer((line) => void (wantsMore &&= takeOwn(line)), this.#maxLineChars);
+    const restorer = new LineRestorer((line) => {
+      wantsMore &&= takeOwn(line);
+    }, this.#maxLineChars);
     const repeats = new RepeatedLines((line) => restorer.push(line), (count) => restorer.line += count);
     const receiver = this.isRotated ? repeats : restorer;
     const decoding = { fatal: isStrict, escapesBytes: true, longest: this.#maxLineChars, mayBeEmpty: true };
@@ -138,7 +140,14 @@ export class SavedLog {
       if (i > 0) restorer.continueIn(followsGap ? "the rotated file before it is missing" : ROTATION, followsGap);
       // In any other log, a repeated line is only a duplicated message.
       if (restorer.isRecorded) repeats.beginFile();
-      yield { file, decoding, take: (line) => (receiver.push(line), wantsMore) };
+      yield {
+        file,
+        decoding,
+        take(line) {
+          receiver.push(line);
+          return wantsMore;
+        },
+      };
       repeats.flush();
     }
     restorer.finish();

@@ -158,7 +158,8 @@ export class LogReader implements EventReader {
   }
 
   take(text: string, origin?: LineOrigin): readonly LogEvent[] {
-    const line = this.#linesRead = origin?.line ?? this.#linesRead + 1;
+    const line = origin?.line ?? this.#linesRead + 1;
+    this.#linesRead = line;
     const statement = /^raftfold:/i.test(text) ? statementOf(text, (name) => this.#statedId(name)) : null;
     const { fields = [], happened } = statement ?? {};
     if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
@@ -301,7 +302,8 @@ export class LogReader implements EventReader {
     this.#hasRecordedHeader = disk === "logged" && isObject(value) && "version" in value;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
-    const model = this.#model = this.#unwrap(newNode({ id: voters[0], options, voters }));
+    const model = this.#unwrap(newNode({ id: voters[0], options, voters }));
+    this.#model = model;
     const states = nodes.map((node, i) =>
       isObject(node) ? this.#start(voters[i], node) : this.#register({ ...model, id: voters[i] })
     );

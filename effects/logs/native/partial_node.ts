@@ -119,5 +119,6 @@ function withDefaults(value: Json, fresh: Json): unknown {
 
 /** An entry's term defaults to the node's term. */
 function withTerm(entry: unknown, term: unknown): unknown {
-  return typeof entry === "string" ? { term, data: entry } : isObject(entry) ? { term, ...entry } : entry;
+  if (typeof entry === "string") return { term, data: entry };
+  return isObject(entry) ? { term, ...entry } : entry;
 }

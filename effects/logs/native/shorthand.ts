@@ -57,12 +57,10 @@ const TYPES: ReadonlySet<string> = new Set(MESSAGE_TYPES.names);
  */
 export function withPlainSpelling(line: Json, isNested = false): Json {
   const plain = { ...line };
-  const respell = (value: unknown): unknown =>
-    isObject(value) && !isNested
-      ? withPlainSpelling(value, true)
-      : typeof value === "string" && /^\d{1,15}$/.test(value)
-      ? Number(value)
-      : value;
+  const respell = (value: unknown): unknown => {
+    if (isObject(value) && !isNested) return withPlainSpelling(value, true);
+    return typeof value === "string" && /^\d{1,15}$/.test(value) ? Number(value) : value;
+  };
   for (const [name, value] of Object.entries(line)) {
     if (NUMBER_FIELDS.has(name) || name === "message" || name === "state") plain[name] = respell(value);
     else if (OBJECT_FIELDS.has(name) && isObject(value)) {

@@ -116,7 +116,8 @@ function causesWithStray(stray: StrayMessage, line: number, others: readonly Sus
   const changed = suspect("message-changed", true);
   const foreign = suspect("other-cluster", true);
   // An altered message replaces its original, whereas that of another cluster arrives in addition.
-  return original === null ? [foreign, changed] : original.isLikely ? [changed, foreign] : [unknown];
+  if (original === null) return [foreign, changed];
+  return original.isLikely ? [changed, foreign] : [unknown];
 }
 
 /** The lines of events ascend, unless they were merged. */

@@ -137,8 +137,10 @@ function narrateTests(report: LogReport, narrator: Narrator): void {
     if (own === undefined) return hints.get(name)?.[0].kind ?? "";
     return [own[0].cause, ...new Set(own.map(({ rule }) => rule).sort())].join();
   };
-  const rankOf = (name: string): number =>
-    violations.has(name) ? 0 : ["", "last-step"].includes(findingOf(name)) ? 2 : 1;
+  const rankOf = (name: string): number => {
+    if (violations.has(name)) return 0;
+    return ["", "last-step"].includes(findingOf(name)) ? 2 : 1;
+  };
   const noCause = `The log does not show a cause. ${FORMATS[report.format].advice ?? ""}`.trim();
   const failedNames = new Set(tests.filter((test) => hasFailed(test) && !hasNoResult(test)).map(({ name }) => name));
   // A parent test fails with its subtests, and has nothing to add.
@@ -161,10 +163,8 @@ function narrateTests(report: LogReport, narrator: Narrator): void {
       const maxHints = violations.has(name) ? 0 : tests.length === 1 ? MAX_SHOWN : 1;
       narrateFindings(report, violations.get(name) ?? [], hints.get(name) ?? [], [1, maxHints], inner);
       if (findingOf(name) === "" && !violations.has(undefined) && !hints.has(undefined)) {
-        inner.say(
-          0,
-          report.messages === 0 ? NO_MESSAGES : CRASH.test(assertions.at(0)?.text ?? "") ? CRASHED : noCause,
-        );
+        const cause = CRASH.test(assertions.at(0)?.text ?? "") ? CRASHED : noCause;
+        inner.say(0, report.messages === 0 ? NO_MESSAGES : cause);
       }
       if (others.length > 0) inner.say(0, `The same finding in ${listTests(others)}.`);
     }

@@ -280,12 +280,14 @@ function whyIgnored(before: Node, message: Message, after: Node): string | null 
   if (isVoteRequest(message)) return reasonForVote(before, message);
   if ("from" in message && message.term > 0 && message.term < term) return `it is already in term ${term}`;
   if ("from" in message && !configuration.members.includes(message.from)) return `node ${message.from} is not a member`;
-  const isRoutine = "from" in message
-    ? role === "leader"
-      ? message.type.endsWith("Response")
-      : role === "candidate" && message.type === "RequestPreVoteResponse"
-    : message.type !== "Campaign" && message.type !== "Beat";
-  return isRoutine || before !== after ? null : `it is a ${roleInWords(role)} in term ${term}`;
+  return isRoutine(message, role) || before !== after ? null : `it is a ${roleInWords(role)} in term ${term}`;
+}
+
+/** Whether a node in this role often ignores the message, so that this needs no explanation. */
+function isRoutine(message: Message, role: Node["role"]): boolean {
+  if (!("from" in message)) return message.type !== "Campaign" && message.type !== "Beat";
+  if (role === "leader") return message.type.endsWith("Response");
+  return role === "candidate" && message.type === "RequestPreVoteResponse";
 }
 
 class EventSampler implements EventSample {

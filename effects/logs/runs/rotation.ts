@@ -3,23 +3,13 @@
 // The names give the candidates and their order. A file with a header is a log of its own, which the rules for joining
 // may still add to a run. A file without one continues the file before it, unless their contents show that the names
 // mean something else: the files of different nodes, or of separate runs.
-import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
-import { LazyList } from "../../base/collections/lazy_list.ts";
 import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
-import { ForeignReader } from "../foreign/formats/foreign_reader.ts";
-import { resolveRpcs } from "../foreign/formats/resolve_rpcs.ts";
-import { isFromLeader } from "../../../core/message_origin.ts";
-import { type Events, type LogEvent, messageOf, MIN_UNIX_MS, NodeNames, writerOf } from "../events/log_event.ts";
-import { RECORDED_STEP } from "../native/log_line.ts";
-import { EventPacker } from "../events/packed_events.ts";
-import { writersOf } from "../events/event_nodes.ts";
-import { splitRuns } from "./split_runs.ts";
-import { TestReader } from "../foreign/test_output/test_reader.ts";
-import { type Generation, isCurrent, patternOf, rotationsIn } from "../lines/file_names.ts";
-import { type Opening, openingOf, opensAsNative } from "../classify/opening.ts";
-import { type LogPart, type Passes, SavedLog } from "../lines/saved_log.ts";
 import { isWholeHandwrittenLog } from "../classify/handwritten.ts";
+import { openingOf } from "../classify/opening.ts";
+import { MIN_UNIX_MS } from "../events/log_event.ts";
+import { isCurrent, rotationsIn } from "../lines/file_names.ts";
+import { type LogPart, type Passes, SavedLog } from "../lines/saved_log.ts";
+import { type Candidate, type Chain, chainsOf, type LogOf } from "./chains.ts";
 
 export interface FoundLogs {
   /** In the order of the given files. */
@@ -32,62 +22,55 @@ export interface FoundLogs {
   readonly unrelated: readonly string[];
 }
 
-interface Candidate extends Generation {
-  readonly opening: Opening;
-}
-
-interface Part extends Generation {
-  /** If one node of another implementation wrote the file: what it has in common with the other nodes' files. */
-  readonly peerKey?: string;
-  readonly beginsRun?: boolean;
-  readonly isForeign?: boolean;
-}
-
-/** A file begins a new run if this many of its first messages are behind the previous file. Fewer may just be late. */
-const MIN_REPEATED_MESSAGES = 3;
-
-/** `rests` has the files with numbered lines, each with its other lines, or with null if it has none. */
+/**
+ * Groups the files into logs. Numbered lines are read elsewhere, so for each file that has some, `unnumbered` has a filter
+ * for its remaining lines, or null if none remain.
+ */
 export function* findLogs(
   names: readonly string[],
-  rests: ReadonlyMap<number, LogPart["hasLine"] | null>,
+  unnumbered: ReadonlyMap<number, LogPart["hasLine"] | null>,
   maxLineChars?: number,
 ): Passes<FoundLogs> {
   const logOf = (parts: readonly LogPart[]): SavedLog =>
-    new SavedLog(parts.map((part) => ({ ...part, hasLine: rests.get(part.file) ?? undefined })), maxLineChars);
-  const chains: (readonly Part[])[] = [];
+    new SavedLog(parts.map((part) => ({ ...part, hasLine: unnumbered.get(part.file) ?? undefined })), maxLineChars);
+  const chains: Chain[] = [];
   const doubts = new Map<number, string>();
   const unrelated: string[] = [];
   for (const rotation of rotationsIn(names)) {
-    const generations = rotation.filter(({ file }) => rests.get(file) !== null);
-    if (generations.length === 0) continue;
+    const generations = rotation.filter(({ file }) => unnumbered.get(file) !== null);
+    if (generations.length === 1) chains.push(generations);
+    if (generations.length <= 1) continue;
     const candidates: Candidate[] = [];
-    if (generations.length > 1) {
-      for (const one of generations) {
-        candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
-      }
-    }
+    for (const one of generations) candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
     const omitted = yield* findUnrelated(inOrder(candidates), logOf);
     unrelated.push(...omitted);
     const ordered = yield* withHandwritten(inOrder(candidates, omitted), logOf);
-    chains.push(...generations.length > 1 ? yield* chainsOf(ordered, logOf, doubts) : [generations]);
+    const found = yield* chainsOf(ordered, logOf);
+    chains.push(...found.chains);
+    for (const [file, doubt] of found.doubts) doubts.set(file, doubt);
   }
   const split = splitWithPeers(chains).toSorted(([a], [b]) => a.file - b.file);
   const logs = split.map(logOf);
-  return { logs, doubts, assumed: new Set(logs.filter((log, i) => log.isRotated && split[i][0].isForeign)), unrelated };
+  const assumed = new Set(logs.filter((log, i) => log.isRotated && split[i][0].isForeign));
+  return { logs, doubts, assumed, unrelated };
 }
 
 /** The names of the files that add nothing to the others. A part of a line, or a test's failure, adds something. */
 function* findUnrelated(
   ordered: readonly Candidate[],
-  logOf: (parts: readonly LogPart[]) => SavedLog,
+  logOf: LogOf,
 ): Passes<ReadonlySet<string>> {
   const names = new Set<string>();
   let mayBeContinued = false;
   for (const one of ordered.toReversed()) {
     const { beginsWithinLine, kind } = one.opening;
-    if (kind === "text" && !beginsWithinLine && !mayBeContinued && (yield* hasNothingToCheck(logOf([one])))) {
+    const standsAlone = kind === "text" && !beginsWithinLine && !mayBeContinued;
+    if (standsAlone && (yield* hasNothingToCheck(logOf([one])))) {
       names.add(one.name);
-    } else mayBeContinued = beginsWithinLine || (kind !== "header" && kind !== "foreign");
+    } else {
+      // A file that has no beginning of its own may need the end of the file before it.
+      mayBeContinued = beginsWithinLine || (kind !== "header" && kind !== "foreign");
+    }
   }
   return names.size < ordered.length ? names : new Set();
 }
@@ -108,7 +91,7 @@ function* hasNothingToCheck(log: SavedLog): Passes<boolean> {
  */
 function* withHandwritten(
   candidates: readonly Candidate[],
-  logOf: (parts: readonly LogPart[]) => SavedLog,
+  logOf: LogOf,
 ): Passes<readonly Candidate[]> {
   const handwritten = new Set<Candidate>();
   for (const one of candidates) if (yield* isWholeHandwrittenLog(logOf([one]))) handwritten.add(one);
@@ -120,10 +103,11 @@ function* withHandwritten(
 }
 
 /** The files of one node may not show that a new run has begun, while those of another node do. */
-function splitWithPeers(chains: readonly (readonly Part[])[]): readonly (readonly Part[])[] {
-  const keys = new Set(chains.flatMap(([{ beginsRun, peerKey }]) => beginsRun ? peerKey ?? [] : []));
+function splitWithPeers(chains: readonly Chain[]): readonly Chain[] {
+  const runStarts = new Set<string>();
+  for (const [{ beginsRun, peerKey }] of chains) if (beginsRun && peerKey !== undefined) runStarts.add(peerKey);
   return chains.flatMap((chain) => {
-    const starts = chain.flatMap(({ peerKey = "" }, i) => i === 0 || keys.has(peerKey) ? i : []);
+    const starts = [...chain.keys()].filter((i) => i === 0 || runStarts.has(chain[i].peerKey ?? ""));
     return starts.map((start, i) => chain.slice(start, starts[i + 1]));
   });
 }
@@ -144,186 +128,11 @@ function inOrder(byName: readonly Candidate[], omitted?: ReadonlySet<string>): r
   let followsGap = false;
   ordered.forEach((one, i) => {
     const previous = ordered[i - 1]?.number ?? null;
-    followsGap ||= previous !== null && (one.number === null ? lowest > 1 : Math.abs(one.number - previous) > 1);
+    // The current file has no number. It follows the file with the number 0 or 1.
+    if (previous !== null) followsGap ||= one.number === null ? lowest > 1 : Math.abs(one.number - previous) > 1;
     if (one.opening.kind === "empty" || omitted?.has(one.name)) return;
     kept.push({ ...one, followsGap });
     followsGap = false;
   });
   return kept.length > 0 ? kept : ordered.slice(-1);
-}
-
-function* chainsOf(
-  candidates: readonly Candidate[],
-  logOf: (parts: readonly LogPart[]) => SavedLog,
-  doubts: Map<number, string>,
-): Passes<readonly (readonly Part[])[]> {
-  const isNative = candidates.some(({ opening }) => opensAsNative(opening));
-  const names = new NodeNames();
-  const contents: Content[] = [];
-  for (const one of isNative ? [] : candidates) contents.push(yield* contentOf(logOf([one]), names));
-  const hasRecorded = candidates.some(({ opening }) => opening.isProgramOutput || opening.beginsWithinLine);
-  const hasCurrent = candidates.some(isCurrent);
-  // A short part of a cluster's log may have only the calls of one leader, and so look like that node's file.
-  const nodesIn = ({ events }: Content): readonly NodeId[] =>
-    [...hasCurrent ? new Set(events.map(writerOf)) : writersOf(events)].filter((id) => id !== 0);
-  const writers = isNative ? candidates.map(({ opening }) => opening.nodes) : contents.map(nodesIn);
-  // As in `raft.log.1` to `raft.log.3`.
-  const areNodes = writers.filter(({ length }) => length > 0).length > 1 &&
-    new Set(writers.flat()).size === writers.flat().length && !(isNative && hasCurrent);
-  if (areNodes) return candidates.map((one) => [one]);
-  const chains: (Candidate & Part)[][] = [];
-  let progress = new Progress();
-  for (const [i, one] of candidates.entries()) {
-    const chain = chains.at(-1) ?? [];
-    const previous = chain.at(-1);
-    // `gunzip --keep` leaves both.
-    if (previous?.number === one.number && previous.date === one.date) {
-      chains.unshift([one]);
-      continue;
-    }
-    const isOfOneNode = !isNative && writers[i].length <= 1;
-    const isNewRun = isNative
-      ? previous !== undefined && (yield* isOtherLog(logOf([one]), one.opening, hasRecorded))
-      : contents[i].hasTitle && writers[i].length > 0
-      ? writers[i].length > 1
-      : progress.isAheadOf(contents[i].events, isOfOneNode);
-    const before = isNewRun ? contents.slice(i - chain.length, i) : [];
-    if (isNewRun && (isNative || !isSeparateRun(before, contents[i]))) {
-      doubts.set(
-        one.file,
-        `${one.name} seems to begin a new run, so it is checked apart from ${previous?.name}. ` +
-          "If the log was rotated during one run, concatenate the files.",
-      );
-    }
-    const hasLog = chain.some(({ opening: { kind } }) => kind !== "text");
-    const part = {
-      ...one,
-      isForeign: !isNative,
-      ...isOfOneNode && { peerKey: `${patternOf(one.name)} ${one.number} ${one.date}` },
-    };
-    if (previous === undefined || isNewRun || (one.opening.kind === "header" && hasLog)) {
-      chains.push([{ ...part, beginsRun: isNewRun }]);
-      progress = new Progress();
-    } else chain.push(part);
-    if (!isNative) progress.add(contents[i].events);
-  }
-  return chains;
-}
-
-/** Whether a file without a header has messages that `recordLog` did not write. `hasRecorded` covers its whole rotation. */
-function* isOtherLog(log: SavedLog, { beginsWithinLine, kind }: Opening, hasRecorded: boolean): Passes<boolean> {
-  if (kind === "steps") return !hasRecorded;
-  if (kind !== "foreign" || beginsWithinLine) return false;
-  let hasStep = false;
-  yield* log.read(({ text }) => !(hasStep ||= RECORDED_STEP.test(text)));
-  return !hasStep;
-}
-
-/** What a file of another implementation holds. */
-interface Content {
-  readonly events: Events;
-  /** Whether the title of a test, or a statement of the voters, precedes the first message. */
-  readonly hasTitle: boolean;
-  readonly hasVoters: boolean;
-}
-
-function* contentOf(log: SavedLog, names: NodeNames): Passes<Content> {
-  const reader = new ForeignReader(names);
-  const output = new TestReader(reader, names);
-  const packer = new EventPacker();
-  let hasTitle = false;
-  let hasVoters = false;
-  yield* log.read((line) => {
-    const events = output.take(line.text, line);
-    for (const event of events) packer.push(event);
-    hasTitle ||= reader.messages === 0 && output.sections.some(({ test }) => test !== null);
-    hasVoters ||= reader.messages === 0 && events.some(({ happened }) => happened.kind === "voters");
-    return true;
-  });
-  return { events: packer.events, hasTitle, hasVoters };
-}
-
-/** Whether a file would also begin a new run if it were appended to the files before it. */
-function isSeparateRun(before: readonly Content[], { events, hasTitle, hasVoters }: Content): boolean {
-  if (hasTitle || hasVoters) return true;
-  const { runs } = resolveRpcs([...before.map(({ events }) => events), events]);
-  const count = (some: readonly Events[]): number => splitRuns(LazyList.concat(some)).length;
-  return count(runs) >= count(runs.slice(0, -1)) + count(runs.slice(-1));
-}
-
-/** What a message, or a node's report of its role, shows of a run. */
-interface Sign {
-  readonly term: number;
-  readonly phase: "preVote" | "election" | "append" | "other";
-  readonly hasLeader: boolean;
-  readonly commit: number;
-  /** The index that it commits or acknowledges. */
-  readonly index: number;
-  /** The role that the node reports. */
-  readonly role?: "candidate" | "leader";
-}
-
-/** How far a run has come. */
-class Progress {
-  #term = 0;
-  #leaderTerm = 0;
-  #commit = 0;
-  #reportedTerm = 0;
-
-  add(events: Events): void {
-    for (const { commit, hasLeader, phase, role, term } of signsIn(events)) {
-      if (role !== undefined) this.#reportedTerm = Math.max(this.#reportedTerm, term);
-      if (phase !== "preVote") this.#term = Math.max(this.#term, term);
-      if (hasLeader) this.#leaderTerm = Math.max(this.#leaderTerm, term);
-      this.#commit = Math.max(this.#commit, commit);
-    }
-  }
-
-  /** Whether the events begin with what this run has left behind. */
-  isAheadOf(events: Events, isOfOneNode: boolean): boolean {
-    const first = [...signsIn(events).slice(0, MIN_REPEATED_MESSAGES)];
-    // Unlike a message, a node's report in its own file cannot be late.
-    if (isOfOneNode && first.at(0)?.role !== undefined) {
-      const [{ phase, role, term }] = first;
-      const campaignsAgain = role === "candidate" && phase === "election" && term === this.#term;
-      return campaignsAgain || term < this.#reportedTerm || this.#hasPassed(first[0]);
-    }
-    return first.some(({ phase }) => phase !== "other") && first.every((sign) => this.#hasPassed(sign));
-  }
-
-  #hasPassed({ index, phase, term }: Sign): boolean {
-    if (phase === "preVote" || phase === "election") return term < this.#term || term <= this.#leaderTerm;
-    return term < this.#term || (term === this.#term && index <= 1 && index < this.#commit);
-  }
-}
-
-function signsIn(events: Events): LazyList<Sign> {
-  return events.map(signOf).filter((sign) => sign !== null);
-}
-
-function signOf(event: LogEvent): Sign | null {
-  const { happened } = event;
-  if (happened.kind === "status") {
-    const { isStart, role, soughtTerm, term = soughtTerm } = happened.status;
-    if (term === undefined || isStart || (role !== "candidate" && role !== "leader")) return null;
-    const phase = soughtTerm === undefined ? "election" : "preVote";
-    return { term, phase, hasLeader: role === "leader", commit: 0, index: 0, role };
-  }
-  const message = happened.kind === "rpc" ? happened.rpc.request : messageOf(event);
-  if (message === null) return null;
-  const { term, type } = message;
-  const commit = "commit" in message ? message.commit : 0;
-  return {
-    term,
-    phase: type.includes("PreVote")
-      ? "preVote"
-      : type.includes("Vote")
-      ? "election"
-      : type === "Append"
-      ? "append"
-      : "other",
-    hasLeader: isFromLeader(message),
-    commit,
-    index: type === "AppendResponse" && O.isNone(message.hint) ? message.index : commit,
-  };
 }

@@ -67,7 +67,10 @@ function splitLog(log: ProcessLog, runAt: RunAt, { onMerged, step }: JoinHooks):
     const { happened, line, node } = event;
     const state = fold.nodes.get(node);
     fold.take(event);
-    if (line === headerLine && happened.kind === "state") return void header.set(node, event);
+    if (line === headerLine && happened.kind === "state") {
+      header.set(node, event);
+      return;
+    }
     const part = entryOf(parts, runAt(line), (): Part => ({ header: [], rows: [] }));
     if (happened.kind === "message" && state !== undefined && latest.get(node) !== part) {
       const stated = latest.has(node) ? undefined : header.get(node);

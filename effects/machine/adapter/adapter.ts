@@ -44,7 +44,8 @@ export class Adapter implements ManagedMachine {
 
   constructor(machine: AnyMachine, options: AdapterOptions, twin: Marking["twin"]) {
     const chain = chainOf(machine);
-    const staged = this.#staged = new StagedMachine(chain);
+    const staged = new StagedMachine(chain);
+    this.#staged = staged;
     this.#options = options;
     this.versions = hasVersion(machine) ? staged : null;
     this.#newestQuery = this.#functionsOf(chain[chain.length - 1]).query ?? options.query;

@@ -19,7 +19,8 @@ export class HeapRoom {
 
   /** Call before the first copy of a migration. */
   newCheck({ limitBytes, usedBytes }: HeapUsage = heapUsage()): RoomCheck {
-    const liveBytes = this.#lowestBytes = Math.min(this.#lowestBytes, usedBytes);
+    const liveBytes = Math.min(this.#lowestBytes, usedBytes);
+    this.#lowestBytes = liveBytes;
     return (values) => {
       const neededBytes = Math.min(values * HEAP_BYTES_PER_VALUE, HEAP_FACTOR * usedBytes);
       if (values < MIN_CHECKED_VALUES || liveBytes + neededBytes <= USABLE_HEAP_SHARE * limitBytes) return;

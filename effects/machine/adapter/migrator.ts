@@ -129,7 +129,9 @@ async function migrateDraft(draft: Draft, { links, node, time }: Migration, envi
     if (position > 0) await settle(draft, links[position - 1], node);
     // `migrate` cannot pause, so heartbeats leave right before and after it.
     await node?.newSlice().pause();
-    await blaming(link, () => void (draft.state = callMigrate(link, draft.state, time, environment)));
+    await blaming(link, () => {
+      draft.state = callMigrate(link, draft.state, time, environment);
+    });
     await node?.newSlice().pause();
   }
 }

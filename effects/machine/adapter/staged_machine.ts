@@ -74,7 +74,8 @@ export class StagedMachine implements MachineVersions {
 
   /** Call before the state changes. */
   beforeCommand(): void {
-    this.#view = this.#trial = null;
+    this.#view = null;
+    this.#trial = null;
     this.stage.snapshots.reader.finishAll();
   }
 
@@ -115,7 +116,8 @@ export class StagedMachine implements MachineVersions {
     this.#isUnborn = machineVersion === 0 && this.#chain[0].version > 0;
     this.#link = this.#isUnborn ? this.#chain[0] : this.#linkOf(machineVersion);
     this.#beginning = { type: hasExactInitial ? "Exact" : "Undecided" };
-    this.#view = this.#trial = null;
+    this.#view = null;
+    this.#trial = null;
     // A snapshot follows, unless this is the oldest version.
     this.#stage = this.#newStage(this.#link, this.#link.previous === undefined ? this.#beginning : given(undefined));
   }
@@ -173,7 +175,8 @@ export class StagedMachine implements MachineVersions {
 
   /** An unborn machine has no state yet, and its snapshot is empty. */
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
-    this.#view = this.#trial = null;
+    this.#view = null;
+    this.#trial = null;
     if (!this.#isUnborn) return await this.stage.snapshots.restore(chunks, this.node);
     for await (const chunk of chunks) if (chunk.length > 0) this.#refuse(0);
   }
@@ -191,7 +194,8 @@ export class StagedMachine implements MachineVersions {
     this.#stage = stage;
     this.#link = stage.link;
     this.#isUnborn = false;
-    this.#view = this.#trial = null;
+    this.#view = null;
+    this.#trial = null;
   }
 
   #newStage(link: Link, beginning: Beginning<unknown>): Stage {

@@ -125,7 +125,8 @@ function hashOf(value: Captured, depth: number, known: Map<Composite, number[]>,
     );
   }
   for (const member of members) sum += hashOfText(`${hashOf(member, depth - 1, known, skipsInstances)}`);
-  return byDepth[depth] = sum;
+  byDepth[depth] = sum;
+  return sum;
 }
 
 /** FNV-1a. */

@@ -76,7 +76,9 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
     checkpoints.set(0, stored);
     shapes.isNew(copy.replica.state);
     shapes.cover();
-    stateCost = shapeCost = maxStateCost = stored.snapshot.length / JSON_BYTES_PER_VALUE;
+    maxStateCost = stored.snapshot.length / JSON_BYTES_PER_VALUE;
+    shapeCost = maxStateCost;
+    stateCost = maxStateCost;
   }
   for (let position = stored === null ? 0 : 1; position <= end; position++) {
     const budget = INITIAL_BUDGET + position * BUDGET_PER_COMMAND;

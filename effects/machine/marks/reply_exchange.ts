@@ -230,7 +230,10 @@ export class ReplyExchange {
   }
 
   #nameIndexFor(wanted: number, { log }: Node): void {
-    if (wanted > this.#named) this.#named = this.hashAt = log.lastIndex;
+    if (wanted > this.#named) {
+      this.hashAt = log.lastIndex;
+      this.#named = this.hashAt;
+    }
   }
 
   /** An index that an earlier leader has named may never be reached. */
@@ -238,7 +241,8 @@ export class ReplyExchange {
     const node = this.#host.node();
     if (node.term !== this.#term) {
       this.#term = node.term;
-      this.#named = this.hashAt = 0;
+      this.#named = 0;
+      this.hashAt = 0;
     }
     return node;
   }
@@ -265,7 +269,10 @@ export function parseNote(text: string): Note | null {
 }
 
 function addRange(pending: Range[], range: Range): void {
-  if (pending.length < MAX_PENDING_RANGES) return void pending.push(range);
+  if (pending.length < MAX_PENDING_RANGES) {
+    pending.push(range);
+    return;
+  }
   const { from, sum, to } = pending[pending.length - 1];
   pending[pending.length - 1] = to === range.from ? { from, to: range.to, sum: sum + range.sum >>> 0 } : range;
 }

@@ -47,7 +47,8 @@ export class ReplyTrail {
 
   /** Leaves out the replies up to `index`, so that no range covers them. */
   skipTo(index: number): void {
-    this.#origin = this.last = index;
+    this.#origin = index;
+    this.last = index;
     this.#recent[index % RECENT_INDEXES] = this.#sum;
   }
 

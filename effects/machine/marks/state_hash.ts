@@ -110,8 +110,10 @@ class PartialHash {
     if (key !== null) place = members.kind === "Array" ? Number(key) : hashChars(key);
     else if (this.#tag !== TAG.collection) place = members.count - 1;
     // The order of a library's collection, such as a map of Immutable.js, depends on its history. A list has its indexes as keys.
-    else if (members.count % 2 === 1) return void (this.#keyHash = hash);
-    else place = this.#keyHash;
+    else if (members.count % 2 === 1) {
+      this.#keyHash = hash;
+      return;
+    } else place = this.#keyHash;
     this.#sum = this.#sum + mix(place, hash) | 0;
   }
 

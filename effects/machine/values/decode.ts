@@ -117,7 +117,8 @@ class Unpacker {
     }
     const number = this.#objects.push(undefined) - 1;
     const collection = emptyCollection(kind);
-    const object = this.#objects[number] = collection ?? this.#createLeaf(packed, depth);
+    const object = collection ?? this.#createLeaf(packed, depth);
+    this.#objects[number] = object;
     if (collection !== null) this.#addMembers(collection, packed, 2, depth);
     return object;
   }
@@ -135,7 +136,8 @@ class Unpacker {
     if (typeof content === "string") return new Uint8Array(fromBase64(content)).buffer;
     if (!isCount(content) || this.#takenPieces + content > this.#pieces.length) throw invalid("a buffer lacks bytes");
     const start = this.#takenPieces;
-    const end = this.#takenPieces += content;
+    this.#takenPieces += content;
+    const end = this.#takenPieces;
     const bytes = new Uint8Array(concatBytes(this.#pieces.slice(start, end)));
     this.#pieces.fill(new Uint8Array(), start, end);
     return bytes.buffer;
@@ -189,7 +191,8 @@ function emptyCollection(kind: unknown): object | null {
   if (kind === "Object") return {};
   if (kind === "Array") return [];
   if (kind === "Dictionary") return Object.create(null);
-  return kind === "Map" ? new Map() : kind === "Set" ? new Set() : null;
+  if (kind === "Map") return new Map();
+  return kind === "Set" ? new Set() : null;
 }
 
 function setField(fields: Record<string, unknown>, key: unknown, value: unknown): void {

@@ -1,4 +1,4 @@
-// The format in which the default codec stores a state, a command or a reply. docs/reference/formats.md describes it.
+// The format in which the default codec stores a state, a command or a reply. docs/maintainers/layouts.md describes it.
 //
 // A value that JSON holds exactly is plain JSON. Any other is a header and lines of JSON:
 //

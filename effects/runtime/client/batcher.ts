@@ -143,10 +143,16 @@ export class Batcher {
     }
     return await new Promise((settle) => {
       const call: Call = { body, headers, deadline, signal, settle };
-      if (hasOwnKey) return void this.#sendAlone({ call, number: 1 }, {});
+      if (hasOwnKey) {
+        this.#sendAlone({ call, number: 1 }, {});
+        return;
+      }
       // Short timeouts leave no time to linger.
       const isAlone = body.length > MAX_BATCH_BYTES || deadline - clock.now() < 2 * LINGER_MS.max;
-      if (isAlone || !sender.accepts("batches")) return void this.#submit([call]);
+      if (isAlone || !sender.accepts("batches")) {
+        this.#submit([call]);
+        return;
+      }
       this.#queue.push(call);
       this.#scheduleFlush();
     });
@@ -179,7 +185,8 @@ export class Batcher {
 
   async #submit(calls: readonly Call[]): Promise<void> {
     const isWrite = this.#kind.path === "propose";
-    const keepsWriting = isWrite && (this.#commands += calls.length) > COMMANDS_BEFORE_SESSION;
+    if (isWrite) this.#commands += calls.length;
+    const keepsWriting = isWrite && this.#commands > COMMANDS_BEFORE_SESSION;
     const session = keepsWriting && this.#parts.sender.accepts("sessions")
       ? this.#idleSessions.pop() ?? "new"
       : undefined;
@@ -270,10 +277,14 @@ export class Batcher {
     const remaining = items.filter(({ call }, i) => {
       const { bytes, tag } = results[i];
       // A copy, because a codec may keep its input, which must not pin or expose the other results.
-      if (tag === 200) return void call.settle(E.right(bytes.slice()));
+      if (tag === 200) {
+        call.settle(E.right(bytes.slice()));
+        return;
+      }
       const failure = tag === DEFERRED ? NOT_IN_RESPONSE : failureOf(url, tag, bytes);
       if (failure.retry === "never" && failure.reason !== "SessionExpired") {
-        return void call.settle(E.left(errorOf(recordFailure(before, failure, this.#kind, startedAt), "Unknown")));
+        call.settle(E.left(errorOf(recordFailure(before, failure, this.#kind, startedAt), "Unknown")));
+        return;
       }
       history = recordFailure(history, failure, this.#kind, startedAt);
       return true;
@@ -339,7 +350,8 @@ function abortWhenAbandoned(
   const listeners = Array.from(bySignal, ([signal, aborted]) => {
     const listener = (): void => {
       // The sender knows whether any attempt can have taken effect, so it reports to the last callers itself.
-      if ((waiting -= aborted.length) === 0) return abandoned.abort();
+      waiting -= aborted.length;
+      if (waiting === 0) return abandoned.abort();
       const message = "The request was aborted while its batch was in flight.";
       for (const { settle } of aborted) settle(E.left({ type: "Timeout", message }));
     };

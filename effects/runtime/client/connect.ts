@@ -222,7 +222,8 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     let last = this.#lastHeaders;
     if (last?.headers["content-type"] !== mediaType || last.headers.accept !== accept || last.token !== token) {
       const headers = checked({ "content-type": mediaType, accept, ...authorization(token) });
-      last = this.#lastHeaders = { token, headers };
+      this.#lastHeaders = { token, headers };
+      last = this.#lastHeaders;
     }
     return key === undefined ? last.headers : checked({ ...last.headers, "idempotency-key": key });
   }

@@ -227,7 +227,8 @@ export class NodeUrls {
     if (configured.length === 0) {
       throw new BadInput("Cannot connect: `nodes` must be an array of at least one URL.");
     }
-    this.#all = this.configured = configured.map(normalizeUrl);
+    this.configured = configured.map(normalizeUrl);
+    this.#all = this.configured;
   }
 
   get all(): readonly string[] {

@@ -35,7 +35,8 @@ export function routingHints(node: { status(): Status }, clock: Pick<Clock, "now
     cachedAt = clock.now();
     const { id, lead, members } = node.status();
     const leader = members.filter((member) => member.id === O.toNullable(lead) && member.id !== id);
-    return hints = { leader: httpAddresses(leader), members: httpAddresses(members) };
+    hints = { leader: httpAddresses(leader), members: httpAddresses(members) };
+    return hints;
   };
 }
 

@@ -353,7 +353,10 @@ function silentMemberFacts(
 /** Blames the clock that disagrees with the most others. Of two that differ only from each other, either may be wrong. */
 function wrongClockFacts(entries: readonly NodeObservation<"ClockDiffers">[]): readonly TimedCause[] {
   const disagreements = (id: NodeId): number =>
-    new Set(entries.flatMap(({ by, peer }) => by === id ? [peer] : peer === id ? [by] : [])).size;
+    new Set(entries.flatMap(({ by, peer }) => {
+      if (by === id) return [peer];
+      return peer === id ? [by] : [];
+    })).size;
   return entries.map((entry) => {
     const [node, from] = [entry.by, entry.peer].sort((a, b) => disagreements(b) - disagreements(a) || b - a);
     const byMs = node === entry.peer ? entry.aheadMs : -entry.aheadMs;

@@ -251,7 +251,9 @@ class LargeReply {
     this.lastReadAt = now;
     this.#listener = listener;
     this.body = new ReadableStream({
-      start: (controller) => void (this.#controller = controller),
+      start: (controller) => {
+        this.#controller = controller;
+      },
       pull: (controller) => this.#pull(controller),
       cancel: () => this.#drop(),
     }, { highWaterMark: 0 });

@@ -108,7 +108,11 @@ export class DenoConnection {
       return response;
     };
     // With a real signal, an error in Deno's listener could not be caught.
-    const signal = { addEventListener: (_: string, abort: () => void) => void (this.#abort = abort) };
+    const signal = {
+      addEventListener: (_: string, abort: () => void) => {
+        this.#abort = abort;
+      },
+    };
     let finished: Promise<void> = Promise.resolve();
     try {
       const server = serve(connection, signal, answer, (error) => {

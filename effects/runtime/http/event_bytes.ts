@@ -61,7 +61,10 @@ export class EventBytes {
   release(bytes: Bytes): void {
     const holders = this.#holders.get(bytes);
     if (holders === undefined) return;
-    if (holders > 1) return void this.#holders.set(bytes, holders - 1);
+    if (holders > 1) {
+      this.#holders.set(bytes, holders - 1);
+      return;
+    }
     this.#holders.delete(bytes);
     this.#held -= bytes.length;
   }

@@ -134,7 +134,9 @@ class EventStream {
     this.#bytes = bytes;
     this.#add(encodeText(`${POSITION_EVENT}id: ${startId}\n\n`));
     this.body = new ReadableStream({
-      start: (output) => void (this.#output = output),
+      start: (output) => {
+        this.#output = output;
+      },
       pull: (output) => this.#pull(output),
       cancel: () => this.#discard(),
     }, { highWaterMark: 0 });

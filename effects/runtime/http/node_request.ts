@@ -31,7 +31,10 @@ async function handleRequest(incoming: IncomingMessage, outgoing: ServerResponse
   const response = await handler(request);
   const own = Object.fromEntries(response.headers);
   const body = response.body;
-  if (body === null) return void outgoing.writeHead(response.status, own).end();
+  if (body === null) {
+    outgoing.writeHead(response.status, own).end();
+    return;
+  }
   if (isStreamed(response)) return await pipeline(chunksOf(body, outgoing), outgoing.writeHead(response.status, own));
   // Like Deno's native server, send a whole body in one piece, with its length.
   const bytes = new Uint8Array(await response.arrayBuffer());

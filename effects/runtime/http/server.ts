@@ -102,7 +102,9 @@ class RunningServer implements HttpServer {
   constructor(serve: Serve, port: number, parts: RunningParts) {
     this.#serve = (port) => serve(port, () => this.#isClosed);
     this.#parts = parts;
-    const server = this.#server = this.#last = this.#serve(port);
+    const server = this.#serve(port);
+    this.#last = server;
+    this.#server = server;
     // Registered before `#watch`, so that a failed first bind is not retried. Wrapping the promise would delay it if it
     // comes from another realm.
     this.listening = (server.listening ?? Promise.resolve()).then(() => E.right(this.address), (error) => {
@@ -180,7 +182,9 @@ class RunningServer implements HttpServer {
   #rebind(port: number): void {
     const { clock, logger } = this.#parts;
     try {
-      this.#watch(this.#server = this.#last = this.#serve(port));
+      this.#last = this.#serve(port);
+      this.#server = this.#last;
+      this.#watch(this.#server);
     } catch (error) {
       if (!(isInstance(error, Error) && "code" in error && error.code === "EADDRINUSE")) {
         logger.log("error", "The HTTP server cannot bind its port; retrying.", { error: String(error) });

@@ -70,7 +70,8 @@ export function rightsOf({ adminToken, readToken, token }: Tokens, presents: (to
   if (isPresented(admin)) return "admin";
   const ordinary = O.isSome(admin) ? "write" : "admin";
   if (isPresented(main)) return ordinary;
-  return isPresented(readToken?.() ?? O.none) ? "read" : O.isNone(main) ? ordinary : "none";
+  if (isPresented(readToken?.() ?? O.none)) return "read";
+  return O.isNone(main) ? ordinary : "none";
 }
 
 export function allows(rights: Rights, needed: Rights): boolean {

@@ -57,9 +57,8 @@ export class Monitor {
   constructor(given: MonitorSettings) {
     const { clock = systemClock, meters, monitor } = given;
     const logger = countingLogger(given.logger ?? defaultLogger, clock);
-    const options: MonitorOptions = this.#options = typeof monitor === "string"
-      ? { listen: monitor }
-      : monitor ?? { listen: "" };
+    const options = typeof monitor === "string" ? { listen: monitor } : monitor ?? { listen: "" };
+    this.#options = options;
     const mistake = findMistake(options);
     const { readToken, tls, token } = options;
     const security = mistake === null

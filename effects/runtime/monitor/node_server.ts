@@ -90,7 +90,9 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
   const tokens = { ...options, token: token ?? (() => O.none) };
   const streams = new EventStreams(node, clock, limits.maxWatchers, tokens, undefined, hasRoom, limits.maxUnreadSize);
   let reason: StopReason | undefined;
-  node.stopped.then((stopped) => void (reason = stopped));
+  node.stopped.then((stopped) => {
+    reason = stopped;
+  });
   const service: NodeService<Node, Limits> = {
     node,
     dataDir,

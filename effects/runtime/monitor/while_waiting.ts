@@ -76,7 +76,8 @@ export class ProcessPort {
       this.#handler = (request, connection) =>
         Promise.resolve(waitingReply(request, this.#maySeeDetails(request, connection) ? details : null));
       if (this.#opening !== undefined || !hasFixedPort || clock.now() - began < DELAY_MS) return;
-      void (this.#opening = this.#open()).then(E.mapLeft(({ message }) => {
+      this.#opening = this.#open();
+      void this.#opening.then(E.mapLeft(({ message }) => {
         logger.log("warn", "Cannot answer HTTP requests during discovery.", { listen, reason: message });
       }));
     });
@@ -85,7 +86,8 @@ export class ProcessPort {
   /** Answers with `handler` from now on. Opens the port unless it is open. */
   serve(handler: RequestHandler): Promise<Either<Problem, HttpServer>> {
     this.#handler = handler;
-    return this.#opening = this.#opening?.then((opened) => E.isRight(opened) ? opened : this.#open()) ?? this.#open();
+    this.#opening = this.#opening?.then((opened) => E.isRight(opened) ? opened : this.#open()) ?? this.#open();
+    return this.#opening;
   }
 
   close(): Promise<void> {

@@ -205,49 +205,60 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.context = context;
 
     // Network and disk.
-    const network = this.network = new PeerNetwork(identity.id, system, clock, 3 * tickMs);
-    const rpc = this.rpc = new PeerClient({ ...context, network });
-    const pauses = this.pauses = new PauseDetector(context);
-    const persistence = this.persistence = new Persistence({ ...context, pauses });
+    const network = new PeerNetwork(identity.id, system, clock, 3 * tickMs);
+    this.network = network;
+    const rpc = new PeerClient({ ...context, network });
+    this.rpc = rpc;
+    const pauses = new PauseDetector(context);
+    this.pauses = pauses;
+    const persistence = new Persistence({ ...context, pauses });
+    this.persistence = persistence;
 
     // The state machine, and this node's place in the cluster.
     this.history = new ChangeHistory(this, machine, { index: applied, time: system.time.now });
-    const applier = this.applier = new Applier(
+    const applier = new Applier(
       { ...context, machine, meters, skip, slowMs: tickMs, observer: this },
       applied,
     );
+    this.applier = applier;
     const stored = machine.durability?.index ?? 0;
     if (isStateOutdated(stored, storage.found)) {
       applier.suspendUntilSnapshot(stored + 1, "The node stopped before it had loaded a snapshot.");
     }
-    const cluster = this.cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
-    const managed = this.#managed = managedOf(machine);
+    const cluster = new ClusterGuard({ ...context, applier, network, persistence, rpc, start });
+    this.cluster = cluster;
+    const managed = managedOf(machine);
+    this.#managed = managed;
     managed?.attach({
       keepsArrayFields: () => supports(system.cluster.version, "arrayFields"),
       holdBatches: () => applier.hold(),
       newSlice: () => new TimeSlice(clock),
       report: (problem) => logger.log("error", problem),
     });
-    const recordUpdates = this.#recordUpdates = new RecordUpdates({
+    const recordUpdates = new RecordUpdates({
       ...context,
       cluster,
       commands,
       machine,
       maxVersion,
     });
+    this.#recordUpdates = recordUpdates;
     const isLeaving = (id: NodeId): boolean => this.forming.isLeaving(id);
-    const probes = this.probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
-    const disk = this.disk = new DiskWatch({ ...context, machine, persistence, probes });
+    const probes = new PeerProbes({ ...context, cluster, isLeaving, network, pauses, rpc });
+    this.probes = probes;
+    const disk = new DiskWatch({ ...context, machine, persistence, probes });
+    this.disk = disk;
     const offers = new SnapshotOffers({ ...context, applier, cluster, disk, machine, probes });
     const onOutrun = (): void => void this.leadership.notify({ type: "SnapshotOutrun" });
     const trail = new ReplyTrail(applied);
     const onCapture = (index: number): void => trail.anchor(index, this.snapshots.storedIndex);
-    const snapshots = this.snapshots = new MachineSnapshots(
+    const snapshots = new MachineSnapshots(
       { ...context, applier, disk, machine, network, offers, onCapture, onOutrun },
       node.snapshot,
     );
+    this.snapshots = snapshots;
     this.deletedFiles = new DeletedFiles({ ...context, machine, snapshots });
-    const marks = this.#marks = startMarks({
+    const marks = startMarks({
       ...context,
       applier,
       cluster,
@@ -258,8 +269,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       trail,
       onChange: () => this.integrity.replies?.review(),
     });
+    this.#marks = marks;
     this.compaction = new Compaction({ ...context, applier, disk, machine, probes, snapshots });
-    const integrity = this.integrity = new Integrity({
+    const integrity = new Integrity({
       ...context,
       applier,
       cluster,
@@ -271,14 +283,18 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       heldReplies: () => this.writes.heldReplies,
       protocols: () => Object.keys(this.clients.about(identity.id).clients ?? {}),
     });
+    this.integrity = integrity;
 
     // Log time.
-    const time = this.time = new ClusterClock({ ...context, probes });
-    const stamping = this.stamping = new Stamping({ ...context, applier, time });
-    const expiry = this.expiry = new ExpiryBarrier({ ...context, applier, machine, rpc, stamping, time });
+    const time = new ClusterClock({ ...context, probes });
+    this.time = time;
+    const stamping = new Stamping({ ...context, applier, time });
+    this.stamping = stamping;
+    const expiry = new ExpiryBarrier({ ...context, applier, machine, rpc, stamping, time });
+    this.expiry = expiry;
 
     const versions = managed?.versions ?? undefined;
-    const releases = this.releases = versions && new Releases({
+    const releases = versions && new Releases({
       ...context,
       applier,
       cluster,
@@ -291,12 +307,16 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       time,
       versions,
     });
+    this.releases = releases;
 
     // Client requests.
-    const clients = this.clients = new ClientDirectory({ ...context, cluster, network, rpc });
-    const requests = this.requests = new Requests({ ...context, clients });
-    const arrivals = this.#arrivals = new Arrivals(() => this.#arrivalAt(time.best()), tickMs);
-    const queue = this.writeQueue = new WriteQueue({
+    const clients = new ClientDirectory({ ...context, cluster, network, rpc });
+    this.clients = clients;
+    const requests = new Requests({ ...context, clients });
+    this.requests = requests;
+    const arrivals = new Arrivals(() => this.#arrivalAt(time.best()), tickMs);
+    this.#arrivals = arrivals;
+    const queue = new WriteQueue({
       ...context,
       applier,
       arrivals,
@@ -305,8 +325,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       releases,
       requests,
     });
+    this.writeQueue = queue;
     this.earlyCommands = new EarlyCommands({ ...context, managed, queue, releases, requests, reads: () => this.reads });
-    const writes = this.writes = new Writes({
+    const writes = new Writes({
       ...context,
       cluster,
       disk,
@@ -319,20 +340,29 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       rpc,
       stamping,
     });
-    const lease = this.lease = new LeaseClock({ ...context, local: cluster.local });
-    const readRounds = this.readRounds = new ReadRounds({ ...context, applier, expiry, lease, network });
-    const reads = this.reads = new Reads({ ...context, applier, expiry, requests, rounds: readRounds, rpc });
+    this.writes = writes;
+    const lease = new LeaseClock({ ...context, local: cluster.local });
+    this.lease = lease;
+    const readRounds = new ReadRounds({ ...context, applier, expiry, lease, network });
+    this.readRounds = readRounds;
+    const reads = new Reads({ ...context, applier, expiry, requests, rounds: readRounds, rpc });
+    this.reads = reads;
 
     // Leadership.
     const connections = new Connections({ ...context, cluster, persistence, probes, reads, writes });
     this.#promises = new PromiseRecord({ ...context, connections, local: cluster.local });
-    const leaderWork = this.leaderWork = new LeaderWork({ ...context, lease, network, readRounds, requests });
-    const earlierRuns = this.earlierRuns = new EarlierRuns({ ...context, probes, rpc });
-    const job = this.job = new JobRecord({ ...context, cluster, earlierRuns, leaderWork, probes });
-    const transfers = this.transfers = new Transfers({ ...context, leaderWork, requests });
+    const leaderWork = new LeaderWork({ ...context, lease, network, readRounds, requests });
+    this.leaderWork = leaderWork;
+    const earlierRuns = new EarlierRuns({ ...context, probes, rpc });
+    this.earlierRuns = earlierRuns;
+    const job = new JobRecord({ ...context, cluster, earlierRuns, leaderWork, probes });
+    this.job = job;
+    const transfers = new Transfers({ ...context, leaderWork, requests });
+    this.transfers = transfers;
     const moves = new Moves({ ...context, cluster, rpc });
-    const delays = this.#delays = new Delays({ ...context, applier, persistence });
-    const leadership = this.leadership = new Leadership({
+    const delays = new Delays({ ...context, applier, persistence });
+    this.#delays = delays;
+    const leadership = new Leadership({
       ...context,
       applier,
       cluster,
@@ -349,9 +379,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       awaitsChosenState: () => marks !== null && marks.donor !== null,
       isLeaving,
     });
+    this.leadership = leadership;
 
     // Membership, diagnosis and incoming traffic.
-    const membership = this.membership = new Membership<Reply>({
+    const membership = new Membership<Reply>({
       ...context,
       cluster,
       offers,
@@ -359,8 +390,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       queue,
       requests,
     });
-    const confirmation = this.confirmation = new Confirmation({ ...context, rpc });
-    const changeRequests = this.changeRequests = new ChangeRequests({
+    this.membership = membership;
+    const confirmation = new Confirmation({ ...context, rpc });
+    this.confirmation = confirmation;
+    const changeRequests = new ChangeRequests({
       ...context,
       cluster,
       confirmation,
@@ -371,12 +404,13 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       requests,
       rpc,
     });
+    this.changeRequests = changeRequests;
     this.addressChanges = new AddressChanges({ ...context, membership, network, rpc });
     this.forming = new NodeForming(
       { ...context, cluster, commands, connections, membership, network, persistence, recordUpdates },
       recovered.forming,
     );
-    const selfWatch = this.selfWatch = startSelfWatch({
+    const selfWatch = startSelfWatch({
       ...context,
       applier,
       cluster,
@@ -388,6 +422,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       queue,
       rpc,
     });
+    this.selfWatch = selfWatch;
     this.inbound = new Inbound({
       ...context,
       applier,
@@ -425,7 +460,10 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const writes = (): readonly Persist[] => this.persistence.pending;
     this.#ticker = new Ticker({ engine: this, deliver, writes, clock, random, tickMs, onTick: () => this.#tick() });
     // A handshake can stop the node while its transport is still opening.
-    if (this.#stopReason !== null) return void this.#shutDown(this.#stopReason);
+    if (this.#stopReason !== null) {
+      this.#shutDown(this.#stopReason);
+      return;
+    }
     this.integrity.replies?.review(); // A stored doubt must hold even the first reply back.
     for (const effect of outbox) this.#runEffect(effect);
     this.forming.begin();
@@ -474,7 +512,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#isScheduled = false;
     if (this.#isInTurn || this.#stopReason !== null || this.#ticker === null) return begin();
     this.#isInTurn = true;
-    this.#isWoken = this.#isUnflushed = false;
+    this.#isWoken = false;
+    this.#isUnflushed = false;
     this.counters.turns++;
     try {
       begin();

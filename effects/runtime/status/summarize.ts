@@ -182,9 +182,10 @@ function overviewOf(
   const isObserver = id === observer.id;
   const lastContactMs = isObserver ? 0 : member.lastContactMs ?? null;
   const isReachable = own?.running !== false && hears(observer, member, maxSilenceMs);
+  const voterRole = !isReachable ? "voter" : id === observer.lead ? "leader" : "follower";
   return {
     id,
-    role: part === "learner" ? "learner" : !isReachable ? "voter" : id === observer.lead ? "leader" : "follower",
+    role: part === "learner" ? "learner" : voterRole,
     state: !isReachable ? "unreachable" : (own ?? member).stalled === undefined ? "up" : "stalled",
     address,
     version: own?.release ?? null,

@@ -78,7 +78,8 @@ function labelsText(labels: Labels | undefined): string {
 }
 
 function numberText(value: number): string {
-  return value === Infinity ? "+Inf" : value === -Infinity ? "-Inf" : String(value);
+  if (value === Infinity) return "+Inf";
+  return value === -Infinity ? "-Inf" : String(value);
 }
 
 function escapeHelp(text: string): string {

@@ -199,7 +199,10 @@ export class Cluster {
   }
 
   #fail({ id }: RaftHost, error: unknown): void {
-    if (error instanceof LostCall) return void this.uncaughtLosses.add(id);
+    if (error instanceof LostCall) {
+      this.uncaughtLosses.add(id);
+      return;
+    }
     this.thrown ??= { node: id, error, input: this.#delivery?.envelope.to === id ? lineOf(this.#delivery) : null };
   }
 

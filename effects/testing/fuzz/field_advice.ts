@@ -82,7 +82,8 @@ function kindOf(message: Struct, type: string, isAnswer: boolean): keyof typeof 
   if ((isAnswer && !hasList) || /reply|resp|result/i.test(type)) return "response";
   const words = `${type} ${Object.keys(message).join(" ")}`;
   if (hasList || /append|entries|prev/i.test(words)) return "append";
-  return /snap|includ/i.test(words) ? "snapshot" : /vote|candidate/i.test(words) ? "vote" : "append";
+  if (/snap|includ/i.test(words)) return "snapshot";
+  return /vote|candidate/i.test(words) ? "vote" : "append";
 }
 
 function renamesIn(struct: Struct, fields: readonly Field[]): readonly Rename[] {

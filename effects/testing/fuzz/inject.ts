@@ -37,7 +37,8 @@ export function inject(cluster: Cluster, schedule: readonly ScheduledEvent[], on
       const node = fault.after === null ? undefined : moments[fault.after];
       if (node === undefined) continue;
       waiting.delete(fault);
-      return void after(0, () => strike({ ...fault, nodes: fault.nodes.with(0, node) }));
+      after(0, () => strike({ ...fault, nodes: fault.nodes.with(0, node) }));
+      return;
     }
   };
   const begin = (event: ScheduledEvent): void => {

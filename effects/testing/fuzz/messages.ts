@@ -7,7 +7,8 @@ import type { Moment } from "./schedule.ts";
 
 function messageOf(happened: Happened | undefined): Message | null {
   if (happened === undefined) return null;
-  return happened.kind === "rpc" ? happened.rpc.request : happened.kind === "message" ? happened.message : null;
+  if (happened.kind === "rpc") return happened.rpc.request;
+  return happened.kind === "message" ? happened.message : null;
 }
 
 export class MessageReader {
@@ -65,11 +66,15 @@ export class MessageReader {
     const happened = this.#read(line);
     const response = happened?.kind === "rpc" ? happened.rpc.response : null;
     if (response?.answers === "vote" || response?.answers === "preVote") return "campaign";
-    if (response !== null) return response.verdict === null ? null : response.verdict ? "ack" : "rejection";
+    if (response !== null) {
+      if (response.verdict === null) return null;
+      return response.verdict ? "ack" : "rejection";
+    }
     const message = messageOf(happened);
     if (message === null) return /snap/i.test(line) ? "snapshot" : null;
     if (message.type === "AppendResponse") return O.isNone(message.hint) ? "ack" : "rejection";
-    return message.type === "InstallSnapshot" ? "snapshot" : "last" in message ? "campaign" : null;
+    if (message.type === "InstallSnapshot") return "snapshot";
+    return "last" in message ? "campaign" : null;
   }
 
   /** The moments that a delivery is, each with its node. */

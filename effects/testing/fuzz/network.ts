@@ -48,7 +48,10 @@ export class Network {
   transmit(from: number, to: number, deliver: () => void, lose?: () => void): void {
     const { clock, electionMs } = this;
     this.sent++;
-    if (from === to) return void clock.after(0, deliver);
+    if (from === to) {
+      clock.after(0, deliver);
+      return;
+    }
     const link = entryOf(this.#links, `${from}>${to}`, () => {
       const random = randomStream(this.seed, `${from}>${to}`);
       return { random, latency: Math.ceil((0.005 + 0.035 * random.next()) * electionMs), lastArrival: 0 };

@@ -149,7 +149,10 @@ class TranscriptReader {
     const content = entryOf(this.#contents, `${from} ${to} ${cause === null} ${body}`, () => this.#parse(envelope));
     const isRepeat = this.#bodies.has(`${from} ${to} ${body}`);
     this.#bodies.add(`${from} ${to} ${body}`);
-    if (content === "unknown") return void this.unknown.push(sentMs);
+    if (content === "unknown") {
+      this.unknown.push(sentMs);
+      return;
+    }
     const sendings = "messages" in content
       ? content.messages.flatMap((message) => this.#readMessage(message, envelope) ?? [])
       : [this.#readResponse(content.response, envelope)];

@@ -233,7 +233,10 @@ function quote(text: string): string {
  * the program out of the reach of Ctrl-C. Throws if the processes cannot be listed.
  */
 function killDescendants(pid: number): void {
-  if (process.platform === "win32") return void execFileSync("taskkill", ["/pid", String(pid), "/t", "/f"]);
+  if (process.platform === "win32") {
+    execFileSync("taskkill", ["/pid", String(pid), "/t", "/f"]);
+    return;
+  }
   const processes = listProcesses();
   const family = new Set([pid]);
   for (const member of family) {

@@ -174,13 +174,14 @@ export class Transcript {
     const hasIds = envelope.isCall || !this.#queued.has("otherResponse");
     const request = !envelope.isCall && this.#queued.has(kind) ? null : requestOf(envelope);
     const answersCommand = request !== null && this.#kindOf(request.envelope) === "forwarded";
-    this.lines[line - 1] = kind === "receipt" || (answersCommand && hasIds && isResponse(kind))
-      ? `# node ${envelope.to} gets an answer to a forwarded command from node ${envelope.from}`
-      : isDuplicate && request === null && isResponse(kind)
-      ? `# node ${envelope.to} gets a duplicate of an answer from node ${envelope.from}`
-      : hasIds
-      ? lineOf(delivery, request)
-      : format(envelope, "");
+    const { from, to } = envelope;
+    if (kind === "receipt" || (answersCommand && hasIds && isResponse(kind))) {
+      this.lines[line - 1] = `# node ${to} gets an answer to a forwarded command from node ${from}`;
+    } else if (isDuplicate && request === null && isResponse(kind)) {
+      this.lines[line - 1] = `# node ${to} gets a duplicate of an answer from node ${from}`;
+    } else {
+      this.lines[line - 1] = hasIds ? lineOf(delivery, request) : format(envelope, "");
+    }
   }
 
   #kindOf(envelope: Envelope): Kind {
@@ -239,9 +240,10 @@ export class Transcript {
     const { from, to } = envelope;
     // What a node sends to itself, such as `Persisted`, proves nothing.
     const parts = from === to ? [] : this.partsOf(envelope);
-    this.lines[line - 1] = delivery.ownLine = parts.length === 0
+    delivery.ownLine = parts.length === 0
       ? `# node ${to} gets a message of the host from node ${from}`
       : formatOwnDelivery(from, to, parts.map(jsonOfPart));
+    this.lines[line - 1] = delivery.ownLine;
   }
 }
 

@@ -51,7 +51,11 @@ export class OperationLog<Command, Reply, Query, Answer> {
   /** The number of requests by outcome. */
   counts(): { readonly answered: number; readonly rejected: number; readonly unknown: number } {
     const counts = { answered: 0, rejected: 0, unknown: 0 };
-    for (const { ok } of this.#operations) counts[ok === null ? "unknown" : ok ? "answered" : "rejected"]++;
+    for (const { ok } of this.#operations) {
+      if (ok === null) counts.unknown++;
+      else if (ok) counts.answered++;
+      else counts.rejected++;
+    }
     return counts;
   }
 

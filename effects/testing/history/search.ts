@@ -211,7 +211,10 @@ class Search {
   /** The memoization key: the value, the highest linearized index and the few gaps below it. */
   #stateKey(value: Value): string {
     let number = this.#numbers.get(value);
-    if (number === undefined) this.#numbers.set(value, number = this.#numbers.size);
+    if (number === undefined) {
+      number = this.#numbers.size;
+      this.#numbers.set(value, number);
+    }
     let key = `${number} ${this.#furthest}`;
     for (let which = this.#next[this.#head]; which < this.#furthest; which = this.#next[which]) key += ` ${which}`;
     return key;
@@ -309,7 +312,8 @@ class OpenOperations {
       const name = JSON.stringify([operation.op, operation.value, operation.expect]);
       let alike = classes.get(name);
       if (alike === undefined) {
-        classes.set(name, alike = { operation: withUnknownOutcome(operation), calls: [], used: 0 });
+        alike = { operation: withUnknownOutcome(operation), calls: [], used: 0 };
+        classes.set(name, alike);
       }
       alike.calls.push(operation.call);
     }
@@ -441,7 +445,8 @@ class LookAhead {
     if (isReadOnly(operation)) return [];
     if (op === "append") return this.#endingIn(value ?? "", output);
     if (op === "incr" && output === null) return this.#all((observed) => isCounter(observed) && observed !== null);
-    const number = this.numberOf(op === "delete" ? null : op === "incr" ? output : value);
+    const written = op === "delete" ? null : op === "incr" ? output : value;
+    const number = this.numberOf(written);
     return number < 0 ? [] : [number];
   }
 

@@ -170,7 +170,8 @@ export class NodeRun {
   async #restart(): Promise<void> {
     this.#process.hasCrashed = true;
     this.#awaitedReport = null;
-    const process = this.#process = new HostProcess();
+    const process = new HostProcess();
+    this.#process = process;
     const hasEnded = (): boolean => process.give !== null || this.#errors.length > 0;
     await this.#call(async () => {
       const give = await this.trial.start(this.#surroundingsOf(process));

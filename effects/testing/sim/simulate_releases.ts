@@ -244,8 +244,8 @@ class ReleaseWorld extends World {
     this.#processes.set(id, process);
     // Frequent snapshots, so that restarted processes catch up from them.
     const options = { ...given, id, compaction: { entries: 40, keep: 10 } };
-    return process.member =
-      await (id === this.#tieBreaker ? startTieBreaker(options) : this.#program.start(process, options));
+    process.member = await (id === this.#tieBreaker ? startTieBreaker(options) : this.#program.start(process, options));
+    return process.member;
   }
 
   async #injectFault(): Promise<void> {

@@ -231,5 +231,7 @@ function randomPairs(random: Random, nodes: number): readonly (readonly [number,
 
 function randomChange(random: Random): "remove" | "demote" | "add" | "swap" {
   const which = random.next();
-  return which < 0.2 ? "remove" : which < 0.4 ? "demote" : which < 0.8 ? "add" : "swap";
+  if (which < 0.2) return "remove";
+  if (which < 0.4) return "demote";
+  return which < 0.8 ? "add" : "swap";
 }

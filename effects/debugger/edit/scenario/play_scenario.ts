@@ -86,7 +86,8 @@ class ScenarioPlayer {
     const start = this.#hosts.has(node) ? undefined : this.#starts.find(({ state }) => state.id === node);
     if (start !== undefined) this.#states.get(node)?.push({ action: -1, state: start.state });
     const host = start === undefined ? this.#hosts.get(node) : new ForkedNode(start.state, this.#reducer);
-    const events = this.#events = start === undefined ? [] : [start];
+    const events = start === undefined ? [] : [start];
+    this.#events = events;
     this.#outputs = new Outputs(id);
     const before = events.length;
     const envelope = host !== undefined && action.type === "delivery" ? this.#deliver(host, action) : null;
@@ -127,24 +128,27 @@ class ScenarioPlayer {
       }
       case "state":
         if (!repeatState(host, action.state, action.origin)) return;
-        return void this.#events.push({
+        this.#events.push({
           type: action.origin.recovery ? "restart" : "jump",
           isRepeated: action.isRepeated,
           line,
           at,
           state: host.node,
         });
+        return;
       case "rewind": {
         const state = this.#states.get(host.id)?.findLast((one) => one.action <= action.to)?.state ?? host.node;
         if (state === host.node) return;
         host.node = state;
-        return void this.#events.push({ type: "jump", line, at, state });
+        this.#events.push({ type: "jump", line, at, state });
+        return;
       }
       case "statement": {
         const entry = this.#entries.get(action.entry);
         if (entry === undefined || entry.index > host.handed || !host.node.log.matches(entry.index, entry.term)) return;
         const applied = { node: host.id, index: entry.index, text: action.text };
-        return void this.#events.push({ type: "applied", line, at, applied });
+        this.#events.push({ type: "applied", line, at, applied });
+        return;
       }
     }
   }

@@ -41,6 +41,7 @@ import { find } from "./requests.ts";
 
 export function App(): JSX.Element {
   const hasTimeline = tab.value === "replay" && branch.value !== null;
+  const replayTab = hasTimeline ? <Replay /> : <StartScreen />;
   return (
     <>
       <header>
@@ -66,7 +67,7 @@ export function App(): JSX.Element {
           <IconButton label="Light or dark" icon="theme" onClick={toggleTheme} />
         </div>
       </header>
-      {tab.value === "playground" ? <Playground /> : hasTimeline ? <Replay /> : <StartScreen />}
+      {tab.value === "playground" ? <Playground /> : replayTab}
       <ErrorBanner />
     </>
   );

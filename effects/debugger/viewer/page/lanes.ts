@@ -102,11 +102,13 @@ function drawArrows(canvas: LaneCanvas): void {
     addArrow(isOne ? late : lines, isOne ? lateHeads : heads, from, { x, y: below });
   }
   context.lineWidth = 1;
-  context.strokeStyle = context.fillStyle = colours.faint;
+  context.fillStyle = colours.faint;
+  context.strokeStyle = context.fillStyle;
   context.globalAlpha = perStep < MIN_STEP_WIDTH_FOR_HEADS ? 0.35 : 0.8;
   context.stroke(lines);
   if (heads !== null) context.fill(heads);
-  context.strokeStyle = context.fillStyle = colours.late;
+  context.fillStyle = colours.late;
+  context.strokeStyle = context.fillStyle;
   context.setLineDash([4, 3]);
   context.stroke(late);
   context.setLineDash([]);
@@ -153,7 +155,9 @@ function drawAxis(canvas: LaneCanvas): void {
 
 /** The decimals needed to distinguish labels that are `by` milliseconds apart. */
 function decimalsFor(by: number): 0 | 1 | 2 | 3 {
-  return by >= 1_000 ? 0 : by >= 100 ? 1 : by >= 10 ? 2 : 3;
+  if (by >= 1_000) return 0;
+  if (by >= 100) return 1;
+  return by >= 10 ? 2 : 3;
 }
 
 /** Rounds up to 1, 2 or 5 times a power of ten. */
@@ -282,7 +286,8 @@ function drawSelection(canvas: LaneCanvas, { now, selected, sent }: Selection): 
   }
   drawSent(canvas, { x, y }, sent, lines, heads);
   context.lineWidth = 2;
-  context.strokeStyle = context.fillStyle = colours.mark;
+  context.fillStyle = colours.mark;
+  context.strokeStyle = context.fillStyle;
   context.stroke(lines);
   context.fill(heads);
 }

@@ -103,7 +103,10 @@ function drawDeliveryMarks(context: CanvasRenderingContext2D, mapped: MinimapDat
     const marks = columns.marks[number - 1];
     if ((marks & interesting) === 0) continue;
     const at = Math.floor(positionToX(stepPosition(axis, number), axis, size.width));
-    const fate = (marks & MARKS.fault) !== 0 ? 3 : (marks & MARKS.lost) !== 0 ? 2 : isLate(columns, number) ? 1 : 0;
+    let fate = 0; // the worst one of a pixel is drawn
+    if ((marks & MARKS.fault) !== 0) fate = 3;
+    else if ((marks & MARKS.lost) !== 0) fate = 2;
+    else if (isLate(columns, number)) fate = 1;
     if (fate > fates[at]) fates[at] = fate;
   }
   fates.forEach((fate, x) => {

@@ -235,7 +235,9 @@ function onEvent(news: WorkerEvent): void {
     case "grown":
       waitReason.value = "";
       isLoaded.value = true;
-      return void (branches.value.length === 0 ? showFirstBranch(news.branch) : extendBranch(news.branch));
+      if (branches.value.length === 0) showFirstBranch(news.branch);
+      else extendBranch(news.branch);
+      return;
   }
 }
 

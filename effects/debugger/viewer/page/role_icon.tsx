@@ -28,7 +28,8 @@ export function RoleIcon({ role, named = false }: { role: DisplayedRole; named?:
 
 /** The role to display for a node, which may be down. */
 export function displayedRole({ isUnrecorded, role, running }: NodeView): DisplayedRole {
-  return isUnrecorded ? "unrecorded" : running ? role : "down";
+  if (isUnrecorded) return "unrecorded";
+  return running ? role : "down";
 }
 
 export function roleName(role: DisplayedRole): string {

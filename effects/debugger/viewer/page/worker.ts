@@ -93,7 +93,10 @@ async function open(whole: boolean): Promise<WorkerResponse> {
     let share = live || isLog || whole || bytes <= MAX_BYTES_WITHOUT_PREVIEW ? 1 : PREVIEW_BYTES / bytes;
     let built = await load(served, share);
     // The preview may not reach the requested run, so retry with the whole file.
-    if (E.isLeft(built) && share < 1) built = await load(served, share = 1);
+    if (E.isLeft(built) && share < 1) {
+      share = 1;
+      built = await load(served, share);
+    }
     if (E.isRight(built)) {
       timelines[0] = built.right;
       if (live) setTimeout(refresh, POLL_MS);
@@ -130,7 +133,10 @@ const KNOWN_LOGS = "Open a log of the playground, raftfold, TinyKV, etcd, raft-r
 async function load(served: ServedSources, share = 1): Promise<E.Either<string, Timeline>> {
   const total = sizeOf(served);
   let done = 0;
-  const read = (bytes: number): void => post({ id: null, news: { type: "progress", done: done += bytes, total } });
+  const read = (bytes: number): void => {
+    done += bytes;
+    post({ id: null, news: { type: "progress", done, total } });
+  };
   try {
     const sources = await sourcesOf(served, read, share, localFiles);
     report = sources[0]?.report;

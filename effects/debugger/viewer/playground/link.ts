@@ -10,9 +10,10 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { reasonOf } from "../../../base/problem.ts";
 import { many } from "../../../describe/describe.ts";
-import { type Action, reportClosed } from "./action.ts";
+import type { Action } from "./action.ts";
+import { formatAction, formatActions, parseActions, parseNumber } from "./action_text.ts";
 import { framesOf, type Preset, PRESETS } from "./presets.ts";
-import { type Frame, MAX_ACTIONS, MAX_COMMAND_CHARS, nextFrame, type Run } from "./run.ts";
+import { type Frame, MAX_ACTIONS, nextFrame, type Run } from "./run.ts";
 
 export const MAX_LINK_CHARS = 100_000;
 
@@ -45,10 +46,10 @@ export function isPlaygroundLink(fragment: string): boolean {
 export function formatLink({ cursor, preset, runIndex, runs }: Session): string {
   const isScript = runs[0].length === scriptLength(preset);
   const fields = [`playground=${preset.id}`, `seed=${preset.options.seed ?? DEFAULT_SEED}`];
-  if (!isScript) fields.push(`run=${formatActions(runs[0])}`);
+  if (!isScript) fields.push(`run=${formatActions(actionsOf(runs[0]))}`);
   for (let i = 1; i < runs.length; i++) {
     const { parent, shared } = originOf(runs, i);
-    fields.push(`fork=${parent}:${shared}:${formatActions(runs[i].slice(shared))}`);
+    fields.push(`fork=${parent}:${shared}:${formatActions(actionsOf(runs[i].slice(shared)))}`);
   }
   if (runIndex !== runs.length - 1) fields.push(`on=${runIndex}`);
   if (cursor !== (isScript && runIndex === 0 ? 0 : runs[runIndex].length - 1)) fields.push(`at=${cursor}`);
@@ -113,8 +114,9 @@ function playLink(fragment: string): OpenedLink {
 function playRuns(script: Run, original: string | undefined, forks: readonly string[]): readonly Run[] {
   if (forks.length > MAX_FORKS) throw new Error(`it has more than ${many(MAX_FORKS, "fork")}`);
   const first = original === undefined ? script : playAlong(script, parseActions(original));
-  // The guide's steps refer to the script, so a run that leaves it is a fork.
-  const runs = first[script.length - 1] === script.at(-1) ? [first] : [script, first];
+  // The guide's steps refer to the script, so a run that leaves it is a fork. `playAlong` reuses the script's frames.
+  const containsScript = first[script.length - 1] === script.at(-1);
+  const runs = containsScript ? [first] : [script, first];
   let actionCount = first.length - 1;
   for (const fork of forks) {
     const [parent, shared = "", ...words] = fork.split(":");
@@ -157,62 +159,4 @@ function playAfter(beginning: Run, actions: readonly Action[]): Run {
 /** The actions that lead from the first frame to the last. */
 function actionsOf(frames: readonly Frame[]): readonly Action[] {
   return frames.slice(1).map(({ action }) => action).filter((action) => action !== null);
-}
-
-function formatActions(frames: readonly Frame[]): string {
-  return actionsOf(frames).map(formatAction).join().replace(
-    /(?<=^|,)tick(?:,tick)+(?=,|$)/g,
-    (ticks) => `tick:${ticks.split(",").length}`,
-  );
-}
-
-function formatAction(action: Action): string {
-  switch (action[0]) {
-    case "propose":
-      return `propose:${action[2]}:${encodeURIComponent(action[1].toWellFormed())}`;
-    case "step":
-      return `close:${action[1]}:${action[2].peer}`;
-    case "deliver":
-    case "drop": {
-      const { from = 0, id = 0, to = 0 } = action[1];
-      return [action[0], id, from, to].join(":");
-    }
-    default:
-      return action.join(":");
-  }
-}
-
-function parseActions(text: string, maxCount = MAX_ACTIONS): readonly Action[] {
-  const actions: Action[] = [];
-  for (const word of text === "" ? [] : text.split(",")) {
-    const count = word.startsWith("tick:") ? parseNumber(word.slice("tick:".length)) : null;
-    if (actions.length + (count ?? 1) > maxCount) throw new Error(`a run has more than ${many(MAX_ACTIONS, "step")}`);
-    actions.push(...count === null ? [parseAction(word)] : new Array<Action>(count).fill(["tick"]));
-  }
-  return actions;
-}
-
-function parseAction(word: string): Action {
-  const [method, ...args] = word.split(":");
-  if (method === "propose" && args.length === 2) {
-    const command = decodeURIComponent(args[1]);
-    if (command.trim() !== "" && command.length <= MAX_COMMAND_CHARS) return [method, command, parseNumber(args[0])];
-    throw new Error(`a command must have 1 to ${MAX_COMMAND_CHARS} characters`);
-  }
-  const numbers = args.map(parseNumber);
-  const [a, b, c] = numbers;
-  if ((method === "tick" || method === "heal") && args.length === 0) return [method];
-  if ((method === "campaign" || method === "crash" || method === "restart") && args.length === 1) return [method, a];
-  if ((method === "connect" || method === "disconnect") && args.length === 2 && a !== b) return [method, a, b];
-  if (method === "close" && args.length === 2 && a !== b) return reportClosed(a, b);
-  if (method === "partition" && args.length > 0 && new Set(numbers).size === args.length) return [method, ...numbers];
-  if ((method === "deliver" || method === "drop") && args.length === 3) {
-    return [method, { ...b > 0 && { from: b }, ...c > 0 && { to: c }, ...a > 0 && { id: a } }];
-  }
-  throw new Error(`“${word.slice(0, 30)}” is not an action`);
-}
-
-function parseNumber(text: string): number {
-  if (/^\d{1,9}$/.test(text)) return Number(text);
-  throw new Error(`expected a number, got “${text.slice(0, 30)}”`);
 }

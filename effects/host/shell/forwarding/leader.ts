@@ -41,7 +41,8 @@ export class ForwardingLeader {
       case "Append":
         return this.#append(effect.batch);
       case "Confirm":
-        return void this.#confirm(effect.read);
+        this.#confirm(effect.read);
+        return;
     }
   }
 

@@ -21,20 +21,30 @@ const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
 export function orderKey(score: number, member: Bytes = NO_BYTES): Bytes {
   const key = newWord(SCORE_BYTES + member.length);
   DOUBLE.setFloat64(0, score === 0 ? 0 : score);
-  for (let i = 0; i < SCORE_BYTES; i++) key[i] = DOUBLE.getUint8(i) ^ (score < 0 ? 0xff : i === 0 ? 0x80 : 0);
+  for (let i = 0; i < SCORE_BYTES; i++) key[i] = DOUBLE.getUint8(i) ^ flipMask(score < 0, i);
   key.set(member, SCORE_BYTES);
   return key;
+}
+
+/** The bits to flip in byte `i` of a double: all of a negative one, whose order is reversed, or else only the sign. */
+function flipMask(isNegative: boolean, i: number): number {
+  if (isNegative) return 0xff;
+  return i === 0 ? 0x80 : 0;
 }
 
 /** The smallest key above all members with this score. */
 export function orderKeyAfter(score: number): Bytes {
   const key = orderKey(score);
-  for (let i = SCORE_BYTES - 1; key[i]++ === 0xff; i--);
+  // Adds one to the big-endian number.
+  let i = SCORE_BYTES - 1;
+  while (key[i] === 0xff) key[i--] = 0;
+  key[i]++;
   return key;
 }
 
 export function decodeScore(key: Bytes): number {
-  for (let i = 0; i < SCORE_BYTES; i++) DOUBLE.setUint8(i, key[i] ^ (key[0] < 0x80 ? 0xff : i === 0 ? 0x80 : 0));
+  const isNegative = key[0] < 0x80;
+  for (let i = 0; i < SCORE_BYTES; i++) DOUBLE.setUint8(i, key[i] ^ flipMask(isNegative, i));
   return DOUBLE.getFloat64(0);
 }
 

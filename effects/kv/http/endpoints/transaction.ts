@@ -121,7 +121,11 @@ function resultsReply(
   const size = values.reduce((sum, value) => sum + (O.isSome(value) ? value.value.length : 0), 0);
   return service.replies.encoded(size, () => {
     let from = 0;
-    const results = parts.map(({ steps, result }) => result(replies.slice(from, from += steps.length)));
+    const results = parts.map(({ steps, result }) => {
+      const own = replies.slice(from, from + steps.length);
+      from += steps.length;
+      return result(own);
+    });
     return service.replies.json(request, { results });
   });
 }

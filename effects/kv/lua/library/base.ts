@@ -140,5 +140,7 @@ function parseUnsigned(text: string, base: number): number | undefined {
     if (Number.isNaN(digit)) return undefined;
     if (value >> 64n === 0n) value = value * BigInt(base) + BigInt(digit);
   }
-  return Number(BigInt.asUintN(64, value >> 64n > 0n ? -1n : sign === "-" ? -value : value));
+  // Like C's `strtoul`, this saturates at an overflow, and wraps a negative number around.
+  const signed = value >> 64n > 0n ? -1n : sign === "-" ? -value : value;
+  return Number(BigInt.asUintN(64, signed));
 }

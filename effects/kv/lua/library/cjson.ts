@@ -87,7 +87,8 @@ function* encode(value: Value, out: TextBuilder, options: Options, depth: number
   if (typeof value === "number") {
     if (Number.isFinite(value)) return out.add(formatDouble(value, options.precision));
     if (!options.encodeInvalid) throw new LuaError("Cannot serialise number: must not be NaN or Inf");
-    return out.add(options.encodeInvalid === "null" ? "null" : Number.isNaN(value) ? "nan" : formatDouble(value));
+    if (options.encodeInvalid === "null") return out.add("null");
+    return out.add(Number.isNaN(value) ? "nan" : formatDouble(value));
   }
   if (!(value instanceof Table)) throw new LuaError(`Cannot serialise ${value.kind}: type not supported`);
   if (depth > options.encodeDepth) throw new LuaError(`Cannot serialise, excessive nesting (${depth})`);
@@ -191,9 +192,13 @@ class Parser {
     this.#start = this.#at;
     this.#scalar = undefined;
     const first = this.text[this.#at] ?? "\0";
-    if (first !== '"' && PUNCTUATION[first] === undefined) return this.#token = this.#literal(first);
+    if (first !== '"' && PUNCTUATION[first] === undefined) {
+      this.#token = this.#literal(first);
+      return this.#token;
+    }
     this.#at++;
-    return this.#token = PUNCTUATION[first] ?? this.#string();
+    this.#token = PUNCTUATION[first] ?? this.#string();
+    return this.#token;
   }
 
   #literal(first: string): string {
@@ -204,7 +209,8 @@ class Parser {
     }
     const number = this.#take(NUMBER);
     if (this.options.decodeInvalid || !/^(\+|-?(0[\dx]|[in]))/i.test(number)) this.#scalar = parseDouble(number);
-    return this.#scalar !== undefined ? "T_NUMBER" : /[-+\d]/.test(first) ? "invalid number" : "invalid token";
+    if (this.#scalar !== undefined) return "T_NUMBER";
+    return /[-+\d]/.test(first) ? "invalid number" : "invalid token";
   }
 
   #string(): string {
@@ -229,7 +235,10 @@ class Parser {
 
   #take(pattern: RegExp): string {
     pattern.lastIndex = this.#at;
-    return pattern.test(this.text) ? this.text.slice(this.#at, this.#at = pattern.lastIndex) : "";
+    if (!pattern.test(this.text)) return "";
+    const start = this.#at;
+    this.#at = pattern.lastIndex;
+    return this.text.slice(start, this.#at);
   }
 
   #fail(expected: string): never {

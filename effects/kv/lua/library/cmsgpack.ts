@@ -38,9 +38,8 @@ function* pack(value: Value, out: TextBuilder, depth: number): Task<void> {
   if (typeof value === "number") return out.add(packNumber(value));
   if (typeof value === "string") {
     const { length } = value;
-    return out.add(
-      (length < 32 ? byte(0xa0 | length) : length < 256 ? byte(0xd9, length) : header(0xda, length)) + value,
-    );
+    const prefix = length < 32 ? byte(0xa0 | length) : length < 256 ? byte(0xd9, length) : header(0xda, length);
+    return out.add(prefix + value);
   }
   if (!(value instanceof Table) || depth === MAX_PACK_DEPTH) return out.add("\xc0");
   const entries = value.entries();
@@ -105,7 +104,9 @@ class Reader {
 
   #take(length: number): string {
     if (this.at + length > this.data.length) throw new LuaError("Missing bytes in input.");
-    return this.data.slice(this.at, this.at += length);
+    const start = this.at;
+    this.at += length;
+    return this.data.slice(start, this.at);
   }
 
   *#table(length: number, isMap: boolean, depth: number): Task<Table> {

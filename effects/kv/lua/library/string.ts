@@ -192,8 +192,11 @@ function convert(args: Arguments, position: number, { flags, width, precision, t
     const text = pad(prefix + (hasZeros ? digits.padStart(width - prefix.length, "0") : digits));
     return "XEG".includes(type) ? text.toUpperCase() : text;
   };
-  const signOf = (text: string): string =>
-    text[0] === "-" ? "-" : flags.includes("+") ? "+" : flags.includes(" ") ? " " : "";
+  const signOf = (text: string): string => {
+    if (text[0] === "-") return "-";
+    if (flags.includes("+")) return "+";
+    return flags.includes(" ") ? " " : "";
+  };
   if (type === "c") return pad(String.fromCharCode(args.int(position) & 0xff)).split("\0")[0];
   if (type === "q") meter.reserve(STRING_BYTES * args.string(position).length);
   if (type === "q") return `"${args.scanned(position).replace(/["\\\n\r\0]/g, (one) => `\\${QUOTED[one] ?? one}`)}"`;
@@ -211,7 +214,8 @@ function convert(args: Arguments, position: number, { flags, width, precision, t
   const text = (isSigned ? BigInt(args.long(position)) : toUnsignedLong(args.number(position))).toString(radix);
   const digits = text.replace(/^[-0]/, "").padStart(precision ?? 1, "0");
   const base = radix === 16 && text !== "0" ? "0x" : radix === 8 && digits[0] !== "0" ? "0" : "";
-  return padNumber(isSigned ? signOf(text) : flags.includes("#") ? base : "", digits, precision === undefined);
+  const prefix = isSigned ? signOf(text) : flags.includes("#") ? base : "";
+  return padNumber(prefix, digits, precision === undefined);
 }
 
 /** Special capture lengths. */
@@ -281,7 +285,8 @@ class Matcher {
         at = this.#backReference(at, Number(escaped));
         p = p + 2;
       } else if (escaped === "f") {
-        if (pattern[p += 2] !== "[") throw new LuaError("missing '[' after '%f' in pattern");
+        p += 2;
+        if (pattern[p] !== "[") throw new LuaError("missing '[' after '%f' in pattern");
         const end = this.#itemEnd(p);
         if (this.#accepts(text[at - 1] ?? "\0", p, end) || !this.#accepts(text[at] ?? "\0", p, end)) return -1;
         p = end;

@@ -37,42 +37,46 @@ const SIZES: Readonly<Record<string, number>> = {
   s: 0,
 };
 
+const MAX_INTEGER_BYTES = 32;
+const DEFAULT_MAX_ALIGNMENT = 8;
+const SIGNED_TYPES = "bhil";
+/** Compiling one option of a format is charged like this many instructions. */
+const INSTRUCTIONS_PER_OPTION = 20;
+
 export const STRUCT: Library = {
   pack(args) {
     const out = new TextBuilder();
     let position = 2;
     for (const { type, size, alignment, order } of fieldsOf(args.string(1))) {
-      out.add("\0".repeat(-out.text.length & alignment - 1));
-      if (type === "x") out.add("\0");
-      else if (type === "c" || type === "s") {
+      out.add("\0".repeat(paddingAt(out.text.length, alignment)));
+      if (type === "x") {
+        out.add("\0");
+      } else if (type === "c" || type === "s") {
         const text = args.string(position++);
         if (text.length < size) throw new BadArgument(position, "string too short");
+        // `c0` takes the whole string.
         out.add(type === "s" ? `${text}\0` : text.slice(0, size || undefined));
-      } else out.add(order(("fd".includes(type) ? packFloat : packInteger)(args.number(position++), size)));
+      } else {
+        const pack = isFloat(type) ? packFloat : packInteger;
+        out.add(order(pack(args.number(position++), size)));
+      }
     }
     return out.text;
   },
   unpack(args) {
     const data = args.string(2);
-    const values = [] as Value[];
+    const values: Value[] = [];
     let at = args.long(3, 1) - 1;
     if (at < 0) throw new BadArgument(3, "offset must be 1 or greater");
-    for (const { type, size, alignment, order } of fieldsOf(args.string(1))) {
-      at += -at & alignment - 1;
-      const length = type === "s"
-        ? data.indexOf("\0", at) + 1 - at
-        : type === "c" && size === 0
-        ? toNumber(values.pop())
-        : size;
-      if (length === undefined) throw new LuaError("format 'c0' needs a previous size");
-      if (type === "s" && length <= 0) throw new LuaError("unfinished string in data");
+    for (const field of fieldsOf(args.string(1))) {
+      at += paddingAt(at, field.alignment);
+      const length = takeLength(field, data, at, values);
       if (!(length >= 0 && at + length <= data.length)) throw new BadArgument(2, "data string too short");
       if (values.length >= MAX_RESULTS) throw new LuaError("stack overflow (too many results)");
       meter.scan(length);
-      const bytes = data.slice(at, at += Math.trunc(length));
-      if (type === "c" || type === "s") values.push(type === "s" ? bytes.slice(0, -1) : bytes);
-      else if (type === "f" || type === "d") values.push(unpackFloat(order(bytes)));
-      else if (type !== "x") values.push(unpackInteger(order(bytes), type >= "a"));
+      const end = at + Math.trunc(length);
+      if (field.type !== "x") values.push(unpackField(field, data.slice(at, end)));
+      at = end;
     }
     return [...values, at + 1];
   },
@@ -80,30 +84,63 @@ export const STRUCT: Library = {
     let total = 0;
     for (const { type, size, alignment } of fieldsOf(args.string(1))) {
       if (size === 0) throw new BadArgument(1, `option '${type === "s" ? "s" : "c0"}' has no fixed size`);
-      total += (-total & alignment - 1) + size;
+      total += paddingAt(total, alignment) + size;
     }
     return total;
   },
 };
 
+/** The number of bytes from `offset` to the next multiple of `alignment`, by the mask that Redis uses. */
+function paddingAt(offset: number, alignment: number): number {
+  return -offset & (alignment - 1);
+}
+
+function isFloat(type: string): boolean {
+  return type === "f" || type === "d";
+}
+
+/** Returns the length of the field that starts at `at`. That of `c0` is the previous value, which this removes. */
+function takeLength({ size, type }: Field, data: string, at: number, values: Value[]): number {
+  if (type === "s") {
+    const terminator = data.indexOf("\0", at);
+    if (terminator >= 0) return terminator + 1 - at;
+    throw new LuaError("unfinished string in data");
+  }
+  if (type !== "c" || size !== 0) return size;
+  const length = toNumber(values.pop());
+  if (length === undefined) throw new LuaError("format 'c0' needs a previous size");
+  return length;
+}
+
+function unpackField({ order, type }: Field, bytes: string): Value {
+  if (type === "c") return bytes;
+  if (type === "s") return bytes.slice(0, -1);
+  return isFloat(type) ? unpackFloat(order(bytes)) : unpackInteger(order(bytes), SIGNED_TYPES.includes(type));
+}
+
+/** Parses a format. `<` and `>` set the byte order of the later fields, and `!` their maximum alignment. */
 function* fieldsOf(format: string): Generator<Field> {
   let isLittleEndian = true;
   let maxAlignment = 1;
   const order = (bytes: string): string => isLittleEndian ? [...bytes].reverse().join("") : bytes;
   for (const [option] of format.matchAll(/[ciI!]\d*|./gs)) {
-    meter.execute(20);
+    meter.execute(INSTRUCTIONS_PER_OPTION);
     const type = option[0];
     const given = option.length > 1 ? Number(option.slice(1)) : undefined;
     const size = given ?? SIZES[type];
     if (size > 0x7fff_ffff) throw new LuaError("integral size overflow");
-    if (type === "<" || type === ">") isLittleEndian = type === "<";
-    else if (type === "!") {
-      maxAlignment = given ?? 8;
+    if (type === "<" || type === ">") {
+      isLittleEndian = type === "<";
+    } else if (type === "!") {
+      maxAlignment = given ?? DEFAULT_MAX_ALIGNMENT;
       if (!/^10*$/.test(maxAlignment.toString(2))) throw new LuaError(`alignment ${given} is not a power of 2`);
     } else if (type !== " ") {
       if (size === undefined) throw new BadArgument(1, `invalid format option '${type}'`);
-      if (type !== "c" && size > 32) throw new LuaError(`integral size ${size} is larger than limit of 32`);
-      yield { type, size, order, alignment: type === "c" || size === 0 ? 1 : Math.min(size, maxAlignment) };
+      if (type !== "c" && size > MAX_INTEGER_BYTES) {
+        throw new LuaError(`integral size ${size} is larger than limit of ${MAX_INTEGER_BYTES}`);
+      }
+      const alignment = type === "c" || size === 0 ? 1 : Math.min(size, maxAlignment);
+      yield { type, size, order, alignment };
     }
   }
 }

@@ -118,7 +118,8 @@ export const RESET: CommandSpec = connectionCommand("reset", 1, "Resets the conn
     client.rights = rightsOf(server.passwords, () => false);
     client.password = undefined;
     client.readOnly = server.readOnlyDefault;
-    client.transaction = client.databaseRefusedAt = O.none;
+    client.databaseRefusedAt = O.none;
+    client.transaction = O.none;
     client.watched = [];
     server.subscriptions.release(client);
     client.name = "";

@@ -115,13 +115,8 @@ function exec(
         continue;
       }
       const action = spec.interpret(requests[i], { client, server, isInTransaction: true });
-      replies.push(
-        action.type === "RunAlone"
-          ? await action.run()
-          : action.type === "Respond"
-          ? action.reply
-          : INTERNAL_READ_ERROR,
-      );
+      if (action.type === "RunAlone") replies.push(await action.run());
+      else replies.push(action.type === "Respond" ? action.reply : INTERNAL_READ_ERROR);
     }
     return list(replies);
   });

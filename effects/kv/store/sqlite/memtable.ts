@@ -220,8 +220,10 @@ export class Memtable {
 
   #grow(): void {
     const table = this.#table;
-    const mask = this.#mask = 2 * this.#mask + 1;
-    const grown = this.#table = new Int32Array(SLOT_STRIDE * (mask + 1));
+    const mask = 2 * this.#mask + 1;
+    this.#mask = mask;
+    const grown = new Int32Array(SLOT_STRIDE * (mask + 1));
+    this.#table = grown;
     for (let from = 0; from < table.length; from += SLOT_STRIDE) {
       if (table[from + 1] === 0) continue;
       let slot = table[from] & mask;

@@ -64,8 +64,10 @@ function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
   if (row.checksums !== undefined) {
     const checksums = String(row.checksums).split(",");
     for (let i = 0, at = 0; i < lengths.length; i += 2) {
-      const key = bytes.subarray(at, at += lengths[i]);
-      verifiedValue(family, key, bytes.subarray(at, at += lengths[i + 1]), Number(checksums[i / 2]));
+      const key = bytes.subarray(at, at + lengths[i]);
+      at += lengths[i];
+      verifiedValue(family, key, bytes.subarray(at, at + lengths[i + 1]), Number(checksums[i / 2]));
+      at += lengths[i + 1];
     }
   }
   return { family, bytes, lengths, last };

@@ -227,7 +227,10 @@ class TableWriter {
   #statement(kind: StatementKind, rows: number): StatementSync {
     const name = `${kind} ${rows}`;
     let statement = this.#statements.get(name);
-    if (statement === undefined) this.#statements.set(name, statement = this.#database.prepare(this.#sql(kind, rows)));
+    if (statement === undefined) {
+      statement = this.#database.prepare(this.#sql(kind, rows));
+      this.#statements.set(name, statement);
+    }
     return statement;
   }
 

@@ -1,4 +1,7 @@
 // Sorts a memtable's records by key, so that a flush touches each database page once.
+//
+// A record has a family byte and three little-endian 32-bit words: the length of its key, the room for its value, and the
+// length of its value. The key and the value follow. The room may exceed the length, so that a value can be overwritten.
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../../base/bytes.ts";
 import { STORED_FAMILIES } from "../pair.ts";
@@ -11,6 +14,11 @@ export const REMOVED = 0xffff_ffff;
 
 /** The size of a record's header in bytes. */
 export const RECORD_HEADER = 13;
+
+// The offsets of the header's words.
+const KEY_LENGTH = 1;
+const VALUE_ROOM = 5;
+const VALUE_LENGTH = 9;
 
 /** Receives views of a record's key and value. `value` is null for a tombstone. */
 export type RecordCallback = (family: number, key: Bytes, value: Bytes | null) => void;
@@ -36,9 +44,9 @@ export function encodeRecord(family: number, key: Bytes, value: Bytes | null): B
   const record = new Uint8Array(RECORD_HEADER + key.length + (value?.length ?? 0));
   const words = new DataView(record.buffer);
   record[0] = family;
-  [key.length, value?.length ?? 0, value?.length ?? REMOVED].forEach((word, i) =>
-    words.setUint32(1 + 4 * i, word, true)
-  );
+  words.setUint32(KEY_LENGTH, key.length, true);
+  words.setUint32(VALUE_ROOM, value?.length ?? 0, true);
+  words.setUint32(VALUE_LENGTH, value?.length ?? REMOVED, true);
   record.set(key, RECORD_HEADER);
   record.set(value ?? [], RECORD_HEADER + key.length);
   return record;
@@ -50,7 +58,8 @@ export function sortedKeys(blocks: readonly Bytes[], family: number): (start: By
   const sorted = records.sorted(family);
   return function* (start) {
     let low = 0;
-    for (let high = sorted.length; low < high;) {
+    let high = sorted.length;
+    while (low < high) {
       const middle = (low + high) >> 1;
       if (compareBytes(records.key(sorted[middle]), start) < 0) low = middle + 1;
       else high = middle;
@@ -77,7 +86,7 @@ class Records {
 
   constructor(bytes: Uint8Array<ArrayBuffer>) {
     this.#bytes = bytes;
-    this.#words = new DataView(bytes.buffer);
+    this.#words = new DataView(bytes.buffer, bytes.byteOffset);
   }
 
   key(at: number): Bytes {
@@ -86,13 +95,13 @@ class Records {
 
   value(at: number): Bytes | null {
     const from = at + RECORD_HEADER + this.#keyLength(at);
-    const length = this.#words.getUint32(at + 9, true);
+    const length = this.#words.getUint32(at + VALUE_LENGTH, true);
     return length === REMOVED ? null : this.#bytes.subarray(from, from + length);
   }
 
   /** The offset of the next record. */
   after(at: number): number {
-    return at + RECORD_HEADER + this.#keyLength(at) + this.#words.getUint32(at + 5, true);
+    return at + RECORD_HEADER + this.#keyLength(at) + this.#words.getUint32(at + VALUE_ROOM, true);
   }
 
   /** Returns the offsets of a family's live records in key order. */
@@ -138,7 +147,8 @@ class Records {
   /** Chooses a radix for each byte after the shared prefix. Narrower byte ranges let more bytes fit into 32 bits. */
   #digits(records: readonly number[], shared: number): readonly Digit[] {
     const digits: Digit[] = [];
-    for (let j = 0, size = 1; j < MAX_DIGITS; j++) {
+    let size = 1;
+    for (let j = 0; j < MAX_DIGITS; j++) {
       let min = 255;
       let max = 0;
       for (const at of records) {
@@ -170,12 +180,16 @@ class Records {
 
   /** Breaks ties between equal packed prefixes by comparing the full keys. */
   #sortRuns(records: number[], sortKeys: Float64Array): void {
-    for (let from = 0, to = 1; from < records.length; from = to++) {
-      const end = (Math.floor(sortKeys[from] / MAX_PACKED_RECORDS) + 1) * MAX_PACKED_RECORDS;
-      while (to < records.length && sortKeys[to] < end) to++;
-      if (to - from === 1) continue;
-      const run = records.slice(from, to).sort((a, b) => this.#compare(a, b));
-      for (let i = 0; i < run.length; i++) records[from + i] = run[i];
+    let from = 0;
+    while (from < records.length) {
+      const nextPrefix = (Math.floor(sortKeys[from] / MAX_PACKED_RECORDS) + 1) * MAX_PACKED_RECORDS;
+      let to = from + 1;
+      while (to < records.length && sortKeys[to] < nextPrefix) to++;
+      if (to - from > 1) {
+        const run = records.slice(from, to).sort((a, b) => this.#compare(a, b));
+        for (let i = 0; i < run.length; i++) records[from + i] = run[i];
+      }
+      from = to;
     }
   }
 
@@ -194,6 +208,6 @@ class Records {
   }
 
   #keyLength(at: number): number {
-    return this.#words.getUint32(at + 1, true);
+    return this.#words.getUint32(at + KEY_LENGTH, true);
   }
 }

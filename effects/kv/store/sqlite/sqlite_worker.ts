@@ -56,7 +56,8 @@ class DatabaseWorker {
       case "Open":
         return this.#openFolder(request);
       case "Stage":
-        return void this.#staged.push(request.block);
+        this.#staged.push(request.block);
+        return;
       case "Commit":
         this.#settleFiles();
         return this.#withStaged((blocks) => this.#writer.commit(blocks, request)) ? this.#writer.status : null;
@@ -74,7 +75,8 @@ class DatabaseWorker {
         this.#writer.truncateWal(this.#snapshots.size > 0);
         return this.#writer.status;
       case "Pin":
-        return void this.#snapshots.set(request.snapshot, this.#pin());
+        this.#snapshots.set(request.snapshot, this.#pin());
+        return;
       case "NextChunk":
         return this.#nextChunk(request.snapshot);
       case "Unpin":
@@ -86,7 +88,8 @@ class DatabaseWorker {
       case "AbandonLoad":
         return this.#abandonLoad();
       case "MarkDiscarded":
-        return void (this.#activeLoader().isDiscarded = true);
+        this.#activeLoader().isDiscarded = true;
+        return;
       case "Start":
         this.#isNodeStarting = request.phase === "begun";
         return this.#settleFiles();
@@ -112,7 +115,8 @@ class DatabaseWorker {
     this.#folder = withoutLinks(request.folder);
     try {
       const { isOnlyOne, isRestored, unused, ...own } = findDatabase(this.#folder);
-      const files = this.#files = new DatabaseFiles(this.#folder, own);
+      const files = new DatabaseFiles(this.#folder, own);
+      this.#files = files;
       if (isRestored) files.advance();
       else files.abandonNext();
       const opened = this.#open();

@@ -77,7 +77,8 @@ export class WritingConnection {
   /** Opens or creates the database at `path`. Throws if it is corrupt or not a RaftKV database. */
   constructor(path: string, cacheBytes: number) {
     this.#path = path;
-    const wal = this.#wal = new WalGuard(path);
+    const wal = new WalGuard(path);
+    this.#wal = wal;
     // The process may have been killed during a transaction that filled the disk.
     const isFull = this.#scratchBytes() === MIN_SCRATCH_BYTES;
     if (isFull) wal.trimAsScanned();
@@ -247,7 +248,10 @@ export class WritingConnection {
     const rest = copy.parts.slice(copy.storedParts);
     const scratchBytes = this.#scratchBytes();
     let bytes = 0;
-    const maxCount = rest.filter(({ length }, i) => (bytes += length) <= scratchBytes || i === 0).length;
+    const maxCount = rest.filter(({ length }, i) => {
+      bytes += length;
+      return bytes <= scratchBytes || i === 0;
+    }).length;
     return this.#halving(maxCount, (count) => this.#storeParts(copy, count)) || this.#needs(copy.roomBytes);
   }
 

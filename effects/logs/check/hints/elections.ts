@@ -70,7 +70,9 @@ function findUnclaimedWin(
   const { group } = elections;
   const isPreVote = wonTerms.size === 0;
   const wins = (isPreVote ? wonPreVotes : wonTerms).size;
-  if (isDefaultLog(group) || wins < (hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3)) return [];
+  if (isDefaultLog(group)) return [];
+  const minWins = hasWaited(group) ? 1 : hasFailed(group) ? 2 : 3;
+  if (wins < minWins) return [];
   // The appends that followed an earlier win may have been lost.
   if (!wonTerms.has(term) && !group.lossless) return [];
   return [{

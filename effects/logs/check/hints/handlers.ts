@@ -214,13 +214,18 @@ function checkAppends(
     } else if (prev.index <= acked && prev.index >= commit && !isFirst && (prev.index === 0) === (prev.term === 0)) {
       // A follower may have compacted committed entries, and may reject the request that raises its term.
       if (ackLine < snapshotLine) continue;
-      const [kind, before]: readonly [WrongRejectionKind, Quote] = shorterLine > 0
-        ? ["entries-truncated", [shorterLine, "it accepts an append that ends earlier"]]
-        : overlap?.isConflict
-        ? ["conflict-kept", [overlap.line, `it accepts an entry that conflicts with its own at index ${overlap.index}`]]
-        : overlap !== null && prev.index > 0
-        ? ["entries-duplicated", [overlap.line, "it accepts entries that it already has"]]
-        : ["match-rejected", [0, ""]];
+      let kind: WrongRejectionKind = "match-rejected";
+      let before: Quote = [0, ""];
+      if (shorterLine > 0) {
+        kind = "entries-truncated";
+        before = [shorterLine, "it accepts an append that ends earlier"];
+      } else if (overlap?.isConflict) {
+        kind = "conflict-kept";
+        before = [overlap.line, `it accepts an entry that conflicts with its own at index ${overlap.index}`];
+      } else if (overlap !== null && prev.index > 0) {
+        kind = "entries-duplicated";
+        before = [overlap.line, "it accepts entries that it already has"];
+      }
       const quotes: readonly Quote[] = [
         before,
         [prev.index === 0 ? 0 : ackLine, `it acknowledges index ${acked}`],

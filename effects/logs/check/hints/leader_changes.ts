@@ -112,7 +112,8 @@ function addToReign(
     reign.rounds = Math.max(reign.rounds, ++contact.count);
     reign.hasHeartbeats ||= !lossless && isEmpty && (message.type === "Heartbeat" || contact.count > 3);
     contact.line = line;
-    contact.at = reign.activeAt = at;
+    contact.at = at;
+    reign.activeAt = at;
     contact.round = reign.rounds;
   }
   const contact = reign.contacts.get(from);
@@ -226,7 +227,8 @@ function staleLeaderFinder(group: LogGroup): Finder {
     // With CheckQuorum a leader ignores vote requests for a while, and pre-votes carry a future term.
     if (receiver !== undefined && term > receiver.term && !type.includes(group.lossless ? "PreVote" : "Vote")) {
       receiver.told ??= [line, `it receives a message of term ${term}`];
-      receiver.seenIn.add(isFromLeader(message) ? "append" : type === "RequestVote" ? "vote" : "response");
+      const kind = isFromLeader(message) ? "append" : type === "RequestVote" ? "vote" : "response";
+      receiver.seenIn.add(kind);
     }
     if (sender !== undefined && term > sender.term && !type.includes("PreVote")) leaders.delete(from);
     if (!isFromLeader(message)) return;

@@ -212,7 +212,8 @@ class Leader {
       if (message.snapshot.index <= follower.reached) follower.snapshots.add(line);
       follower.allSnapshots.add(line);
       follower.snapshotIndex = message.snapshot.index;
-      return void Object.assign(follower, { reached: message.snapshot.index, isRejecting: false, wasLagging: false });
+      Object.assign(follower, { reached: message.snapshot.index, isRejecting: false, wasLagging: false });
+      return;
     }
     // Some implementations put no commit index in heartbeats.
     const hasCommit = message.type === "Append" || message.commit > 0;
@@ -241,7 +242,8 @@ class Leader {
       follower.neglectedSince = this.#now;
       follower.allRejections.add(follower.appendLine);
       follower.lowestRejected = Math.min(follower.lowestRejected, index);
-      return void Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
+      Object.assign(follower, { reached: 0, openRejection: line, isRejecting: true });
+      return;
     }
     if (follower.appendLine > follower.allSnapshots.last && (index > follower.match || index >= this.#lastIndex)) {
       follower.allRejections.reset();

@@ -156,7 +156,8 @@ function open(life: Life, report: Report, term: number, subject: number, line: n
 
 function ownReportOf({ type }: PeerMessage): Report | null {
   if (type === "AppendResponse") return "ownAcknowledgement";
-  return type === "RequestVoteResponse" ? "ownVote" : type === "RequestPreVoteResponse" ? "ownPreVote" : null;
+  if (type === "RequestVoteResponse") return "ownVote";
+  return type === "RequestPreVoteResponse" ? "ownPreVote" : null;
 }
 
 function indexOf(message: PeerMessage): number {

@@ -147,7 +147,8 @@ export class EtcdLogReader {
       const idOf = (id: string): NodeId =>
         this.#names.idOf(`${group === undefined ? "" : `${group}/`}${raftId ? id : this.#names.fromHex(id)}`);
       this.isRaftRs ||= raftId !== undefined;
-      return { text, number, node: this.#latest = idOf(name), idOf };
+      this.#latest = idOf(name);
+      return { text, number, node: this.#latest, idOf };
     };
     const lost = LOST_ENTRIES.exec(text);
     if (lost !== null) {

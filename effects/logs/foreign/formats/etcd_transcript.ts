@@ -79,8 +79,10 @@ export class TranscriptReader {
     const trimmed = text.trim();
     if (trimmed === "]") this.#isInResponses = false;
     else if (trimmed === "Messages:" || trimmed === "Responses:") this.#isListingSends = true;
-    else if (/^> \w+ receiving|^deliver-msgs\b/.test(text)) this.#isListingSends = this.#isInResponses = false;
-    else if (text.startsWith("send-snapshot ")) this.#isListingSends = true;
+    else if (/^> \w+ receiving|^deliver-msgs\b/.test(text)) {
+      this.#isListingSends = false;
+      this.#isInResponses = false;
+    } else if (text.startsWith("send-snapshot ")) this.#isListingSends = true;
     else if (/^log-level none/i.test(text)) this.gap ??= { kind: "outputOff", line };
   }
 

@@ -45,7 +45,8 @@ export function bytesOfCodes(text: string): Uint8Array {
   if (pool.used + text.length > POOL_BYTES) {
     pool = { bytes: new Uint8Array(Math.max(POOL_BYTES, text.length)), used: 0 };
   }
-  const bytes = pool.bytes.subarray(pool.used, pool.used += text.length);
+  const bytes = pool.bytes.subarray(pool.used, pool.used + text.length);
+  pool.used += text.length;
   for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
 }

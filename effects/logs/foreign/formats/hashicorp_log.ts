@@ -149,7 +149,9 @@ export class HashicorpLogReader {
   }
 
   #nodeOf(source: Source): NodeId {
-    return source.node || (source.unnamed = this.#idOf(source.label));
+    if (source.node) return source.node;
+    source.unnamed = this.#idOf(source.label);
+    return source.unnamed;
   }
 
   #sourceOf(text: string, end: number): Source {

@@ -48,7 +48,10 @@ export function hiddenDuplicates(
       const lacksPrev = request.prev.term === request.term && request.prev.index > follower.reach;
       follower.hasLeft ||= terms.get(to) !== request.term ||
         hasTimedOut(request, follower.reach, campaigns.get(`${to} ${request.term + 1}`));
-      if (lacksPrev || follower.hasLeft) return void rejected.add(at);
+      if (lacksPrev || follower.hasLeft) {
+        rejected.add(at);
+        return;
+      }
     }
     follower.reach = Math.max(follower.reach, endOf(request));
   });

@@ -30,7 +30,8 @@ export class LineJoiner {
     if (isOpen && (indent > (lacksPrefix ? 0 : open.indent) || /^[}\])]/.test(trimmed))) {
       open.parts.push(trimmed);
       open.chars += trimmed.length;
-      return (open.depth += depthOf(trimmed)) > 0 ? [] : this.finish();
+      open.depth += depthOf(trimmed);
+      return open.depth > 0 ? [] : this.finish();
     }
     const earlier = this.finish();
     const whole = this.#label !== "" && trimmed.startsWith("{") ? `${this.#label} ${trimmed}` : text;

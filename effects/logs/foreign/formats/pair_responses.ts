@@ -45,7 +45,8 @@ export function endOf(request: RpcRequest): number {
 }
 
 function kindOf({ type }: RpcRequest): RpcResponse["answers"] {
-  return type === "RequestVote" ? "vote" : type === "RequestPreVote" ? "preVote" : "append";
+  if (type === "RequestVote") return "vote";
+  return type === "RequestPreVote" ? "preVote" : "append";
 }
 
 /**
@@ -205,5 +206,6 @@ function ackOffset(
     isMatch ??= response.index.isMatch;
   });
   const best = offsets.reduce((best, offset) => offset.fits > best.fits ? offset : best);
-  return 2 * best.fits >= acks ? best.value : isMatch ? usual : null;
+  if (2 * best.fits >= acks) return best.value;
+  return isMatch ? usual : null;
 }

@@ -81,7 +81,8 @@ export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {
   if (!/^\d+$/.test(to ?? from ?? "")) return null;
   const type = textField(fields, "msgtype") ?? textField(fields, "type");
   if (type === undefined) return from === to && fields.size === 2 ? "tinykv" : null;
-  return !/^(?:Msg\w+|\d\d?)$/.test(type) ? null : fields.has("msgtype") ? "tinykv" : "etcd";
+  if (!/^(?:Msg\w+|\d\d?)$/.test(type)) return null;
+  return fields.has("msgtype") ? "tinykv" : "etcd";
 }
 
 /**

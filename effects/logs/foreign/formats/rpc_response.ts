@@ -42,10 +42,11 @@ export function responseOf(fields: Fields, name: string, termOffset: number): Rp
     if (isRejection || reject === "true") return false;
     return reject === "false" ? true : laterVerdictOf(fields);
   };
+  const voteKind = (): "preVote" | "vote" => saysPreVote([fields], name) ? "preVote" : "vote";
   return {
     term: natural(withLaterTerm(fields), NAMES.term, termOffset),
     verdict: verdictOf(fields) ?? impliedVerdict(),
-    answers: isVote ? (saysPreVote([fields], name) ? "preVote" : "vote") : isAppend ? "append" : null,
+    answers: isVote ? voteKind() : isAppend ? "append" : null,
     index: index === undefined ? null : { value: Number(index), isMatch: index === match },
   };
 }

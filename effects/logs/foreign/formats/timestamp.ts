@@ -37,5 +37,7 @@ export function timeOf(line: string): number | null {
 
 /** Epoch times come in seconds, milliseconds, microseconds or nanoseconds. Small numbers are relative milliseconds. */
 function epochMs(value: number): number {
-  return value < 1e9 ? value : value < 1e11 ? value * 1e3 : value < 1e14 ? value : value / (value < 1e17 ? 1e3 : 1e6);
+  if (value < 1e9) return value;
+  if (value < 1e11) return value * 1e3;
+  return value < 1e14 ? value : value / (value < 1e17 ? 1e3 : 1e6);
 }

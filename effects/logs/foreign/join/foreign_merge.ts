@@ -34,7 +34,8 @@ export function mergeConcatenated(events: Events): Events | null {
     const writer = writerOf(events.get(i));
     if (writer === 0 || writer === node) continue;
     if (starts.has(writer)) return null;
-    starts.set(node = writer, starts.size === 0 ? 0 : i);
+    node = writer;
+    starts.set(node, starts.size === 0 ? 0 : i);
   }
   const streams = [...starts.values()].map((start, i, all) => events.slice(start, all[i + 1]));
   if (streams.length < 2 || events.length < MIN_CONCATENATED_EVENTS || movesForward(streams)) return null;
@@ -51,7 +52,10 @@ export function mergeConcatenated(events: Events): Events | null {
 export function mergeInterleaved(events: Events): Events | null {
   const positions = new Map<NodeId, number[]>();
   let writer = events.map(writerOf).find((id) => id !== 0) ?? 0;
-  events.forEach((event, i) => pushTo(positions, writer = writerOf(event) || writer, i));
+  events.forEach((event, i) => {
+    writer = writerOf(event) || writer;
+    pushTo(positions, writer, i);
+  });
   if (positions.size < 2) return null;
   const causes = new Causes([events]);
   const isCausal = events.every((event) => {
@@ -108,7 +112,8 @@ function mergeOrder(streams: readonly Events[]): Order {
   let total = 0;
   const cursors = streams.map((events): Cursor => {
     const head = events.at(0);
-    const offset = (total += events.length) - events.length;
+    total += events.length;
+    const offset = total - events.length;
     return { events, offset, next: 0, head, at: head?.at ?? -Infinity };
   });
   const owners = new Map<NodeId, Cursor>();
@@ -134,20 +139,16 @@ function mergeOrder(streams: readonly Events[]): Order {
     const ready = open.filter((cursor) => causes.isReady(headOf(cursor)));
     // A message without a cause goes last. If the logs that could show one continue even so, there was none.
     const uncaused = ready.length > 0 ? [] : causes.uncaused(open, headOf);
-    const first = earliest(ready.length > 0 ? ready : uncaused.length > 0 ? uncaused : open);
+    const candidates = ready.length > 0 ? ready : uncaused.length > 0 ? uncaused : open;
+    const first = earliest(candidates);
     const event = headOf(first);
     const ended = uncaused.length === 0 ? undefined : causes.witnessesOf(event).find((id) => id === 0 || hasEnded(id));
-    const doubt: Gap | null = causes.overview.hasOldTerms
-      ? { kind: "oldTerms" }
-      : ready.length + uncaused.length === 0
-      ? { kind: hasUnpaired ? "unpaired" : "noOrder" }
-      : uncaused.length > 0 && causes.mayNeedFewer(event)
-      ? { kind: "unmergedMembership" }
-      : ended === undefined
-      ? null
-      : ended === 0
-      ? { kind: "missingNode" }
-      : { kind: "linesEnded", nodes: [ended] };
+    let doubt: Gap | null = null;
+    if (causes.overview.hasOldTerms) doubt = { kind: "oldTerms" };
+    else if (ready.length + uncaused.length === 0) doubt = { kind: hasUnpaired ? "unpaired" : "noOrder" };
+    else if (uncaused.length > 0 && causes.mayNeedFewer(event)) doubt = { kind: "unmergedMembership" };
+    else if (ended === 0) doubt = { kind: "missingNode" };
+    else if (ended !== undefined) doubt = { kind: "linesEnded", nodes: [ended] };
     if (doubt !== null && firstDoubt === null) {
       firstDoubt = { at: event.at, line: event.line, node: 0, happened: { kind: "doubt", doubt } };
       positions[count++] = total;
@@ -353,7 +354,8 @@ class Inbox {
     if ("commit" in message) this.#commit = Math.max(this.#commit, message.commit);
     switch (message.type) {
       case "RequestVote":
-        return void this.#facts.add(`request ${from} ${term}`);
+        this.#facts.add(`request ${from} ${term}`);
+        return;
       case "RequestVoteResponse": {
         if (!message.granted) return;
         const votes = this.#votes.get(term) ?? new Set();

@@ -48,7 +48,10 @@ export class StatementReview {
   #isNative = false;
 
   addStatement({ fields = [], happened, list = "", mayBeLabelled, prefix }: Statement, line: number): void {
-    if (happened === null) return void this.#refused.push(line);
+    if (happened === null) {
+      this.#refused.push(line);
+      return;
+    }
     this.#hasStatements = true;
     if (fields.length > 0) this.#unclearLists.set(line, list);
     if (mayBeLabelled) this.#labelled.add(line);

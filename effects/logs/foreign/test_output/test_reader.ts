@@ -302,7 +302,10 @@ export class TestReader {
     // A test that fails says so before the next one begins.
     if ((hasPassed || title !== undefined) && this.#current?.outcome === "unfinished") this.#current.outcome = "passed";
     if (title !== undefined) return this.#start("RUN", title.replace(/ ?(?:\(\w+ network\))?\.\.\.\s*$/, ""));
-    if (hasPassed) return void this.sections.push({ line, test: null, isMixed: false });
+    if (hasPassed) {
+      this.sections.push({ line, test: null, isMixed: false });
+      return;
+    }
     if (PACKAGE_END.test(text) && (this.hasOutput || this.#current !== null)) return this.#endPackage();
     this.#readFailure(text);
   }
@@ -356,7 +359,10 @@ export class TestReader {
 
   #start(verb: string, name: string): void {
     const test = (verb === "RUN" ? undefined : this.#byName.get(name)) ?? this.#add(name);
-    if (verb === "PAUSE") return void this.#parallel.delete(test);
+    if (verb === "PAUSE") {
+      this.#parallel.delete(test);
+      return;
+    }
     if (verb === "CONT") this.#parallel.add(test);
     const isMixed = [...this.#parallel].some((other) => other !== test && !name.startsWith(`${other.name}/`));
     if (isMixed) this.sections[this.sections.length - 1].isMixed = true;

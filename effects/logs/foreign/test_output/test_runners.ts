@@ -95,5 +95,6 @@ export function runnerLineOf(text: string): RunnerLine | null {
 }
 
 function outcomeOf(word: string): TestOutcome {
-  return /^(?:ok|PASSED)$/.test(word) ? "passed" : /^(?:FAIL|ERROR)/.test(word) ? "failed" : "skipped";
+  if (/^(?:ok|PASSED)$/.test(word)) return "passed";
+  return /^(?:FAIL|ERROR)/.test(word) ? "failed" : "skipped";
 }

@@ -35,7 +35,8 @@ export class AppliedLines {
     const happened = statementOf(text, Number)?.happened;
     const applied = happened?.kind === "applied" ? happened.applied : null;
     if (applied === null || !Number.isSafeInteger(applied.node) || applied.node < 1) {
-      return void this.ignored.push(line);
+      this.ignored.push(line);
+      return;
     }
     const after = this.#latest.get(applied.node);
     this.#found.push({ applied, line, after: after?.suffix ? { ...after, suffix: detached(after.suffix) } : after });

@@ -28,7 +28,8 @@ export class FileEnds {
       yield {
         ...next.value,
         take: (line) => {
-          if ((this.#tailChars += line.length + 1) <= MAX_END_CHARS) this.tail.push(line);
+          this.#tailChars += line.length + 1;
+          if (this.#tailChars <= MAX_END_CHARS) this.tail.push(line);
           return take(line);
         },
       };

@@ -33,14 +33,19 @@ export function* hasMarker(
   const claims = new Set<string>();
   let damagedLines = 0;
   const scanner = new LineScanner({
-    intact: () => void (isFound = true),
+    intact: () => {
+      isFound = true;
+    },
     damaged({ id, number }, _saved, _cause, text): void {
       if (!resemblesNumberedLine(text)) return;
       damagedLines++;
       isFound ||= claims.add(`${id}:${number}`).size > 1;
     },
   }, maxChars);
-  yield* new SavedLog([part], maxChars).read((line) => (scanner.take(line), !isFound));
+  yield* new SavedLog([part], maxChars).read((line) => {
+    scanner.take(line);
+    return !isFound;
+  });
   scanner.finish();
   return isFound || damagedLines === 1;
 }

@@ -34,7 +34,9 @@ export class NumberedLog extends SavedLog {
     const last = this.parts[this.parts.length - 1];
     const positions = new Uint32Array(last.offset + last.lines - offset + 1);
     let count = 0;
-    const add = ({ line }: { readonly line: number }): void => void (positions[line - offset] ||= ++count);
+    const add = ({ line }: { readonly line: number }): void => {
+      positions[line - offset] ||= ++count;
+    };
     for (const { events } of excerpts) events.forEach(add);
     for (const { events, headerLine } of logs) {
       add({ line: headerLine });
@@ -49,12 +51,17 @@ export class NumberedLog extends SavedLog {
     let last = 0;
     for (const part of this.parts) {
       if (!wantsMore) break;
-      const give = (text: string, line: number): void => void (wantsMore &&= take(plainLine(text, part.offset + line)));
+      const give = (text: string, line: number): void => {
+        wantsMore &&= take(plainLine(text, part.offset + line));
+      };
       const scanner = new LineScanner({
         intact: ({ text }, { line }) => give(text, line),
         applied: (text, { line }) => give(text, line),
       }, this.maxLineChars);
-      const lines = yield* new SavedLog([part], this.maxLineChars).read((line) => (scanner.take(line), wantsMore));
+      const lines = yield* new SavedLog([part], this.maxLineChars).read((line) => {
+        scanner.take(line);
+        return wantsMore;
+      });
       for (const { text } of part.lastLines) give(text, lines);
       last = part.offset + lines;
     }

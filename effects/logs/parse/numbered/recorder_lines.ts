@@ -67,7 +67,8 @@ export class RecorderLines {
   add({ checksum, number, text }: NumberedLine, line: number, decoder: LineDecoder): NodeId {
     this.#isSorted &&= number > this.#latest;
     this.#followsHeader &&= number === this.#latest + 1;
-    this.#numbers.push(this.#latest = number);
+    this.#latest = number;
+    this.#numbers.push(this.#latest);
     this.#checksums.push(checksum);
     this.#lines.push(line);
     this.#rows.push(this.packer.length);

@@ -101,8 +101,15 @@ export class FileScan implements ScanListener {
     const scanner = new LineScanner(this, this.#maxLineChars);
     // Statements may precede the first numbered line, which shows how the file quotes them.
     let isFound = false;
-    const opening = new LineScanner({ intact: () => void (isFound = true) }, this.#maxLineChars);
-    yield* log.read((saved) => (opening.take(saved), !isFound));
+    const opening = new LineScanner({
+      intact: () => {
+        isFound = true;
+      },
+    }, this.#maxLineChars);
+    yield* log.read((saved) => {
+      opening.take(saved);
+      return !isFound;
+    });
     scanner.quoting = opening.quoting;
     this.lines = yield* this.ends.watch(log.read((saved) => {
       const { interruption, isTooLong } = saved;
@@ -127,7 +134,8 @@ export class FileScan implements ScanListener {
   intact(found: NumberedLine, { line }: SavedLine, suffix: string): void {
     const recorder = this.#recorderOf(found);
     const node = recorder.add(found, this.file.offset + line, this.#decoder);
-    this.#applied.addNumbered(node, this.#latest = { recorder, number: found.number, suffix });
+    this.#latest = { recorder, number: found.number, suffix };
+    this.#applied.addNumbered(node, this.#latest);
     this.ends.addIntact(recorder.id, found.number);
     if (this.#isUnnumbered) this.changes.push(Math.max(line, this.changes[this.changes.length - 1]));
   }

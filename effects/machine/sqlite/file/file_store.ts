@@ -42,7 +42,8 @@ export class FileStore implements Store {
   #closing: Promise<void> | null = null;
 
   constructor(directory: string) {
-    const files = this.#files = new DatabaseFiles(directory);
+    const files = new DatabaseFiles(directory);
+    this.#files = files;
     const notices: string[] = [];
     const { isUnlinked, records, writer } = this.#openOrQuarantine(notices);
     const { index } = writer.transaction.position;

@@ -55,7 +55,8 @@ export class DatabaseFiles {
   #temporaries = 0;
 
   constructor(given: string) {
-    const directory = this.directory = resolve(given);
+    const directory = resolve(given);
+    this.directory = directory;
     const disk = systemDisk(directory);
     disk.makeFolder("");
     const lock = disk.lock("sqlite.lock");

@@ -10,7 +10,7 @@ const IDLE_MS = 5_000;
 const MAX_CLOSE_MS = 2_000;
 
 export class Readers {
-  /** One for each read in progress. */
+  /** The reads in progress, each with a promise that resolves once its worker is free or has ended. */
   readonly #reads = new Map<AbortController, Promise<void>>();
   #idle: { readonly thread: Thread; ms: number } | null = null;
   #isClosed = false;
@@ -20,8 +20,8 @@ export class Readers {
   }
 
   /**
-   * Runs `work` on the database at `path`. No commit may happen until `pinned` has settled. An abort rejects `result` at once,
-   * and the worker ends a little later.
+   * Runs `work` on the database at `path`, as it is now. The worker pins that state by beginning a read transaction, so
+   * no commit may happen until `pinned` has settled. An abort rejects `result` at once, and the worker ends a little later.
    */
   start<A>(
     path: string,
@@ -32,23 +32,20 @@ export class Readers {
     if (this.#isClosed) throw new Error("The database is closed.");
     const thread = this.#idle?.thread ?? new Thread();
     this.#idle = null;
-    const aborted = new Int32Array(new SharedArrayBuffer(4));
     const read = new AbortController();
     const unfollow = follow(read, [signal]);
-    const pinned = thread.run("pin", path, aborted);
+    const pinned = thread.run("pin", path, sharedFlagOf(read.signal));
     const finished = pinned.then(() => work(thread)).finally(() => thread.run("close"));
-    const result = new Promise<A>((resolve, reject) => {
-      read.signal.addEventListener("abort", () => {
-        Atomics.store(aborted, 0, 1);
-        reject(read.signal.reason);
-      });
-      finished.then(resolve, reject);
-    });
+    // After a failure or an abort, the worker may be in any state, so it is not reused.
     const released = finished.then(() => this.#release(thread), () => thread.end()).then(() => {
       unfollow();
       this.#reads.delete(read);
     });
     this.#reads.set(read, released);
+    const result = new Promise<A>((resolve, reject) => {
+      read.signal.addEventListener("abort", () => reject(read.signal.reason));
+      finished.then(resolve, reject);
+    });
     return { pinned, result };
   }
 
@@ -56,8 +53,11 @@ export class Readers {
     for (const read of this.#reads.keys()) read.abort(new Error(`The read was aborted, because ${why}.`));
   }
 
+  /** Ends the idle worker once it has been idle for `IDLE_MS`. */
   tick(ms: number): void {
-    if (this.#idle === null || (this.#idle.ms += ms) < IDLE_MS) return;
+    if (this.#idle === null) return;
+    this.#idle.ms += ms;
+    if (this.#idle.ms < IDLE_MS) return;
     void this.#idle.thread.end();
     this.#idle = null;
   }
@@ -74,4 +74,11 @@ export class Readers {
     if (this.#isClosed || this.#idle !== null) await thread.end();
     else this.#idle = { thread, ms: 0 };
   }
+}
+
+/** Returns a flag that becomes 1 on abort. A worker that is inside SQLite gets no messages, but it can poll memory. */
+function sharedFlagOf(signal: AbortSignal): Int32Array<SharedArrayBuffer> {
+  const flag = new Int32Array(new SharedArrayBuffer(4));
+  signal.addEventListener("abort", () => Atomics.store(flag, 0, 1));
+  return flag;
 }

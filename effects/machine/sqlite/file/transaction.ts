@@ -70,7 +70,8 @@ export class SharedTransaction {
       if (isBusy(error)) return false;
       throw connection.fail(error);
     }
-    return this.isOpen = true;
+    this.isOpen = true;
+    return this.isOpen;
   }
 
   applied(position: Position, records: readonly SystemRecord[]): void {

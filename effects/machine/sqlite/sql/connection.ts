@@ -94,7 +94,10 @@ export class Connection {
   /** Returns one of raftfold's own statements, which are not checked. */
   own(text: string): StatementSync {
     let statement = this.#own.get(text);
-    if (statement === undefined) this.#own.set(text, statement = this.database.prepare(text));
+    if (statement === undefined) {
+      statement = this.database.prepare(text);
+      this.#own.set(text, statement);
+    }
     return statement;
   }
 
@@ -114,7 +117,8 @@ export class Connection {
     this.#access = access;
     this.#time = time;
     this.effect.reset();
-    this.rows.deleted = this.rows.written = 0;
+    this.rows.deleted = 0;
+    this.rows.written = 0;
     let result: A;
     try {
       result = work(this.sql);

@@ -290,7 +290,8 @@ class Search {
       case "Search":
         return await this.#open();
       case "Store":
-        saveMetadata(this.#storage, this.#metadata = withStored(this.#metadata, action.stored));
+        this.#metadata = withStored(this.#metadata, action.stored);
+        saveMetadata(this.#storage, this.#metadata);
         return await this.#storage.sync();
       case "Ask":
       case "Probe": {
@@ -330,7 +331,8 @@ class Search {
       met: (_, address) => void this.#observe({ type: "Dialed", address }),
     }, REFUSE_ALL);
     if (E.isLeft(opened)) return { type: "CannotSearch", sawCluster, message: opened.left.message };
-    const { address: boundAddress, probe, resolve } = this.#transport = opened.right;
+    this.#transport = opened.right;
+    const { address: boundAddress, probe, resolve } = this.#transport;
     const { expect, seeds } = this.#state.config;
     const canResolve = resolve !== undefined;
     if (probe !== undefined && (canResolve || (O.toUndefined(expect) ?? 0) <= seeds.length)) {

@@ -190,7 +190,7 @@ export class NodeView implements View {
     const { clock, cluster, engine: { node: { configuration } }, membership, network, system } = this.#parts;
     const now = clock.now();
     const links = network.transport?.counters();
-    return this.#members = [...system.addresses].map(([id, address]) => {
+    this.#members = [...system.addresses].map(([id, address]) => {
       const isSelf = id === this.id;
       return {
         id,
@@ -204,6 +204,7 @@ export class NodeView implements View {
         ephemeralExpect: system.cluster.ephemeral?.get(id) ?? 0,
       };
     });
+    return this.#members;
   }
 
   get incarnations(): View["incarnations"] {

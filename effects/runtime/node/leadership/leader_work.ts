@@ -143,7 +143,10 @@ export class LeaderWork {
   /** Starts and aborts tasks. Call at the end of each turn, before a vote or `TimeoutNow` can leave the node. */
   update(): void {
     if (this.#tenure !== null && !keepsLeading(this.#parts.engine.node, this.#tenure.term)) this.#endTenure();
-    if (this.#tasks.size === 0) return void (this.#waitingSince = null);
+    if (this.#tasks.size === 0) {
+      this.#waitingSince = null;
+      return;
+    }
     const { clock, engine: { node }, lease, logger, readRounds, settings: { leaseEndsOnDisconnect, tickMs } } =
       this.#parts;
     this.#noteBlock();
@@ -230,7 +233,8 @@ export class LeaderWork {
       return logger.log("info", PEERS_GONE);
     }
     const lapse = this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED;
-    logger.log("warn", hasJumped ? CLOCK_JUMPED : this.wasDisconnected ? DISCONNECTED : lapse);
+    const warning = hasJumped ? CLOCK_JUMPED : this.wasDisconnected ? DISCONNECTED : lapse;
+    logger.log("warn", warning);
   }
 
   #warnIfStarved(): void {

@@ -191,7 +191,8 @@ export class Leadership {
 
   #announce({ own: { succession: { attempt } }, term }: Leader, transfer: Transfer): void {
     const { logger, moves, transfers } = this.#parts;
-    const { ticket, transferee: to } = this.#announced = transfer;
+    this.#announced = transfer;
+    const { ticket, transferee: to } = this.#announced;
     const announce = (reason = "Requested"): void => moves.announce({ term, to: O.some(to), reason });
     if (O.isSome(ticket)) return announce(transfers.reasonOf(ticket.value));
     if (O.isNone(attempt)) return;

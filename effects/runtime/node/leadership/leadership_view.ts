@@ -35,7 +35,10 @@ export interface LastDecision {
   readonly term: number;
 }
 
-/** Whether anything has happened that the last decision could not foresee. */
+/**
+ * Whether the next tick must decide again. An idle node skips that, unless its disk or machine is busy, its work or its
+ * process was interrupted, the leader has changed, it is impaired, or a peer's report or silence needs attention.
+ */
 export function hasNews(parts: ViewParts, { at, hasLeader, term }: LastDecision, now: number): boolean {
   const { delays, engine: { node }, leaderWork, pauses, probes: { peers, timing } } = parts;
   const { lapsedAt, waitingMs } = leaderWork.measure(now);
@@ -45,6 +48,7 @@ export function hasNews(parts: ViewParts, { at, hasLeader, term }: LastDecision,
   return !delays.isIdle || wasInterrupted || hasNewLeader || isImpaired(parts) || !isCalm(reach);
 }
 
+/** Whether this node would be a poor leader at the moment. */
 function isImpaired(parts: ViewParts): boolean {
   const { delays, disk, engine } = parts;
   return !isFit(engine.node) || delays.isRestoring || disk.isExcused || disk.directory.isLost;
@@ -80,6 +84,7 @@ export function leadershipView(parts: ViewParts, speedTests: LeadershipView["spe
 
 function leadingOf(parts: ViewParts, node: Leader): Leading {
   return {
+    // A leader knows that it has applied all earlier terms once it has applied an entry of its own.
     hasAppliedOwnTerm: hasAppliedEarlierTerms(node),
     isTransferring: O.isSome(node.own.transfer),
     isChangingMembers: node.own.pendingConfIndex > node.applied,

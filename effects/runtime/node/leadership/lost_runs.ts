@@ -71,7 +71,8 @@ export class LostRuns {
     }
     this.#adoptReports();
     const before = this.#members;
-    const members = this.#members = node.configuration.members;
+    const members = node.configuration.members;
+    this.#members = members;
     if (this.#runs.length === 0) return;
     this.#refute(now);
     const isReplacing = before.some((id) => !members.includes(id) && !this.#runs.some((run) => run.node === id));

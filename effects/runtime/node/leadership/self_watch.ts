@@ -89,11 +89,10 @@ export class SelfWatch {
     this.#links = new LinkWatch(parts);
     this.#completeAt = parts.clock.now();
     parts.journal.pollNotes(() => this.#sizeNotes());
-    this.#began =
-      this.#listensSince =
-      this.#awakeSince =
-      this.#tickAt =
-        parts.clock.now();
+    this.#tickAt = parts.clock.now();
+    this.#awakeSince = this.#tickAt;
+    this.#listensSince = this.#tickAt;
+    this.#began = this.#tickAt;
     this.#progress = { applied: parts.applier.index, at: this.#began };
     const { engine: { node }, journal, settings: { electionMs, tickMs, waits } } = parts;
     this.#tickMs = tickMs;
@@ -123,7 +122,8 @@ export class SelfWatch {
       });
       this.#leader = node.id;
     } else if (O.isSome(lead)) {
-      const leader = this.#leader = lead.value;
+      const leader = lead.value;
+      this.#leader = leader;
       if (before !== null && before !== leader) {
         journal.add({ type: "Elected", leader, term, before, handedOver: null, ...moveReason && { moveReason } });
       }
@@ -156,8 +156,10 @@ export class SelfWatch {
     const { now } = instant;
     const gapMs = now - this.#tickAt;
     // A node that was paused itself cannot blame its peers for that time.
-    if (pauses.endedAt > this.#tickAt) this.#listensSince = this.#awakeSince = now;
-    else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs + this.#toleratedMs) {
+    if (pauses.endedAt > this.#tickAt) {
+      this.#listensSince = now;
+      this.#awakeSince = now;
+    } else if (gapMs >= this.#tickMs + THRESHOLDS.lateTickMs + this.#toleratedMs) {
       journal.recordOngoing({ type: "Starved", times: 1 }, gapMs);
     }
     this.#tickAt = now;
@@ -236,13 +238,10 @@ export class SelfWatch {
       const { roundTripMs, silentMs: unprobedMs } = this.#links.check(peer, now, this.#awakeSince);
       if (connected ? (speaks && silentMs >= electionMs) || unprobedMs > 0 : before !== undefined || !isStarting) {
         // A former leader has been silent since its last heartbeat or probe, not just since the election.
-        const missedMs = before === undefined
-          ? now - memberSince
-          : before.wasLeader
-          ? Math.min(now - before.at, probes.lastContactMs(peer, now) ?? Infinity)
-          : speaks
-          ? silentMs
-          : 0;
+        let missedMs = 0;
+        if (before === undefined) missedMs = now - memberSince;
+        else if (before.wasLeader) missedMs = Math.min(now - before.at, probes.lastContactMs(peer, now) ?? Infinity);
+        else if (speaks) missedMs = silentMs;
         // Between connected followers, the last message says nothing about when the silence began.
         const ms = connected && !speaks ? unprobedMs : Math.max(missedMs, unprobedMs);
         journal.recordOngoing(

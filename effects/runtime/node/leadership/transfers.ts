@@ -93,7 +93,8 @@ export class Transfers {
     const [ticket, transfer] = this.#add(request.to, reason, options);
     const { waiter } = transfer;
     this.#takeOverPolling(transfer, this.#successor(ticket, request.to, this.#candidatesOf(request)));
-    const { ended } = this.#polling = { request, ticket, transfer, ended: new AbortController() };
+    this.#polling = { request, ticket, transfer, ended: new AbortController() };
+    const { ended } = this.#polling;
     const startedAt = clock.now();
     const polled = poll(ended.signal).then((verdict) => {
       if (O.isNone(verdict) || ended.signal.aborted || signal.aborted) return;

@@ -316,7 +316,10 @@ export class FlushTiming {
   }
 
   #setTimer(ms: number): void {
-    if (this.#late.size === 0) return void this.#timers.delete(ms);
+    if (this.#late.size === 0) {
+      this.#timers.delete(ms);
+      return;
+    }
     this.#timers.set(
       ms,
       this.#clock.after(ms, () => {

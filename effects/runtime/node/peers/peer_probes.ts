@@ -99,7 +99,8 @@ export class PeerProbes {
   connected(id: NodeId): void {
     const peer = this.#peer(id);
     if (peer.reportedAt > -Infinity) peer.reconnectedAt = this.#parts.clock.now();
-    peer.report = peer.isAnswering = undefined;
+    peer.report = undefined;
+    peer.isAnswering = undefined;
     peer.outdated = this.#probeCount;
     peer.probeAt = -Infinity;
     this.report(id);
@@ -369,7 +370,8 @@ export class PeerProbes {
         reconnectedAt: -Infinity,
         previouslyApplied: 0,
       };
-      this.#peers.set(id, peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, ...history });
+      peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, ...history };
+      this.#peers.set(id, peer);
     }
     return peer;
   }

@@ -514,7 +514,8 @@ const ELIGIBILITY = { no: 0, yes: 1, waitsForRoom: 2 } as const;
 function writeProbeReport(writer: Writer, report: ProbeReport): void {
   writer.varint(Math.floor(report.promiseMs * 1_000));
   writer.varint(report.priority);
-  writer.u8(ELIGIBILITY[report.isEligible ? "yes" : report.waitsForRoom ? "waitsForRoom" : "no"]);
+  const eligibility = report.isEligible ? "yes" : report.waitsForRoom ? "waitsForRoom" : "no";
+  writer.u8(ELIGIBILITY[eligibility]);
   writer.u8(STALLS.indexOf(report.stalled));
   writer.varint(report.applied);
   writer.varint(Math.min(report.disk?.freeBytes ?? 0, Number.MAX_SAFE_INTEGER));

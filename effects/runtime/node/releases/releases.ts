@@ -86,7 +86,8 @@ export class Releases {
     }
     const { view } = parts.versions;
     const guard = new TrialGuard(parts.cluster.local, parts.versions, parts.signal);
-    const trials = this.#trials = new Trials(parts, guard, () => this.#trialEnded());
+    const trials = new Trials(parts, guard, () => this.#trialEnded());
+    this.#trials = trials;
     this.#viewReads = view === undefined ? null : new ViewReads({ ...parts, guard, trials, view });
     this.#logged = { awaited: "", oldestNeeded: parts.versions.all[0] };
     parts.journal.poll(() => {
@@ -287,7 +288,10 @@ export class Releases {
     this.#switching = switching;
     if (O.isNone(action)) return;
     const { due, type } = action.value;
-    if (type === "Try") return void this.#try(++this.#trialCount);
+    if (type === "Try") {
+      this.#try(++this.#trialCount);
+      return;
+    }
     const update = { appVersion: due.to, machineSwitch: { ...due, time: this.#time } };
     cluster.local.require(system.cluster.version, due.to);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);

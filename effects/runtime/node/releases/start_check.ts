@@ -33,8 +33,12 @@ export function whyVersionsAreRefused(
   for (let index = first; index <= commit; index++) {
     const entry = log.at(index);
     const change = switchIn(entry);
-    if (change !== undefined) needed.add(change.from).add(inForce = change.to);
-    else if (!needed.has(inForce) && entry.type === "normal" && commandIn(entry.data) !== null) needed.add(inForce);
+    if (change !== undefined) {
+      needed.add(change.from).add(change.to);
+      inForce = change.to;
+    } else if (!needed.has(inForce) && entry.type === "normal" && commandIn(entry.data) !== null) {
+      needed.add(inForce);
+    }
   }
   const missing = [...needed].find((version) => !versions.includes(version));
   if (missing !== undefined) return describeMissingVersion(missing, versions);

@@ -119,7 +119,8 @@ export class Applier<Command, Reply, Query, Answer> {
     this.#codec = codecInForce(parts.machine.codec, managedOf(parts.machine)?.versions ?? null);
     this.#gate = new QueryGate(parts.clock);
     this.#slice = new TimeSlice(parts.clock);
-    this.#index = this.dequeued = index;
+    this.#index = index;
+    this.dequeued = index;
     this.#time = parts.system.time.now;
   }
 
@@ -489,7 +490,9 @@ export class Applier<Command, Reply, Query, Answer> {
     } finally {
       if (this.#snapshot === snapshot) this.#snapshot = null;
     }
-    this.corruption = this.failedLoad = this.#replay = null;
+    this.corruption = null;
+    this.failedLoad = null;
+    this.#replay = null;
     this.awaitedIndex = 0;
     this.#advance(snapshot.index);
     const { index, term, configuration, data } = snapshot;

@@ -66,9 +66,10 @@ export class DeletedFiles {
     logger.log("error", "Another program has deleted files of the data directory, so the state is stored again", {
       files: missing.join(", "),
     });
-    return this.#replacing = this.#storeState(missing)
+    this.#replacing = this.#storeState(missing)
       .catch((error) => snapshots.failed(error))
       .finally(() => this.#replacing = undefined);
+    return this.#replacing;
   }
 
   async #storeState(missing: readonly string[]): Promise<void> {

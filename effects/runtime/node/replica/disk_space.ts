@@ -81,7 +81,8 @@ export class DiskWatch {
   measure(): DiskStatus | undefined {
     const measured = diskOf(this.#parts.storage, this.stateBytes);
     const isAtQuota = obstacleOf(this.#parts.machine.durability)?.cause === "quota";
-    const own = this.own = measured !== undefined && isAtQuota ? atQuota(measured) : measured;
+    const own = measured !== undefined && isAtQuota ? atQuota(measured) : measured;
+    this.own = own;
     const storage: OpenStorage & WithLogHeadroom = this.#parts.storage;
     this.#measuredBytes = this.#writtenBytes;
     this.#headroom = storage[LOG_HEADROOM]?.() ?? Infinity;
@@ -152,7 +153,8 @@ export class DiskWatch {
   /** Whether to ignore entries for now, for lack of room. */
   postpones(append: Append): boolean {
     if (append.entries.length === 0) return false;
-    return this.#hasPostponed = this.waitsForSnapshotRoom || this.#lacksRoomFor(append);
+    this.#hasPostponed = this.waitsForSnapshotRoom || this.#lacksRoomFor(append);
+    return this.#hasPostponed;
   }
 
   #lacksRoomFor({ commit, entries }: Append): boolean {
@@ -222,7 +224,8 @@ export class DiskWatch {
     if (now >= this.#measureAt) this.measure();
     if (now < before.nextAt && !this.#hasNews()) return;
     this.#assessed = this.observe();
-    const { full, outdated, samples } = this.#verdict = assessDisks(before, this.#assessed);
+    this.#verdict = assessDisks(before, this.#assessed);
+    const { full, outdated, samples } = this.#verdict;
     for (const { id: peer, isFull } of samples.values()) {
       if (!isFull) continue;
       journal.recordOngoing({

@@ -32,8 +32,10 @@ export class LogRepair {
   entriesFrom(first: EntryId): readonly Entry[] {
     const { engine: { node: { log } }, storage: { found: { former } } } = this.#parts;
     const isInLog = first.index >= log.first && log.matches(first.index, first.term);
-    const at = (index: number) =>
-      !isInLog ? former?.entries.get(index) : index <= log.last.index ? log.at(index) : undefined;
+    const at = (index: number) => {
+      if (!isInLog) return former?.entries.get(index);
+      return index <= log.last.index ? log.at(index) : undefined;
+    };
     const entries: Entry[] = [];
     for (let next = at(first.index), bytes = 0; next !== undefined; next = at(next.index + 1)) {
       bytes += next.data.length;

@@ -100,8 +100,10 @@ export class Marks {
     const choice = readChoice();
     const start = { applied: applier.index, commit, log, skipEntries: settings.skipEntries ?? [] };
     const stored = decodeGuard(cluster.local.metadata.marks);
-    const trailCheck = this.#trailCheck = new TrailCheck(storedPoints(storage.found), start);
-    const lastReplied = this.#storedEnd = trailCheck.last;
+    const trailCheck = new TrailCheck(storedPoints(storage.found), start);
+    this.#trailCheck = trailCheck;
+    const lastReplied = trailCheck.last;
+    this.#storedEnd = lastReplied;
     const [guard, actions] = startGuard(stored, { ...start, choice, cluster: cluster.local.name, id, lastReplied });
     this.#guard = guard;
     if (O.isSome(choice) && O.isNone(guard.choice)) {

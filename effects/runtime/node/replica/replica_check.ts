@@ -210,7 +210,10 @@ export class ReplicaCheck {
       const own = votes.get(id);
       if (own === undefined) continue;
       const { type } = tallyVotes(own, votes, voters);
-      if (type !== "Open") return void (this.isDisputed = type !== "Confirmed");
+      if (type !== "Open") {
+        this.isDisputed = type !== "Confirmed";
+        return;
+      }
       hasDifference ||= groupsOf(votes).length > 1;
     }
     this.isDisputed &&= hasDifference;

@@ -473,7 +473,8 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
     this.#parts.onCapture(index);
     try {
       const { stateBytes } = disk;
-      const size = disk.snapshotBytes = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
+      const size = await this.#write(() => this.#parts.storage.createSnapshot(snapshot));
+      disk.snapshotBytes = size;
       this.#lackedRoom = false;
       journal.endRisk(LOG_GROWS);
       this.counters.snapshotsMade++;
@@ -517,7 +518,10 @@ export class MachineSnapshots<Command, Reply, Query, Answer> {
       let checked = 0;
       for await (const chunk of this.#contents()) {
         size += chunk.length;
-        if (size - checked >= SPACE_CHECK_BYTES) this.#checkRoom(chunk.length, checked = size);
+        if (size - checked >= SPACE_CHECK_BYTES) {
+          checked = size;
+          this.#checkRoom(chunk.length, checked);
+        }
         writer.write(chunk);
       }
       return await writer.finish();

@@ -73,7 +73,10 @@ export class StateRepair {
       });
     }
     if (clock.now() < this.#askAt || snapshots.room.isWaiting || donors.length === 0) return;
-    if (this.#isUnsaved) return void this.#save();
+    if (this.#isUnsaved) {
+      this.#save();
+      return;
+    }
     void this.#ask(donors[Math.floor(this.#attempts / ATTEMPTS_PER_DONOR) % donors.length]);
   }
 
@@ -97,7 +100,8 @@ export class StateRepair {
 
   /** Call when a snapshot has replaced the state. Returns its donor, unless the leader has installed it. */
   restored(snapshot: Snapshot): O.Option<NodeId> {
-    this.#progressAt = this.#donors = null;
+    this.#progressAt = null;
+    this.#donors = null;
     this.#isUnsaved = false;
     return this.#received?.snapshot === snapshot ? O.some(this.#received.from) : O.none;
   }

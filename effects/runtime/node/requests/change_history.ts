@@ -57,7 +57,8 @@ export class ChangeHistory<Command, Reply> {
     this.#engine = engine;
     this.#machine = machine;
     this.#copy = managedOf(machine)?.copy;
-    this.#begin = this.#last = index;
+    this.#begin = index;
+    this.#last = index;
     this.#times = [{ index, time }];
     // Extend the history back over no-op entries, so that a restart does not report a gap for them.
     const { log } = engine.node;
@@ -104,7 +105,8 @@ export class ChangeHistory<Command, Reply> {
   restored({ index, time }: TimePoint): void {
     this.#begin = index;
     this.#times = [{ index, time }];
-    this.#replies = this.#expired = null;
+    this.#replies = null;
+    this.#expired = null;
   }
 
   /** Resolves when the applied index advances or `wake` is called. */
@@ -252,7 +254,8 @@ export class IndexRing<A> {
   #clear(slot: number): number {
     const index = this.#indexes[slot];
     this.#bytes -= this.#sizes[slot];
-    this.#indexes[slot] = this.#sizes[slot] = 0;
+    this.#indexes[slot] = 0;
+    this.#sizes[slot] = 0;
     this.#values[slot] = undefined;
     return index;
   }

@@ -99,7 +99,8 @@ export class ForwardedProposals<Reply> {
   committed(entries: readonly Entry[]): readonly Batch<Reply>[] {
     if (this.#forwards.size === 0 || entries.length === 0) return [];
     this.#committed.push(entries);
-    const term = this.#committedTerm = entries[entries.length - 1].term;
+    const term = entries[entries.length - 1].term;
+    this.#committedTerm = term;
     return this.#filter((batch, { isUnanswered }) =>
       batch[0].term < term || (isUnanswered && this.#find(batch, [entries]) !== undefined)
     );

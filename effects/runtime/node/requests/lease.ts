@@ -33,7 +33,8 @@ export class LeaseClock {
 
   constructor(parts: LeaseClockParts) {
     this.#parts = parts;
-    this.#startedAt = this.#reportedAt = this.#read();
+    this.#reportedAt = this.#read();
+    this.#startedAt = this.#reportedAt;
   }
 
   /** Call before the first peer message is stepped. */

@@ -177,7 +177,10 @@ export class WriteQueue<Command, Reply> {
       : [...this.waiting.all.map(({ pending }) => pending), ...this.#entries];
     const taken = queued.filter(({ waiter }) => waiter.waits);
     let bytes = 0;
-    const end = taken.findIndex(({ proposal }, i) => (bytes += proposal.data.length) > maxBytes && i > 0);
+    const end = taken.findIndex(({ proposal }, i) => {
+      bytes += proposal.data.length;
+      return bytes > maxBytes && i > 0;
+    });
     const firstKept = end < 0 ? Infinity : taken.splice(end)[0].order;
     if (queued !== this.#entries) this.waiting.remove(({ pending }) => pending.order < firstKept);
     this.#replace(end < 0 ? [] : this.#entries.filter(({ order, waiter }) => order >= firstKept && waiter.waits));

@@ -171,7 +171,10 @@ export function snapshotContents(
         if (signal.aborted) throw new Error("The node is stopping.");
         if (!isInstance(result.value, Uint8Array)) throw new TypeError("`snapshot` must yield Uint8Array chunks.");
         let at = 0;
-        do yield result.value.subarray(at, at += MAX_CHUNK_BYTES); while (at < result.value.length);
+        do {
+          yield result.value.subarray(at, at + MAX_CHUNK_BYTES);
+          at += MAX_CHUNK_BYTES;
+        } while (at < result.value.length);
       }
       isExhausted = true;
     } finally {

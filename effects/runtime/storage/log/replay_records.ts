@@ -63,7 +63,9 @@ export class Replay implements PartVisitor {
   installed(at: EntryId): void {
     this.#append();
     this.log = Log.after(at);
-    this.#compactedTo = this.#coveredBy = this.replacedBy = at;
+    this.#compactedTo = at;
+    this.#coveredBy = at;
+    this.replacedBy = at;
   }
 
   compacted(to: EntryId, covered: EntryId): void {

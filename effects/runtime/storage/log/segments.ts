@@ -102,7 +102,8 @@ export class Segments {
     this.#limit = Math.min(segmentSize(current.sequence, maxBytes), current.file.size());
     this.#file = current.file;
     this.#start = current.start;
-    this.#end = this.#baseEnd = current.end;
+    this.#baseEnd = current.end;
+    this.#end = this.#baseEnd;
     this.#chain = current.chain;
     this.#sealed = current.sealed;
     this.synced = this.position;
@@ -436,7 +437,8 @@ class NextSegment {
   /** Returns the preallocated space to the volume. */
   release(): void {
     this.file.truncate(0);
-    this.#filled = this.#synced = 0;
+    this.#filled = 0;
+    this.#synced = 0;
     this.#releases++;
   }
 

@@ -52,7 +52,8 @@ export class StreamedSnapshot implements SnapshotFile {
 
   // A transfer that resumes may call this while the call of its broken connection is still pending.
   prefetch(at: number): Promise<void> {
-    return this.#filling = this.#filling.then(() => this.#fill(at));
+    this.#filling = this.#filling.then(() => this.#fill(at));
+    return this.#filling;
   }
 
   read(into: Bytes, at: number): number {

@@ -424,7 +424,10 @@ class MemoryPath {
     const { conditions, faults, random } = this.#fabric;
     if (!this.#fabric.passes(this.#from, this.#to, parcel)) return;
     const { loss, duplication, reordering } = conditions.of(this.#from, this.#to);
-    if (loss > 0 && random.next() < loss) return void faults.lost++;
+    if (loss > 0 && random.next() < loss) {
+      faults.lost++;
+      return;
+    }
     const isDoubled = duplication > 0 && random.next() < duplication;
     if (isDoubled) faults.doubled++;
     for (let i = isDoubled ? 2 : 1; i > 0; i--) {
@@ -470,7 +473,10 @@ class MemoryPath {
     const { clock, random, conditions } = this.#fabric;
     let at = clock.now() + this.delay();
     if (late) at += random.next() * conditions.of(this.#from, this.#to).lateMs;
-    else at = this.#lastArrival = Math.max(at, this.#lastArrival);
+    else {
+      this.#lastArrival = Math.max(at, this.#lastArrival);
+      at = this.#lastArrival;
+    }
     return clock.after(Math.max(0, at - clock.now()), arrive);
   }
 }

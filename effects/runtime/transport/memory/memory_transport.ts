@@ -253,7 +253,11 @@ async function stream(
     const breaks = snapshotBreaks > 0 && network.random.next() < snapshotBreaks;
     const isConnected = O.toNullable(link.other) === target && !target.closed && passes(network, transfer, at);
     if (length === 0 || breaks || signal.aborted || !isConnected) return false;
-    if (attempt(() => (receiver.write(buffer.slice(0, length)), true)) === null) return false;
+    const written = attempt(() => {
+      receiver.write(buffer.slice(0, length));
+      return true;
+    });
+    if (written === null) return false;
     at += length;
   }
   return !signal.aborted;

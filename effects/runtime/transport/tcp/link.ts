@@ -166,7 +166,8 @@ export class Link implements LinkState {
       closed: (reason) => this.#lost(service, reason),
     });
     this.#service = service;
-    this.refusal = this.#failingSince = undefined;
+    this.refusal = undefined;
+    this.#failingSince = undefined;
     this.#openedAt = context.local.clock.now();
     context.exits.answered(peer);
     context.reachability.restored(id);

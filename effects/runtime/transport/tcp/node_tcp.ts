@@ -158,7 +158,8 @@ export class StreamSocket implements Socket {
     this.#end ??= error;
     const reading = this.#reading;
     const rejectWrite = this.#rejectWrite;
-    this.#reading = this.#rejectWrite = null;
+    this.#reading = null;
+    this.#rejectWrite = null;
     if (reading !== null) O.isSome(this.#end) ? reading.reject(this.#end.value) : reading.resolve(O.none);
     rejectWrite?.(O.isSome(this.#end) ? this.#end.value : new Error("the connection is closed"));
   }

@@ -117,7 +117,9 @@ export class Outgoing {
     if (this.#ended) return;
     this.#ended = true;
     const lost = this.#messages + this.#messagesInWrite;
-    this.#messages = this.#messagesInWrite = this.#bytesInWrite = 0;
+    this.#messages = 0;
+    this.#messagesInWrite = 0;
+    this.#bytesInWrite = 0;
     this.#pending = new Writer(0);
     this.#frame = NO_FRAME;
     this.#wake();
@@ -144,7 +146,8 @@ export class Outgoing {
     const messagesInWrite = this.#messagesInWrite;
     this.#writing = this.#bytesInWrite > MAX_RETAINED_BYTES ? new Writer(INITIAL_CAPACITY) : this.#writing;
     this.#writing.reset();
-    this.#bytesInWrite = this.#messagesInWrite = 0;
+    this.#bytesInWrite = 0;
+    this.#messagesInWrite = 0;
     this.#events.written(messagesInWrite);
     if (this.#isFlushRequested) this.#begin();
     else this.#wake();

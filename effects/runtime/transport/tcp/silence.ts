@@ -30,7 +30,8 @@ export class SilenceWatch {
     if (!isSilenceRaised) return;
     this.#suspicion = new SilenceTimeout(clock, CHECK_AFTER_MS, async () => {
       if (this.#check !== undefined) return;
-      const { signal } = this.#check = new AbortController();
+      this.#check = new AbortController();
+      const { signal } = this.#check;
       await untilPeerRuns(context, target, signal);
       if (!signal.aborted) dead();
     });

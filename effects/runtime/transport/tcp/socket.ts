@@ -104,7 +104,10 @@ export function resolver(clock: Clock, find: Lookup = systemLookup, log?: Logger
     const fallback = new Promise<readonly string[]>((resolve, reject) => {
       const abort = (): void => reject(new Error("the name lookup was aborted"));
       const cancel = known && clock.after(SLOW_LOOKUP_MS, () => resolve(known));
-      stopWaiting = () => (cancel?.(), signal.removeEventListener("abort", abort));
+      stopWaiting = () => {
+        cancel?.();
+        signal.removeEventListener("abort", abort);
+      };
       if (signal.aborted) abort();
       else signal.addEventListener("abort", abort);
     });

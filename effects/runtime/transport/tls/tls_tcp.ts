@@ -277,7 +277,10 @@ class TlsListener implements Listener {
   }
 
   #dropOldest(): void {
-    for (const { socket } of this.#pending.values()) return void socket.destroy();
+    for (const { socket } of this.#pending.values()) {
+      socket.destroy();
+      return;
+    }
   }
 
   #forget(name: string): void {

@@ -263,7 +263,8 @@ export class Director {
       case "late":
         return yield* this.#deliverLate(move.kind);
       case "restart":
-        return void this.#doomed.add(idOf(move.node));
+        this.#doomed.add(idOf(move.node));
+        return;
       case "compact":
         return this.#compact(idOf(move.node), move.kept);
     }

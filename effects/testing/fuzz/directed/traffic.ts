@@ -126,13 +126,10 @@ export class Traffic {
     if (response === null) return contentOf(message);
     const { answers, term, verdict } = response;
     const asked = cause === null ? undefined : this.#byEnvelope.get(cause.envelope)?.kind;
-    const kind = answers === "preVote" || asked === "pre-vote"
-      ? "pre-vote"
-      : answers === "vote" || (answers === null && asked === "vote request")
-      ? "vote"
-      : verdict === false
-      ? "rejection"
-      : "acknowledgement";
+    const isPreVote = answers === "preVote" || asked === "pre-vote";
+    const isVote = answers === "vote" || (answers === null && asked === "vote request");
+    const appendResult = verdict === false ? "rejection" : "acknowledgement";
+    const kind = isPreVote ? "pre-vote" : isVote ? "vote" : appendResult;
     return {
       kind,
       term,

@@ -40,7 +40,8 @@ export async function runSeeds({ workers, job, seeds, take, shouldContinue }: Se
         if (next.done) return;
         const number = begun++;
         done.set(number, await (worker?.run(next.value) ?? runSeed(job, next.value)));
-        await (taking = taking.then(takeInOrder));
+        taking = taking.then(takeInOrder);
+        await taking;
       }
     } catch (error) {
       broken = true;

@@ -104,7 +104,8 @@ class SimulationRecorder implements Recorder {
   #at = 0;
 
   constructor(place: { readonly disk: Disk; readonly folder: string }, now: () => number) {
-    const clock = this.#clock = new ManualClock(now);
+    const clock = new ManualClock(now);
+    this.#clock = clock;
     // Use simulated time as wall time, so that all nodes' recordings share one clock.
     const wall = (): string => new Date(now()).toISOString();
     this.#inner = fileRecorder({ ...place, clock, wall, maxBytes: Infinity, bufferBytes: Infinity });

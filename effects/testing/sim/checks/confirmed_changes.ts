@@ -84,13 +84,11 @@ export class ConfirmedChanges implements Check {
       return;
     }
     const term = Math.max(change.term, termAtStart);
-    const excuse = hasStopped || host.raft !== raft
-      ? "its node has stopped"
-      : (world.clock.now() - startedAt) * host.rate >= timeoutMs - 1
-      ? "its deadline has passed"
-      : world.leader?.node?.term !== term || world.hosts.some(({ node }) => (node?.term ?? 0) > term)
-      ? "its leader is lost"
-      : null;
+    const hasLostLeader = world.leader?.node?.term !== term || world.hosts.some(({ node }) => (node?.term ?? 0) > term);
+    let excuse: string | null = null;
+    if (hasStopped || host.raft !== raft) excuse = "its node has stopped";
+    else if ((world.clock.now() - startedAt) * host.rate >= timeoutMs - 1) excuse = "its deadline has passed";
+    else if (hasLostLeader) excuse = "its leader is lost";
     const informed = await this.#informed(change);
     const corrupt = voters.filter((id) => !informed.includes(id) && world.hosts[id - 1].diskFaults.has("flippedBits"));
     if (2 * informed.length > voters.length) {

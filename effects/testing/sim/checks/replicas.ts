@@ -64,7 +64,9 @@ export class Replicas<Command, Reply, Query, Answer> {
   /** Holds back every `apply` during `work`, so that no deadline fires while replicas are compared. */
   async whilePaused(work: () => Promise<void>): Promise<void> {
     const working = work();
-    this.#paused = working.catch(() => {}).then(() => void (this.#paused = null));
+    this.#paused = working.catch(() => {}).then(() => {
+      this.#paused = null;
+    });
     await working;
   }
 

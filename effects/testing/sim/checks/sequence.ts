@@ -86,7 +86,10 @@ export class Sequence<Command> {
   /** Records that a replica has switched the machine's version after `count` commands. */
   switched(by: NodeId, count: number, { time, ...change }: Switch & { readonly time: number }): void {
     const first = this.#passed.find((one) => one.change?.to === change.to);
-    if (first === undefined) return void this.#passed.push({ count, time, change });
+    if (first === undefined) {
+      this.#passed.push({ count, time, change });
+      return;
+    }
     if (first.count === count) return;
     const sentence =
       `node ${by} switches to version ${change.to} after ${count} commands, but another node after ${first.count}`;

@@ -53,11 +53,9 @@ export function kvHistory(
   return operations.flatMap((operation) => {
     const asked = operation.type === "Write" ? requestOf(operation.command) : readOf(operation.query);
     if (asked === null) return [];
-    const output = operation.type === "Read"
-      ? operation.seen === null ? null : valueFromAnswer(operation.seen.answer)
-      : operation.ok === true
-      ? outputOf(asked, operation.replies[0].reply)
-      : null;
+    let output = null;
+    if (operation.type === "Read" && operation.seen !== null) output = valueFromAnswer(operation.seen.answer);
+    if (operation.type === "Write" && operation.ok === true) output = outputOf(asked, operation.replies[0].reply);
     const done = toOperation(operation, asked, output);
     return operation.type === "Write" && operation.command.type === "SetLiving" && operation.ok !== false
       ? [done, expiryAsDelete(done)]
@@ -142,7 +140,8 @@ export function outputOf(request: OperationRequest, reply: KvReply): string | nu
   const { op } = request;
   switch (reply.type) {
     case "Written":
-      return op === "cas" ? (reply.written ? "1" : "0") : null;
+      if (op === "cas") return reply.written ? "1" : "0";
+      return null;
     case "Count":
       return String(reply.count);
     case "Integer":

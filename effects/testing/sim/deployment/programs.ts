@@ -40,7 +40,8 @@ export const WRITE_OPTIONS = { timeoutMs: 3_000 };
 export const READ_OPTIONS = { timeoutMs: 20_000 };
 
 export function outcomeOf(result: E.Either<{ readonly type: string }, unknown>): WriteOutcome {
-  return E.isRight(result) ? "answered" : result.left.type === "Rejected" ? "rejected" : "unknown";
+  if (E.isRight(result)) return "answered";
+  return result.left.type === "Rejected" ? "rejected" : "unknown";
 }
 
 export type RunningStore =
@@ -87,7 +88,10 @@ function ledger(): StateMachine<number, null, null, readonly number[]> {
   let values: number[] = [];
   return {
     codec: { command: jsonCodec(t.number), reply: jsonCodec(t.null) },
-    apply: ({ commands }) => commands.map((value) => (values.push(value), null)),
+    apply({ commands }) {
+      for (const value of commands) values.push(value);
+      return commands.map(() => null);
+    },
     query: () => values,
     snapshot() {
       const bytes = new TextEncoder().encode(JSON.stringify(values));

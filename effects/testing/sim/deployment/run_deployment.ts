@@ -211,7 +211,9 @@ class DeploymentRun {
       () => this.#restart(own, other, 3_000),
       () => this.#restart(own, pod, 1_000),
       () => this.#restart(own, pod, 1_000, true),
-      () => void (this.#world.network.outageUntil = this.#world.clock.now() + 10_000),
+      () => {
+        this.#world.network.outageUntil = this.#world.clock.now() + 10_000;
+      },
     ]);
     await this.#world.sleep(this.#world.random.next() * 1_500);
     await secondFault();

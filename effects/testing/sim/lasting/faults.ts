@@ -39,7 +39,8 @@ export class LastingFaults {
       case "down":
       case "paused":
       case "cut":
-        return void this.#begin(host, fault, peers);
+        this.#begin(host, fault, peers);
+        return;
       case "flapping":
         return world.watch(this.#flap(host, fault));
       case "fullDisk": {

@@ -90,7 +90,11 @@ export class LastingPhase<C, R, Q, A> {
     const { members = [], voters = [] } = world.configuration ?? {};
     const hosts = shuffled(world.up.filter(({ id }) => members.includes(id)), world.chance("lasting majority"));
     // A priority asks for elections, and may ask for a faulty leader.
-    for (const host of hosts) host.raft?.setLeaderPriority(host.priority = 0);
+    for (const host of hosts) {
+      if (host.raft === null) continue;
+      host.priority = 0;
+      host.raft.setLeaderPriority(0);
+    }
     const followers = hosts.filter((host) => host !== leader && voters.includes(host.id));
     const candidates = hitsLeader && leader !== null ? [leader, ...followers] : followers;
     const faulty = candidates.slice(0, Math.min(faults.length, Math.floor((voters.length - 1) / 2)));

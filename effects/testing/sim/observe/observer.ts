@@ -90,7 +90,10 @@ export class Observer {
 
   #cover(type: Message["type"], role: RoleName): void {
     let roles = this.#pairs.get(type);
-    if (roles === undefined) this.#pairs.set(type, roles = new Map());
+    if (roles === undefined) {
+      roles = new Map();
+      this.#pairs.set(type, roles);
+    }
     roles.set(role, (roles.get(role) ?? 0) + 1);
   }
 

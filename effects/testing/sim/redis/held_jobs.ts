@@ -78,5 +78,6 @@ export function unexcusedLosses(
 }
 
 function wordsIn(reply: RespReply): readonly string[] {
-  return "items" in reply ? reply.items.flatMap(wordsIn) : "bytes" in reply ? [asLatin1(reply.bytes)] : [];
+  if ("items" in reply) return reply.items.flatMap(wordsIn);
+  return "bytes" in reply ? [asLatin1(reply.bytes)] : [];
 }

@@ -30,7 +30,8 @@ class Hang {
 
   end(): void {
     const blocked = this.#blocked ?? [];
-    this.#blocked = this.#slowness = null;
+    this.#blocked = null;
+    this.#slowness = null;
     for (const complete of blocked) complete();
   }
 

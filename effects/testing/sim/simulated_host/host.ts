@@ -171,7 +171,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     gate.slow(0);
     gate.thaw();
     const ended = this.#closeNode();
-    this.raft = this.#starting = null;
+    this.raft = null;
+    this.#starting = null;
     this.diskFaults.delete("failedSyncs");
     this.diskFaults.delete("fullDisks");
     this.faults.endHangs();

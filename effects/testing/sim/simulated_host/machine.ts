@@ -86,7 +86,8 @@ export class Machine implements HostView {
 
   /** Creates a stopped machine with an empty disk. With discovery, `id` is set when the node starts. */
   constructor(public id: NodeId, options: MachineOptions) {
-    const { clock, clockDrift = 0, random } = this.#options = options;
+    this.#options = options;
+    const { clock, clockDrift = 0, random } = this.#options;
     this.observer = options.observer;
     this.rate = 1 + (2 * random.next() - 1) * clockDrift;
     this.gate = new Gate(clock, random);
@@ -111,7 +112,8 @@ export class Machine implements HostView {
       isDead: false,
     };
     this.incarnation++;
-    return this.process = process;
+    this.process = process;
+    return this.process;
   }
 
   /** Cuts the power. The process never runs again, and each unsynced write is lost, torn or kept. */
@@ -123,7 +125,9 @@ export class Machine implements HostView {
     this.replaceDisk(this.disk);
     void this.#transport?.close();
     this.#lastLog = this.log();
-    this.process = this.node = this.#transport = null;
+    this.process = null;
+    this.node = null;
+    this.#transport = null;
     this.observer.crashed(this);
   }
 

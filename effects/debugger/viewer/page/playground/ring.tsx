@@ -26,14 +26,13 @@ export function PacketSymbol({ message }: { message: PeerMessage }): JSX.Element
   const { type } = message;
   const isResponse = type.endsWith("Response");
   const kind = type.includes("Vote") ? "vote" : type.startsWith("Heartbeat") ? "heartbeat" : "append";
+  const label = isResponse
+    ? <path d={isRejection(message) ? "M-4-4 4 4M4-4-4 4" : "M-5 0-1 4 5-4"} />
+    : <text y="4">{"entries" in message ? message.entries.length : "?"}</text>;
   return (
     <g class={`symbol ${isRejection(message) ? "rejection" : kind} ${isResponse ? "response" : ""}`}>
       <circle r={kind === "heartbeat" ? 5 : 10} />
-      {kind === "heartbeat"
-        ? null
-        : isResponse
-        ? <path d={isRejection(message) ? "M-4-4 4 4M4-4-4 4" : "M-5 0-1 4 5-4"} />
-        : <text y="4">{"entries" in message ? message.entries.length : "?"}</text>}
+      {kind === "heartbeat" ? null : label}
     </g>
   );
 }
@@ -67,7 +66,9 @@ function NodeCircle({ node, isUp }: { node: Node; isUp: boolean }): JSX.Element 
   const { id, term, vote } = node;
   const { x, y } = centreOf(id);
   const role = isUp ? node.role : "down";
-  const select = (): void => void (selectedNode.value = id);
+  const select = (): void => {
+    selectedNode.value = id;
+  };
   const labelY = y < 0 ? -60 : 70;
   return (
     <g

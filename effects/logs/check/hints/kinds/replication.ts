@@ -72,14 +72,15 @@ export const REPLICATION_KINDS = {
   },
   "appends-rejected": {
     name: ({ hasAllSends, sinceAccepted }) => sinceAccepted === null || hasAllSends ? "appends-rejected" : "lost-data",
-    says: ({ count, goesBack, leader, node, prev, sinceAccepted }) =>
-      prev <= 0
-        ? `${node} rejects appends that start at the beginning of the log`
-        : sinceAccepted !== null
-        ? `${node} keeps rejecting appends after index ${prev}, which it had acknowledged`
-        : goesBack
+    says: ({ count, goesBack, leader, node, prev, sinceAccepted }) => {
+      if (prev <= 0) return `${node} rejects appends that start at the beginning of the log`;
+      if (sinceAccepted !== null) {
+        return `${node} keeps rejecting appends after index ${prev}, which it had acknowledged`;
+      }
+      return goesBack
         ? `${node} rejects ${count} appends of ${leader}, some of which start after index ${prev}`
-        : `${node} rejects ${count} appends in a row, and ${leader} does not go back from index ${prev}`,
+        : `${node} rejects ${count} appends in a row, and ${leader} does not go back from index ${prev}`;
+    },
     causes: [
       proven("wrong-prev-term", (facts) => facts.hasWrongPrevTerm),
       possible("compacted-append-refused", (facts) => facts.inSnapshot === "within"),

@@ -62,7 +62,13 @@ export function proven<Facts extends Setting>(
   bug: Bug,
   holds: (facts: Facts) => boolean | undefined = () => true,
 ): Cause<Facts> {
-  return { ...possible(bug), when: (facts) => holds(facts) ? facts.hasAllSends ? "proven" : "possible" : "refuted" };
+  return {
+    ...possible(bug),
+    when: (facts) => {
+      if (holds(facts)) return facts.hasAllSends ? "proven" : "possible";
+      return "refuted";
+    },
+  };
 }
 
 export function onlyIf<Facts>(holds: (facts: Facts) => boolean, cause: NoInfer<Cause<Facts>>): Cause<Facts> {
