@@ -124,7 +124,7 @@ function progressCallback(bar: Progress, count: { readonly bytes: number }): OnL
   let written = 0;
   return (lines) => {
     written += lines;
-    bar.update(count.bytes, written);
+    return bar.update(count.bytes, written);
   };
 }
 

@@ -16,7 +16,7 @@ export class Composite {
   /** The key of each value. It is empty for an array. */
   keys: readonly unknown[] = NONE;
   values: ArrayLike<Captured> = NONE;
-  /** The objects in a `Set`, and the `[key, value]` of each key of a `Map` that is an object. Their order is ignored. */
+  /** The objects in a `Set`, and the `[key, value]` of each key of a `Map` that is an object. */
   members: readonly Captured[] = NONE;
   /** The content of a built-in object without fields, such as a `Date`. */
   text = "";

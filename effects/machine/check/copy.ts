@@ -9,7 +9,7 @@ import { logCodec } from "../machine_codecs.ts";
 import { orThrow } from "../machine_codecs.ts";
 import { MachineReplica, type Replica } from "../replica.ts";
 import { type Capture, capture, matches } from "./capture.ts";
-import { type Difference, findDifference, type SkipsInstances } from "./difference.ts";
+import { type Difference, findDifference, findOtherOrder, type SkipsInstances } from "./difference.ts";
 import { Environment, type Globals, type Setting } from "./environment.ts";
 import type { History } from "./history.ts";
 import { isReordered, readable } from "./snapshot_order.ts";
@@ -96,7 +96,12 @@ export class Copy {
     if (matches(expected.root, actual)) return null;
     // The codec decides whether the instances in a state are equal.
     const skipsInstances = this.#isRestored || root === "state";
-    return differenceOf(this.#subject, root, expected, capture(actual), skipsInstances);
+    const captured = capture(actual);
+    const difference = differenceOf(this.#subject, root, expected, captured, skipsInstances);
+    if (difference !== null || root !== "state" || !this.isPlain) return difference;
+    // Marks cover the order of a `Map` and a `Set`, unless a `stateCodec` hides it.
+    const reordering = findOtherOrder(expected.root, captured.root);
+    return reordering && { ...reordering, path: root + reordering.path };
   }
 
   look(): Capture {

@@ -1,5 +1,5 @@
-// Finds where two captured values differ. The order of keys is ignored, also in a `Map` or a `Set`, and so is the sign of
-// zero. If either matters to a machine, a later reply or state shows it.
+// Finds where two captured values differ. The order of an object's keys is ignored, and so is the sign of zero. If either
+// matters to a machine, a later reply or state shows it. The order of a `Map` or a `Set` has a comparison of its own.
 import { groupBy } from "../../base/group_by.ts";
 import { type Captured, Composite, haveSameKeys, isOfUserClass } from "./capture.ts";
 
@@ -17,7 +17,7 @@ export interface Difference {
 interface Pair {
   readonly expected: Captured;
   readonly actual: Captured;
-  readonly access: Composite["access"] | "member";
+  readonly access: Composite["access"] | "member" | "position";
   readonly key: unknown;
   /** The pair of objects that have these values, or null for the root. */
   readonly parent: Pair | null;
@@ -41,6 +41,12 @@ export function findDifference(expected: Captured, actual: Captured, skips?: Ski
   return first === undefined ? null : describe(first);
 }
 
+/** For values that `findDifference` holds equal, returns where a `Map` or a `Set` has another order, or null. */
+export function findOtherOrder(expected: Captured, actual: Captured): Difference | null {
+  const [first] = differingPairs(expected, actual, undefined, pairItemsInOrder);
+  return first === undefined ? null : describe(first);
+}
+
 /** Returns the path of a field that only `expected` has, or null. */
 export function findMissingField(expected: Captured, actual: Captured): string | null {
   for (const pair of differingPairs(expected, actual)) {
@@ -49,7 +55,12 @@ export function findMissingField(expected: Captured, actual: Captured): string |
   return null;
 }
 
-function* differingPairs(expected: Captured, actual: Captured, skips?: SkipsInstances): Generator<Pair, void> {
+function* differingPairs(
+  expected: Captured,
+  actual: Captured,
+  skips?: SkipsInstances,
+  pairItems: PairItems = pairItemsByContent,
+): Generator<Pair, void> {
   const queue: Pair[] = [{ expected, actual, parent: null, access: "field", key: null }];
   const compared = new Map<Composite, Set<Composite>>();
   const hashes = new Map<Composite, number[]>();
@@ -71,7 +82,7 @@ function* differingPairs(expected: Captured, actual: Captured, skips?: SkipsInst
       if (!isSame(expected, actual)) queue.push({ expected, actual, parent: pair, access, key });
     };
     pairValues(expected, actual, add);
-    if (expected.members.length + actual.members.length > 0) pairMembers(expected, actual, hash, add);
+    if (expected.access === "get" || expected.access === "has") pairItems(expected, actual, add, hash);
   }
 }
 
@@ -98,7 +109,22 @@ function pairValues(expected: Composite, actual: Composite, add: AddPair): void 
   for (const [key, value] of others) add(access, key, MISSING, value);
 }
 
-function pairMembers(expected: Composite, actual: Composite, hash: (member: Captured) => number, add: AddPair): void {
+/** Pairs the items of two maps or sets, beyond the values that `pairValues` finds by their keys. */
+type PairItems = (expected: Composite, actual: Composite, add: AddPair, hash: (member: Captured) => number) => void;
+
+function pairItemsInOrder(expected: Composite, actual: Composite, add: AddPair): void {
+  const moved = expected.keys.findIndex((key, i) => !isSame(key, actual.keys[i]));
+  if (moved >= 0) add("position", moved, expected.keys[moved], actual.keys[moved]);
+  expected.members.forEach((member, i) => add("member", i, member, actual.members[i]));
+}
+
+function pairItemsByContent(
+  expected: Composite,
+  actual: Composite,
+  add: AddPair,
+  hash: (member: Captured) => number,
+): void {
+  if (expected.members.length + actual.members.length === 0) return;
   const others = groupBy(actual.members.toReversed(), hash);
   const unmatched = expected.members.flatMap((member, position) => {
     const match = others.get(hash(member))?.pop();
@@ -170,6 +196,8 @@ function stepOf({ access, key }: Pair): string {
       return `.${access}(${show(key)})`;
     case "member":
       return `[member ${key}]`;
+    case "position":
+      return `[key at position ${key}]`;
   }
 }
 

@@ -40,6 +40,24 @@ for (const [name, create] of Object.entries(CORRECT)) {
   });
 }
 
+for (
+  const [kind, collect, path] of [
+    ["Map", (keys: string[]) => new Map(keys.map((key) => [key, 1])), "state.items[key at position 0]"],
+    ["Set", (keys: string[]) => new Set(keys), "state.items[key at position 0]"],
+    ["Set of objects", (keys: string[]) => new Set(keys.map((key) => ({ key }))), "state.items[member 0].key"],
+  ] as const
+) {
+  Deno.test(`checkMachine fails a machine that fills a ${kind} in a random order, which marks would stop`, () => {
+    const machine: Machine = {
+      initial: { items: null },
+      apply: () => [{ items: collect(Math.random() < 0.5 ? ["a", "b"] : ["b", "a"]) }, null],
+    };
+    const message = errorOf(machine, { commands });
+    assertStringIncludes(message, path);
+    assertStringIncludes(message, "Math.random");
+  });
+}
+
 Deno.test("checkMachine returns the final state, and how much it has checked", () => {
   const machine: HostMachine<number[], number, null> = {
     initial: [0],
