@@ -278,6 +278,7 @@ async function check(files: Record<string, string>): Promise<Checked> {
       "check.ts",
       "core.deno.json",
       "cycles.ts",
+      "habits.ts",
       "plugin.ts",
       "layers.ts",
       "realms.ts",
