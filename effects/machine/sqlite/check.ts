@@ -104,7 +104,7 @@ function withCopiesOf<A>(directory: string, check: (withCopy: WithCopy, start: P
   const temporary = fs.mkdtempSync(join(tmpdir(), "raftfold-check-"));
   const [original, copy] = ["original.db", "copy.db"].map((name) => join(temporary, name));
   try {
-    closing(openReader(source), ({ database }) => database.prepare("VACUUM INTO ?").run(original));
+    copyDatabase(source, original);
     const withCopy: WithCopy = (work) => {
       fs.copyFileSync(original, copy);
       return closing(openWriter(copy), work);
@@ -112,6 +112,18 @@ function withCopiesOf<A>(directory: string, check: (withCopy: WithCopy, start: P
     return check(withCopy, closing(openReader(original), ({ database }) => readStored(database)));
   } finally {
     fs.rmSync(temporary, { recursive: true });
+  }
+}
+
+function copyDatabase(from: string, to: string): void {
+  try {
+    closing(openReader(from), ({ database }) => database.prepare("VACUUM INTO ?").run(to));
+  } catch (cause) {
+    throw new Error(
+      `checkMachine cannot copy ${from}: ${reasonOf(cause)}. The copy needs room in the temporary directory, and in ` +
+        "Deno all permissions, as with deno test -A.",
+      { cause },
+    );
   }
 }
 

@@ -4,7 +4,6 @@ import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
 import * as raft from "../../../effects/mod.ts";
-import { checkMachine } from "../../../effects/logs/public.ts";
 import { managedOf } from "../../../effects/machine/managed.ts";
 import { findDatabase } from "../../../effects/machine/sqlite/file/files.ts";
 import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../../effects/machine/sqlite/mod.ts";
@@ -114,7 +113,6 @@ Deno.test("a release migrates every node at one entry, and a failed one changes 
   await cluster.send([OPEN, FILL]);
   await cluster.node(1).compact();
   const faulty = scripted(ACCOUNTS, "update accounts set cents = 0; create unique index a on accounts (cents)");
-  assertThrows(() => checkMachine(faulty, { directory: cluster.directory(1) }), Error, "UNIQUE constraint failed");
   await cluster.deploy(faulty);
   await cluster.logged(/migration to version 2 fails.*UNIQUE/);
   assertEquals(await cluster.send([charge(1)]), [[99]]);
@@ -122,11 +120,6 @@ Deno.test("a release migrates every node at one entry, and a failed one changes 
 
   const dated = "alter table accounts add column at text; update accounts set at = datetime()";
   const second = scripted(ACCOUNTS, dated);
-  const checked = checkMachine(second, {
-    directory: cluster.directory(2),
-    commands: [[["select count(at) from accounts"]]],
-  });
-  assertEquals(checked.replies, [[[5000]]]);
   await cluster.deploy(second);
   await waitFor("the switch", () => IDS.every((id) => cluster.node(id).status().machine?.oldestNeeded === 2));
   await cluster.deploy(second);

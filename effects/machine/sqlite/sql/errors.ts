@@ -1,5 +1,6 @@
 // Separates the errors that every node gets alike, and which are therefore a command's outcome, from local failures.
 import { NO_SPACE, spaceLimitOf } from "../../../base/input/no_space.ts";
+import { recognizeAcrossCopies } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { reasonOf } from "../../../base/reason.ts";
 import { StateCorruption } from "../../state_machine.ts";
@@ -25,6 +26,7 @@ export class SqlError extends Error {
     this.code = code;
   }
 }
+recognizeAcrossCopies(SqlError, "SqlError");
 
 /** One runtime's authorizer refuses what another's parser does not know, so both get this code. */
 export const REFUSED = "SQL_REFUSED";
