@@ -47,9 +47,13 @@ export class EarlierRuns {
   /** Leadership may have passed through a member without the job, so the predecessor is not the only one. */
   #possibleRunners(): readonly NodeId[] {
     const { clock, engine: { node }, journal, probes } = this.#parts;
-    const election = journal.observations().findLast((one) => one.type === "Elected");
+    const elections = journal.observations().filter((one) => one.type === "Elected");
+    const election = elections.at(-1);
     if (election?.term !== node.term || !election.handedOver) return [];
     if (!AWAITED_MOVES.includes(election.moveReason ?? "Requested")) return [];
+    // A predecessor that has won by an election has replaced a leader that is probably down. Its lease has ended.
+    const previous = elections.at(-2);
+    if (previous?.leader === election.before && previous.handedOver === false) return [previous.leader];
     return [...probes.peers].filter(([id, { reportedAt }]) => {
       const job = probes.reportOf(id)?.job;
       const isRecent = clock.now() - reportedAt <= 2 * PROBE_INTERVAL_MS;
