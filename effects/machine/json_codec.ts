@@ -15,7 +15,7 @@ const NOT_JSON =
   "The value is not JSON. If it was written by valueCodec or by a machine without a codec, it has something " +
   "that JSON cannot hold, such as an undefined field. Use valueCodec in place of jsonCodec to read it.";
 
-const LOSS_ADVICE = "Use valueCodec in place of jsonCodec, or let the type's encode convert it.";
+const LOSS_ADVICE = "Use valueCodec in place of jsonCodec if it is data, or let the type's encode convert it.";
 
 /**
  * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes. `encode` throws

@@ -4,6 +4,7 @@
 // the tree, and only the size of a collection counts if it has more members than its budget. Like the hash of a state, this one
 // ignores the order of keys and undefined fields. Nodes store it and compare it across releases, so never change a result.
 import { isInstance } from "../../base/realm.ts";
+import { kindOf } from "../values/format.ts";
 import { hashChars, hashNumber, hashPrimitive, mix } from "./hash_words.ts";
 
 const MAX_VALUES = 512;
@@ -34,8 +35,12 @@ function hashWithin(value: unknown, budget: number): number {
   if (Object.getPrototypeOf(value) === Object.prototype) return hashFields(value, budget);
   if (isInstance(value, Date)) return mix(TAG.date, hashNumber(value.getTime()));
   if (isInstance(value, Map) || isInstance(value, Set)) return hashCollection(value, budget);
-  if (!ArrayBuffer.isView(value)) return hashFields(value, budget);
-  return hashItems(TAG.bytes, new Uint8Array(value.buffer, value.byteOffset, value.byteLength), budget);
+  if (ArrayBuffer.isView(value)) {
+    return hashItems(TAG.bytes, new Uint8Array(value.buffer, value.byteOffset, value.byteLength), budget);
+  }
+  // The fields of an instance may be caches or a layout, which differ after a restore.
+  const kind = kindOf(value);
+  return kind === "Object" || kind === "Dictionary" ? hashFields(value, budget) : TAG.omitted;
 }
 
 function hashItems(tag: number, items: ArrayLike<unknown>, budget: number): number {

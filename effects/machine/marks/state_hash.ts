@@ -9,7 +9,7 @@ import { isInstance } from "../../base/realm.ts";
 import { finish } from "../../base/steps.ts";
 import { checksum } from "../../wire/checksum.ts";
 import { kindOf } from "../values/format.ts";
-import { isLikeCollection, isOpaque } from "../values/instances.ts";
+import { isLikeCollection } from "../values/instances.ts";
 import { Members } from "../values/members.ts";
 import { ObjectMap } from "../values/object_map.ts";
 import { hashChars, hashNumber, hashPrimitive, mix } from "./hash_words.ts";
@@ -40,11 +40,6 @@ export function* hashInSteps(state: unknown, onForeign?: OnForeign): Generator<v
 
 export function hashValue(state: unknown): string | null {
   return finish(hashInSteps(state));
-}
-
-/** Whether a value that `hashInSteps` has reported may hold data that the hash does not cover. */
-export function mayHideData(foreign: object): boolean {
-  return typeof foreign === "function" || (!isLikeCollection(foreign) && isOpaque(foreign));
 }
 
 /** The hash of one object, while its members are added. It is a sum, so their order counts only through their positions. */

@@ -2,7 +2,7 @@
 // `structuredClone` would throw for a function, would silently strip an instance of its class, and could not pause.
 import { finish } from "../../base/steps.ts";
 import { isViewKind, type Kind, kindOf, viewOf, withHoles } from "./format.ts";
-import { isLikeCollection, isOpaque } from "./instances.ts";
+import { isConstant, isLikeCollection, isOpaque } from "./instances.ts";
 import { findUnkeptProperty, keysOf, NO_KEYS } from "./members.ts";
 import { ObjectMap } from "./object_map.ts";
 
@@ -143,6 +143,7 @@ class Copier {
     if (kind === null) this.#isStorable = false;
     // The methods of such an instance would not work on a copy of its fields.
     if (kind === null && (isLikeCollection(value) || isOpaque(value))) return value;
+    if (kind === null && isConstant(value)) return value;
     const keys = keysOf(value, kind);
     const isChecked = this.#checksProperties && kind !== null;
     if (isChecked && findUnkeptProperty(value, kind, keys, this.#isState) !== null) this.#isStorable = false;

@@ -6,9 +6,9 @@ const COLLECTION_METHODS = ["entries", "forEach", "has", "keys", "values", Symbo
 /**
  * JavaScript cannot list an object's private fields, but the source of its class shows whether it may have any. That is so if
  * the class is built in, if it declares a `#name`, or if it passes `this` to a function, which is how a `WeakMap` holds
- * private data, also in the output of compilers.
+ * private data, also in the output of compilers. The functions of `Object`, and `bind`, `call` and `apply`, keep nothing.
  */
-const MAY_HIDE_DATA = /\[native code\]|#[\p{ID_Start}_$]|\(this\s*[,)]/u;
+const MAY_HIDE_DATA = /\[native code\]|#[\p{ID_Start}_$]|(?<!\bObject\.\w+|\.bind|\.call|\.apply)\(this\s*[,)]/u;
 
 const OPAQUE_PROTOTYPES = new WeakMap<object, boolean>();
 
@@ -26,6 +26,11 @@ export function isOpaque(instance: object): boolean {
     const { enumerable, value } = Object.getOwnPropertyDescriptor(instance, key) ?? {};
     return !enumerable || typeof key === "symbol" || (typeof value === "function" && key !== "constructor");
   });
+}
+
+/** Whether nothing can change the instance, as with the constants of an enumeration, whose identity programs compare. */
+export function isConstant(instance: object): boolean {
+  return Object.isFrozen(instance) && Object.values(instance).every((field) => Object(field) !== field);
 }
 
 function isOpaquePrototype(prototype: object | null): boolean {

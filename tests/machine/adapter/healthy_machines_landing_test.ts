@@ -1,7 +1,10 @@
 // Deterministic machines whose replicas differ inside. Marks must not stop them, and simulations must pass them.
 import { assertEquals, assertGreater } from "@std/assert";
+import * as E from "fp-ts/lib/Either.js";
+import v8 from "node:v8";
 import * as Immutable from "immutable";
 import { type HostMachine, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
+import { hashReply } from "../../../effects/machine/marks/reply_hash.ts";
 import { hashValue } from "../../../effects/machine/marks/state_hash.ts";
 import { assertExplored, explore } from "../../../effects/testing/explore/mod.ts";
 import { simulate } from "../../../effects/testing/sim/simulate.ts";
@@ -30,6 +33,68 @@ for (const shell of SHELLS) {
     });
   });
 }
+
+interface Lots {
+  lots: object[];
+}
+
+class Assigned implements Lots {
+  declare lots: object[];
+  constructor({ lots }: Lots) {
+    Object.assign(this, { lots });
+  }
+}
+
+class Hidden implements Lots {
+  readonly #lots: object[];
+  constructor({ lots }: Lots) {
+    this.#lots = lots;
+  }
+  get lots() {
+    return this.#lots;
+  }
+}
+
+const CURRENCY = { name: "EUR" };
+
+/** After a restore, JSON has dropped `bidder`, so that it returns as the last key, and V8 no longer shares the currency. */
+function auction(create: (data: Lots) => Lots, format: "JSON" | "V8"): HostMachine<Lots, string, null> {
+  const plain = (state: Lots): Lots => ({ ...state, lots: state.lots });
+  return {
+    initial: create({ lots: [] }),
+    apply(state, bidder) {
+      Object.assign(state.lots.at(-1) ?? {}, { bidder });
+      state.lots.push({ bidder: undefined, currency: CURRENCY });
+      return [state, null];
+    },
+    stateCodec: format === "JSON" ? jsonOf(plain, create) : {
+      encode: (state) => new Uint8Array(v8.serialize(plain(state))),
+      decode: (bytes) => E.right(create(v8.deserialize(bytes))),
+    },
+  };
+}
+
+for (
+  const [name, machine] of Object.entries({
+    "private fields in JSON": auction((data) => new Hidden(data), "JSON"),
+    "a class that calls Object.assign, in V8's format": auction((data) => new Assigned(data), "V8"),
+    "an error, in V8's format": auction((data) => ({ error: new Error("closed"), ...data }), "V8"),
+  })
+) {
+  Deno.test(`a node restarts although an equal state has other bytes: ${name}`, async () => {
+    await inShell(SHELLS[0], machine, async ({ members, start }) => {
+      await members[1].propose("ann");
+      await members[1].snapshot();
+      await members[1].propose("bob");
+      await start(1, machine);
+      assertEquals((await members[1].read()).lots.length, 2);
+    });
+  });
+}
+
+Deno.test("the hash of a reply ignores the layout of an instance", () => {
+  assertEquals(hashReply({ queue: Immutable.List([0, 1, 2]).shift() }), hashReply({ queue: Immutable.List([1, 2]) }));
+});
 
 Deno.test("a library's collection is hashed by its entries, of which a list's include the indexes", () => {
   const hashOf = (value: unknown) => hashValue({ value });
