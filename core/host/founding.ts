@@ -52,6 +52,13 @@ export function missingFounders(founding: Founding, node: Node): readonly NodeId
   return node.configuration.voters.filter((id) => id !== node.id && !empty.includes(id));
 }
 
+/** Whether the message asks for a vote in the node's current campaign. */
+export function isRequestOf({ role, term }: Node, message: PeerMessage): boolean {
+  return role === "candidate"
+    ? message.type === "RequestVote" && message.term === term
+    : message.type === "RequestPreVote" && message.term === term + 1;
+}
+
 function ofCampaign(founding: Founding, { role, term }: Node): Founding {
   return founding.role === role && founding.term === term ? founding : NO_FOUNDING;
 }

@@ -19,7 +19,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
   machine: StateMachine<Command, Reply, Query, Answer>,
   system: SystemState,
   storage: OpenStorage,
-  { clock, logger }: Pick<CompleteSettings<Command, Reply, Query, Answer>, "clock" | "logger">,
+  { clock, join, logger }: Pick<CompleteSettings<Command, Reply, Query, Answer>, "clock" | "join" | "logger">,
 ): Promise<number> {
   const { log, snapshot } = storage.found;
   const { durability } = machine;
@@ -27,6 +27,8 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
   try {
     const hasOwnState = durability !== undefined && durability.index > 0 && durability.index >= log.snapshot.index;
     if (hasOwnState) system.restore(durability.records);
+    // A new cluster will ask for an exact copy of `initial`. If that fails, refuse the start instead of stopping later.
+    if (log.lastIndex === 0 && !join && !hasOwnState) beginAt(machine, { hasExactInitial: true });
     beginAt(machine, system.cluster);
     if (hasOwnState) return durability.index;
     const parts = { clock, logger, machine, storage, system };

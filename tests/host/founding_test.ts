@@ -1,5 +1,5 @@
 // Hosts found a cluster only all together. Afterwards, a majority is enough.
-import { assertEquals, assertMatch } from "@std/assert";
+import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { right } from "../support/either.ts";
 import { times } from "../support/times.ts";
 import { HostCluster } from "./host_cluster.ts";
@@ -45,4 +45,14 @@ Deno.test("startHost: a majority restarts and adds a host, also if its storages 
   right(await cluster.until(cluster.host(id).read()));
   right(await cluster.until(cluster.host(id).changeMembers({ addLearners: [4] })));
   assertEquals(right(await cluster.until(cluster.host(4).read())), "a");
+});
+
+Deno.test("startHost: five founders elect a leader soon although a third of the messages is lost", async () => {
+  for (let seed = 1; seed <= times(20, 3); seed++) {
+    await using cluster = new HostCluster([1, 2, 3, 4, 5], () => ({ onWarning() {} }), seed);
+    cluster.delaysOf = () => cluster.random.next() < 1 / 3 ? [] : [1];
+    for (const id of cluster.voters) await cluster.start(id);
+    await cluster.clock.runUntil(() => cluster.leader() !== undefined, 15_000);
+    assertNotEquals(cluster.leader(), undefined, `seed ${seed}`);
+  }
 });

@@ -188,6 +188,7 @@ export class Driver {
     this.#catchUp.tick(this.node);
     this.stalls.tick(this.node);
     this.#founders.tick(this.node);
+    for (const request of this.#founders.unanswered(this.node)) this.#route(request);
     this.snapshots.tick();
     this.replica.tick(this.#settings.tickMs);
   }
@@ -281,6 +282,7 @@ export class Driver {
     if (!this.#catchUp.shouldSend(this.node, message)) return;
     if (message.type === "InstallSnapshot" && !this.isServing) return;
     this.stalls.sent(this.node, message);
+    this.#founders.sent(this.node, message);
     this.#network.send(message, this.guard?.reportFor(message, this.node), this.guard?.noteFor(message));
   }
 

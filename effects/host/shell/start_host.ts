@@ -22,6 +22,7 @@ import { onStorageWarning } from "../storage/warnings.ts";
 import type { HostLeader, HostRequestOptions, RunningHost, StartHostOptions } from "./api.ts";
 import type { Select } from "./copies.ts";
 import * as procedures from "./procedures.ts";
+import { exactInitialOf } from "../../machine/initial.ts";
 import { MachineReplica, NO_REPLICA } from "../../machine/replica.ts";
 import { type Settings, settingsOf, type Warn } from "./settings.ts";
 import { Turns } from "./turns.ts";
@@ -83,7 +84,11 @@ export async function startHost<State = undefined, Command = never, Reply = neve
         warn(`has a warning about its machine. ${problem}`));
     stopListening = onStorageWarning(storage, (message) => warn(`has a warning from its storage. ${message}`));
     const stored = await storage.read();
-    const turns = new Turns(settings, replica, recoverNode(settings, stored), lastHardState(stored), release);
+    const recovered = recoverNode(settings, stored);
+    // A new cluster will ask for an exact copy of `initial`. If that fails, refuse the start instead of stopping later.
+    const isFounder = recovered[0].log.lastIndex === 0 && settings.voters.includes(settings.id);
+    if (isFounder && machine !== undefined && replica.hasOldInitial) exactInitialOf(machine);
+    const turns = new Turns(settings, replica, recovered, lastHardState(stored), release);
     warn = turns.warn;
     for (const text of earlyWarnings) warn(text);
     return handleOf(settings, turns) as RunningHost<State, Command, Reply>;

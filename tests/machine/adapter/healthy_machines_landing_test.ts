@@ -1,5 +1,5 @@
 // Deterministic machines whose replicas differ inside. Marks must not stop them, and simulations must pass them.
-import { assertEquals, assertGreater } from "@std/assert";
+import { assert, assertEquals, assertGreater, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import v8 from "node:v8";
 import * as Immutable from "immutable";
@@ -10,8 +10,9 @@ import { assertExplored, explore } from "../../../effects/testing/explore/mod.ts
 import { simulate } from "../../../effects/testing/sim/simulate.ts";
 import { SimulatedClock, stateMachineOf } from "../../../mod.ts";
 import { right } from "../../support/either.ts";
+import { captureWarnings } from "../../host/sole_host.ts";
 import { jsonOf } from "../check/machines.ts";
-import { inShell, SHELLS } from "./shells.ts";
+import { IDS, inShell, SHELLS } from "./shells.ts";
 
 type Flags = Immutable.Map<string, boolean>;
 
@@ -30,6 +31,34 @@ for (const shell of SHELLS) {
       for (const key of "cba") await members[1].propose(key);
       await start(1, flags);
       assertEquals([...(await members[1].read()).keys()].sort().join(""), "abchij");
+    });
+  });
+}
+
+for (const shell of SHELLS) {
+  Deno.test(`${shell} refuses to found a cluster whose initial state has a getter, instead of stopping later`, async () => {
+    const initial = {
+      cart: {
+        get total() {
+          return 0;
+        },
+      },
+    };
+    const machine: HostMachine<object, string, null> = { initial, apply: (state) => [state, null] };
+    await assertRejects(() => inShell(shell, machine, () => Promise.resolve()), Error, "total");
+  });
+
+  Deno.test(`${shell} replies with the very constant that apply has returned`, async () => {
+    const ok = Object.freeze(
+      new (class Status {
+        readonly name = "ok";
+      })(),
+    );
+    const machine: HostMachine<null, string, object> = { initial: null, apply: () => [null, ok] };
+    using _ = captureWarnings();
+    await inShell(shell, machine, async ({ members }) => {
+      const replies = await Promise.allSettled(IDS.map((id) => members[id].propose("")));
+      assert(replies.some((reply) => reply.status === "fulfilled" && reply.value === ok));
     });
   });
 }
