@@ -51,9 +51,10 @@ export class EarlierRuns {
     const election = elections.at(-1);
     if (election?.term !== node.term || !election.handedOver) return [];
     if (!AWAITED_MOVES.includes(election.moveReason ?? "Requested")) return [];
-    // A predecessor that has won by an election has replaced a leader that is probably down. Its lease has ended.
+    // Every planned move is announced with a reason. Without one, the predecessor has replaced a lost leader.
     const previous = elections.at(-2);
-    if (previous?.leader === election.before && previous.handedOver === false) return [previous.leader];
+    const wasUnplanned = previous !== undefined && previous.moveReason === undefined && previous.handedOver !== true;
+    if (wasUnplanned && previous.leader === election.before) return [previous.leader];
     return [...probes.peers].filter(([id, { reportedAt }]) => {
       const job = probes.reportOf(id)?.job;
       const isRecent = clock.now() - reportedAt <= 2 * PROBE_INTERVAL_MS;
