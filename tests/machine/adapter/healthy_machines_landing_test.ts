@@ -58,7 +58,7 @@ for (const shell of SHELLS) {
     using _ = captureWarnings();
     await inShell(shell, machine, async ({ members }) => {
       const replies = await Promise.allSettled(IDS.map((id) => members[id].propose("")));
-      assert(replies.some((reply) => reply.status === "fulfilled" && reply.value === ok));
+      assert(replies.some((reply) => reply.status === "fulfilled" && reply.value === ok), JSON.stringify(replies));
     });
   });
 }
