@@ -5,8 +5,9 @@ import type { MachineVersions } from "../../../machine/managed.ts";
 import { checksum } from "../../../wire/checksum.ts";
 import type { LocalState } from "../peers/local_state.ts";
 
-const CRASHED = "The last process of this node ended while it tried `migrate`, which may have exhausted the heap. " +
-  `If it was killed instead, or if this process has the fix, restart it. You can also raise the heap's limit, ${RAISE_HEAP}.`;
+const CRASHED =
+  "The last process of this node ended while it tried `migrate`. If it was killed, or if this process has " +
+  `a fix, restart this node once more. Otherwise the trial may have exhausted the heap, so raise its limit, ${RAISE_HEAP}.`;
 
 export class TrialGuard {
   /** Why this process must run no trial, or null. */
