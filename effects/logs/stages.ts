@@ -154,7 +154,9 @@ function hasFindingOnTrial(set: FileSet, names: NodeNames, { onMerged, step }: J
 /** Returns a function to call for each event, which calls `action` for some of them. */
 function regularly(action: () => void): () => void {
   let events = 0;
-  return () => void (++events % EVENTS_PER_CALL === 0 && action());
+  return () => {
+    if (++events % EVENTS_PER_CALL === 0) action();
+  };
 }
 
 function combined(parts: readonly ProcessLogs[]): ProcessLogs {

@@ -232,7 +232,8 @@ function readSteps(reader: Reader, version: Version, payloads: Payloads): StepsR
   };
   if (version.minor < 2) return { type: "Steps", before, ms, messages, checks, hashes };
   const times = new Array<number>(count);
-  for (let i = 0, time = ms; i < count; i++) {
+  let time = ms;
+  for (let i = 0; i < count; i++) {
     time += reader.varint();
     times[i] = time;
   }

@@ -49,6 +49,11 @@ function isConditional(node: Node): node is Deno.lint.ConditionalExpression {
   return node.type === "ConditionalExpression";
 }
 
+/** Such an expression is an `if` statement in disguise, unless its value is used. */
+function isChoice(node: Node): boolean {
+  return node.type === "ConditionalExpression" || node.type === "LogicalExpression";
+}
+
 /** Whether the conditional has the form `a ? b : c`, or `name = a ? b : c ? d : e`. */
 function isSimpleChoice({ alternate, consequent, parent, test }: Deno.lint.ConditionalExpression): boolean {
   if (isConditional(test) || isConditional(consequent)) return false;
@@ -80,6 +85,12 @@ const plugin: Deno.lint.Plugin = {
         },
         SequenceExpression(node) {
           if (!isInLoopHeader(node)) report(node);
+        },
+        ExpressionStatement({ expression }) {
+          if (isChoice(expression)) report(expression);
+        },
+        UnaryExpression({ argument, operator }) {
+          if (operator === "void" && isChoice(argument)) report(argument);
         },
         ReturnStatement({ argument }) {
           if (argument?.type === "UnaryExpression" && argument.operator === "void") report(argument);

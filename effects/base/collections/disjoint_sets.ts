@@ -1,4 +1,5 @@
 // Sets that can be united, in time that is nearly linear in the number of their members.
+import { pushTo } from "./push_to.ts";
 
 export class DisjointSets<A> {
   readonly #sets = new Map<A, A[]>();
@@ -13,7 +14,7 @@ export class DisjointSets<A> {
   /** In the order of their first members, and each in the order in which the constructor got its members. */
   get all(): readonly (readonly A[])[] {
     const ordered = new Map<readonly A[], A[]>();
-    for (const [member, set] of this.#sets) ordered.get(set)?.push(member) ?? ordered.set(set, [member]);
+    for (const [member, set] of this.#sets) pushTo(ordered, set, member);
     return [...ordered.values()];
   }
 

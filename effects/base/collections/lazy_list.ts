@@ -72,7 +72,8 @@ export class LazyList<A> implements Iterable<A> {
     }
     if (count === this.length) return this;
     const indexes = new Uint32Array(count);
-    for (let i = 0, next = 0; next < count; i++) if (passes[i] === 1) indexes[next++] = i;
+    let next = 0;
+    for (let i = 0; next < count; i++) if (passes[i] === 1) indexes[next++] = i;
     return this.select(indexes);
   }
 

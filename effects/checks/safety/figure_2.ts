@@ -453,7 +453,9 @@ function runReducer(
   const [node, outbox] = reduce(state, request.type === "Append" ? { ...request, entries: plain } : request);
   if (outbox.some(({ type }) => type === "Refused" || type === "Fault")) return null;
   const replies: PeerMessage[] = [];
-  forEachSent(outbox, (message) => void (isFromPeer(message) && replies.push(message)));
+  forEachSent(outbox, (message) => {
+    if (isFromPeer(message)) replies.push(message);
+  });
   const reply = replies.at(0);
   return {
     node,

@@ -410,7 +410,8 @@ function describeExit({ id, log, error, code, signal }: NodeExit): string {
 async function writeLog(stderr: ReadableStream<Uint8Array<ArrayBuffer>>, path: string): Promise<string> {
   const tail: string[] = [];
   for await (const line of createInterface({ input: Readable.from(stderr) })) {
-    if (tail.push(line) > MAX_TAIL_LINES) tail.shift();
+    tail.push(line);
+    if (tail.length > MAX_TAIL_LINES) tail.shift();
     try {
       Deno.writeTextFileSync(path, `${line}\n`, { append: true, mode: 0o600 });
     } catch {

@@ -25,7 +25,9 @@ export async function replayNodes(
   output: Output,
   step?: Reducer,
 ): Promise<ExitCode> {
-  const say = (line: string): void => void (json || output.out(line));
+  const say = (line: string): void => {
+    if (!json) output.out(line);
+  };
   const began = performance.now();
   const recordings = await openRecordings(files);
   const { replayed, total } = await underProgressBar(

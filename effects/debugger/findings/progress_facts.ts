@@ -82,7 +82,8 @@ export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iter
     const isFast = (commit[last] - commit[first]) / lengthOf(span) >= minEntriesAt(first) / longDelayMs;
     // Bursts that are each done at once leave the leader idle in between.
     let busyMs = 0;
-    for (let i = first, previous = first; i <= last; i++) {
+    let previous = first;
+    for (let i = first; i <= last; i++) {
       if (node[i] !== node[first]) continue;
       if (steps.unapplied[previous] > 0) busyMs += at[i] - at[previous];
       previous = i;

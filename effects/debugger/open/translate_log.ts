@@ -290,7 +290,8 @@ export async function* withLoggedTimes(records: Records): AsyncGenerator<readonl
 function* batches(records: Iterable<PlacedRecord>, checkMemory: () => void): Generator<readonly PlacedRecord[]> {
   let batch: PlacedRecord[] = [];
   for (const record of records) {
-    if (batch.push(record) < BATCH_SIZE) continue;
+    batch.push(record);
+    if (batch.length < BATCH_SIZE) continue;
     checkMemory();
     yield batch;
     batch = [];

@@ -207,7 +207,8 @@ function estimateOffset(
     if (!Number.isNaN(offsets[other])) bounds.min = Math.max(bounds.min, offsets[other] - back);
   }
   // A part may send nothing that dates it, but it must end before the later parts of its run.
-  for (let part = run, jumpsMs = 0; !Number.isNaN(jumpsMs); part++) {
+  let jumpsMs = 0;
+  for (let part = run; !Number.isNaN(jumpsMs); part++) {
     for (const [other, { there }] of ways[part]) {
       if (!Number.isNaN(offsets[other])) bounds.max = Math.min(bounds.max, offsets[other] + there + jumpsMs);
     }

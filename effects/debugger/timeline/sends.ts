@@ -241,7 +241,8 @@ export function matchByDelay(
     isBest.push(is);
     sums = best;
   }
-  for (let i = fewer - 1, limit = more; i >= 0; i--) {
+  let limit = more;
+  for (let i = fewer - 1; i >= 0; i--) {
     let at = Math.min(limit - 1, max[i]) - min[i];
     while (isBest[i][at] === 0) at--;
     limit = min[i] + at;

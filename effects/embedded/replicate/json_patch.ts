@@ -204,7 +204,9 @@ function fillArray(target: unknown[], source: readonly unknown[], patch: readonl
 /** Whether the old elements that an `ARRAY` patch uses keep their positions, only their order, or neither. */
 function layoutOf(patch: readonly Patch[]): "kept" | "shifted" | "reordered" {
   let layout: "kept" | "shifted" = "kept";
-  for (let i = 1, position = 0, end = 0; i < patch.length; i++) {
+  let position = 0;
+  let end = 0;
+  for (let i = 1; i < patch.length; i++) {
     const [operation, start, operand] = Array.isArray(patch[i]) ? patch[i] as number[] : [];
     const count = operation === RANGE ? operand : 1;
     if (operation === RANGE || operation === ELEMENT) {

@@ -299,7 +299,9 @@ export class Store {
       }
       const abort = (): void => this.#giveUp(request, rejection("Aborted"));
       // The node knows better whether a sent action can still take effect, so `#send` enforces its deadline.
-      const expire = (): void => void (request.isSent || this.#giveUp(request));
+      const expire = (): void => {
+        if (!request.isSent) this.#giveUp(request);
+      };
       const cancel = this.#expireAfter(timeoutMs, expire);
       const settle = (outcome: Outcome): void => {
         if (this.#requests.delete(request)) this.#node.writeEnded(beganAt);

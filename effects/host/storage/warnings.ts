@@ -10,7 +10,9 @@ const LISTENERS = new WeakMap<HostStorage["read"], (message: string) => void>();
  */
 export function onStorageWarning({ read }: HostStorage, listener: (message: string) => void): () => void {
   LISTENERS.set(read, listener);
-  return () => void (LISTENERS.get(read) === listener && LISTENERS.delete(read));
+  return () => {
+    if (LISTENERS.get(read) === listener) LISTENERS.delete(read);
+  };
 }
 
 /** Reports to the host that uses the storage with this `read`, or else to the console. */

@@ -111,7 +111,10 @@ export function memberReplies(items: Iterable<Pair>): Steps<RespReply[]> {
 
 export function* flatReplies<A>(items: Iterable<A>, convert: (item: A) => readonly RespReply[]): Steps<RespReply[]> {
   const replies: RespReply[] = [];
-  for (const item of items) yield void replies.push(...convert(item));
+  for (const item of items) {
+    replies.push(...convert(item));
+    yield;
+  }
   return replies;
 }
 

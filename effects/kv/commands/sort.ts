@@ -84,7 +84,8 @@ function* sort(context: Context, [key, ...words]: Args, mayStore: boolean): Step
     for (const [length, lookUp] of lookups) {
       context.space.journal.charge(length);
       if (patterns.length > 0) context.space.journal.borrow(ITEM_BYTES + element.length);
-      yield void values.push(lookUp(element));
+      values.push(lookUp(element));
+      yield;
     }
   }
   if (destinations.length === 0) return list(values.map(bulk));

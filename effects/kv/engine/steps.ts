@@ -104,7 +104,8 @@ export function* sortSteps<A>(items: readonly A[], compare: (a: A, b: A) => numb
   const left = yield* sortSteps(items.slice(0, half), compare);
   const right = yield* sortSteps(items.slice(half), compare);
   const merged: A[] = [];
-  for (let i = 0, j = 0; i + j < items.length;) {
+  let j = 0;
+  for (let i = 0; i + j < items.length;) {
     merged.push(j === right.length || i < half && compare(left[i], right[j]) <= 0 ? left[i++] : right[j++]);
     if (merged.length % 1_024 === 0) yield;
   }

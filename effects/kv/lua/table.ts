@@ -175,7 +175,8 @@ export class Table {
     for (const slot of this.#slots) if (slot.value !== undefined) total += countKey(slot.key);
     let size = 0;
     let inArray = 0;
-    for (let log = 0, sum = 0; 1 << log >> 1 < total; log++) {
+    let sum = 0;
+    for (let log = 0; 1 << log >> 1 < total; log++) {
       sum += countByLog[log];
       if (countByLog[log] > 0 && sum > 1 << log >> 1) {
         size = 1 << log;

@@ -80,7 +80,8 @@ function* getValues(space: KeySpace, { cf, keys, maxBytes = Infinity, withDeadli
     if (O.isSome(value)) maxBytes -= value.value.length;
     if (maxBytes < 0 && values.length > 0) break;
     if (O.isNone(value) && space.isCollection(cf, key)) answer = { ...answer, wrongType: true };
-    if (values.push(value) < keys.length) yield;
+    values.push(value);
+    if (values.length < keys.length) yield;
   }
   const deadline = withDeadline && cf === "default" && keys.length === 1 ? space.deadlineOf(keys[0]) : O.none;
   return O.isSome(deadline) ? { ...answer, deadline: deadline.value } : answer;

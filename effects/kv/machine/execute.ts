@@ -207,7 +207,12 @@ function* copyTrees({ elements, journal }: KeySpace, from: number): Steps<number
     const tree = new Tree(elements, root);
     // The page layout is replicated state, so it changes only with the stored limits.
     if (journal.limits !== undefined) yield* elements.copy(from + i, root);
-    else for (const item of new Tree(elements, from + i, journal).items()) yield void tree.insert(tree.size, item);
+    else {
+      for (const item of new Tree(elements, from + i, journal).items()) {
+        tree.insert(tree.size, item);
+        yield;
+      }
+    }
   }
   return roots[0];
 }

@@ -149,7 +149,8 @@ export class KeySpace {
     let count = yield* awaited(this.store.count(cf));
     if (cf === "default" || cf === "due") {
       for (const row of this.#expiredRows(Infinity)) {
-        isInstance(row, Promise) ? yield row : count--;
+        if (isInstance(row, Promise)) yield row;
+        else count--;
       }
     }
     return count;
@@ -220,7 +221,10 @@ export class KeySpace {
     const keys: Bytes[] = [];
     const rows = this.#expiredRows(EXPIRED_PER_SWEEP);
     let row = rows.next();
-    for (; !row.done; row = rows.next()) isInstance(row.value, Promise) ? yield row.value : keys.push(row.value);
+    for (; !row.done; row = rows.next()) {
+      if (isInstance(row.value, Promise)) yield row.value;
+      else keys.push(row.value);
+    }
     for (const key of keys) {
       this.#replaceAttributes(key, PLAIN_STRING, false);
       this.#write("default", key, null);
@@ -228,7 +232,10 @@ export class KeySpace {
     }
     this.#nextDeadline = row.value;
     for (const pages of [this.elements, this.registries.pages]) {
-      for (let i = 0; i < PAGES_PER_SWEEP && pages.hasGarbage; i++) yield void pages.collect();
+      for (let i = 0; i < PAGES_PER_SWEEP && pages.hasGarbage; i++) {
+        pages.collect();
+        yield;
+      }
     }
     return keys;
   }

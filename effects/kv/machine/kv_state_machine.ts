@@ -78,7 +78,8 @@ export function kvStateMachine(
       const full = isSteps(work) ? yield* work : work;
       const reply = withoutDetails(full);
       if (reply !== full) detailed.set(reply, full);
-      if (replies.push(reply) < commands.length) yield;
+      replies.push(reply);
+      if (replies.length < commands.length) yield;
     }
     for (const pages of allPages) if (pages.isDirty) yield* pages.flush();
     hasGarbage = allPages.some((pages) => pages.hasGarbage);
@@ -156,7 +157,8 @@ class ExpiredKeys {
 
   add(key: Bytes): void {
     this.#count++;
-    if (this.#keys.push(key) >= 2 * MIN_KEPT) this.#keys = this.#keys.slice(MIN_KEPT);
+    this.#keys.push(key);
+    if (this.#keys.length >= 2 * MIN_KEPT) this.#keys = this.#keys.slice(MIN_KEPT);
   }
 
   /** The keys that expired after the first `count`. */
@@ -215,7 +217,8 @@ export class ReadThrottle {
   async run<A>(read: () => A | Promise<A>): Promise<A> {
     if (!this.hasTime(this.#clock.now())) {
       await new Promise<void>((resolve) => {
-        if (this.#waiting.push(resolve) === 1) this.#pause();
+        this.#waiting.push(resolve);
+        if (this.#waiting.length === 1) this.#pause();
       });
     }
     const began = this.#clock.now();

@@ -514,7 +514,8 @@ function inverseOf(
 /** Splits elements of `width` words each, because one pop can return more than a request may hold. */
 function batchesOf(words: readonly Bytes[], width: number): readonly (readonly Bytes[])[] {
   const batches: Bytes[][] = [];
-  for (let at = 0, bytes = Infinity; at < words.length; at += width) {
+  let bytes = Infinity;
+  for (let at = 0; at < words.length; at += width) {
     const size = words[at + width - 1].length;
     if (bytes + size > MAX_BYTES || batches[batches.length - 1].length >= MAX_PUT_BACK_WORDS) {
       batches.push([]);

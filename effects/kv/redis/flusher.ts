@@ -15,7 +15,8 @@ export class Flusher {
 
   /** Schedules a flush at the end of this turn. */
   add(one: Flushable): void {
-    if (this.#waiting.push(one) === 1) this.#clock.soon(() => this.#flush());
+    this.#waiting.push(one);
+    if (this.#waiting.length === 1) this.#clock.soon(() => this.#flush());
   }
 
   #flush(): void {

@@ -54,7 +54,8 @@ export class SnapshotEncoder {
 
   /** Appends the pairs concatenated in `bytes`. `lengths` alternates key and value lengths. */
   addMany(family: number, bytes: Bytes, lengths: readonly number[]): void {
-    for (let i = 0, at = 0; i < lengths.length; i += 2) {
+    let at = 0;
+    for (let i = 0; i < lengths.length; i += 2) {
       const end = at + lengths[i] + lengths[i + 1];
       this.#header(family, lengths[i], lengths[i + 1]);
       this.#write(bytes, at, end);

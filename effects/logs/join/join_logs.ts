@@ -263,7 +263,9 @@ function bySharedFiles(runs: readonly Run[]): readonly (readonly Run[])[] {
 function numberLines(merges: readonly Merge[], excerpts: readonly Excerpt[]): MergedFiles {
   const folded = merges.map(({ order }) => order.length);
   for (const excerpt of excerpts) {
-    excerpt.events.forEach((event, i) => void (peerMessageOf(event) !== null && merges[0].order.push(excerpt, i)));
+    excerpt.events.forEach((event, i) => {
+      if (peerMessageOf(event) !== null) merges[0].order.push(excerpt, i);
+    });
   }
   // A run that lacks a node may belong to one of the others.
   const hasLostLines = merges.some(({ numbered }) => numbered?.hasLostLines);

@@ -91,7 +91,8 @@ export class JsonObjectSplitter {
 
 /** The position after the object or string that opens at `start`, or null if it does not close. */
 export function valueEnd(text: string, start: number): number | null {
-  for (let at = start, depth = 0; at < text.length; at++) {
+  let depth = 0;
+  for (let at = start; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === QUOTE) at = closingQuote(text, at);
     else if (code === OPEN_BRACE) depth++;

@@ -297,6 +297,7 @@ class EventSampler implements EventSample {
 
   add(one: NotableEvent): void {
     if (++this.count <= MAX_EVENTS_PER_END) this.first.push(one);
-    else if (this.last.push(one) > MAX_EVENTS_PER_END) this.last.shift();
+    else this.last.push(one);
+    if (this.last.length > MAX_EVENTS_PER_END) this.last.shift();
   }
 }

@@ -137,7 +137,9 @@ class SpanRuns {
       const received = peerMessageOf(event);
       if (received !== null) copiesOf(received).received++;
       for (const { outbox } of fold.take(event)) {
-        forEachSent(outbox, (message) => void (isFromPeer(message) && copiesOf(message).sent++));
+        forEachSent(outbox, (message) => {
+          if (isFromPeer(message)) copiesOf(message).sent++;
+        });
       }
     });
   }

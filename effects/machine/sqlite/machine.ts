@@ -82,7 +82,9 @@ export function sqliteMachineOf(
     whyUnusable: () =>
       isUsed ? "This database belongs to another start. Call sqliteMachineOf for each start of each node." : null,
     // The database has its own version, which changes in the same transaction as the cluster record.
-    begin: ({ machineVersion = 0 }) => void (machineVersion > 0 && chain.get(machineVersion)),
+    begin: ({ machineVersion = 0 }) => {
+      if (machineVersion > 0) chain.get(machineVersion);
+    },
     attach(node) {
       isUsed = true;
       store.attach(node);

@@ -54,7 +54,8 @@ export function coveredMs(span: Span, others: readonly Span[]): number {
 /** The intersection of two sorted lists of disjoint spans. */
 export function intersect(left: readonly Span[], right: readonly Span[]): readonly Span[] {
   const found: Span[] = [];
-  for (let i = 0, j = 0; i < left.length && j < right.length;) {
+  let j = 0;
+  for (let i = 0; i < left.length && j < right.length;) {
     const a = left[i];
     const b = right[j];
     const span = spanFrom(a.from > b.from ? a : b, Math.min(a.to, b.to));

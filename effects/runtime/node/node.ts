@@ -504,7 +504,9 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   /** A synchronous turn may have run since `wake`. A turn serves all callers, so it takes the async context of none. */
-  readonly #runIfScheduled = bindContext((): void => void (this.#isScheduled && this.runNow()));
+  readonly #runIfScheduled = bindContext((): void => {
+    if (this.#isScheduled) this.runNow();
+  });
 
   // ---- 2. Step ----
 

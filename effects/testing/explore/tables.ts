@@ -32,7 +32,8 @@ export class IntList {
     const length = this.#length + count;
     if (length > this.items.length) this.#grow(length);
     const { items } = this;
-    for (let i = 0, at = this.#length; i < count; i++) items[at + i] = values[i];
+    const at = this.#length;
+    for (let i = 0; i < count; i++) items[at + i] = values[i];
     this.#length = length;
   }
 

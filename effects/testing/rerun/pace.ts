@@ -17,7 +17,8 @@ export class Pace {
   /** Lets the host work until it waits. It may defer work with `setImmediate`, which takes one more turn. */
   async settle(): Promise<void> {
     await nextTurn();
-    for (let turn = 0, calls = -1; calls !== this.calls && turn < MAX_TURNS; turn++) {
+    let calls = -1;
+    for (let turn = 0; calls !== this.calls && turn < MAX_TURNS; turn++) {
       calls = this.calls;
       await nextTurn();
     }

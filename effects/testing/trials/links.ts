@@ -41,7 +41,9 @@ export class Links {
   begin(fault: LinkFault): () => void {
     this.#faults.add(fault);
     this.refresh();
-    return () => void (this.#faults.delete(fault) && this.refresh());
+    return () => {
+      if (this.#faults.delete(fault)) this.refresh();
+    };
   }
 
   /** Ends all faults. */

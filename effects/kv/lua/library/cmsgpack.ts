@@ -76,7 +76,8 @@ function* unpack(data: string, limit: number, offset: number): Task {
   const isWhole = limit === 0 && offset === 0;
   const values = [] as Value[];
   while (reader.at < data.length && (isWhole || values.length < limit)) {
-    if (values.push(yield* reader.value(0)) > MAX_RESULTS) {
+    values.push(yield* reader.value(0));
+    if (values.length > MAX_RESULTS) {
       throw new LuaError("stack overflow (too many return values at once)");
     }
   }

@@ -318,7 +318,8 @@ class Matcher {
   #capture(at: number, p: number, depth: number): number {
     if (this.#pattern[p] === "(") {
       const isPosition = this.#pattern[p + 1] === ")";
-      if (this.#captures.push({ start: at, length: isPosition ? POSITION : OPEN }) > MAX_CAPTURES) {
+      this.#captures.push({ start: at, length: isPosition ? POSITION : OPEN });
+      if (this.#captures.length > MAX_CAPTURES) {
         throw new LuaError("too many captures");
       }
       const result = this.#match(at, p + (isPosition ? 2 : 1), depth);

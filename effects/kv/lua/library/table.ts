@@ -34,7 +34,8 @@ export const TABLE: Library = {
     const separator = args.string(2, "");
     const table = args.table(1);
     const result = new TextBuilder();
-    for (let i = args.int(3, 1), last = args.int(4, table.length); i <= last; i++) {
+    const last = args.int(4, table.length);
+    for (let i = args.int(3, 1); i <= last; i++) {
       const text = toText(table.get(i));
       if (text === undefined) {
         throw new LuaError(`invalid value (${typeOf(table.get(i))}) at index ${i} in table for 'concat'`);
@@ -55,7 +56,8 @@ export const TABLE: Library = {
   *foreachi(args): Task {
     const table = args.table(1);
     const visit = args.function(2);
-    for (let i = 1, { length } = table; i <= length; i++) {
+    const { length } = table;
+    for (let i = 1; i <= length; i++) {
       const result = yield [visit, i, table.get(i)];
       if (result !== undefined) return result;
     }

@@ -47,7 +47,9 @@ export function dataCommand(command: DataCommand): CommandSpec {
       const call = backend.callOf([request], client);
       if (isPop) {
         // A client may pop to discard an element, and close its connection without reading the reply.
-        const putBack: PutBack = (reply, wasDropped) => void (wasDropped && pops.putBack(command, request, reply));
+        const putBack: PutBack = (reply, wasDropped) => {
+          if (wasDropped) pops.putBack(command, request, reply);
+        };
         return { ...backend.callAction(call), putBack };
       }
       if (!isWrite && (group === "list" || group === "sorted-set") && server.blocked.isServing) {

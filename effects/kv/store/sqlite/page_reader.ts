@@ -63,7 +63,8 @@ function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
   const lengths = String(row.lengths).split(",").map(Number);
   if (row.checksums !== undefined) {
     const checksums = String(row.checksums).split(",");
-    for (let i = 0, at = 0; i < lengths.length; i += 2) {
+    let at = 0;
+    for (let i = 0; i < lengths.length; i += 2) {
       const key = bytes.subarray(at, at + lengths[i]);
       at += lengths[i];
       verifiedValue(family, key, bytes.subarray(at, at + lengths[i + 1]), Number(checksums[i / 2]));
@@ -76,7 +77,8 @@ function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
 /** Whether a page's keys are strictly ascending. */
 export function isInOrder({ bytes, lengths }: Page): boolean {
   let before = bytes.subarray(0, 0);
-  for (let i = 0, at = 0; i < lengths.length; i += 2) {
+  let at = 0;
+  for (let i = 0; i < lengths.length; i += 2) {
     const key = bytes.subarray(at, at + lengths[i]);
     if (i > 0 && compareBytes(before, key) >= 0) return false;
     before = key;

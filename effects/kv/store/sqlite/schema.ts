@@ -189,7 +189,8 @@ class TableWriter {
   /** Writes a row, or deletes it if `value` is null. Each key may be set only once between flushes. */
   set(key: Bytes, value: Bytes | null): void {
     if (value === null) {
-      if (this.#removals.push(blob(key)) >= ROWS[0]) this.#flushRemovals();
+      this.#removals.push(blob(key));
+      if (this.#removals.length >= ROWS[0]) this.#flushRemovals();
     } else if (this.#puts.push(blob(key), rowChecksum(this.#table, key, value), blob(value)) >= COLUMNS * ROWS[0]) {
       this.#flushPuts();
     }

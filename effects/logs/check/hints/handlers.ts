@@ -67,7 +67,9 @@ export function findHandlerHints(group: NumberedGroup): readonly FoundHint[] {
 
 function callsByNode(events: Events): ReadonlyMap<NodeId, LazyList<Call>> {
   const indexes = new Map<NodeId, number[]>();
-  events.forEach((event, i) => void (callOf(event) !== null && pushTo(indexes, event.node, i)));
+  events.forEach((event, i) => {
+    if (callOf(event) !== null) pushTo(indexes, event.node, i);
+  });
   return new Map([...indexes].map(([node, own]) => [node, events.select(own).map(callOf) as LazyList<Call>]));
 }
 

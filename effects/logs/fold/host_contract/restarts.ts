@@ -91,7 +91,10 @@ class Life {
     if (isOwn) {
       this.ownProof = proof;
       if (this.peerProofs.length > 0) this.peerProofs = this.peerProofs.filter(({ stored }) => stored.line > line);
-    } else if (this.peerProofs.push(proof) > MAX_PEER_PROOFS) this.peerProofs.shift();
+    } else {
+      this.peerProofs.push(proof);
+      if (this.peerProofs.length > MAX_PEER_PROOFS) this.peerProofs.shift();
+    }
   }
 
   /** The proof of the latest write that is certainly durable. */

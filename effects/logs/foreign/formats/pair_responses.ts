@@ -186,7 +186,8 @@ function mayAnswer({ answers, term, verdict }: RpcResponse, request: RpcRequest)
 }
 
 function pushBounded<A>(list: A[], item: A): void {
-  if (list.push(item) > MAX_CANDIDATES) list.shift();
+  list.push(item);
+  if (list.length > MAX_CANDIDATES) list.shift();
 }
 
 /** What to add to a reported index to get the end of an append. Null if the field means something else. */

@@ -36,7 +36,8 @@ export function findSwap(
   for (const { happened, line } of events) {
     if (happened.kind !== "applied") continue;
     if (!/^\d+$/.test(nameOf(happened.applied.node))) return "none";
-    if (samples.push({ applied: happened.applied, line }) === MAX_SAMPLES) break;
+    samples.push({ applied: happened.applied, line });
+    if (samples.length === MAX_SAMPLES) break;
   }
   const names = new Set<string>();
   let hasVoters = false;

@@ -79,7 +79,9 @@ function linesBetween(changes: readonly number[]): ((line: number) => boolean) |
 
 function inOrder(lines: RecorderLines, files: NumberedFiles): OrderedLines {
   return lines.inOrder((line) => files.fileOf(line), {
-    follows: (previous, line) => void (previous > 0 && files.addSuccession(previous, line)),
+    follows: (previous, line) => {
+      if (previous > 0) files.addSuccession(previous, line);
+    },
     conflict(number, line, other) {
       const place = files.describe(other);
       throw new BadInput(

@@ -164,7 +164,8 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   /** Visits the outcome of each entry. */
   outcomes(visit: (id: EntryId, outcome: EntryOutcome<Reply>) => void): void {
     const replies = this.#replies ?? [];
-    for (let i = 0, position = 0; i < this.#entries.length; i++) {
+    let position = 0;
+    for (let i = 0; i < this.#entries.length; i++) {
       const plan = this.#plans[i];
       if (plan.type === "Reply") visit(this.#entries[i], { type: "Replied", reply: replies[position++] });
       else visit(this.#entries[i], plan.type === "Repeat" ? this.#repeated(plan.kept) : plan.outcome);

@@ -37,7 +37,8 @@ export class LogRepair {
       return index <= log.last.index ? log.at(index) : undefined;
     };
     const entries: Entry[] = [];
-    for (let next = at(first.index), bytes = 0; next !== undefined; next = at(next.index + 1)) {
+    let bytes = 0;
+    for (let next = at(first.index); next !== undefined; next = at(next.index + 1)) {
       bytes += next.data.length;
       if (entries.length === MAX_ENTRIES || (entries.length > 0 && bytes > MAX_ENTRIES_BYTES)) break;
       entries.push(next);

@@ -132,7 +132,11 @@ export class ReplicaCheck {
     const isIdle = applier.index === this.#poll.index && applier.index === applier.dequeued;
     this.#poll = { at: clock.now(), index: applier.index };
     // Log time does not advance in an idle cluster, but then all replicas are at the same index anyway.
-    if (isIdle && this.#isDue(1)) applier.whenAtRest(() => void (this.#isDue(1) && this.#check()));
+    if (isIdle && this.#isDue(1)) {
+      applier.whenAtRest(() => {
+        if (this.#isDue(1)) this.#check();
+      });
+    }
     if (this.#digests.size > 0) void this.#compare();
   }
 

@@ -62,7 +62,9 @@ function applyAll(
       observer: {
         batchApplied: (batch) =>
           batch.replies((index, _, reply) => trail.add(index, summandOf(index, hashReply(reply)))),
-        appliedUpTo: (index) => void (index === from + entries.length && resolve(trail)),
+        appliedUpTo: (index) => {
+          if (index === from + entries.length) resolve(trail);
+        },
         applied: ignore,
         reconfigured: ignore,
         restored: ignore,

@@ -44,7 +44,9 @@ export class Reads {
   #failedTerm = 0;
   #isClosed = false;
   #size = 0;
-  readonly #settled = (): void => void this.#size--;
+  readonly #settled = (): void => {
+    this.#size--;
+  };
 
   constructor(parts: ReadParts) {
     this.#parts = parts;

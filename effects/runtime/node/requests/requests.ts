@@ -189,7 +189,9 @@ export class Waiter<A, B = A> implements Waiting<A> {
   /** Fails the request with `late()` when the caller's signal aborts. */
   abortWith({ signal }: RequestOptions, late: () => ProposeError): this {
     if (signal === undefined) return this;
-    const abort = (): void => void (this.waits && this.#settle(E.left(late())));
+    const abort = (): void => {
+      if (this.waits) this.#settle(E.left(late()));
+    };
     if (signal.aborted) abort();
     else signal.addEventListener("abort", abort, { once: true });
     this.#forget = () => signal.removeEventListener("abort", abort);

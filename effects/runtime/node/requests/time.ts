@@ -238,7 +238,9 @@ export class Stamping {
   #appendBare(): void {
     const { engine, time } = this.#parts;
     if (engine.node.role !== "leader" || O.isSome(engine.node.own.transfer)) return;
-    engine.append([this.#stamped(time.now(), NO_BYTES)], (result) => void (E.isLeft(result) && this.rejected()));
+    engine.append([this.#stamped(time.now(), NO_BYTES)], (result) => {
+      if (E.isLeft(result)) this.rejected();
+    });
   }
 
   #stamped(time: number, data: Bytes): Proposal {

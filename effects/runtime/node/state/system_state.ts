@@ -161,7 +161,8 @@ export function snapshotContents(
       yield NO_BYTES;
       const encoded: Bytes[] = [];
       for (const chunk of chunksOf(records, CHUNK)) {
-        if (encoded.push(chunk) > 1) await pause();
+        encoded.push(chunk);
+        if (encoded.length > 1) await pause();
       }
       if (signal.aborted) throw new Error("The node is stopping.");
       const head = new Writer();

@@ -186,7 +186,8 @@ async function sendSnapshotInMemory(
   transfer: SnapshotTransfer,
   signal: AbortSignal,
 ): Promise<boolean> {
-  for (let failures = 0, furthest = -1; !signal.aborted && failures < DEFAULT_LIMITS.snapshotAttempts;) {
+  let furthest = -1;
+  for (let failures = 0; !signal.aborted && failures < DEFAULT_LIMITS.snapshotAttempts;) {
     const outcome = await send(network, transfer, signal);
     if (outcome.type !== "Broken") return outcome.type === "Arrived";
     failures = outcome.offset > furthest ? 1 : failures + 1;

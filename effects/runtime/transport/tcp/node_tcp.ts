@@ -160,7 +160,10 @@ export class StreamSocket implements Socket {
     const rejectWrite = this.#rejectWrite;
     this.#reading = null;
     this.#rejectWrite = null;
-    if (reading !== null) O.isSome(this.#end) ? reading.reject(this.#end.value) : reading.resolve(O.none);
+    if (reading !== null) {
+      if (O.isSome(this.#end)) reading.reject(this.#end.value);
+      else reading.resolve(O.none);
+    }
     rejectWrite?.(O.isSome(this.#end) ? this.#end.value : new Error("the connection is closed"));
   }
 }

@@ -30,7 +30,8 @@ export async function sendSnapshot(
 ): Promise<boolean> {
   const { limits, local: { random, clock }, log } = context;
   const backoff = new Backoff(random, limits.firstBackoffMs);
-  for (let failures = 0, furthest = -1; !signal.aborted;) {
+  let furthest = -1;
+  for (let failures = 0; !signal.aborted;) {
     const attempt = await new Attempt(context, target, transfer).run(signal);
     if (attempt.type === "Arrived") return true;
     if (attempt.type === "Declined") {

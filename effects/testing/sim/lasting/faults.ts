@@ -87,7 +87,9 @@ export class LastingFaults {
   /** Begins an outage and returns the function that ends it. */
   #begin(host: SimulatedHost, outage: Outage, peers: InjectedFault["peers"]): () => void {
     const undo = this.#takeOut(host, outage, peers);
-    const end = (): void => void (this.#outages.delete(end) && undo());
+    const end = (): void => {
+      if (this.#outages.delete(end)) undo();
+    };
     this.#outages.add(end);
     return end;
   }
