@@ -57,7 +57,10 @@ interface Comparison {
 
 /** Returns how the leader is worse than this node, if it is. */
 export function compare(view: LeadershipView, leader: NodeId, own: TrackRecord): Decided<Option<Verdict>> {
-  const lags = (currentReportOf(view, leader)?.applied ?? Infinity) < own.appliedEarlier;
+  const leaderApplied = currentReportOf(view, leader)?.applied ?? Infinity;
+  // Every node migrates its state at a switch. Which one finishes first says little about its speed otherwise.
+  const isMigrating = leaderApplied + 1 === view.condition.switchedAt;
+  const lags = leaderApplied < own.appliedEarlier && !isMigrating;
   if (!lags && isCalm(view)) return [O.none, []];
   const comparison = comparisonWith(view, leader);
   if (own.canWork && isInterruptedAlone(view, leader, own.troubledAt)) {

@@ -48,6 +48,8 @@ export interface Peer {
 /** The state of this node's disk and state machine. */
 export interface Condition {
   readonly applied: number;
+  /** The index of the last entry at which this node has switched its machine's version. */
+  readonly switchedAt?: number;
   /** For how long an fsync has been pending. */
   readonly syncingMs: number;
   /** For how long committed entries have waited without any being applied. */

@@ -58,6 +58,7 @@ import "../runtime/http/token_test.ts";
 import "../runtime/monitor/leader_test.ts";
 import "../runtime/monitor/live_test.ts";
 import "../runtime/monitor/monitor_test.ts";
+import "../runtime/monitor/readiness_test.ts";
 import "../runtime/monitor/reference_test.ts";
 import "../runtime/node/admin/admin_test.ts";
 import "../runtime/node/contract/json_codec_test.ts";

@@ -24,10 +24,29 @@ export async function isCaughtUp(node: ProbedNode, timeoutMs: number): Promise<b
 const READY_TIMEOUT_MS = 800;
 
 /**
- * Creates the check behind `/ready`. With a long `electionMs`, a read may wait for a blocked process. The previous result
- * stands meanwhile, or a blocked leader would make every node unready.
+ * Creates the check behind `/ready`. All nodes switch their machine's version at the same time, and reads wait for that. A
+ * node that was ready stays so meanwhile, or a load balancer would have none left.
  */
 export function readinessCheck(node: ProbedNode, clock: Clock, electionMs = 0): () => Promise<boolean> {
+  const canRead = readCheck(node, clock, electionMs);
+  let isReady = false;
+  return async () => {
+    const wasSwitching = isSwitching(node);
+    const result = await canRead();
+    isReady = result || (isReady && (wasSwitching || isSwitching(node)) && isConnectedToMajority(node));
+    return isReady;
+  };
+}
+
+function isSwitching(node: ProbedNode): boolean {
+  return node.status().machine?.activity === "switch";
+}
+
+/**
+ * Checks whether the node could serve a read. With a long `electionMs`, a read may wait for a blocked process. The previous result
+ * stands meanwhile, or a blocked leader would make every node unready.
+ */
+function readCheck(node: ProbedNode, clock: Clock, electionMs: number): () => Promise<boolean> {
   const { toleratedMs } = waitsOf(electionMs);
   if (toleratedMs === 0) return () => isCaughtUp(node, READY_TIMEOUT_MS);
   let wasReady = false;

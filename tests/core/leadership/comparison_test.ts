@@ -46,6 +46,8 @@ table("a leader misses a member, or applies late", outcome, [
   ["this node misses another", { ...FIVE, 2: { to: { 3: 2_000 } }, 4: { ms: 361 } }, ""],
   ["which is down", { ...FIVE, 2: { to: { 3: 2_000, 4: 2_000 } }, 4: null }, "MissesMember"],
   ["lags", { 2: { applied: 9 } }, "AppliesLate"],
+  ["in a migration", { 2: { applied: 9 }, condition: { switchedAt: 10 } }, ""],
+  ["after a migration", { 2: { applied: 9 }, condition: { switchedAt: 9 } }, "AppliesLate"],
   ["after one late probe", { 2: { applied: 9, ms: [1, 400, 1] } }, "AppliesLate"],
   ["but this node misses a member", { 2: { applied: 9 }, 3: { ms: 361 } }, ""],
 ]);

@@ -56,6 +56,7 @@ function isImpaired(parts: ViewParts): boolean {
 
 export function leadershipView(parts: ViewParts, speedTests: LeadershipView["speedTests"]): LeadershipView {
   const { applier: { index: applied }, clock, delays, engine: { node }, pauses, probes } = parts;
+  const { lastSwitch } = parts.cluster.local.metadata;
   const now = clock.now();
   return {
     now,
@@ -67,6 +68,7 @@ export function leadershipView(parts: ViewParts, speedTests: LeadershipView["spe
     leading: node.role === "leader" ? O.some(leadingOf(parts, node)) : O.none,
     condition: {
       applied,
+      ...lastSwitch && { switchedAt: lastSwitch.index },
       syncingMs: delays.syncingMs,
       unappliedMs: delays.unappliedMs,
       hasAppliedDurable: applied >= node.stable,
