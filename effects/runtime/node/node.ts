@@ -674,7 +674,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   }
 
   appliedUpTo(index: number, bytes: number): void {
-    if (!this.applier.isWithheld) this.reads.applied(index);
+    this.reads.applied(index);
     this.confirmation.applied(index);
     this.history.appliedUpTo(index);
     this.compaction.appliedMore(bytes);

@@ -37,6 +37,12 @@ const CONNECT_MS = 3_000;
 
 const DISPUTED = "This node serves no requests until it is repaired, because its state differs from that of its peers.";
 
+const AWAITS_DIGESTS = {
+  what:
+    "its commands have written other rows than those of a peer, so it answers no request until the databases are compared",
+  advice: "If a release has changed what a deployed version does, halt the deploy, and roll this node back.",
+};
+
 type IntegrityParts = ReplicaCheckParts & StateRepairParts & Omit<ReplyCheckParts, "check"> & {
   readonly applier: Pick<Applier<never, never, never, never>, "awaitedIndex" | "checkReplay" | "setDispute">;
   /** The names of this node's client addresses, which show how the operator can start a repair. */
@@ -233,6 +239,7 @@ export class Integrity {
         advice: `First wait for the digest of ${nodeList(awaited)}, which may decide. ${alarm.advice}`,
       };
     }
+    if (this.replies?.awaitsDigests) return { problem: "replicasDiffer", node: id, ...AWAITS_DIGESTS };
     const replies = this.replies?.difference ?? null;
     if (replies === null) return null;
     const { index, majority, peers } = replies;

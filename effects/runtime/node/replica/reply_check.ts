@@ -93,6 +93,11 @@ export class ReplyCheck {
     return { index, peers, majority: majorityAt(index, agreements, { id, voters }) };
   }
 
+  /** Whether this database has written other rows than a peer, and answers nothing until the digests have decided. */
+  get awaitsDigests(): boolean {
+    return this.#isHolding && (this.#isUnconfirmed || this.#exchange.hasOtherWrites);
+  }
+
   /** Call before the batch's replies leave. */
   batchApplied<Command, Reply>(batch: ApplyBatch<Command, Reply>): void {
     const { trail } = this.#parts;

@@ -116,6 +116,8 @@ export class Reads {
 
   #serveUpTo(index: number): void {
     const { applier, expiry } = this.#parts;
+    // A barrier promises a state that may be read, and `/ready` relies on that.
+    if (applier.isWithheld) return;
     const isBetweenBatches = applier.dequeued === applier.index;
     for (const batch of this.#batches) {
       if (batch.index > index) continue;

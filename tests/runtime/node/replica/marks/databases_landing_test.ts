@@ -99,6 +99,15 @@ Deno.test("a node with other writes holds its replies until the slowest digest h
   assertEquals(await service.charge(3, 3, 2), { replies: 3, wrong: 0 });
 });
 
+Deno.test("a node with other writes says so and passes no barrier, so that a rolling deploy halts", async () => {
+  await using service = await bank();
+  await service.deploy(1, 1);
+  await service.charge(2, 1, 3);
+  const passes = async (id: number) => E.isRight(await service.wait(service.node(id).barrier({ timeoutMs: 800 })));
+  assertEquals([await passes(1), await passes(2), await passes(3)], [false, true, true]);
+  assertEquals(IDS.map((id) => service.node(id).status().integrity?.problem), ["replicasDiffer", undefined, undefined]);
+});
+
 Deno.test("a rollback of a faulty release does not end a node's doubt, or its repair", async () => {
   for (const isOutvoted of [false, true]) {
     await using service = await bank();
