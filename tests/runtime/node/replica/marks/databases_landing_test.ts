@@ -108,6 +108,24 @@ Deno.test("a node with other writes says so and passes no barrier, so that a rol
   assertEquals(IDS.map((id) => service.node(id).status().integrity?.problem), ["replicasDiffer", undefined, undefined]);
 });
 
+Deno.test("a node with other writes keeps its doubt when its peers restart", async () => {
+  await using service = await bank();
+  await service.deploy(1, 1);
+  await service.charge(2, 1, 3);
+  for (const id of [2, 3]) await service.deploy(id);
+  // Only a leader and its followers exchange notes, by which a node learns of a restart.
+  for (const id of [2, 3]) {
+    await service.wait(service.node(id).transferLeadership(id));
+    await service.clock.advance(500);
+  }
+  await service.clock.advance(3_000);
+  assertEquals(E.isRight(await service.wait(service.node(1).read(null, { timeoutMs: 900 }))), false);
+  assertEquals((await service.charge(10, 1, 3)).replies, 0);
+  const isRepairing = () => service.node(1).status().integrity?.problem === "stateCorrupt";
+  assert(await service.clock.runUntil(isRepairing, 120_000), "node 1 is outvoted");
+  assertEquals(await service.charge(3, 3, 2), { replies: 3, wrong: 0 });
+});
+
 Deno.test("a rollback of a faulty release does not end a node's doubt, or its repair", async () => {
   for (const isOutvoted of [false, true]) {
     await using service = await bank();
