@@ -1,4 +1,6 @@
 // What `stepForming` asks the shell to do. Actions run in order, and the process may be killed between any two.
+//
+// Where a comment names an observation, the shell feeds that back to `stepForming`.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";
@@ -18,14 +20,14 @@ export type Action =
 
 /** The actions before a node runs. */
 type StartAction =
-  /** Opens the transport without an id, and reports `SearchBegan`. */
+  /** Opens the transport without an id, and then observes `SearchBegan`. */
   | { readonly type: "Search" }
-  /** Reports a `Round` after at most `ms`. */
+  /** Sends the probes, and observes a `Round` with the answers that have come within `ms`. */
   | { readonly type: "Ask"; readonly probes: readonly Probe[]; readonly ms: number }
-  /** Reports a `Round` when every probe has ended, or goes to an address that keeps timing out. */
+  /** Sends the probes, and observes a `Round` once all have ended. It does not await an address that keeps timing out. */
   | { readonly type: "Probe"; readonly probes: readonly Probe[] }
   | Wait
-  /** Stores the place, the founders' incarnations, and as `sawCluster` whether the node is not a founder. */
+  /** Stores the node's place and the founders' incarnations. A node that is not a founder also stores `sawCluster`. */
   | {
     readonly type: "Identify";
     readonly place: Place;
@@ -33,13 +35,14 @@ type StartAction =
     readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
     readonly declarations: readonly Declaration[];
   }
-  /** Opens the storage for a node, and reports `Opened`. */
+  /** Opens the storage for a node, and then observes `Opened`. */
   | { readonly type: "StartNode"; readonly place: Place; readonly address: Option<Address> }
-  /** Raises the stored term to the date, and at least to `minTerm`. That outranks every fence that was issued before. */
+  /** Sets the stored term to a number derived from the date, or to `minTerm` if that is higher, so that fences keep growing. */
   | { readonly type: "RaiseTerm"; readonly minTerm?: number }
   | StartOver
   | { readonly type: "Fail"; readonly reason: WhyStartFails };
 
+/** Pauses for `ms` before the next round, and shows the `reason` to the operator. */
 export interface Wait {
   readonly type: "Wait";
   readonly state: "Proposing" | "Joining";
@@ -49,7 +52,7 @@ export interface Wait {
   readonly met?: { readonly address: Address; readonly clusterId?: string; readonly leader?: Address };
 }
 
-/** Closes the storage, moves the data aside if there is any, and reports `Started` again. */
+/** Closes the storage, moves the data aside if there is any, and then observes `Started` again. */
 export interface StartOver {
   readonly type: "StartOver";
   readonly move: Option<MoveAside>;
@@ -63,19 +66,20 @@ export interface MoveAside {
   /** The number of acknowledged requests that are discarded, which the process must report. */
   readonly acknowledged: number;
   readonly stored: Stored;
+  /** Whether the new directory begins with a raised term, as after `RaiseTerm`. */
   readonly raisesTerm: boolean;
 }
 
 type NodeAction =
-  /** Reports `Listened` after `ms`. */
+  /** Observes `Listened` after `ms`. */
   | { readonly type: "Listen"; readonly ms: number }
   /** Stores the data directories of the founders that have been admitted. */
   | { readonly type: "RememberFounders" }
   /** A node does not campaign before this action. */
   | { readonly type: "AllowCampaign" }
-  /** Reports `Surveyed`. */
+  /** Sends the probe from a running node, and observes `Surveyed`. */
   | { readonly type: "Survey"; readonly probe: Probe }
-  /** Probes `names`, and reports `Verified`. */
+  /** Probes `names` before the node that has sent `request` is admitted, and observes `Verified`. */
   | { readonly type: "Verify"; readonly request: JoinRequest; readonly names: readonly Address[] }
   /** Keeps the cluster's versions from rising above those of a node that is about to join. */
   | { readonly type: "HoldVersions"; readonly request: ProbeRequest }
@@ -87,14 +91,15 @@ type NodeAction =
   /** Reports that a member, which may be this node, has a new address. */
   | { readonly type: "Announce"; readonly id: NodeId; readonly address: Address }
   | { readonly type: "ReportObjection"; readonly address: Address; readonly reason: Objection }
-  /** Reports that an empty node runs at the address of a member. */
+  /** Warns the operator that an empty node runs at the address of a member. */
   | { readonly type: "ReportEmpty"; readonly id: NodeId }
+  /** Alerts the operator that a node of another cluster runs at `address`. */
   | { readonly type: "RaiseAlarm"; readonly clusterId: string; readonly address: Address }
   /** Closes a program that can never serve again. */
   | { readonly type: "Exclude"; readonly cause: Exclusion }
   /** Lets a graceful shutdown continue. */
   | { readonly type: "Close"; readonly outcome: "Stays" | Departure }
-  /** Stores `gaveWay`, with the `reason` as its message, and the contacts. */
+  /** Stores that this node has given way to another cluster, with a message for `reason`, and the addresses to try next. */
   | {
     readonly type: "StoreGaveWay";
     readonly gaveWay: Omit<GaveWay, "message">;

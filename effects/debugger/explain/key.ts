@@ -22,30 +22,8 @@ export function explainKey(
   options: DescribeOptions = {},
 ): readonly Sentence[] {
   const narrator = new Narrator();
-  const [only] = writes;
-  const isOnly = writes.length === 1;
-  const waits: TimeRange[] = [];
-  if (!isOnly) narrator.say(0, `${writes.length} writes, the newest first (use --index for details):`);
-  for (const write of writes.slice(0, MAX_LISTED)) {
-    const { step, text, took } = writeOutcome(timeline, write);
-    if (write.at !== null && took !== null && took >= SLOW_WRITE_MS) {
-      waits.push({
-        from: write.at,
-        to: step === null ? write.at + SLOW_WRITE_MS : Math.max(write.at, timeline.step(step).at ?? 0),
-      });
-    }
-    narrator.say(isOnly ? 0 : 1, `${formatWritePosition(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
-  }
-  if (writes.length > MAX_LISTED) {
-    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier write")}: filter with --from and --to.`);
-  }
-  for (const finding of findingsInRanges(timeline, waits).slice(0, MAX_CAUSES)) {
-    narrator.say(isOnly ? 1 : 0, describeFinding(finding));
-  }
-  if (isOnly && only.id !== null) {
-    const story = explainIndex(timeline, only.id.index, onlyDescriber(options));
-    narrator.sentences.push(...story.map((one) => ({ ...one, depth: one.depth + 1 })));
-  }
+  if (writes.length === 1) narrateWrite(narrator, timeline, writes[0], options);
+  else narrateList(narrator, timeline, writes);
   if (leftOut > 0) {
     narrator.say(
       0,
@@ -55,12 +33,46 @@ export function explainKey(
   return narrator.sentences;
 }
 
+function narrateWrite(narrator: Narrator, timeline: Timeline, write: KeyWrite, options: DescribeOptions): void {
+  narrateOutcome(narrator, 0, timeline, write);
+  for (const cause of causesOfDelays(timeline, [write])) narrator.say(1, cause);
+  if (write.id === null) return;
+  const story = explainIndex(timeline, write.id.index, onlyDescriber(options));
+  narrator.sentences.push(...story.map((one) => ({ ...one, depth: one.depth + 1 })));
+}
+
+function narrateList(narrator: Narrator, timeline: Timeline, writes: readonly KeyWrite[]): void {
+  const listed = writes.slice(0, MAX_LISTED);
+  narrator.say(0, `${writes.length} writes, the newest first (use --index for details):`);
+  for (const write of listed) narrateOutcome(narrator, 1, timeline, write);
+  if (writes.length > MAX_LISTED) {
+    narrator.say(1, `And ${many(writes.length - MAX_LISTED, "earlier write")}: filter with --from and --to.`);
+  }
+  for (const cause of causesOfDelays(timeline, listed)) narrator.say(0, cause);
+}
+
+function narrateOutcome(narrator: Narrator, depth: number, timeline: Timeline, write: KeyWrite): void {
+  const { step, text } = writeOutcome(timeline, write);
+  narrator.say(depth, `${formatWritePosition(timeline, write)}: ${write.what}. ${text}`, [write.step, step]);
+}
+
+/** Describes what went wrong in the cluster while the slow or failed writes waited. */
+function causesOfDelays(timeline: Timeline, writes: readonly KeyWrite[]): readonly string[] {
+  const waits = writes.flatMap((write): readonly TimeRange[] => {
+    const { step, took } = writeOutcome(timeline, write);
+    if (write.at === null || took === null || took < SLOW_WRITE_MS) return [];
+    const to = step === null ? write.at + SLOW_WRITE_MS : Math.max(write.at, timeline.step(step).at ?? 0);
+    return [{ from: write.at, to }];
+  });
+  return findingsInRanges(timeline, waits).slice(0, MAX_CAUSES).map((finding) => describeFinding(finding));
+}
+
 export interface WriteOutcome {
   /** The outcome as a sentence. */
   readonly text: string;
   /** The step that decided the outcome, or null. */
   readonly step: number | null;
-  /** Commit latency in milliseconds: `Infinity` if never committed, null if unknown. */
+  /** Commit latency in milliseconds: `Infinity` if the recordings show no commit, null if its time is unknown. */
   readonly took: number | null;
 }
 

@@ -34,8 +34,8 @@ export class Copies {
     this.#host = host;
   }
 
-  /** Whether the next copy must wait. If so, the host will take a turn after the pause. */
-  mustPause(): boolean {
+  /** Begins a pause if the slice is used up, and returns whether there is one. The host takes a turn after it. */
+  pauseIfDue(): boolean {
     if (this.#work < VALUES_PER_SLICE) return false;
     this.#cancelPause ??= this.#clock.after(0, () => {
       this.#cancelPause = null;
@@ -45,19 +45,19 @@ export class Copies {
     return true;
   }
 
-  /** Like `mustPause`, for a command whose reply may have to be copied. */
-  mustPauseApplying(): boolean {
-    return this.#work >= VALUES_PER_SLICE && this.#host.hasCallers() && this.mustPause();
+  /** Like `pauseIfDue`, before a command whose reply may have to be copied. */
+  pauseApplyingIfDue(): boolean {
+    return this.#work >= VALUES_PER_SLICE && this.#host.hasCallers() && this.pauseIfDue();
   }
 
-  /** Call before the next command is applied. */
-  reply(reply: unknown): unknown {
+  /** The reply may share objects with the state, so call this before the next command changes them. */
+  copyReply(reply: unknown): unknown {
     if (Object(reply) !== reply || !this.#host.hasCallers()) return reply;
     return this.#count(this.#replica.copy("reply", reply), "a reply", "Let apply reply with less.");
   }
 
   /** Throws if `select` or the machine's codec does. */
-  read(select: Select | undefined): unknown {
+  copyRead(select: Select | undefined): unknown {
     const replica = this.#replica;
     const advice = "Pass read a function that selects only the part that you need.";
     if (select === undefined) return this.#count(replica.copyState(), "a read", advice);
@@ -68,7 +68,10 @@ export class Copies {
     return this.#count(replica.copy("answer", selected), "a read", advice);
   }
 
-  /** A test may await one read after another without advancing its clock, so there, only waiting copies cause a pause. */
+  /**
+   * A pause ends by a timer. A test may await one read after another without advancing its simulated clock, and would then
+   * hang. So under such a clock, each turn begins a new slice.
+   */
   endTurn(): void {
     if (this.#clock !== systemClock && this.#cancelPause === null) this.#work = 0;
   }

@@ -289,7 +289,7 @@ export class Driver {
   #applyUntilPause(): void {
     const entries = this.#unapplied;
     let count = 0;
-    while (count < entries.length && !this.copies.mustPauseApplying()) this.#apply(entries[count++]);
+    while (count < entries.length && !this.copies.pauseApplyingIfDue()) this.#apply(entries[count++]);
     this.#unapplied = entries.slice(count);
     if (count > 0) this.#reports.push({ type: "Applied", index: this.applied.index });
   }
@@ -302,7 +302,7 @@ export class Driver {
     if (hasData && !isCommand) this.replica.beginExactly();
     const reply = isCommand ? this.replica.apply(entry) : undefined;
     if (isCommand) this.guard?.replied(entry.index, reply);
-    this.results.set(entry.index, { entry, reply: this.copies.reply(reply) });
+    this.results.set(entry.index, { entry, reply: this.copies.copyReply(reply) });
     this.applied = applied;
     this.hasNewState ||= isCommand;
     this.snapshots.applied(entry);

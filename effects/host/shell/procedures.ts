@@ -78,10 +78,10 @@ export function* read(driver: Driver, batch: Batch): Procedure<unknown> {
 /** Gives each caller its own copy. Commands may be applied between the copies, which only makes the later ones newer. */
 export function* answerReads({ copies }: Driver, batch: Batch): Procedure<unknown> {
   for (const request of batch.requests) {
-    while (copies.mustPause()) yield "copy allowed";
+    while (copies.pauseIfDue()) yield "copy allowed";
     if (!batch.requests.has(request)) continue;
     try {
-      request.finish(E.right(copies.read(request.select)));
+      request.finish(E.right(copies.copyRead(request.select)));
     } catch (error) {
       request.finish(invalid(`The read has thrown: ${reasonOf(error)}`));
     }

@@ -53,24 +53,24 @@ export function traceStray(delivery: LogEvent, events: Events, fold: LogFold): S
   if (message === null) return null;
   const missing = missingOnLink(message, delivery.line, events, fold);
   if (missing === null) return null;
-  // A host may omit an empty append, so its absence says little.
-  const candidates = missing.filter((copies) => !isEmptyAppend(copies.message) || isEmptyAppend(message)).map((
-    copies,
-  ) => ({ ...copies, differences: fieldDifferences(copies.message, message) }));
-  const distanceOf = ({ line }: Copies): number => Math.abs(line - delivery.line);
-  const closest = candidates.filter(({ differences }) => differences.length > 0)
-    .sort((a, b) => a.differences.length - b.differences.length || distanceOf(a) - distanceOf(b)).at(0);
-  return {
-    message,
-    line: delivery.line,
-    mayBeLost: delivery.isUnconfirmed === true,
-    original: closest === undefined ? null : {
-      message: closest.message,
-      line: closest.line,
-      difference: closest.differences[0],
-      isLikely: closest.differences.length === 1 && !closest.hasArrived && !isEmptyAppend(closest.message),
-    },
-  };
+  const { isUnconfirmed, line } = delivery;
+  return { message, line, mayBeLost: isUnconfirmed === true, original: closestOriginal(message, line, missing) };
+}
+
+/** The missing message with the fewest differences from `stray`, and among those the one nearest to its `line`. */
+function closestOriginal(stray: PeerMessage, line: number, missing: readonly Copies[]): Original | null {
+  const candidates = missing
+    // A host may omit an empty append, so its absence says little.
+    .filter(({ message }) => !isEmptyAppend(message) || isEmptyAppend(stray))
+    .map((copies) => ({ ...copies, differences: fieldDifferences(copies.message, stray) }))
+    .filter(({ differences }) => differences.length > 0);
+  const distanceOf = (copies: Copies): number => Math.abs(copies.line - line);
+  candidates.sort((a, b) => a.differences.length - b.differences.length || distanceOf(a) - distanceOf(b));
+  const closest = candidates.at(0);
+  if (closest === undefined) return null;
+  const { differences, hasArrived, message } = closest;
+  const isLikely = differences.length === 1 && !hasArrived && !isEmptyAppend(message);
+  return { message, line: closest.line, difference: differences[0], isLikely };
 }
 
 function isEmptyAppend(message: PeerMessage): boolean {
@@ -85,40 +85,59 @@ const LOOKAHEAD_LINES = 4_096;
 
 /** The messages of the same type and link that are sent and do not arrive. Null if `stray` itself is sent before `line`. */
 function missingOnLink(stray: PeerMessage, line: number, events: Events, fold: LogFold): readonly Copies[] | null {
-  const keys = new MessageKeys();
-  const keyOf = (message: PeerMessage): number => keys.hashOf(message, message.to) + dataDigestOf(message);
   const isOnLink = ({ from, to, type }: PeerMessage): boolean =>
     type === stray.type && from === stray.from && to === stray.to;
-  const strayKey = keyOf(stray);
-  const inFlight = new Map<number, Copies>();
-  let lastArrival: number | undefined;
-  let lastLine = 0;
+  const inFlight = new MessagesInFlight();
+  const strayKey = inFlight.keyOf(stray);
+  let receiversLastLine = 0;
   for (const event of events) {
     if (event.line > line + LOOKAHEAD_LINES) break;
-    if (event.node === stray.to) lastLine = event.line;
+    if (event.node === stray.to) receiversLastLine = event.line;
     const received = peerMessageOf(event);
-    if (received !== null && isOnLink(received)) {
-      lastArrival = keyOf(received);
-      const copies = inFlight.get(lastArrival);
-      if (copies !== undefined) copies.hasArrived = true;
-      if (copies !== undefined && --copies.missing === 0) inFlight.delete(lastArrival);
-    }
+    if (received !== null && isOnLink(received)) inFlight.arrived(received);
     if (event.node !== stray.from) continue;
     for (const { outbox } of fold.take(event)) {
       forEachSent(outbox, (message) => {
-        if (!isFromPeer(message) || !isOnLink(message)) return;
-        const key = keyOf(message);
-        const hasArrived = key === lastArrival;
-        entryOf(inFlight, key, () => ({ message, line: event.line, missing: 0, hasArrived })).missing++;
+        if (isFromPeer(message) && isOnLink(message)) inFlight.sent(message, event.line);
       });
     }
-    if (event.line < line && inFlight.has(strayKey)) return null;
-    if (inFlight.size > MAX_MISSING) {
-      [...inFlight.keys()].slice(0, MAX_MISSING / 2).forEach((key) => inFlight.delete(key));
-    }
+    if (event.line < line && inFlight.byKey.has(strayKey)) return null;
+    inFlight.forgetOldestIfFull();
   }
   // What is sent after the receiver's last step had no chance to arrive.
-  return [...inFlight.values()].filter((copies) => copies.line < lastLine);
+  return [...inFlight.byKey.values()].filter((copies) => copies.line < receiversLastLine);
+}
+
+/** The messages on one link that were sent more often than they have arrived. */
+class MessagesInFlight {
+  readonly byKey: Map<number, Copies> = new Map();
+  readonly #keys = new MessageKeys();
+  /** An entry is deleted when its last copy arrives. This lets a repetition of that message still count as known. */
+  #lastArrival: number | undefined;
+
+  keyOf(message: PeerMessage): number {
+    return this.#keys.hashOf(message, message.to) + dataDigestOf(message);
+  }
+
+  sent(message: PeerMessage, line: number): void {
+    const key = this.keyOf(message);
+    const hasArrived = key === this.#lastArrival;
+    entryOf(this.byKey, key, () => ({ message, line, missing: 0, hasArrived })).missing++;
+  }
+
+  arrived(message: PeerMessage): void {
+    this.#lastArrival = this.keyOf(message);
+    const copies = this.byKey.get(this.#lastArrival);
+    if (copies === undefined) return;
+    copies.hasArrived = true;
+    copies.missing--;
+    if (copies.missing === 0) this.byKey.delete(this.#lastArrival);
+  }
+
+  forgetOldestIfFull(): void {
+    if (this.byKey.size <= MAX_MISSING) return;
+    for (const key of [...this.byKey.keys()].slice(0, MAX_MISSING / 2)) this.byKey.delete(key);
+  }
 }
 
 /** The entries of an append count as one field. */

@@ -136,7 +136,9 @@ function checkPart(all: Events, context: SectionContext): readonly CheckedGroup[
   const nodes = sortedNodesOf(all);
   const related = withoutStrayVoters(all, nodes, log);
   const events = withoutUnclearVoters(related, nodes, log, notes);
-  if (related !== all && (nodes.length > 0 || (test === null && log.tests.length > 0))) notes.add(STRAY_VOTERS);
+  const hadStrayVoters = related !== all;
+  const isOutsideTests = test === null && log.tests.length > 0;
+  if (hadStrayVoters && (nodes.length > 0 || isOutsideTests)) notes.add(STRAY_VOTERS);
   if (!hasAnythingToCheck(events, nodes)) return [];
   if (nodes.length > MAX_NODES) {
     const place = { file: log.name, at: 1, unit: "line" } as const;
