@@ -22,7 +22,7 @@ export class HeapRoom {
     const liveBytes = Math.min(this.#lowestBytes, usedBytes);
     this.#lowestBytes = liveBytes;
     return (values) => {
-      const neededBytes = Math.min(values * HEAP_BYTES_PER_VALUE, HEAP_FACTOR * usedBytes);
+      const neededBytes = Math.min(values * HEAP_BYTES_PER_VALUE, HEAP_FACTOR * liveBytes);
       if (values < MIN_CHECKED_VALUES || liveBytes + neededBytes <= USABLE_HEAP_SHARE * limitBytes) return;
       const limit = `${Math.round(limitBytes / 2 ** 20)} MiB`;
       throw new RangeError(`the heap of ${limit} has no room for copies of the state. Raise its limit, ${RAISE_HEAP}`);
