@@ -3,7 +3,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes, toBase64 } from "../../base/bytes.ts";
 import { finish } from "../../base/steps.ts";
 import { HEADER, HEADER_WITH_FIELDS, isViewKind, type Kind, kindOf, MAX_LINE_DEPTH, TAG } from "./format.ts";
-import { findUnkeptProperty, isBare, isIndex, keysOf } from "./members.ts";
+import { findUnkeptProperty, firstKeysOf, isAccessor, isBare, isIndex, keysOf } from "./members.ts";
 import { ObjectMap } from "./object_map.ts";
 import { hasToJson, isExactJson, toJsonBytes } from "./plain_json.ts";
 import { findUnkept, type Subject } from "./unkept.ts";
@@ -142,7 +142,9 @@ class Packer {
     if (kind === null) throw this.#refusal();
     const { isLossy, name } = this.#encoding;
     const keys = keysOf(object, kind);
-    if (!isLossy && findUnkeptProperty(object, kind, keys, name === "state") !== null) throw this.#refusal();
+    // No chunk has more fields than these. `#fieldsOf` checks the others.
+    const checked = firstKeysOf(kind, keys, VALUES_PER_CHUNK + 1);
+    if (!isLossy && findUnkeptProperty(object, kind, checked, name === "state") !== null) throw this.#refusal();
     const number = this.#count++;
     this.#numbers.add(object, number);
     if (keys === null) return this.#packItems(object as readonly unknown[], number, depth);
@@ -154,7 +156,7 @@ class Packer {
         return this.#fill([TAG, kind], { number, members, hasKeys: false }, depth);
       }
       case "Dictionary":
-        return this.#fill([TAG, kind], { number, members: fieldsOf(object, keys, 0), hasKeys: true }, depth);
+        return this.#fill([TAG, kind], { number, members: this.#fieldsOf(object, keys, 0), hasKeys: true }, depth);
       case "Map":
       case "Set": {
         const members = (object as Iterable<unknown>)[Symbol.iterator]();
@@ -181,7 +183,7 @@ class Packer {
     depth: number,
   ): unknown {
     if (hasToJson(fields)) {
-      return this.#fill([TAG, "Object"], { number, members: fieldsOf(fields, keys, 0), hasKeys: true }, depth);
+      return this.#fill([TAG, "Object"], { number, members: this.#fieldsOf(fields, keys, 0), hasKeys: true }, depth);
     }
     for (let i = 0; i < keys.length; i++) {
       const field = fields[keys[i]];
@@ -194,7 +196,7 @@ class Packer {
       if (fits) head.push(keys[i++], packed);
       return i === keys.length
         ? head
-        : this.#fill(head, { number, members: fieldsOf(fields, keys, i), hasKeys: true }, depth);
+        : this.#fill(head, { number, members: this.#fieldsOf(fields, keys, i), hasKeys: true }, depth);
     }
     return fields;
   }
@@ -252,6 +254,14 @@ class Packer {
     return packed;
   }
 
+  *#fieldsOf(fields: object, keys: readonly string[], from: number): Generator<readonly [string, unknown]> {
+    const refusesAccessors = this.#encoding.name === "state" && !this.#encoding.isLossy;
+    for (let i = from; i < keys.length; i++) {
+      if (refusesAccessors && i > VALUES_PER_CHUNK && isAccessor(fields, keys[i])) throw this.#refusal();
+      yield [keys[i], Reflect.get(fields, keys[i])];
+    }
+  }
+
   #fits(depth: number): boolean {
     return this.#room > 0 && depth < MAX_LINE_DEPTH;
   }
@@ -260,10 +270,6 @@ class Packer {
   #refusal(): TypeError {
     return unkeptError(this.#encoding, this.#root);
   }
-}
-
-function* fieldsOf(fields: object, keys: readonly string[], from: number): Generator<readonly [string, unknown]> {
-  for (let i = from; i < keys.length; i++) yield [keys[i], Reflect.get(fields, keys[i])];
 }
 
 function* itemsOf(items: readonly unknown[], from: number): Generator<unknown> {

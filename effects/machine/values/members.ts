@@ -13,6 +13,8 @@ const MAX_LISTED_ITEMS = 256;
 /** Before version 10.2, Immer froze a `Map` or a `Set` by assigning functions that throw to these keys. */
 const MUTATORS: readonly string[] = ["add", "clear", "delete", "set"];
 
+export const ACCESSOR = "a getter or a setter";
+
 type Accessors = Record<"__lookupGetter__" | "__lookupSetter__", (this: object, key: PropertyKey) => unknown>;
 
 /** These are several times as fast as `getOwnPropertyDescriptor`, because they allocate nothing. */
@@ -78,9 +80,18 @@ export function findUnkeptProperty(
   const count = (keys ?? object as readonly unknown[]).length;
   for (let i = 0; i < count; i++) {
     const key = keys === null ? i : keys[i];
-    if (isAccessor(object, key)) return { key: String(key), what: "a getter or a setter" };
+    if (isAccessor(object, key)) return { key: String(key), what: ACCESSOR };
   }
   return null;
+}
+
+/**
+ * The first `count` keys of a plain object, or all keys of any other. Checking a million keys at once would block the event
+ * loop, so a walk in steps gives these to `findUnkeptProperty`, and calls `isAccessor` for the later ones.
+ */
+export function firstKeysOf(kind: Kind, keys: readonly string[] | null, count: number): readonly string[] | null {
+  const isPlain = kind === "Object" || kind === "Dictionary";
+  return isPlain && keys !== null && keys.length > count ? keys.slice(0, count) : keys;
 }
 
 /** Whether a buffer has nothing but its bytes. */
@@ -135,7 +146,7 @@ function keysAndValuesOf(collection: ReadonlyMap<unknown, unknown>): readonly un
   return items;
 }
 
-function isAccessor(object: object, key: string | number): boolean {
+export function isAccessor(object: object, key: string | number): boolean {
   if (getterOf.call(object, key) !== undefined) return true;
   return (object as Record<string, unknown>)[key] === undefined && setterOf.call(object, key) !== undefined;
 }

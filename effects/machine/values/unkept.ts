@@ -2,7 +2,15 @@
 import { formatValue } from "../../../core/arguments/format_value.ts";
 import { finish } from "../../base/steps.ts";
 import { kindOf } from "./format.ts";
-import { findUnkeptProperty, isIndex, Members } from "./members.ts";
+import {
+  ACCESSOR,
+  findUnkeptProperty,
+  firstKeysOf,
+  isAccessor,
+  isIndex,
+  Members,
+  type UnkeptProperty,
+} from "./members.ts";
 import { ObjectMap } from "./object_map.ts";
 
 /** The search pauses after this many values. */
@@ -45,7 +53,10 @@ export function* searchUnkept(subject: Subject, root: unknown): Generator<void, 
     if (kind === null) return `${pathOf(subject, stack.slice(1))} is ${describeKind(value)}`;
     if (seen.get(object) !== undefined) continue;
     const members = new Members(object, kind);
-    const property = findUnkeptProperty(object, kind, members.keys, subject.name === "state");
+    const isState = subject.name === "state";
+    const firstKeys = firstKeysOf(kind, members.keys, VALUES_PER_STEP);
+    let property = findUnkeptProperty(object, kind, firstKeys, isState);
+    if (isState && firstKeys !== members.keys) property ??= yield* searchAccessor(object, members.keys ?? []);
     if (property !== null) {
       return `${pathOf(subject, stack.slice(1))}${stepToKey(subject, object, property.key)} is ${property.what}`;
     }
@@ -53,6 +64,14 @@ export function* searchUnkept(subject: Subject, root: unknown): Generator<void, 
     const isSmall = members.length <= MAX_SMALL_MEMBERS && stack.length % REMEMBERED_LEVELS !== 0;
     if (!isSmall) seen.add(object, true);
     stack.push(members);
+  }
+  return null;
+}
+
+function* searchAccessor(object: object, keys: readonly string[]): Generator<void, UnkeptProperty | null> {
+  for (const [i, key] of keys.entries()) {
+    if (i % VALUES_PER_STEP === 0) yield;
+    if (isAccessor(object, key)) return { key, what: ACCESSOR };
   }
   return null;
 }

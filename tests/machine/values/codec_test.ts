@@ -171,3 +171,12 @@ Deno.test("valueCodec checks its type, keeps values, and reads what the other co
   const deep = Array.from({ length: 600 }).reduce((inner) => [inner], 0);
   assertThrows(() => codec.encode({ cents: 1, extra: deep }), RangeError, "at most 500 levels");
 });
+
+Deno.test("a getter is refused anywhere in a large object of a state", () => {
+  const encoding = { name: "state", advice: "" } as const;
+  for (const position of [0, 4_095, 4_096, 8_191, 8_192, 8_193, 9_999]) {
+    const rows = Object.fromEntries(Array.from({ length: 10_000 }, (_, i) => [`row${i}`, i]));
+    Object.defineProperty(rows, `row${position}`, { get: () => 0 });
+    assertThrows(() => finish(encodeInSteps({ rows }, encoding)), TypeError, `state.rows.row${position} is a getter`);
+  }
+});

@@ -94,6 +94,7 @@ export class Applier<Command, Reply, Query, Answer> {
   #busy = false;
   #holds = 0;
   #isUndecided = false;
+  #announcedIndex = 0;
   #stopped = false;
   #index: number;
   #time: number;
@@ -246,7 +247,7 @@ export class Applier<Command, Reply, Query, Answer> {
     this.flush();
   }
 
-  /** Whether applying waits for a snapshot to be encoded. */
+  /** Whether applying waits for work on the whole state, such as a snapshot or a mark. */
   get isHeld(): boolean {
     return this.#holds > 0;
   }
@@ -323,7 +324,13 @@ export class Applier<Command, Reply, Query, Answer> {
   /** Returns null if the step completed synchronously. */
   #process(step: Snapshot | Entry): Promise<void> | null {
     if ("configuration" in step) return this.#restoreFrom(step);
-    if (this.#snapshot === null && !isConfChange(step)) return this.#apply(this.#nextBatch());
+    if (this.#snapshot === null && !isConfChange(step)) {
+      this.#announceTime(step);
+      if (!this.isHeld) return this.#apply(this.#nextBatch());
+      // The observer has begun to hash the state in slices, and queries may continue meanwhile.
+      this.#advance(this.#index);
+      return null;
+    }
     this.#head++;
     this.dequeued = step.index;
     this.backlogBytes -= step.data.length;
@@ -350,12 +357,17 @@ export class Applier<Command, Reply, Query, Answer> {
     });
   }
 
+  /** Notifies the observer once if the next batch, which begins with `entry`, changes log time. */
+  #announceTime({ data, index }: Entry): void {
+    if (!isStamped(data) || index === this.#announcedIndex) return;
+    this.#announcedIndex = index;
+    const stamped = readStamp(data);
+    const time = E.isRight(stamped) ? stamped.right.stamp.time : 0;
+    if (time > this.#time) this.#parts.observer.timeAdvancing?.(this.#time, time);
+  }
+
   #nextBatch(): ApplyBatch<Command, Reply> {
-    const { machine, observer, skip, system } = this.#parts;
-    const { data } = this.#queue[this.#head];
-    const stamped = isStamped(data) ? readStamp(data) : null;
-    const time = stamped !== null && E.isRight(stamped) ? stamped.right.stamp.time : 0;
-    if (time > this.#time) observer.timeAdvancing?.(this.#time, time);
+    const { machine, skip, system } = this.#parts;
     const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
     while (this.#head < this.#queue.length && batch.size < maxEntries && batch.bytes < MAX_BATCH_BYTES) {
