@@ -307,8 +307,10 @@ export class Releases {
   }
 
   #compactIfDue(): void {
-    const { clock, compaction, engine: { node }, probes, snapshots } = this.#parts;
+    const { applier, clock, compaction, engine: { node }, probes, snapshots } = this.#parts;
     if (this.#isCompacting || this.#switches.length === 0) return;
+    // A snapshot pauses writes again, so the commands that have waited for the switch come first.
+    if (applier.index === this.#switches.at(-1)?.index && applier.index < node.commit) return;
     const peers = node.configuration.members.filter((id) => id !== node.id);
     const appliedByPeers = peers.map((id) => probes.reportOf(id)?.applied ?? 0);
     const due = dueCompaction({
