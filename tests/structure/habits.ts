@@ -30,14 +30,13 @@ function isSwap({ left, right }: Deno.lint.AssignmentExpression, { sourceCode }:
 }
 
 /** Whether the node is a whole statement, the body of an arrow function, or in the header of a loop. */
-function standsAlone(node: Node): boolean {
-  if (node.type === "Program") return false;
+function standsAlone(node: Deno.lint.AssignmentExpression): boolean {
   return node.parent.type === "ExpressionStatement" || node.parent.type === "ArrowFunctionExpression" ||
     isInLoopHeader(node);
 }
 
 function isInLoopHeader(node: Node): boolean {
-  if (node.type === "Program" || node.type.endsWith("Statement")) return false;
+  if (!("parent" in node) || node.type.endsWith("Statement")) return false;
   const { type } = node.parent;
   return type === "ForStatement" || type === "WhileStatement" || isInLoopHeader(node.parent);
 }
