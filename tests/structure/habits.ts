@@ -4,6 +4,11 @@ import { pathToFileURL } from "node:url";
 type Context = Deno.lint.RuleContext;
 type Node = Deno.lint.Node;
 
+interface Ancestor {
+  readonly type: string;
+  readonly parent?: Ancestor;
+}
+
 const SOURCE = ["../../core/", "../../effects/"].map((path) => new URL(path, import.meta.url).href);
 
 /** Creates a rule that applies to `core/` and `effects/`. */
@@ -35,10 +40,9 @@ function standsAlone(node: Deno.lint.AssignmentExpression): boolean {
     isInLoopHeader(node);
 }
 
-function isInLoopHeader(node: Node): boolean {
-  if (!("parent" in node) || node.type.endsWith("Statement")) return false;
-  const { type } = node.parent;
-  return type === "ForStatement" || type === "WhileStatement" || isInLoopHeader(node.parent);
+function isInLoopHeader({ parent }: Ancestor): boolean {
+  if (parent?.type === "ForStatement" || parent?.type === "WhileStatement") return true;
+  return parent !== undefined && !parent.type.endsWith("Statement") && isInLoopHeader(parent);
 }
 
 /** The nodes whose value has a name: that of a variable or a field. */

@@ -14,6 +14,15 @@ Deno.test("the linter rejects compressed code in core/ and effects/", () => {
       ["f({ ...{ a, b }, c });", "no-spread-literal"],
       ["f(`one ${\n  two\n} three`);", "no-broken-template"],
       ["f(`one ${g(\n  two,\n)}`);", "no-broken-template"],
+      ["map.set(key, value = create());", "no-hidden-effect"],
+      ["for (;;) f(a = 1);", "no-hidden-effect"],
+      ["f(() => (g(), true));", "no-hidden-effect"],
+      ["f(() => void (a && g()));", "no-hidden-effect"],
+      ["a ? f() : g();", "no-hidden-effect"],
+      ["function f() { return void g(); }", "no-hidden-effect"],
+      ["f(a ? 1 : b ? 2 : 3);", "no-deep-conditional"],
+      ["const n = a ? (b ? 1 : 2) : 3;", "no-deep-conditional"],
+      ["const n = a ? 1 : b ? 2 : c ? 3 : 4;", "no-deep-conditional"],
       ["orThrow(await open()());", "no-unwrapped-task"],
     ]
   ) {
@@ -26,6 +35,9 @@ Deno.test("the linter allows destructuring, swaps, conditional fields and templa
   for (
     const code of [
       "const [a, b] = pair;",
+      "const n = a ? 1 : b ? 2 : 3;",
+      "f(cache ??= create());",
+      "while ((match = pattern.exec(text)) !== null) f(match);",
       "const [first] = [...set];",
       "[a[i], a[j]] = [a[j], a[i]];",
       "f({ ...(given && { a }), ...(given ? { b } : {}) });",
