@@ -12,6 +12,7 @@ import { flushDriveCache } from "../platform/drive_cache.ts";
 import { fsyncDirectory, renameFile } from "../platform/fsync.ts";
 import { type OpenLock, openLock } from "../platform/lock_file.ts";
 import { mayRead } from "../platform/permissions.ts";
+import { removeFile, withoutRemoved } from "./large_removals.ts";
 import { LockedDirectories } from "./locked_directories.ts";
 import { SYSTEM_PATHS } from "./system_paths.ts";
 import { IS_UNLINKED, isSameInode } from "./unlinked.ts";
@@ -32,13 +33,13 @@ export function systemDisk(root: string): Disk {
   const at = (path: string): string => locked.find(given(path));
   return {
     makeFolder: (folder) => attempt(at(folder), makeFolder),
-    list: (folder) => attempt(at(folder), names),
+    list: (folder) => attempt(at(folder), (path) => withoutRemoved(path, names(path))),
     open(path, options) {
       const flags = fs.constants.O_RDWR | (options?.create ? fs.constants.O_CREAT : 0);
       return attempt(at(path), (found) => new SystemFile(found, flags, locked.namesOf(given(path))));
     },
     rename: (from, to) => attempt(at(from), (from) => renameFile(from, at(to))),
-    remove: (path) => attempt(at(path), fs.unlinkSync),
+    remove: (path) => attempt(at(path), removeFile),
     syncFolder: (folder) => attempt(at(folder), fsyncDirectory),
     lock: (path) => O.map(({ release }: OpenLock) => locked.add(dirname(given(path)), release))(systemLock(at(path))),
     space: (folder) => volumeSpace(at(folder)),
