@@ -1,6 +1,7 @@
 // Checks that votes and acknowledged entries survive a crash (§5.2, thesis §3.8). A promise is a vote or
 // acknowledgement that a node has sent. One that was sent before it was durable is detected at the next restart or disk
 // audit.
+import { entryOf } from "../../base/collections/entry_of.ts";
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
@@ -65,11 +66,7 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
   }
 
   function promised(id: NodeId): NodePromises {
-    let known = promises.get(id);
-    if (known === undefined) {
-      known = { vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } };
-      promises.set(id, known);
-    }
+    const known = entryOf(promises, id, () => ({ vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } }));
     return known;
   }
 

@@ -1,5 +1,6 @@
 // Checks elections and commits against the votes and acknowledgements that were actually sent. This catches a
 // miscounted quorum even in runs where it loses no data.
+import { entryOf } from "../../base/collections/entry_of.ts";
 import * as O from "fp-ts/lib/Option.js";
 import { positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
@@ -66,11 +67,7 @@ export function commitsHaveMajorities(): Check {
 
   function record({ from, term, index, hint }: AppendResponse): void {
     if (O.isSome(hint)) return;
-    let indexes = acknowledged.get(term);
-    if (indexes === undefined) {
-      indexes = new Map();
-      acknowledged.set(term, indexes);
-    }
+    const indexes = entryOf(acknowledged, term, () => new Map());
     if (index > (indexes.get(from) ?? 0)) indexes.set(from, index);
   }
 

@@ -1,4 +1,5 @@
 // Extracts facts about the network from recordings, by comparing sent and received messages.
+import { entryOf } from "../../base/collections/entry_of.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import {
@@ -268,11 +269,7 @@ function linksOf(
     const receiver = positions.get(to[i]);
     if (receiver === undefined || receiver === from || superseded?.[i] === 1) continue;
     const way = from * nodes.length + receiver;
-    let link = links.get(way);
-    if (link === undefined) {
-      link = { from: nodes[from], to: to[i], sent: [], received: [], heard: [] };
-      links.set(way, link);
-    }
+    const link = entryOf(links, way, () => ({ from: nodes[from], to: to[i], sent: [], received: [], heard: [] }));
     const arrival = received[i] === 0 ? NaN : at[received[i] - 1];
     if (!Number.isNaN(arrival)) link.heard.push(arrival);
     // A heartbeat response makes the reducer repeat an `Append`, which the node does not send while it is in flight.

@@ -468,7 +468,7 @@ export class Store {
     this.#obstacle = TIMED_OUT;
     this.#legacy.reportReplay();
     this.#isSynced = true;
-    return this.#isSynced;
+    return true;
   }
 
   /** The node itself waits for a leader, so only quickly repeated failures within one term need a pause. */

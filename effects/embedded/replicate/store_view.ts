@@ -197,7 +197,7 @@ export class StoreView {
   /** Listeners run outside `apply`, so they may throw or dispatch. */
   #notify(state: unknown, version: number, subscriptions: Iterable<Subscription> = this.#subscriptions): void {
     if (this.#defect !== null) {
-      this.#notifyOnceTrusted();
+      void this.#notifyOnceTrusted();
       return;
     }
     this.#hasWithheldState = false;

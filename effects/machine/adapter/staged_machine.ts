@@ -74,8 +74,7 @@ export class StagedMachine implements MachineVersions {
 
   /** Call before the state changes. */
   beforeCommand(): void {
-    this.#view = null;
-    this.#trial = null;
+    this.#dropMigratedCopies();
     this.stage.snapshots.reader.finishAll();
   }
 
@@ -116,8 +115,7 @@ export class StagedMachine implements MachineVersions {
     this.#isUnborn = machineVersion === 0 && this.#chain[0].version > 0;
     this.#link = this.#isUnborn ? this.#chain[0] : this.#linkOf(machineVersion);
     this.#beginning = { type: hasExactInitial ? "Exact" : "Undecided" };
-    this.#view = null;
-    this.#trial = null;
+    this.#dropMigratedCopies();
     // A snapshot follows, unless this is the oldest version.
     this.#stage = this.#newStage(this.#link, this.#link.previous === undefined ? this.#beginning : given(undefined));
   }
@@ -175,8 +173,7 @@ export class StagedMachine implements MachineVersions {
 
   /** An unborn machine has no state yet, and its snapshot is empty. */
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
-    this.#view = null;
-    this.#trial = null;
+    this.#dropMigratedCopies();
     if (!this.#isUnborn) return await this.stage.snapshots.restore(chunks, this.node);
     for await (const chunk of chunks) if (chunk.length > 0) this.#refuse(0);
   }
@@ -190,12 +187,17 @@ export class StagedMachine implements MachineVersions {
     return { start, links: this.#linksAfter(start.link.version, to), time, node: this.node };
   }
 
+  /** They belong to the state from which they were made. */
+  #dropMigratedCopies(): void {
+    this.#view = null;
+    this.#trial = null;
+  }
+
   #enter(stage: Stage): void {
     this.#stage = stage;
     this.#link = stage.link;
     this.#isUnborn = false;
-    this.#view = null;
-    this.#trial = null;
+    this.#dropMigratedCopies();
   }
 
   #newStage(link: Link, beginning: Beginning<unknown>): Stage {

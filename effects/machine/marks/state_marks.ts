@@ -1,7 +1,7 @@
 // Computes the hash of a mark for a state that raftfold holds. `state_hash.ts` has the hash function of values.
-import type { Bytes } from "../../../core/entry.ts";
 import type { MarkKind } from "../../../core/marks/mark.ts";
 import { equalBytes } from "../../base/bytes.ts";
+import { orNull } from "../../base/or_null.ts";
 import { parseJson } from "../../base/parse_json.ts";
 import { isInstance } from "../../base/realm.ts";
 import { checksum } from "../../wire/checksum.ts";
@@ -53,8 +53,8 @@ function* hashEncoded(
     const bytesDecide = found.mayHideData && !found.hasCollection && equalBytes(codec.encode(decoded), bytes);
     if (!bytesDecide) return `${ofBytes}:${ofValue}`;
     // A restore can change the order of keys, so JSON is also compared as a value.
-    const json = jsonIn(bytes);
-    const ofJson = json === undefined ? null : yield* hashInSteps(json);
+    const json = orNull((): unknown => parseJson(new TextDecoder("utf-8", { fatal: true }).decode(bytes)));
+    const ofJson = json === null ? null : yield* hashInSteps(json);
     return ofJson === null ? ofBytes : `${ofBytes}:${ofJson}`;
   } catch {
     return null; // The next snapshot, or its next load, reports the codec's failure.
@@ -74,13 +74,4 @@ class FoundInstances {
     // Codecs such as V8's write these among plain data, in bytes that depend on which objects are shared.
     else if (!isInstance(value, Error) && !isInstance(value, RegExp)) this.mayHideData ||= isOpaque(value);
   };
-}
-
-/** Returns undefined if the bytes are not JSON. */
-function jsonIn(bytes: Bytes): unknown {
-  try {
-    return parseJson(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
-  } catch {
-    return undefined;
-  }
 }

@@ -144,13 +144,13 @@ export class Batcher {
     return await new Promise((settle) => {
       const call: Call = { body, headers, deadline, signal, settle };
       if (hasOwnKey) {
-        this.#sendAlone({ call, number: 1 }, {});
+        void this.#sendAlone({ call, number: 1 }, {});
         return;
       }
       // Short timeouts leave no time to linger.
       const isAlone = body.length > MAX_BATCH_BYTES || deadline - clock.now() < 2 * LINGER_MS.max;
       if (isAlone || !sender.accepts("batches")) {
-        this.#submit([call]);
+        void this.#submit([call]);
         return;
       }
       this.#queue.push(call);

@@ -57,7 +57,7 @@ export class Monitor {
   constructor(given: MonitorSettings) {
     const { clock = systemClock, meters, monitor } = given;
     const logger = countingLogger(given.logger ?? defaultLogger, clock);
-    const options = typeof monitor === "string" ? { listen: monitor } : monitor ?? { listen: "" };
+    const options: MonitorOptions = typeof monitor === "string" ? { listen: monitor } : monitor ?? { listen: "" };
     this.#options = options;
     const mistake = findMistake(options);
     const { readToken, tls, token } = options;

@@ -461,7 +461,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#ticker = new Ticker({ engine: this, deliver, writes, clock, random, tickMs, onTick: () => this.#tick() });
     // A handshake can stop the node while its transport is still opening.
     if (this.#stopReason !== null) {
-      this.#shutDown(this.#stopReason);
+      void this.#shutDown(this.#stopReason);
       return;
     }
     this.integrity.replies?.review(); // A stored doubt must hold even the first reply back.

@@ -41,7 +41,7 @@ export class ForwardingLeader {
       case "Append":
         return this.#append(effect.batch);
       case "Confirm":
-        this.#confirm(effect.read);
+        void this.#confirm(effect.read);
         return;
     }
   }

@@ -71,7 +71,7 @@ export class SharedTransaction {
       throw connection.fail(error);
     }
     this.isOpen = true;
-    return this.isOpen;
+    return true;
   }
 
   applied(position: Position, records: readonly SystemRecord[]): void {

@@ -289,7 +289,7 @@ export class Releases {
     if (O.isNone(action)) return;
     const { due, type } = action.value;
     if (type === "Try") {
-      this.#try(++this.#trialCount);
+      void this.#try(++this.#trialCount);
       return;
     }
     const update = { appVersion: due.to, machineSwitch: { ...due, time: this.#time } };

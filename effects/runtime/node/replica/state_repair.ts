@@ -74,7 +74,7 @@ export class StateRepair {
     }
     if (clock.now() < this.#askAt || snapshots.room.isWaiting || donors.length === 0) return;
     if (this.#isUnsaved) {
-      this.#save();
+      void this.#save();
       return;
     }
     void this.#ask(donors[Math.floor(this.#attempts / ATTEMPTS_PER_DONOR) % donors.length]);

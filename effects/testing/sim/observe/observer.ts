@@ -1,4 +1,5 @@
 // Passes every reducer step to the invariant checks, the counters and the trace.
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Outbox, RoleChanged, RoleName } from "../../../../core/outbox.ts";
@@ -89,11 +90,7 @@ export class Observer {
   }
 
   #cover(type: Message["type"], role: RoleName): void {
-    let roles = this.#pairs.get(type);
-    if (roles === undefined) {
-      roles = new Map();
-      this.#pairs.set(type, roles);
-    }
+    const roles = entryOf(this.#pairs, type, () => new Map());
     roles.set(role, (roles.get(role) ?? 0) + 1);
   }
 
