@@ -24,17 +24,29 @@ export function heapUsage(): HeapUsage {
 /** Completes "raise its limit, …". */
 export const RAISE_HEAP = "with --max-old-space-size in NODE_OPTIONS or DENO_V8_FLAGS";
 
-/**
- * Calls `listener` after each full garbage collection, until `signal` aborts. Only then does the usage show what is alive.
- * V8 finalizes nothing in the collections of its young generation.
- */
+// A full collection shows when it finalizes a marker object. But recent versions of V8 also finalize young objects in their
+// frequent minor collections, after which the heap still holds all old garbage. So each marker first survives a few collections
+// in this queue, which moves it to the old generation. The first markers age while the program allocates its state.
+const agingMarkers: object[] = [{}, {}, {}];
+const listeners = new Set<() => void>();
+let hasReleasedMarker = false;
+
+const registry = new FinalizationRegistry<null>(() => {
+  hasReleasedMarker = false;
+  if (listeners.size > 0) releaseMarker();
+  for (const listener of listeners) listener();
+});
+
+function releaseMarker(): void {
+  hasReleasedMarker = true;
+  registry.register(agingMarkers.shift() ?? {}, null);
+  agingMarkers.push({});
+}
+
+/** Calls `listener` after each full garbage collection, until `signal` aborts. Only then does the usage show what is alive. */
 export function afterEachCollection(listener: () => void, signal: AbortSignal): void {
-  const registry = new FinalizationRegistry<null>(() => {
-    if (signal.aborted) return;
-    registry.register({}, null);
-    listener();
-  });
-  registry.register({}, null);
-  // The listener keeps the registry alive, which otherwise would be collected itself.
-  signal.addEventListener("abort", () => registry.unregister(signal), { once: true });
+  if (signal.aborted) return;
+  listeners.add(listener);
+  signal.addEventListener("abort", () => listeners.delete(listener), { once: true });
+  if (!hasReleasedMarker) releaseMarker();
 }
