@@ -4,16 +4,18 @@
 // works on a copy, which `migrate` may change although the live state is frozen. The result is copied too, so that it equals
 // a state that is restored from a snapshot, and shares nothing with the program's constants.
 import type { Bytes } from "../../../core/entry.ts";
-import { checksum } from "../../wire/checksum.ts";
 import type { Environment } from "../check/environment.ts";
 import { logCodec, orThrow } from "../machine_codecs.ts";
 import type { ManagingNode } from "../managed.ts";
+import { hashInSteps } from "../marks/state_hash.ts";
 import { copyAnyStateInSteps, copyStateInSteps } from "../values/copy.ts";
-import { encodeInSteps, unkeptError } from "../values/encode.ts";
+import { unkeptError } from "../values/encode.ts";
+import { searchUnkept } from "../values/unkept.ts";
 import type { Link } from "../versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
 import type { RoomCheck } from "./heap_room.ts";
 import { newStage, type Stage } from "./stage.ts";
+import { StateReader } from "./state_reader.ts";
 
 /** Estimates the number of values from the size of an encoded state. */
 const ENCODED_BYTES_PER_VALUE = 12;
@@ -97,30 +99,22 @@ async function complete(draft: Draft, migration: Migration): Promise<unknown> {
   return draft.state;
 }
 
-/** Leaves `run` with a hash of the result, and empties the draft. */
+/** Leaves `run` with a hash of the result, and empties the draft. Fails if no snapshot can hold the result. */
 async function completeRun(draft: Draft, migration: Migration, run: TrialRun): Promise<void> {
   const { links, node } = migration;
   const last = links[links.length - 1];
   await migrateDraft(draft, migration, run.environment);
-  if (last.machine.stateCodec === undefined) {
-    const { replica, snapshots } = stageOf(last, draft);
-    const hash = hashOfChunks(encodeInSteps(replica.state, replica.encoding));
-    run.endedWithHash(await blaming(last, () => snapshots.reader.read(hash, unheld(node))));
-  } else {
-    // A `stateCodec` may write other bytes for the same state.
-    await settle(draft, last, node);
-    run.ended(draft.state);
-  }
+  // Without a codec, settling would only copy the state, and a search needs no memory for that.
+  await (last.machine.stateCodec === undefined ? requireStorable(draft, last, node) : settle(draft, last, node));
+  run.endedWithHash(await readDraft(hashInSteps(draft.state), node));
   draft.state = null;
 }
 
-function* hashOfChunks(encoding: Generator<void, readonly Bytes[]>): Generator<void, string> {
-  const checksums: number[] = [];
-  for (const chunk of yield* encoding) {
-    checksums.push(checksum(chunk));
-    yield;
-  }
-  return checksums.join();
+function requireStorable(draft: Draft, link: Link, node: ManagingNode | null): Promise<void> {
+  return blaming(link, async () => {
+    const { encoding } = stageOf(link, draft).replica;
+    if (await readDraft(searchUnkept(encoding, draft.state), node) !== null) throw unkeptError(encoding, draft.state);
+  });
 }
 
 /** Leaves the draft as the last `migrate` has returned it. */
@@ -144,7 +138,7 @@ function settle(draft: Draft, link: Link, node: ManagingNode | null): Promise<vo
       draft.state = decoded(link, stage.replica.save());
       return;
     }
-    const { copy, isStorable } = await stage.snapshots.reader.read(copyStateInSteps(draft.state), unheld(node));
+    const { copy, isStorable } = await readDraft(copyStateInSteps(draft.state), node);
     if (!isStorable) throw unkeptError(stage.replica.encoding, draft.state);
     draft.state = copy;
   });
@@ -152,6 +146,10 @@ function settle(draft: Draft, link: Link, node: ManagingNode | null): Promise<vo
 
 function stageOf(link: Link, { state }: Draft): Stage {
   return newStage(link, { type: "Given", state }, () => {});
+}
+
+function readDraft<A>(steps: Iterator<unknown, A>, node: ManagingNode | null): Promise<A> {
+  return new StateReader().read(steps, unheld(node));
 }
 
 /** No command changes a draft, so batches continue while one is read. */

@@ -42,7 +42,7 @@ export class TrialRun {
   }
 
   /** Like `ended`, for a caller that has hashed the state. */
-  endedWithHash(hash: string): void {
+  endedWithHash(hash: string | null): void {
     this.#hash = hash;
   }
 
