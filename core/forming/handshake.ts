@@ -1,5 +1,6 @@
 // What two nodes report to each other in a handshake, and what they store about it. `admission.ts` decides on it.
 import type { NodeId } from "../entry.ts";
+import type { FinalTrial } from "../releases/switching.ts";
 import type { Incarnation } from "./addresses.ts";
 import type { Roster } from "./probe.ts";
 
@@ -142,4 +143,6 @@ export interface MachineDeclaration {
   readonly failedAt?: number;
   /** Whether its rehearsal of `migrate` has passed. A node of 0.16.0 makes none, and omits the field. */
   readonly hasPassed?: boolean;
+  /** Set by a leader from its final trial of `migrate` until the switch. */
+  readonly trial?: FinalTrial;
 }

@@ -57,10 +57,10 @@ interface Comparison {
 
 /** Returns how the leader is worse than this node, if it is. */
 export function compare(view: LeadershipView, leader: NodeId, own: TrackRecord): Decided<Option<Verdict>> {
-  const leaderApplied = currentReportOf(view, leader)?.applied ?? Infinity;
-  // Every node migrates its state at a switch. Which one finishes first says little about its speed otherwise.
-  const isMigrating = leaderApplied + 1 === view.condition.switchedAt;
-  const lags = leaderApplied < own.appliedEarlier && !isMigrating;
+  if (view.condition.isMigrating === true) return [O.none, []];
+  const report = currentReportOf(view, leader);
+  // A successor would have to make the same pause, so a pause says nothing about the leader's speed.
+  const lags = report !== undefined && report.applied < own.appliedEarlier && report.isPaused !== true;
   if (!lags && isCalm(view)) return [O.none, []];
   const comparison = comparisonWith(view, leader);
   if (own.canWork && isInterruptedAlone(view, leader, own.troubledAt)) {

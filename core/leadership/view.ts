@@ -23,6 +23,8 @@ export interface Report {
   readonly hasLeaderWork?: boolean;
   /** Absent unless the member has leader work now. */
   readonly work?: WorkReport | undefined;
+  /** Set while committed entries wait for work on the whole state that every node must do: a snapshot, a mark or a switch. */
+  readonly isPaused?: true;
 }
 
 /** A probe with `bytes` of padding took `ms`. The test began at `at`. */
@@ -48,8 +50,6 @@ export interface Peer {
 /** The state of this node's disk and state machine. */
 export interface Condition {
   readonly applied: number;
-  /** The index of the last entry at which this node has switched its machine's version. */
-  readonly switchedAt?: number;
   /** For how long an fsync has been pending. */
   readonly syncingMs: number;
   /** For how long committed entries have waited without any being applied. */
@@ -59,6 +59,8 @@ export interface Condition {
   /** Whether the node is corrupt, has lost entries, is restoring a snapshot or has a full disk. */
   readonly isImpaired: boolean;
   readonly isDiskFull: boolean;
+  /** Set while all nodes call `migrate` for a switch, which blocks each of them for a time. */
+  readonly isMigrating?: boolean;
 }
 
 /** This node's leader work: a job, or calls of `whileLeader`. */

@@ -61,6 +61,11 @@ export function afterHashing({ baseMs, periodMs }: Schedule, last: Schedule["las
   return { baseMs, periodMs: Math.min(checkPeriodMs(baseMs, durationMs), MAX_GROWTH * periodMs), last };
 }
 
+/** Writes have waited for the switch, so a state that is slow to hash gets its next mark as late as after a hash. */
+export function afterSwitch(schedule: Schedule, now: number): Schedule {
+  return schedule.periodMs === schedule.baseMs ? schedule : { ...schedule, last: { ...schedule.last, at: now } };
+}
+
 /**
  * Stretches a period for a large state. It is a power-of-two multiple of `baseMs`, so that nodes with different periods
  * still check at common log times.

@@ -33,6 +33,9 @@ export interface AppliedSwitch extends Switch {
 /** A member that is down must not make the others keep the old entries for ever. */
 export const KEEP_OLD_ENTRIES_MS = 60_000;
 
+/** A leader that has missed a member's declaration would never switch, so the member repeats it this often. */
+export const REDECLARE_MS = 5_000;
+
 export function newestOf({ versions }: Pick<Rollout, "versions">): number {
   return Math.max(...versions);
 }

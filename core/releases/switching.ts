@@ -1,5 +1,8 @@
 // How a leader switches the version of the machine. The members have rehearsed `migrate` on earlier states, so the leader
 // tries it once more on the very state that all nodes will migrate: it holds commands back, and applies its log.
+//
+// Commands wait during that final trial. So that they need not wait again while the followers migrate, the leader announces the
+// trial, and the followers run it at the same time. Every node keeps its result for the entry of the switch.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import { deployedSwitch, dueSwitch, type Rollout, type Switch } from "./rollout.ts";
@@ -14,6 +17,15 @@ export type Switching =
 
 export const IDLE: Switching = { type: "Idle" };
 
+/** For how many election timeouts a leader's first command waits for the members' rehearsals. */
+const OPENING_TIMEOUTS = 2;
+
+/** The leader's final trial runs on the state at `index`, and gives `migrate` the log time `time`. */
+export interface FinalTrial {
+  readonly index: number;
+  readonly time: number;
+}
+
 /** What decides whether a leader's first command waits for the members' rehearsals. */
 export interface Opening {
   /** Whether the cluster has never had a command. */
@@ -22,8 +34,8 @@ export interface Opening {
   readonly hasServed: boolean;
   /** Whether some member's rehearsal has failed. */
   readonly hasFailure: boolean;
-  /** Whether the wait has lasted for as long as the rehearsals of a small state can take. */
-  readonly isOverdue: boolean;
+  /** The time since every member has had the release, in election timeouts. */
+  readonly waitedTimeouts: number;
   readonly hasOwnPass: boolean;
 }
 
@@ -39,7 +51,8 @@ export interface LeaderPlan {
  * has crashed.
  */
 export function leaderPlan(rollout: Rollout, opening: Opening): LeaderPlan {
-  const { hasFailure, hasOwnPass, hasServed, isNewCluster, isOverdue } = opening;
+  const { hasFailure, hasOwnPass, hasServed, isNewCluster, waitedTimeouts } = opening;
+  const isOverdue = waitedTimeouts >= OPENING_TIMEOUTS;
   const deployed = hasFailure ? O.none : deployedSwitch(rollout);
   const due = isNewCluster && isOverdue && hasOwnPass ? deployed : dueSwitch(rollout);
   return { due, awaitsRehearsals: O.isSome(deployed) && (isNewCluster || (!hasServed && !isOverdue)) };
@@ -76,6 +89,18 @@ export function afterPassedTrial(switching: Switching, trial: number): Switching
   return switching.type === "Trying" && switching.trial === trial
     ? { type: "Passed", term: switching.term }
     : switching;
+}
+
+/** What decides whether a follower runs the final trial that its leader has announced. */
+export interface FollowerView {
+  readonly applied: number;
+  /** The time of the last announced trial that this node has run. */
+  readonly lastTime: Option<number>;
+}
+
+/** A follower runs each announced trial once, as soon as it has applied the leader's state. */
+export function shouldJoinTrial({ index, time }: FinalTrial, { applied, lastTime }: FollowerView): boolean {
+  return applied >= index && (O.isNone(lastTime) || lastTime.value !== time);
 }
 
 /**

@@ -91,7 +91,7 @@ export interface MachineVersions {
    */
   rehearse(to: number, time: number): Promise<void>;
   /**
-   * The leader's last trial, on the very state that all nodes will migrate. It is called like `rehearse`. Resolves with the
+   * The final trial, on the very state that all nodes will migrate. It is called like `rehearse`. Resolves with the
    * time for which it has passed, which is that of an earlier trial if the state is still the same.
    */
   trySwitch(to: number, time: number): Promise<number>;

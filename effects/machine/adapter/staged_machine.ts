@@ -13,7 +13,7 @@ import { keepsState, migrateForSwitch, migrateIfRoom, type Migration, rehearseMi
 import { commandCodec } from "./node_codecs.ts";
 import { newStage, type Stage } from "./stage.ts";
 
-/** A trial of the leader, whose result its own switch takes over. */
+/** A final trial, whose result the node's own switch takes over. */
 interface Trial {
   readonly to: number;
   readonly time: number;

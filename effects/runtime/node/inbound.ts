@@ -70,6 +70,7 @@ interface InboundParts extends NodeContext {
   readonly network: PeerNetwork;
   readonly probes: PeerProbes;
   readonly readRounds: ReadRounds;
+  readonly releases: { readonly isRehearsing: boolean } | undefined;
   readonly selfWatch: ContainedSelfWatch;
   readonly snapshots: Pick<
     MachineSnapshots<never, never, never, never>,
@@ -250,6 +251,9 @@ export class Inbound implements WatchingHandler {
     const { applier, clock, disk: { own: disk }, engine: { node }, leadership: { isEligible, priority, stalled } } =
       this.#parts;
     const { waitsForRoom } = this.#parts.snapshots.room;
+    const isApplying = node.log.snapshot.index <= applier.index && applier.index < node.commit;
+    // A successor would not have to rehearse a migration, so that pause counts against a leader.
+    const isPaused = isApplying && applier.isHeld && this.#parts.releases?.isRehearsing !== true;
     const report: ProbeReport = {
       promiseMs: node.options.promiseMs ?? 0,
       priority,
@@ -263,7 +267,8 @@ export class Inbound implements WatchingHandler {
       work: this.#parts.leadership.work,
       job: this.#parts.job.report(),
       sinceBlockMs: this.#parts.probes.sinceBlockMs(),
-      ...node.log.snapshot.index <= applier.index && applier.index < node.commit && { isApplying: true },
+      ...isApplying && { isApplying },
+      ...isPaused && { isPaused },
     };
     // Only committed entries are claimed, since a later leader may truncate the others. A received snapshot
     // counts as stable before it is durable, and a crash would then look like a rollback.

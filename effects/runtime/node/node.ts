@@ -374,6 +374,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       network,
       pauses,
       probes,
+      releases,
       rpc,
       transfers,
       awaitsChosenState: () => marks !== null && marks.donor !== null,
@@ -434,6 +435,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       network,
       probes,
       readRounds,
+      releases,
       selfWatch,
       changeRequests,
       confirmation,
@@ -457,8 +459,16 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const deliver = (message: Message): void => {
       if (this.forming.admitsTick()) this.#inbox.push({ message, closeConnection: null });
     };
-    const writes = (): readonly Persist[] => this.persistence.pending;
-    this.#ticker = new Ticker({ engine: this, deliver, writes, clock, random, tickMs, onTick: () => this.#tick() });
+    this.#ticker = new Ticker({
+      engine: this,
+      deliver,
+      writes: (): readonly Persist[] => this.persistence.pending,
+      isTimerStopped: () => this.releases?.mayBlockNodes ?? false,
+      clock,
+      random,
+      tickMs,
+      onTick: () => this.#tick(),
+    });
     // A handshake can stop the node while its transport is still opening.
     if (this.#stopReason !== null) {
       void this.#shutDown(this.#stopReason);
@@ -691,6 +701,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
 
   switched(index: number, change: MachineSwitch): void {
     this.releases?.switched(index, change);
+    this.#marks?.switched();
   }
 
   reconfigured(configuration: ConfigurationIds, index: number): void {

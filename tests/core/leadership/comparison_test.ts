@@ -21,6 +21,7 @@ table("a leader is slow to a majority", outcome, [
   ["healthy", {}, ""],
   ["at the limit", { 2: slow(360) }, ""],
   ["above it", { 2: slow(361) }, "SlowToMajority 3"],
+  ["while all nodes migrate", { 2: slow(361), condition: { isMigrating: true } }, ""],
   ["at the limit for work", { 2: slow(180, { hasLeaderWork: true }) }, ""],
   ["above it", { 2: slow(181, { hasLeaderWork: true }) }, "SlowToMajority 3"],
   ["four times slower", { 2: slow(400), 3: { ms: 100 } }, "SlowToMajority 3"],
@@ -46,8 +47,7 @@ table("a leader misses a member, or applies late", outcome, [
   ["this node misses another", { ...FIVE, 2: { to: { 3: 2_000 } }, 4: { ms: 361 } }, ""],
   ["which is down", { ...FIVE, 2: { to: { 3: 2_000, 4: 2_000 } }, 4: null }, "MissesMember"],
   ["lags", { 2: { applied: 9 } }, "AppliesLate"],
-  ["in a migration", { 2: { applied: 9 }, condition: { switchedAt: 10 } }, ""],
-  ["after a migration", { 2: { applied: 9 }, condition: { switchedAt: 9 } }, "AppliesLate"],
+  ["in a snapshot or a switch", { 2: { applied: 9, isPaused: true } }, ""],
   ["after one late probe", { 2: { applied: 9, ms: [1, 400, 1] } }, "AppliesLate"],
   ["but this node misses a member", { 2: { applied: 9 }, 3: { ms: 361 } }, ""],
 ]);

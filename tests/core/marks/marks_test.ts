@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { isSameState, type Mark, markKindOf, marksToStore, markToCheck, withMarks } from "../../../core/marks/mark.ts";
 import { differenceAmong } from "../../../core/marks/peers.ts";
-import { afterHashing, initialSchedule, isMarkDue, type Occasion } from "../../../core/marks/schedule.ts";
+import { afterHashing, afterSwitch, initialSchedule, isMarkDue, type Occasion } from "../../../core/marks/schedule.ts";
 import { mark, START } from "./guards.ts";
 
 const indexesOf = (marks: readonly Mark[]): readonly number[] => marks.map(({ index }) => index);
@@ -52,6 +52,15 @@ Deno.test("a mark is due at common indexes, and less often for a state that is s
     assertEquals([cheap, slow].map((one) => isMarkDue(one, occasion, 2, now)), expected, JSON.stringify(occasion));
     assertEquals(isMarkDue(cheap, occasion, 1, now), false);
   }
+});
+
+Deno.test("a switch is followed by a mark only if the state is cheap to hash", () => {
+  const cheap = afterHashing(initialSchedule(60_000), { index: 1, at: 0 }, 50);
+  const slow = afterHashing(cheap, cheap.last, 51);
+  const isDueAfterSwitch = [cheap, slow].map((one) =>
+    isMarkDue(afterSwitch(one, 60_000), { type: "Reconfigured" }, 2, 60_000)
+  );
+  assertEquals(isDueAfterSwitch, [true, false]);
 });
 
 Deno.test("one slow hash stretches the period only a little, and several as far as necessary", () => {

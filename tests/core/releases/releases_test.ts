@@ -10,6 +10,7 @@ import {
   leaderPlan,
   NO_PLAN,
   type Opening,
+  shouldJoinTrial,
   type Switching,
 } from "../../../core/releases/switching.ts";
 
@@ -68,23 +69,33 @@ Deno.test("a member whose rehearsal has not passed holds the switch back", () =>
 });
 
 Deno.test("only a leader's first command waits for rehearsals, and only a new cluster switches without one", () => {
-  const opening = { isNewCluster: false, hasServed: false, hasFailure: false, isOverdue: false, hasOwnPass: true };
+  const opening = { isNewCluster: false, hasServed: false, hasFailure: false, waitedTimeouts: 1.9, hasOwnPass: true };
   const plan = (changes: Partial<Opening>): string => {
     const { awaitsRehearsals, due } = leaderPlan({ ...rollout(1, [3, 3]), unproven: [2] }, { ...opening, ...changes });
     return O.isSome(due) ? "switch" : awaitsRehearsals ? "wait" : "serve";
   };
-  assertEquals([{}, { hasServed: true }, { isOverdue: true }, { hasFailure: true }].map(plan), [
+  assertEquals([{}, { hasServed: true }, { waitedTimeouts: 2 }, { hasFailure: true }].map(plan), [
     "wait",
     "serve",
     "serve",
     "serve",
   ]);
   const overdue = [{}, { hasOwnPass: false }, { hasFailure: true }];
-  assertEquals(overdue.map((one) => plan({ isNewCluster: true, isOverdue: true, ...one })), [
+  assertEquals(overdue.map((one) => plan({ isNewCluster: true, waitedTimeouts: 2, ...one })), [
     "switch",
     "wait",
     "serve",
   ]);
+});
+
+Deno.test("a follower runs an announced trial once, when it has the leader's state", () => {
+  const views = [
+    { applied: 6, lastTime: O.none },
+    { applied: 7, lastTime: O.none },
+    { applied: 7, lastTime: O.some(100) },
+    { applied: 8, lastTime: O.some(50) },
+  ];
+  assertEquals(views.map((view) => shouldJoinTrial({ index: 7, time: 100 }, view)), [false, true, false, true]);
 });
 
 Deno.test("a failed rehearsal is repeated, and a pass is withdrawn if a peer fails on a later state", () => {

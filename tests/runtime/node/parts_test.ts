@@ -167,6 +167,8 @@ Deno.test("peer requests and responses round-trip, and corrupt ones are rejected
   roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: blocked }));
   for (const earlier of [blocked, { ...report, links, hasLeaderWork: false }]) {
     roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: { ...earlier, isApplying: true } }));
+    const paused = { ...earlier, isApplying: true, isPaused: true } as const;
+    roundTrips("Probe", E.right({ date: 3, durableIndex: 2, report: paused }));
   }
   roundTrips("SpeedTest", E.right(5_000));
   roundTrips("Date", E.right({ date: 3, durableIndex: 2 }));

@@ -26,6 +26,7 @@ export interface ViewParts extends NodeContext {
   readonly network: PeerNetwork;
   readonly pauses: PauseDetector;
   readonly probes: PeerProbes;
+  readonly releases?: { readonly mayBlockNodes: boolean };
 }
 
 /** The last tick that was not skipped, and what the reducer knew then. */
@@ -56,7 +57,6 @@ function isImpaired(parts: ViewParts): boolean {
 
 export function leadershipView(parts: ViewParts, speedTests: LeadershipView["speedTests"]): LeadershipView {
   const { applier: { index: applied }, clock, delays, engine: { node }, pauses, probes } = parts;
-  const { lastSwitch } = parts.cluster.local.metadata;
   const now = clock.now();
   return {
     now,
@@ -68,11 +68,11 @@ export function leadershipView(parts: ViewParts, speedTests: LeadershipView["spe
     leading: node.role === "leader" ? O.some(leadingOf(parts, node)) : O.none,
     condition: {
       applied,
-      ...lastSwitch && { switchedAt: lastSwitch.index },
       syncingMs: delays.syncingMs,
       unappliedMs: delays.unappliedMs,
       hasAppliedDurable: applied >= node.stable,
       isImpaired: isImpaired(parts),
+      ...parts.releases?.mayBlockNodes && { isMigrating: true },
       isDiskFull: parts.disk.isExcused,
     },
     work: parts.leaderWork.measure(now),

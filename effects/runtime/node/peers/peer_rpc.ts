@@ -531,6 +531,7 @@ function writeProbeReport(writer: Writer, report: ProbeReport): void {
   if (job !== undefined || sinceBlockMs !== undefined) writer.string(JSON.stringify(job ?? null));
   if (sinceBlockMs !== undefined) writer.varint(Math.round(sinceBlockMs));
   if (isApplying) writer.u8(1);
+  if (isApplying && report.isPaused) writer.u8(1);
 }
 
 function eligibilityOf(code: number): Pick<ProbeReport, "isEligible" | "waitsForRoom"> {
@@ -552,6 +553,7 @@ function readProbeReport(reader: Reader): ProbeReport {
   const job = reader.rest > 0 ? readJobReport(reader) : undefined;
   const sinceBlockMs = reader.rest > 0 ? reader.varint() : NEVER_BLOCKED;
   const isApplying = reader.rest > 0 && reader.u8() === 1;
+  const isPaused = reader.rest > 0 && reader.u8() === 1;
   reader.remaining(); // later releases may append fields
   return {
     ...report,
@@ -561,6 +563,7 @@ function readProbeReport(reader: Reader): ProbeReport {
     ...job && { job },
     ...sinceBlockMs !== NEVER_BLOCKED && { sinceBlockMs },
     ...isApplying && { isApplying },
+    ...isPaused && { isPaused },
   };
 }
 

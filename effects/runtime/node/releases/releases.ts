@@ -14,17 +14,20 @@ import {
   dueSwitch,
   newestOf,
   oldestOwnVersion,
+  REDECLARE_MS,
   type Rollout,
   type Switch,
 } from "../../../../core/releases/rollout.ts";
 import {
   advance,
   afterPassedTrial,
+  type FinalTrial,
   holdsCommands,
   IDLE,
   type LeaderPlan,
   leaderPlan,
   NO_PLAN,
+  shouldJoinTrial,
   type Switching,
 } from "../../../../core/releases/switching.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
@@ -34,6 +37,7 @@ import { hasNoCommands, type RecordUpdates } from "../peers/record_updates.ts";
 import type { Compaction } from "../replica/compaction.ts";
 import type { MachineSnapshots } from "../replica/snapshots.ts";
 import { memberChange, type SeenMember, supports } from "../state/cluster_record.ts";
+import { leaderOf } from "../state/engine.ts";
 import { switchIn } from "../state/switch_entries.ts";
 import { TrialGuard } from "./trial_guard.ts";
 import { Trials, type TrialsParts } from "./trials.ts";
@@ -47,12 +51,6 @@ interface ReleasesParts extends TrialsParts {
   readonly recordUpdates: RecordUpdates;
   readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "storedIndex">;
 }
-
-/** For how many election timeouts a leader's first command waits for the members' rehearsals. */
-const OPENING_TIMEOUTS = 2;
-
-/** A leader that has missed a member's declaration would never switch, so the member repeats it this often. */
-const REDECLARE_MS = 5_000;
 
 /** The reasons for which a request is rejected at its deadline, if it has not been sent. */
 const WAITED_REASONS: readonly WhyRejected[] = ["Aborted", "NoLeader"];
@@ -69,8 +67,12 @@ export class Releases {
   #declaredAt = -Infinity;
   /** Whether the machine is migrating its state at the entry of a switch. */
   #isSwitching = false;
-  /** The log time with which the last trial has run. */
-  #time = 0;
+  /** The final trial that this leader announces, or null. */
+  #announced: FinalTrial | null = null;
+  /** The log time of the last announced trial that this node has run as a follower. */
+  #joinedTime: O.Option<number> = O.none;
+  /** The log time for which this leader's final trial has passed. */
+  #passedTime = 0;
   readonly #switches: AppliedSwitch[] = [];
   #isCompacting = false;
   /** What the log has last said, so that each line appears once. */
@@ -116,6 +118,19 @@ export class Releases {
   /** Whether this node may hold migrated copies of its state. */
   get isMigrating(): boolean {
     return this.#activity !== null;
+  }
+
+  get isRehearsing(): boolean {
+    return this.#activity === "trial" && !this.#trials.isRunningFinal;
+  }
+
+  /**
+   * Whether all nodes are calling `migrate` about now, which blocks each of them. Silence then shows no fault, so this node stops
+   * its election timer and does not challenge its leader. That ends with its own migration, before which it could apply no write
+   * anyway. A durable machine migrates in another thread.
+   */
+  get mayBlockNodes(): boolean {
+    return !this.#parts.isDurable && (this.#isSwitching || this.#trials.isRunningFinal);
   }
 
   /** Whether a leader may switch soon, as far as this node knows. */
@@ -177,7 +192,10 @@ export class Releases {
   }
 
   tick(): void {
-    if (!this.#isSwitching) this.#trials.tick();
+    if (!this.#isSwitching) {
+      this.#trials.tick();
+      this.#joinFinalTrial();
+    }
     this.#declare();
     this.#advance();
     this.#compactIfDue();
@@ -237,7 +255,7 @@ export class Releases {
       isNewCluster: inForce < all[0] || hasNoCommands(node.log),
       hasServed: this.#hasServed,
       hasFailure: this.#failedMembers.length > 0,
-      isOverdue: now - (this.#deployedAt ?? now) >= OPENING_TIMEOUTS * electionMs,
+      waitedTimeouts: (now - (this.#deployedAt ?? now)) / electionMs,
       hasOwnPass: this.#trials.hasPassed,
     });
   }
@@ -264,9 +282,12 @@ export class Releases {
   #declare(): void {
     const { clock, cluster, versions } = this.#parts;
     const before = cluster.machine;
-    cluster.machine = { oldestNeeded: this.#oldestOwn, ...this.#trials.declaration };
+    if (this.#switching.type === "Idle") this.#announced = null;
+    const trial = this.#announced ?? undefined;
+    cluster.machine = { oldestNeeded: this.#oldestOwn, ...this.#trials.declaration, trial };
     if (before === undefined || versions.inForce === this.#newest) return;
-    if (before.hasPassed === cluster.machine.hasPassed && clock.now() < this.#declaredAt + REDECLARE_MS) return;
+    const hasChanged = before.hasPassed !== cluster.machine.hasPassed || before.trial !== trial;
+    if (!hasChanged && clock.now() < this.#declaredAt + REDECLARE_MS) return;
     this.#declaredAt = clock.now();
     cluster.resendProfiles();
   }
@@ -292,18 +313,33 @@ export class Releases {
       void this.#try(++this.#trialCount);
       return;
     }
-    const update = { appVersion: due.to, machineSwitch: { ...due, time: this.#time } };
+    const update = { appVersion: due.to, machineSwitch: { ...due, time: this.#passedTime } };
     cluster.local.require(system.cluster.version, due.to);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);
   }
 
   async #try(trial: number): Promise<void> {
-    const time = await this.#trials.tryAsLeader();
+    const final = { index: this.#parts.applier.index, time: this.#trials.currentTime };
+    this.#announced = final;
+    this.#declare();
+    const time = await this.#trials.tryAsLeader(final);
     if (time !== null && trial === this.#trialCount) {
-      this.#time = time;
+      this.#passedTime = time;
       this.#switching = afterPassedTrial(this.#switching, trial);
     }
     this.#trialEnded();
+  }
+
+  /** A durable machine rolls its trial back, so its switch would gain nothing. */
+  #joinFinalTrial(): void {
+    const { applier, cluster, engine: { node }, isDurable, versions } = this.#parts;
+    if (isDurable || node.role !== "follower" || versions.inForce === this.#newest) return;
+    const leader = O.toNullable(leaderOf(node));
+    const trial = leader === null ? undefined : cluster.machineOf(leader)?.trial;
+    if (trial === undefined || !this.#trials.hasPassed) return;
+    if (!shouldJoinTrial(trial, { applied: applier.index, lastTime: this.#joinedTime })) return;
+    this.#joinedTime = O.some(trial.time);
+    this.#trials.tryAsFollower(trial);
   }
 
   #compactIfDue(): void {

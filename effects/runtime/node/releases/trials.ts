@@ -1,4 +1,5 @@
-// Runs this node's trials of `migrate`: its rehearsal (`core/releases/rehearsal.ts`), and a leader's last trial.
+// Runs this node's trials of `migrate`: its rehearsal (`core/releases/rehearsal.ts`), and the final trial before a switch
+// (`core/releases/switching.ts`). The outcome of either becomes the node's `rehearsal`, which it declares to its peers.
 import * as O from "fp-ts/lib/Option.js";
 import type { MachineDeclaration } from "../../../../core/forming/handshake.ts";
 import {
@@ -9,6 +10,7 @@ import {
   type Rehearsal,
 } from "../../../../core/releases/rehearsal.ts";
 import { newestOf } from "../../../../core/releases/rollout.ts";
+import type { FinalTrial } from "../../../../core/releases/switching.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { MachineVersions } from "../../../machine/managed.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
@@ -38,6 +40,9 @@ const ADVICE = "Roll the release back, or deploy a fix with the same version, in
 /** A shorter trial is not worth a line in the log. */
 const MIN_LOGGED_MS = 100;
 
+/** A rehearsal, or the final trial in one of two roles. */
+type TrialKind = "rehearsal" | "leader" | "follower";
+
 export class Trials {
   rehearsal: Rehearsal = PENDING;
   readonly #parts: TrialsParts;
@@ -45,8 +50,9 @@ export class Trials {
   readonly #ended: () => void;
   /** Settles when the latest trial has ended. Null while none runs. */
   #latest: Promise<unknown> | null = null;
+  #runningKind: TrialKind | null = null;
 
-  /** `ended` is called after each rehearsal. */
+  /** `ended` is called after each trial, except for that of a leader. */
   constructor(parts: TrialsParts, guard: TrialGuard, ended: () => void) {
     this.#parts = parts;
     this.#guard = guard;
@@ -55,6 +61,16 @@ export class Trials {
 
   get isRunning(): boolean {
     return this.#latest !== null;
+  }
+
+  get isRunningFinal(): boolean {
+    return this.#runningKind === "leader" || this.#runningKind === "follower";
+  }
+
+  /** The log time for a trial that begins now. It comes from the clocks, because log time stops in an idle cluster. */
+  get currentTime(): number {
+    const { system, time } = this.#parts;
+    return Math.max(system.time.now, Math.floor(time.best()));
   }
 
   /** Whether this node can switch to its newest version, or has done so. */
@@ -82,12 +98,16 @@ export class Trials {
     this.rehearsal = afterPeerFailures(this.rehearsal, failures);
     const isCaughtUp = this.#isCaughtUp && failures.every((index) => index <= applier.index);
     if (!isRehearsalDue(this.rehearsal, isCaughtUp, clock.now())) return;
-    void this.#run((to, time) => versions.rehearse(to, time), true).then(this.#ended);
+    void this.#run("rehearsal", (to) => versions.rehearse(to, this.currentTime)).then(this.#ended);
   }
 
   /** Resolves with the log time for the switch, or with null if the trial has failed. */
-  tryAsLeader(): Promise<number | null> {
-    return this.#run((to, time) => this.#parts.versions.trySwitch(to, time), false);
+  tryAsLeader({ time }: FinalTrial): Promise<number | null> {
+    return this.#run("leader", (to) => this.#parts.versions.trySwitch(to, time));
+  }
+
+  tryAsFollower({ time }: FinalTrial): void {
+    void this.#run("follower", (to) => this.#parts.versions.trySwitch(to, time)).then(this.#ended);
   }
 
   get #isNeeded(): boolean {
@@ -105,32 +125,34 @@ export class Trials {
   }
 
   /** Trials run in turn, because each needs the heap. */
-  #run<A>(trial: (to: number, time: number) => Promise<A>, isRehearsal: boolean): Promise<A | null> {
-    const result = Promise.resolve(this.#latest).then(() => this.#runNow(trial, isRehearsal)).finally(() => {
+  #run<A>(kind: TrialKind, trial: (to: number) => Promise<A>): Promise<A | null> {
+    const result = Promise.resolve(this.#latest).then(() => this.#runNow(kind, trial)).finally(() => {
       if (this.#latest === result) this.#latest = null;
     });
     this.#latest = result;
     return result;
   }
 
-  async #runNow<A>(trial: (to: number, time: number) => Promise<A>, isRehearsal: boolean): Promise<A | null> {
-    const { applier, clock, logger, signal, system, time, versions } = this.#parts;
+  /** Resolves with null if the trial has failed. */
+  async #runNow<A>(kind: TrialKind, trial: (to: number) => Promise<A>): Promise<A | null> {
+    const { applier, clock, logger, signal, versions } = this.#parts;
+    const isRehearsal = kind === "rehearsal";
     const to = newestOf({ versions: versions.all });
     const began = clock.now();
     let { index } = applier;
     const begin = async (): Promise<A> => {
       signal.throwIfAborted();
       index = applier.index;
-      // Log time does not advance in an idle cluster.
-      return await trial(to, Math.max(system.time.now, Math.floor(time.best())));
+      return await trial(to);
     };
+    const beginAtRest = (): Promise<A> => new Promise((resolve) => applier.whenAtRest(() => resolve(begin())));
     if (this.rehearsal.type !== "Failed") {
       logger.log("info", isRehearsal ? "Trying `migrate` on a copy of the state" : "Writes wait for `migrate`", { to });
     }
+    this.#runningKind = kind;
     try {
-      const result = await this.#guard.run(() =>
-        new Promise<A>((resolve) => applier.whenAtRest(() => resolve(begin())))
-      );
+      // A follower only does the work of the switch early, so a kill meanwhile must not count against its `migrate`.
+      const result = await (kind === "follower" ? beginAtRest() : this.#guard.run(beginAtRest));
       this.#record(index, null, began);
       const ms = Math.round(clock.now() - began);
       if (isRehearsal || ms >= MIN_LOGGED_MS) logger.log("info", "The trial of `migrate` has passed", { to, ms });
@@ -138,6 +160,8 @@ export class Trials {
     } catch (error) {
       if (!signal.aborted && this.#isNeeded) this.#failed(index, reasonOf(error), began);
       return null;
+    } finally {
+      this.#runningKind = null;
     }
   }
 

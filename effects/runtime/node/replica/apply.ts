@@ -42,7 +42,16 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
 /** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
 export type ApplyProgress = Pick<
   Applier<never, never, never, never>,
-  "index" | "isHeld" | "isWithheld" | "dequeued" | "time" | "corruption" | "dispute" | "backlogBytes" | "due"
+  | "index"
+  | "isHeld"
+  | "lastHoldMs"
+  | "isWithheld"
+  | "dequeued"
+  | "time"
+  | "corruption"
+  | "dispute"
+  | "backlogBytes"
+  | "due"
 >;
 
 /** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
@@ -110,6 +119,8 @@ export class Applier<Command, Reply, Query, Answer> {
   failedLoad: FailedLoad | null = null;
   /** An index at which a batch must end, because the state is hashed there. */
   batchEnd = 0;
+  /** How long the last `hold` has lasted. */
+  lastHoldMs = 0;
   /** The size of the queued entries. */
   backlogBytes = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
@@ -254,8 +265,11 @@ export class Applier<Command, Reply, Query, Answer> {
 
   /** Begins no batch and no restore until the returned function is called. Queries continue. */
   hold(): () => void {
+    const { clock } = this.#parts;
+    const began = clock.now();
     this.#holds++;
     return () => {
+      this.lastHoldMs = clock.now() - began;
       this.#holds--;
       this.flush();
       this.#parts.engine.wake();

@@ -26,6 +26,12 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
 /** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
+/** The members take their snapshots in this many turns. */
+const SNAPSHOT_TURNS = 3;
+
+/** The factor by which the log may exceed its limits while a node waits for its turn. */
+const TURN_SLACK = 1.25;
+
 /** The error of a node that is stopping. Its promise `stopped` may resolve much later, once its storage is closed. */
 export class CompactionAborted extends Problem {}
 
@@ -39,6 +45,8 @@ export class Compaction<Command, Reply, Query, Answer> {
   #bytes: number;
   /** The index of the last requested compaction, which the reducer may not have processed yet. */
   #compacted = 0;
+  /** Since when a snapshot has been due, or null. */
+  #dueSince: number | null = null;
   #isSyncing = false;
   #isFreeingSpace = false;
 
@@ -85,8 +93,23 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (applier.index - index < limits.entries && this.#bytes < limits.bytes) return this.#compactEarly(index);
     if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
-    if (!snapshots.isReady || applier.dispute !== null) return;
+    if (!snapshots.isReady || applier.dispute !== null || this.#waitsForTurn(applier.index - index)) return;
+    this.#dueSince = null;
     this.#compactNow().catch((error) => snapshots.failed(error));
+  }
+
+  /**
+   * All members reach the limits at the same entry, and a snapshot of a large state pauses a node for seconds. Taking turns
+   * leaves nodes that answer, and keeps nodes on one server from slowing each other down. A turn is as long as the node's last
+   * pause, so a small state never waits.
+   */
+  #waitsForTurn(entries: number): boolean {
+    const { applier, clock, engine: { node }, settings: { compaction: limits } } = this.#parts;
+    if (entries >= TURN_SLACK * limits.entries || this.#bytes >= TURN_SLACK * limits.bytes) return false;
+    const turn = Math.max(0, node.configuration.members.indexOf(node.id)) % SNAPSHOT_TURNS;
+    const now = clock.now();
+    this.#dueSince ??= now;
+    return now < this.#dueSince + turn * applier.lastHoldMs;
   }
 
   /** Compacts at the program's request. Unlike an automatic compaction, it rejects if the state was not stored. */

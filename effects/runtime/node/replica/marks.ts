@@ -22,7 +22,7 @@ import {
 } from "../../../../core/marks/guard.ts";
 import { hasMark, type Mark, type MarkKind } from "../../../../core/marks/mark.ts";
 import type { Comparison, PeerDifference } from "../../../../core/marks/peers.ts";
-import { afterHashing, initialSchedule, isMarkDue, MAX_DUTY } from "../../../../core/marks/schedule.ts";
+import { afterHashing, afterSwitch, initialSchedule, isMarkDue, MAX_DUTY } from "../../../../core/marks/schedule.ts";
 import type { Occasion, Schedule } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { describeRefusal } from "../../../machine/marks/describe_refusal.ts";
@@ -158,6 +158,11 @@ export class Marks {
   /** Call while the state is still at the previous index. */
   timeAdvancing(from: number, to: number): void {
     this.#markIfDue({ type: "TimeAdvancing", from, to });
+  }
+
+  /** Call when the machine has switched its version, before `reconfigured`. */
+  switched(): void {
+    this.#schedule = afterSwitch(this.#schedule, this.#parts.clock.now());
   }
 
   reconfigured(): void {

@@ -267,7 +267,7 @@ const PRESENCE = t.intersection([
 
 const MACHINE = t.intersection([
   t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }),
-  t.partial({ failedAt: NATURAL, hasPassed: t.boolean }),
+  t.partial({ failedAt: NATURAL, hasPassed: t.boolean, trial: t.type({ index: NATURAL, time: t.number }) }),
 ]);
 
 const PROFILE: t.Type<Profile, unknown> = t.intersection([

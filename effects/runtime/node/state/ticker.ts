@@ -20,6 +20,8 @@ export interface TickerParts {
   readonly deliver: (tick: Tick | Beat) => void;
   /** The writes that are not durable yet, among which may be a vote. */
   readonly writes: () => readonly Persist[];
+  /** Whether the election timer must not advance now. A leader still sends its heartbeats. */
+  readonly isTimerStopped: () => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly tickMs: number;
@@ -67,7 +69,8 @@ export class Ticker {
   }
 
   #deliver(): void {
-    const { deliver, engine, random, writes } = this.#parts;
+    const { deliver, engine, isTimerStopped, random, writes } = this.#parts;
+    if (isTimerStopped()) return deliver({ type: "Beat" });
     const [pace, tick] = paceTick(this.#pace, engine.node, { type: "Tick", random: random.next() }, writes);
     this.#pace = pace;
     deliver(tick);
