@@ -1,4 +1,4 @@
-// Keeps an embedded server from offering all data to the network by default.
+// Keeps an embedded HTTP or Redis server from exposing all data to the network without authentication by accident.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { Problem } from "../base/problem.ts";
@@ -9,14 +9,17 @@ interface Exposure {
   readonly insecure?: boolean | undefined;
 }
 
-/** Refuses an address that other machines reach, unless the option `name` gives a `secret`, or `insecure` is set. */
+/**
+ * Fails for a `listen` address that other machines can reach, unless there is a `secret` or `insecure` is set. `name`
+ * is the option that provides the secret.
+ */
 export function checkExposure(
   { insecure, listen }: Exposure,
   name: "password" | "token",
   secret: (() => O.Option<string>) | undefined,
 ): E.Either<Problem, void> {
-  const at = parseAddress(listen);
-  const isExposed = E.isRight(at) && !isLoopback(at.right.hostname);
+  const address = parseAddress(listen);
+  const isExposed = E.isRight(address) && !isLoopback(address.right.hostname);
   if (!isExposed || insecure || O.isSome(secret?.() ?? O.none)) return E.right(undefined);
   return E.left(
     new Problem(

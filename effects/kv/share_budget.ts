@@ -1,4 +1,5 @@
-// Records a node's memory budget in the replicated state, from which every replica derives the same request limits.
+// Records a node's memory budget in the replicated state. Every replica executes every write, so all of them derive the
+// same limits for a request from the smallest recorded budget (`machine/cluster_limits.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../base/clock/clock.ts";
 import type { RaftNode } from "../runtime/node/contract/raft_node.ts";
@@ -16,19 +17,21 @@ const DEFAULTS_VERSION = 5;
 type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "propose" | "read" | "status">;
 
 /**
- * Brings this node's stored budget up to date, forgets the budgets of former members, and returns the limits. A cluster
- * without any budget stores limits only if they are `required`. After a failure, the next call tries again.
+ * Updates this node's stored budget, drops the budgets of former members, and returns the cluster's limits. `budget` is
+ * in bytes, or `Infinity` for none. A cluster without any budget stores limits only if they are `required`. After a
+ * failure, the next call tries again.
  */
 export async function shareBudget(node: KvNode, budget: number, required: boolean): Promise<ClusterLimits | undefined> {
-  const raisesDefaults = budget < Infinity;
+  const hasBudget = budget < Infinity;
   const memberIds = (): readonly number[] => node.status().members.map(({ id }) => id);
   const bytes = budget === Infinity ? 0 : Math.floor(budget);
   const isCurrent = (limits: ClusterLimits | undefined): boolean => {
     if (limits === undefined) return !required && bytes === 0;
-    if (raisesDefaults && limits.version === undefined) return false;
+    if (hasBudget && limits.version === undefined) return false;
     const members = memberIds();
-    return !members.includes(node.id) ||
-      (limits.budgets[node.id] ?? 0) === bytes && Object.keys(limits.budgets).every((id) => members.includes(+id));
+    if (!members.includes(node.id)) return true;
+    const hasOnlyMembers = Object.keys(limits.budgets).every((id) => members.includes(Number(id)));
+    return hasOnlyMembers && (limits.budgets[node.id] ?? 0) === bytes;
   };
   // The second read also keeps a node that is behind from proposing an outdated list of members.
   for (const consistency of ["stale", "linearizable"] as const) {
@@ -37,7 +40,7 @@ export async function shareBudget(node: KvNode, budget: number, required: boolea
     if (isCurrent(found.right.limits)) return found.right.limits;
   }
   const calls = [configCall("budget", node.id, bytes, ...memberIds())];
-  if (raisesDefaults) calls.push(configCall("version", DEFAULTS_VERSION));
+  if (hasBudget) calls.push(configCall("version", DEFAULTS_VERSION));
   await node.propose({ type: "Run", cf: "default", calls });
   return await storedLimits(node);
 }
@@ -45,10 +48,9 @@ export async function shareBudget(node: KvNode, budget: number, required: boolea
 /** Shares a budget until it is closed. A node without clients needs this too, because it applies every request. */
 export function keepSharingBudget(node: KvNode, budget: number, clock: Clock): { close(): void } {
   let isClosed = false;
-  let isShared = false;
   let cancel: Cancel = () => {};
   const share = async (): Promise<void> => {
-    isShared = await shareBudget(node, budget, false) !== undefined || budget === Infinity;
+    const isShared = await shareBudget(node, budget, false) !== undefined || budget === Infinity;
     if (!isClosed) cancel = clock.after(isShared ? CHECK_MS : RETRY_MS, share);
   };
   void share();

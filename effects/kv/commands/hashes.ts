@@ -1,4 +1,5 @@
-// Hashes. A stored value starts with a sequence number, so that small hashes keep their insertion order as in Redis.
+// The Redis commands for hashes. A hash is a tree from `memberKey(field)` to a 48-bit sequence number followed by the
+// value. The number records when the field was added, so that small hashes keep their insertion order as in Redis.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
@@ -11,7 +12,6 @@ import { addDecimals, formatDecimal, parseDecimal } from "../machine/decimal.ts"
 import { formatInt64, isInt64 } from "../machine/int64.ts";
 import type { Pair } from "../store/pair.ts";
 import {
-  affected,
   cardinality,
   flatReplies,
   MAX_COMPACT,
@@ -20,6 +20,7 @@ import {
   memberReplies,
   type Members,
   randomMembers,
+  replyAffected,
   scanMembers,
 } from "./members.ts";
 import { float, inPairs, int64 } from "./parse.ts";
@@ -84,11 +85,8 @@ export const HASH_COMMANDS: readonly DataCommand[] = [
     "Deletes fields",
     function* (context, [key, ...fields]) {
       const hash = context.find(key, "hash");
-      return affected(
-        hash,
-        "hdel",
-        yield* countSteps(fields, (field) => hash.tree.delete(memberKey(field)) !== undefined),
-      );
+      const deleted = yield* countSteps(fields, (field) => hash.tree.delete(memberKey(field)) !== undefined);
+      return replyAffected(hash, "hdel", deleted);
     },
   ),
   command("HLEN key", "2.0.0 O(1) readonly fast", "Returns the number of fields", cardinality("hash")),
@@ -109,7 +107,8 @@ export const HASH_COMMANDS: readonly DataCommand[] = [
       const by = int64(word);
       const hash = context.findOrCreate(key, "hash");
       const sum = by + int64(getField(hash, field) ?? formatInt64(0n), "hash value is not an integer");
-      setField(context, hash, field, isInt64(sum) ? formatInt64(sum) : fail(FAILURES.Overflow));
+      if (!isInt64(sum)) fail(FAILURES.Overflow);
+      setField(context, hash, field, formatInt64(sum));
       hash.changed("hincrby");
       return integer(sum);
     },
@@ -145,7 +144,7 @@ export const HASH_COMMANDS: readonly DataCommand[] = [
 ];
 
 export function getField(hash: Collection, field: Bytes): Bytes | undefined {
-  hash.pin();
+  hash.chargeLookup();
   return hash.tree.get(memberKey(field))?.subarray(UINT48);
 }
 
@@ -162,7 +161,8 @@ function allFields(context: Context, key: Bytes): Iterable<Pair> {
 function setField({ space }: Context, { tree }: Collection, field: Bytes, value: Bytes): boolean {
   const key = memberKey(field);
   const old = tree.get(key);
-  return tree.put(key, withUint48(old === undefined ? space.elements.nextNumber() : readUint48(old), value));
+  const sequenceNumber = old === undefined ? space.elements.nextNumber() : readUint48(old);
+  return tree.put(key, withUint48(sequenceNumber, value));
 }
 
 function* setFields(context: Context, [key, ...words]: Args, name: string): Steps<RespReply> {

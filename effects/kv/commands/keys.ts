@@ -1,23 +1,31 @@
-// Commands for keys of any type.
+// The Redis commands for keys of any type: deleting, renaming, copying and inspecting them. `OBJECT` reports what Redis
+// would report for the same value, because some clients depend on it. RaftKV has no such encodings.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";
-import { command, parent, typed } from "../engine/definition.ts";
+import { command, parentCommand, typedCommand } from "../engine/definition.ts";
 import { fail, NO_SUCH_DATABASE } from "../engine/errors.ts";
 import { integer, line, NIL, ONE, oneIf, type RespReply, text, ZERO } from "../engine/reply.ts";
 import { countSteps, type Steps } from "../engine/steps.ts";
-import type { KeyType } from "../machine/key_space.ts";
+import type { KeyType } from "../machine/attributes.ts";
 import { parseInt64 } from "../machine/int64.ts";
 import { MAX_COMPACT, MAX_COMPACT_ZSET, sortedIntegers } from "./members.ts";
 import { int, keyword, parseOptions } from "./parse.ts";
 import { asResult, asStatus } from "./replies.ts";
 
+/** Redis commands see only this column family. */
 const cf = "default";
 
+/** The longest string that Redis stores with the encoding `embstr`. */
+const MAX_EMBEDDED_BYTES = 44;
+/** Redis shares the objects for the integers 0 to 9,999, and gives them this reference count. */
+const SHARED_INTEGER = /^(0|[1-9]\d{0,3})$/;
+const SHARED_REFCOUNT = 0x7fff_ffff;
+
 export const KEY_COMMANDS: readonly DataCommand[] = [
-  typed("DEL key [key ...]", "1.0.0 O(N) write", "Deletes keys", remove),
-  typed("UNLINK key [key ...]", "4.0.0 O(1) write fast", "Deletes keys", remove),
+  typedCommand("DEL key [key ...]", "1.0.0 O(N) write", "Deletes keys", remove),
+  typedCommand("UNLINK key [key ...]", "4.0.0 O(1) write fast", "Deletes keys", remove),
   command("EXISTS key [key ...]", "1.0.0 O(N) readonly fast", "Counts the keys that exist", exists),
   command("TOUCH key [key ...]", "3.2.1 O(N) readonly fast", "Counts the keys that exist", exists),
   command(
@@ -26,11 +34,11 @@ export const KEY_COMMANDS: readonly DataCommand[] = [
     "Returns the type of a key",
     ({ space }, [key]) => line(space.describe(key)?.type ?? "none"),
   ),
-  typed("RENAME key newkey", "1.0.0 O(1) write", "Renames a key, replacing the destination", ([key, to]) => ({
+  typedCommand("RENAME key newkey", "1.0.0 O(1) write", "Renames a key, replacing the destination", ([key, to]) => ({
     command: { type: "Copy", cf, key, to, replace: true, remove: true },
     reply: asStatus,
   })),
-  typed(
+  typedCommand(
     "RENAMENX key newkey",
     "1.0.0 O(1) write fast",
     "Renames a key if the destination does not exist",
@@ -42,19 +50,20 @@ export const KEY_COMMANDS: readonly DataCommand[] = [
       },
     }),
   ),
-  // Not `typed`: copying a collection must count towards the limits of a request.
+  // Not `typedCommand`: copying a collection must count towards the limits of a request.
   command(
     "COPY source destination [DB index] [REPLACE]",
     "6.2.0 O(N) write denyoom",
     "Copies a key",
     function* (context, [key, to, ...words]) {
       let replace = false;
-      parseOptions(words, { replace: () => replace = true, db: (index) => int(index) === 0 || fail(NO_SUCH_DATABASE) });
+      parseOptions(words, { replace: () => replace = true, db: requireDatabaseZero });
       if (equalBytes(key, to)) fail("source and destination objects are the same");
-      return oneIf((yield* context.apply({ type: "Copy", cf, key, to, replace, remove: false })).type !== "Failed");
+      const reply = yield* context.apply({ type: "Copy", cf, key, to, replace, remove: false });
+      return oneIf(reply.type !== "Failed");
     },
   ),
-  parent("memory", "Reports the size of keys", [
+  parentCommand("memory", "Reports the size of keys", [
     command(
       "MEMORY|USAGE key [SAMPLES count]",
       "4.0.0 O(1) readonly",
@@ -66,11 +75,12 @@ export const KEY_COMMANDS: readonly DataCommand[] = [
         if (type === "string") return integer(key.length + (O.toUndefined(context.space.lengthOf(cf, key)) ?? 0));
         const { size, tree } = context.find(key, type);
         const [first] = tree.items();
-        return integer(key.length + (size && size * (first.key.length + first.value.length)));
+        const elementBytes = size === 0 ? 0 : first.key.length + first.value.length;
+        return integer(key.length + size * elementBytes);
       },
     ),
   ]),
-  parent("object", "Reports how Redis would store a key", [
+  parentCommand("object", "Reports how Redis would store a key", [
     command(
       "OBJECT|ENCODING key",
       "2.2.3 O(1) readonly",
@@ -85,12 +95,16 @@ export const KEY_COMMANDS: readonly DataCommand[] = [
       "2.2.3 O(1) readonly",
       "Returns the reference count that Redis would have",
       ({ space }, [, key]) => {
-        const isShared = /^(0|[1-9]\d{0,3})$/.test(keyword(O.toUndefined(space.get(cf, key))));
-        return space.has(cf, key) ? integer(isShared ? 0x7fff_ffff : 1) : NIL;
+        const isShared = SHARED_INTEGER.test(keyword(O.toUndefined(space.get(cf, key))));
+        return space.has(cf, key) ? integer(isShared ? SHARED_REFCOUNT : 1) : NIL;
       },
     ),
   ]),
 ];
+
+function requireDatabaseZero(index: Bytes): void {
+  if (int(index) !== 0) fail(NO_SUCH_DATABASE);
+}
 
 function remove(keys: Args): Translation {
   return { command: { type: "Delete", cf, keys }, reply: asResult };
@@ -101,11 +115,12 @@ function* exists({ space }: Context, keys: Args): Steps<RespReply> {
 }
 
 function encodingOf(context: Context, key: Bytes, type: KeyType): string {
-  if (type === "list" || type === "stream") return type === "list" ? "quicklist" : type;
+  if (type === "list") return "quicklist";
+  if (type === "stream") return "stream";
   if (type === "string") {
     const value = context.string(key) ?? NO_BYTES;
     if (O.isSome(parseInt64(value))) return "int";
-    return value.length > 44 ? "raw" : "embstr";
+    return value.length > MAX_EMBEDDED_BYTES ? "raw" : "embstr";
   }
   const found = context.find(key, type);
   if (type === "set") return sortedIntegers(found) === undefined ? "hashtable" : "intset";

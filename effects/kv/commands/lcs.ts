@@ -1,75 +1,110 @@
-// The longest common subsequence of two strings.
+// The Redis command `LCS`, which finds the longest common subsequence of two strings by dynamic programming.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
-import type { DataCommand } from "../engine/context.ts";
+import type { Args, Context, DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail } from "../engine/errors.ts";
-import { bulk, integer, list, map, text } from "../engine/reply.ts";
+import { bulk, integer, list, map, type RespReply, text } from "../engine/reply.ts";
 import type { Steps } from "../engine/steps.ts";
 import { int, parseOptions } from "./parse.ts";
 
 /** The maximum product of the two lengths. */
 const MAX_CELLS = 1 << 22;
 
-/** A common substring and its offsets in the two values. */
+/** The table is filled in steps of this many cells, so that other tasks can run. */
+const CELLS_PER_STEP = 1_021;
+
+/** A contiguous part of the subsequence, and where it starts in each of the two values. */
 interface Match {
-  readonly offsets: readonly number[];
+  readonly startInA: number;
+  readonly startInB: number;
   readonly length: number;
+}
+
+interface LcsOptions {
+  onlyLength: boolean;
+  withIndexes: boolean;
+  withMatchLengths: boolean;
+  minMatchLength: number;
 }
 
 export const LCS: DataCommand = command(
   "LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
   "7.0.0 O(N*M) readonly",
   "Finds the longest common subsequence",
-  function* (context, args) {
-    const [a, b] = args.slice(0, 2).map((key) =>
-      context.space.isCollection("default", key)
-        ? fail("The specified keys must contain string values")
-        : context.string(key) ?? NO_BYTES
-    );
-    const wanted = { len: false, idx: false, lengths: false, minLength: 0 };
-    parseOptions(args.slice(2), {
-      len: () => wanted.len = true,
-      idx: () => wanted.idx = true,
-      withmatchlen: () => wanted.lengths = true,
-      minmatchlen: (word) => wanted.minLength = int(word),
-    });
-    if (wanted.len && wanted.idx) fail("If you want both the length and indexes, please just use IDX.");
+  function* (context, [keyA, keyB, ...words]) {
+    const a = readString(context, keyA);
+    const b = readString(context, keyB);
+    const options = parseLcsOptions(words);
     if (a.length * b.length > MAX_CELLS) {
-      fail(
-        `the values are too long for LCS: the product of their lengths is above ${MAX_CELLS}`,
-      );
+      fail(`the values are too long for LCS: the product of their lengths is above ${MAX_CELLS}`);
     }
-    const matches = yield* findMatches(a, b);
-    const common = concatBytes(matches.map(({ offsets: [at], length }) => a.subarray(at, at + length)).reverse());
-    if (!wanted.idx) return wanted.len ? integer(common.length) : bulk(common);
-    const ranges = matches.filter(({ length }) => length >= wanted.minLength).map(({ offsets, length }) =>
-      list([
-        ...offsets.map((at) => list([integer(at), integer(at + length - 1)])),
-        ...wanted.lengths ? [integer(length)] : [],
-      ])
-    );
-    return map([text("matches"), list(ranges), text("len"), integer(common.length)]);
+
+    const matches = traceMatches(a, b, yield* fillTable(a, b));
+    const parts = matches.map(({ startInA, length }) => a.subarray(startInA, startInA + length));
+    const subsequence = concatBytes(parts.reverse());
+    if (options.onlyLength) return integer(subsequence.length);
+    if (!options.withIndexes) return bulk(subsequence);
+
+    const ranges = matches
+      .filter(({ length }) => length >= options.minMatchLength)
+      .map((match) => matchReply(match, options));
+    return map([text("matches"), list(ranges), text("len"), integer(subsequence.length)]);
   },
 );
 
-/** Returns the last match first, as Redis does. */
-function* findMatches(a: Bytes, b: Bytes): Steps<readonly Match[]> {
+function readString(context: Context, key: Bytes): Bytes {
+  if (context.space.isCollection("default", key)) fail("The specified keys must contain string values");
+  return context.string(key) ?? NO_BYTES;
+}
+
+function parseLcsOptions(words: Args): LcsOptions {
+  const options: LcsOptions = { onlyLength: false, withIndexes: false, withMatchLengths: false, minMatchLength: 0 };
+  parseOptions(words, {
+    len: () => options.onlyLength = true,
+    idx: () => options.withIndexes = true,
+    withmatchlen: () => options.withMatchLengths = true,
+    minmatchlen: (word) => options.minMatchLength = int(word),
+  });
+  if (options.onlyLength && options.withIndexes) fail("If you want both the length and indexes, please just use IDX.");
+  return options;
+}
+
+function matchReply({ startInA, startInB, length }: Match, options: LcsOptions): RespReply {
+  const items = [startInA, startInB].map((start) => list([integer(start), integer(start + length - 1)]));
+  if (options.withMatchLengths) items.push(integer(length));
+  return list(items);
+}
+
+/**
+ * Returns a table in row-major order. Row `i`, column `j` is the length of the longest common subsequence of the first
+ * `i` bytes of `a` and the first `j` bytes of `b`.
+ */
+function* fillTable(a: Bytes, b: Bytes): Steps<Uint16Array> {
   const width = b.length + 1;
   const lengths = new Uint16Array((a.length + 1) * width);
   for (let i = 1; i <= a.length; i++) {
-    for (let j = 1, at = i * width + 1; j <= b.length; j++, at++) {
+    for (let j = 1; j <= b.length; j++) {
+      const at = i * width + j;
       lengths[at] = a[i - 1] === b[j - 1]
         ? lengths[at - width - 1] + 1
         : Math.max(lengths[at - width], lengths[at - 1]);
-      if (at % 1_021 === 0) yield;
+      if (at % CELLS_PER_STEP === 0) yield;
     }
   }
+  return lengths;
+}
+
+/** Walks back through the table. The last match comes first, as in Redis. */
+function traceMatches(a: Bytes, b: Bytes, lengths: Uint16Array): readonly Match[] {
+  const width = b.length + 1;
   const matches: Match[] = [];
-  for (let i = a.length, j = b.length; i > 0 && j > 0;) {
+  let i = a.length;
+  let j = b.length;
+  while (i > 0 && j > 0) {
     let length = 0;
     for (; i > 0 && j > 0 && a[i - 1] === b[j - 1]; i--, j--) length++;
-    if (length > 0) matches.push({ offsets: [i, j], length });
+    if (length > 0) matches.push({ startInA: i, startInB: j, length });
     else if (lengths[(i - 1) * width + j] > lengths[i * width + j - 1]) i--;
     else j--;
   }

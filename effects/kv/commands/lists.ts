@@ -1,4 +1,5 @@
-// Lists.
+// The Redis commands for lists. A list is a tree whose items have empty keys, and are addressed by their rank: the
+// position from the left, starting at 0.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
@@ -7,26 +8,29 @@ import { fail, FAILURES, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, list, NIL, NO_LIST, OK, type RespReply, ZERO } from "../engine/reply.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
 import { copyWord } from "../engine/words.ts";
-import { affected, cardinality } from "./members.ts";
-import { atLeast, either, int, multiPop, parseOptions, ranksOf, timeout } from "./parse.ts";
+import { cardinality, replyAffected } from "./members.ts";
+import { atLeast, int, isFirstKeyword, parseMultiPop, parseOptions, ranksOf, timeout } from "./parse.ts";
 
 /** An end of a list, named by the first letter of its commands and events. */
 type End = "l" | "r";
 
+const ZERO_RANK = "RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+  "or use negative to start from the end of the list";
+
 export const LIST_COMMANDS: readonly DataCommand[] = [
-  command("LPUSH key element [element ...]", "1.0.0 O(1) write denyoom fast", "Prepends elements", push("l", true)),
-  command("RPUSH key element [element ...]", "1.0.0 O(1) write denyoom fast", "Appends elements", push("r", true)),
+  command("LPUSH key element [element ...]", "1.0.0 O(1) write denyoom fast", "Prepends elements", push("l")),
+  command("RPUSH key element [element ...]", "1.0.0 O(1) write denyoom fast", "Appends elements", push("r")),
   command(
     "LPUSHX key element [element ...]",
     "2.2.0 O(1) write denyoom fast",
     "Prepends elements if the list exists",
-    push("l", false),
+    pushIfExists("l"),
   ),
   command(
     "RPUSHX key element [element ...]",
     "2.2.0 O(1) write denyoom fast",
     "Appends elements if the list exists",
-    push("r", false),
+    pushIfExists("r"),
   ),
   command("LPOP key [count]", "1.0.0 O(N) write fast", "Removes and returns the first elements", pop("l")),
   command("RPOP key [count]", "1.0.0 O(N) write fast", "Removes and returns the last elements", pop("r")),
@@ -90,7 +94,8 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "Replaces an element",
     (context, [key, index, element]) => {
       const found = context.find(key, "list");
-      const rank = found.exists ? rankOf(found, index) ?? fail("index out of range") : fail(FAILURES.NoKey);
+      if (!found.exists) fail(FAILURES.NoKey);
+      const rank = rankOf(found, index) ?? fail("index out of range");
       found.tree.remove(rank, rank + 1);
       insertElement(found, rank, element);
       found.changed("lset");
@@ -128,12 +133,12 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     "2.2.0 O(N) write denyoom",
     "Inserts an element next to another",
     function* (context, [key, where, pivot, element]) {
-      const isBefore = either(where, "before", "after");
+      const isBefore = isFirstKeyword(where, "before", "after");
       const found = context.find(key, "list");
-      const [rank] = yield* search(found, pivot, false, 1);
+      const [rank] = yield* search(found, pivot, { from: "l", count: 1 });
       if (rank === undefined) return integer(found.exists ? -1 : 0);
       insertElement(found, isBefore ? rank : rank + 1, element);
-      return affected(found, "linsert", found.size);
+      return replyAffected(found, "linsert", found.size);
     },
   ),
   command(
@@ -143,33 +148,17 @@ export const LIST_COMMANDS: readonly DataCommand[] = [
     function* (context, [key, word, element]) {
       const count = int(word);
       const found = context.find(key, "list");
-      const ranks = yield* search(found, element, count < 0, Math.abs(count) || Infinity);
+      const ranks = yield* search(found, element, { from: count < 0 ? "r" : "l", count: Math.abs(count) || Infinity });
+      // Removing the highest rank first keeps the other ranks valid.
       yield* mapSteps(count < 0 ? ranks : ranks.reverse(), (rank) => found.tree.remove(rank, rank + 1));
-      return affected(found, "lrem", ranks.length);
+      return replyAffected(found, "lrem", ranks.length);
     },
   ),
   command(
     "LPOS key element [RANK rank] [COUNT count] [MAXLEN length]",
     "6.0.6 O(N) readonly",
     "Returns the indexes of an element",
-    function* (context, [key, element, ...words]) {
-      let rank = 1;
-      let count = -1;
-      let maxLength = Infinity;
-      parseOptions(words, {
-        rank: (word) =>
-          rank = int(word) ||
-            fail(
-              "RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list",
-            ),
-        count: (word) => count = atLeast(0, word, "COUNT can't be negative") || Infinity,
-        maxlen: (word) => maxLength = atLeast(0, word, "MAXLEN can't be negative") || Infinity,
-      });
-      const skipped = Math.abs(rank) - 1;
-      const ranks = yield* search(context.find(key, "list"), element, rank < 0, skipped + Math.abs(count), maxLength);
-      const replies = ranks.slice(skipped).map(integer);
-      return count < 0 ? replies[0] ?? NIL : list(replies);
-    },
+    findPositions,
   ),
 ];
 
@@ -178,23 +167,32 @@ export function insertElement({ tree }: Collection, rank: number, element: Bytes
 }
 
 function endOf(word: Bytes): End {
-  return either(word, "left", "right") ? "l" : "r";
+  return isFirstKeyword(word, "left", "right") ? "l" : "r";
 }
 
+/** Resolves an index, which counts from the right if it is negative. Returns undefined if it is out of range. */
 function rankOf({ size }: Collection, word: Bytes): number | undefined {
   const index = int(word);
   return index < -size || index >= size ? undefined : (index + size) % size;
 }
 
-function push(end: End, creates: boolean): Handler {
-  return function* (context, [key, ...elements]) {
-    const target = creates ? context.findOrCreate(key, "list") : context.find(key, "list");
-    if (!creates && !target.exists) return ZERO;
-    yield* mapSteps(elements, (element) => insertElement(target, end === "l" ? 0 : target.size, element));
-    return affected(target, `${end}push`, target.size);
+function push(end: End): Handler {
+  return (context, [key, ...elements]) => pushAll(context.findOrCreate(key, "list"), end, elements);
+}
+
+function pushIfExists(end: End): Handler {
+  return (context, [key, ...elements]) => {
+    const target = context.find(key, "list");
+    return target.exists ? pushAll(target, end, elements) : ZERO;
   };
 }
 
+function* pushAll(target: Collection, end: End, elements: Args): Steps<RespReply> {
+  yield* mapSteps(elements, (element) => insertElement(target, end === "l" ? 0 : target.size, element));
+  return replyAffected(target, `${end}push`, target.size);
+}
+
+/** Removes up to `count` elements from one end, and returns them. */
 function* take(source: Collection, end: End, count: number): Steps<RespReply[]> {
   const { size, tree } = source;
   const [from, to] = end === "l" ? [0, Math.min(count, size)] : [Math.max(0, size - count), size];
@@ -222,14 +220,16 @@ function blockingPop(end: End): Handler {
   };
 }
 
+/** `LMPOP`, or `BLMPOP` if a timeout in `seconds` is given. */
 function* popFromAny(context: Context, args: Args, seconds?: Bytes): Steps<RespReply> {
-  const { keys, isFirst, count } = multiPop(args, "left", "right");
+  const { keys, isFirst, count } = parseMultiPop(args, "left", "right");
   const timeoutMs = seconds && timeout(seconds);
   const source = yield* context.firstOf(keys, "list");
   if (source === undefined) return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs);
   return list([bulk(source.key), list(yield* take(source, isFirst ? "l" : "r", count))]);
 }
 
+/** Moves one element between lists. With `timeoutMs`, it blocks while the source is empty. */
 function* move(context: Context, [key, destination]: Args, from: End, to: End, timeoutMs?: number): Steps<RespReply> {
   const source = yield* context.firstOf([key], "list");
   if (source === undefined) return timeoutMs === undefined ? NIL : context.block(timeoutMs, NIL);
@@ -243,14 +243,38 @@ function* move(context: Context, [key, destination]: Args, from: End, to: End, t
   return bulk(value);
 }
 
-/** The ranks of up to `count` occurrences among the first or last `maxLength` elements. */
-function* search(
-  { size, tree }: Collection,
-  element: Bytes,
-  isReversed: boolean,
-  count: number,
-  maxLength = Infinity,
-): Steps<number[]> {
+function* findPositions(context: Context, [key, element, ...words]: Args): Steps<RespReply> {
+  // `RANK n` starts at the nth match, counted from the right if it is negative.
+  let firstMatch = 1;
+  let count: number | undefined;
+  let maxLength = Infinity;
+  parseOptions(words, {
+    rank: (word) => firstMatch = int(word) || fail(ZERO_RANK),
+    count: (word) => count = atLeast(0, word, "COUNT can't be negative") || Infinity,
+    maxlen: (word) => maxLength = atLeast(0, word, "MAXLEN can't be negative") || Infinity,
+  });
+  const skipped = Math.abs(firstMatch) - 1;
+  const ranks = yield* search(context.find(key, "list"), element, {
+    from: firstMatch < 0 ? "r" : "l",
+    count: skipped + (count ?? 1),
+    maxLength,
+  });
+  const replies = ranks.slice(skipped).map(integer);
+  return count === undefined ? replies[0] ?? NIL : list(replies);
+}
+
+interface SearchOptions {
+  readonly from: End;
+  /** The maximum number of occurrences to find. */
+  readonly count: number;
+  /** The maximum number of elements to compare. */
+  readonly maxLength?: number;
+}
+
+/** The ranks at which `element` occurs, in the order of the search. */
+function* search({ size, tree }: Collection, element: Bytes, options: SearchOptions): Steps<number[]> {
+  const { from, count, maxLength = Infinity } = options;
+  const isReversed = from === "r";
   const ranks: number[] = [];
   let seen = 0;
   for (const { value } of tree.scan(isReversed)) {

@@ -1,5 +1,7 @@
-// What hashes, sets and sorted sets share. Their trees are keyed by `hash(member) · member`, so a hash value is a
-// cursor that works on every node without stored state.
+// The commands and helpers that hashes, sets and sorted sets share: scanning, random sampling and counting.
+//
+// All three keep their members in a tree whose keys are a 48-bit hash of the member, followed by the member. The hash
+// of the next member therefore serves as a scan cursor, which works on every node without stored state.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../base/bytes.ts";
@@ -8,7 +10,7 @@ import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, forProtocol, integer, list, pairList, type RespReply, text } from "../engine/reply.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
 import { hash48, readUint48, UINT48, withUint48 } from "../engine/words.ts";
-import type { KeyType } from "../machine/key_space.ts";
+import type { KeyType } from "../machine/attributes.ts";
 import { parseInt64 } from "../machine/int64.ts";
 import type { Pair } from "../store/pair.ts";
 import { keyword, symmetricInt } from "./parse.ts";
@@ -58,48 +60,63 @@ export function scanMembers({ type, compact, replies }: Members): Handler {
   return function* (context, [key, word, ...words]) {
     const cursor = parseCursor(word);
     const found = context.find(key, type);
-    const { pattern, count } = scanOptions(found.exists ? words : [], false);
-    const all = compact(found);
-    const results = [] as RespReply[];
-    let left = all?.length ?? Math.min(count, context.limits.maxScanCount);
-    let last = 0;
-    for (const item of all ?? found.tree.items(found.tree.rank(withUint48(cursor)))) {
+    const { pattern, count } = scanOptions(found.exists ? words : [], { allowsType: false });
+    // Like Redis, this returns a compact collection in one reply, whatever the cursor and the count.
+    const compactItems = compact(found);
+    const items = compactItems ?? found.tree.items(found.tree.rank(withUint48(cursor)));
+    const maxVisited = compactItems?.length ?? Math.min(count, context.limits.maxScanCount);
+
+    const results: RespReply[] = [];
+    let visited = 0;
+    let previousHash = 0;
+    for (const item of items) {
       const hash = readUint48(item.key);
-      if (left-- <= 0 && hash !== last) return list([text(`${hash}`), list(results)]);
-      if (matches(context, pattern, memberOf(item))) results.push(...replies(item).map((one) => forProtocol(one, 2)));
-      last = hash;
+      // A cursor cannot point between two members with the same hash, so they must be in one reply.
+      if (visited >= maxVisited && hash !== previousHash) return list([text(`${hash}`), list(results)]);
+      if (matches(context, pattern, memberOf(item))) {
+        results.push(...replies(item).map((reply) => forProtocol(reply, 2)));
+      }
+      visited++;
+      previousHash = hash;
       yield;
     }
     return list([text("0"), list(results)]);
   };
 }
 
-/** `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER`. `option` asks for values or scores. */
-export function randomMembers({ type, compact, replies }: Members, option?: string): Handler {
-  return function* (context, [key, word, ...words]) {
-    if (option === undefined && words.length > 0) fail(SYNTAX_ERROR);
-    const count = word === undefined ? 1 : symmetricInt(word);
-    if (words.length > 1 || words.length === 1 && keyword(words[0]) !== option) fail(SYNTAX_ERROR);
+/** `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER`. `valuesOption` is the keyword that asks for values or scores. */
+export function randomMembers({ type, compact, replies }: Members, valuesOption?: string): Handler {
+  return function* (context, [key, countWord, ...options]) {
+    const withValues = options.length > 0;
+    if (withValues && valuesOption === undefined) fail(SYNTAX_ERROR);
+    const count = countWord === undefined ? 1 : symmetricInt(countWord);
+    if (withValues && (options.length > 1 || keyword(options[0]) !== valuesOption)) fail(SYNTAX_ERROR);
     if (count < -MAX_SAMPLES) fail(`value is out of range: count must be at least -${MAX_SAMPLES}`);
+
     const found = context.find(key, type);
-    const items = (count >= found.size ? compact(found) : undefined) ?? (yield* sample(context, found, count));
-    found.derive(words.length * items.length);
-    if (word === undefined) return bulk(items[0] && memberOf(items[0]));
-    return words.length === 0 ? list(yield* memberReplies(items)) : pairList(yield* flatReplies(items, replies));
+    const allInOrder = count >= found.size ? compact(found) : undefined;
+    const items = allInOrder ?? (yield* sample(context, found, count));
+    found.chargeElements(withValues ? items.length : 0);
+    if (countWord === undefined) return bulk(items[0] && memberOf(items[0]));
+    return withValues ? pairList(yield* flatReplies(items, replies)) : list(yield* memberReplies(items));
   };
 }
 
-/** Up to `count` distinct random items, or exactly `-count` with repetitions. */
+/** Picks up to `count` distinct random items. A negative `count` picks exactly `-count` items, which may repeat. */
 export function* sample(context: Context, source: Collection, count: number): Steps<readonly Pair[]> {
   const { size, tree } = source;
   const items: Pair[] = [];
   // A Fisher-Yates shuffle that stores only the ranks it has displaced.
   const displaced = new Map<number, number>();
-  for (let left = size; left > 0 && items.length < Math.abs(count);) {
-    const rank = Math.floor(context.random() * left);
-    source.pin();
+  let remaining = size;
+  while (remaining > 0 && items.length < Math.abs(count)) {
+    const rank = Math.floor(context.random() * remaining);
+    source.chargeLookup();
     items.push(tree.at(displaced.get(rank) ?? rank));
-    if (count > 0) displaced.set(rank, displaced.get(--left) ?? left);
+    if (count > 0) {
+      remaining--;
+      displaced.set(rank, displaced.get(remaining) ?? remaining);
+    }
     yield;
   }
   return items;
@@ -124,7 +141,7 @@ export function cardinality(type: KeyType): Handler {
 }
 
 /** Completes a write that affected `count` elements, and replies with that number. */
-export function affected(collection: Collection, event: string, count: number): RespReply {
+export function replyAffected(collection: Collection, event: string, count: number): RespReply {
   if (count > 0) collection.changed(event);
   return integer(count);
 }

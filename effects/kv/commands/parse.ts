@@ -1,4 +1,5 @@
-// Argument parsers. Each fails the command with the error that Redis gives.
+// Parsers for the arguments of Redis commands. A "word" is one argument, as bytes. On invalid input, each parser ends
+// the command with the same error as Redis.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Args } from "../engine/context.ts";
@@ -8,22 +9,24 @@ import type { ErrorReply } from "../engine/reply.ts";
 import { isInt64, parseInt64 } from "../machine/int64.ts";
 import type { Pair } from "../store/pair.ts";
 
-export function int64(word: Bytes, otherwise: string | ErrorReply = NOT_AN_INTEGER): bigint {
-  return O.toUndefined(parseInt64(word)) ?? fail(otherwise);
+/** Parses a signed 64-bit integer exactly. */
+export function int64(word: Bytes, errorMessage: string | ErrorReply = NOT_AN_INTEGER): bigint {
+  return O.toUndefined(parseInt64(word)) ?? fail(errorMessage);
 }
 
 /** A 64-bit integer, rounded to a double. That is exact enough for counts and positions. */
-export function int(word: Bytes, otherwise?: string): number {
+export function int(word: Bytes, errorMessage?: string): number {
   const small = parseSafe(word, 0, word.length);
-  return Number.isNaN(small) ? Number(int64(word, otherwise)) : small;
+  return Number.isNaN(small) ? Number(int64(word, errorMessage)) : small;
 }
 
-export function atLeast(min: number, word: Bytes, otherwise = "value is out of range, must be positive"): number {
-  const value = int(word, otherwise);
-  return value >= min ? value : fail(otherwise);
+/** Parses an integer that must be at least `min`. */
+export function atLeast(min: number, word: Bytes, errorMessage = "value is out of range, must be positive"): number {
+  const value = int(word, errorMessage);
+  return value >= min ? value : fail(errorMessage);
 }
 
-/** An integer whose negation is an integer too. */
+/** Parses a 64-bit integer other than -2^63, which cannot be negated. */
 export function symmetricInt(word: Bytes): number {
   const value = int64(word);
   return isInt64(-value)
@@ -31,21 +34,27 @@ export function symmetricInt(word: Bytes): number {
     : fail("value is out of range, value must between -9223372036854775807 and 9223372036854775807");
 }
 
-export function float(word: Bytes, otherwise: string | ErrorReply = NOT_A_FLOAT): number {
+/** Parses a double. Like `strtod`, it rejects a number that overflows to infinity or underflows to zero. */
+export function float(word: Bytes, errorMessage: string | ErrorReply = NOT_A_FLOAT): number {
   const small = parseSafe(word, 0, word.length);
   if (!Number.isNaN(small)) return small;
   const digits = asLatin1(word);
   const value = parseDouble(digits) ?? NaN;
-  const isOutOfRange = value === 0 ? /^[^ep]*[1-9]/i.test(digits) : !Number.isFinite(value) && !/inf/i.test(digits);
-  return isOutOfRange ? fail(otherwise) : value;
+  const hasUnderflowed = value === 0 && /^[^ep]*[1-9]/i.test(digits);
+  const isInvalidOrOverflowed = !Number.isFinite(value) && !/inf/i.test(digits);
+  return hasUnderflowed || isInvalidOrOverflowed ? fail(errorMessage) : value;
 }
 
 /** The timeout of a blocking command, converted from seconds to milliseconds. */
 export function timeout(word: Bytes): number {
   const ms = Math.ceil(1_000 * float(word, "timeout is not a float or out of range"));
   if (ms < 0) return fail("timeout is negative");
-  return ms >= 9.2e18 ? fail("timeout is out of range") : Math.min(ms, MAX_MS) || 0;
+  if (ms >= MAX_REDIS_TIMEOUT_MS) return fail("timeout is out of range");
+  return Math.min(ms, MAX_MS) || 0; // turns -0 into 0
 }
+
+/** About 2^63, at which Redis' timeout overflows. */
+const MAX_REDIS_TIMEOUT_MS = 9.2e18;
 
 /** 2^52, about 140,000 years. Longer times are clamped, so that sums stay exact. */
 export const MAX_MS = 0x10_0000_0000_0000;
@@ -55,12 +64,17 @@ export function keyword(word: Bytes | undefined): string {
   return word === undefined ? "" : asLatin1(word, 32).toLowerCase();
 }
 
-/** Returns whether `word` is the first of two keywords. */
-export function either(word: Bytes | undefined, first: string, second: string): boolean {
-  return keyword(word) === first || (keyword(word) !== second && fail(SYNTAX_ERROR));
+/** Returns true if `word` is the keyword `first`, and false if it is `second`. Any other word is a syntax error. */
+export function isFirstKeyword(word: Bytes | undefined, first: string, second: string): boolean {
+  const name = keyword(word);
+  if (name !== first && name !== second) fail(SYNTAX_ERROR);
+  return name === first;
 }
 
-/** Parses options in order. Each handler receives as many words as it declares parameters. */
+/**
+ * Parses options such as `COUNT 10 REV` from left to right. `handlers` has a function for each lowercase option name,
+ * which receives as many of the following words as it declares parameters. `false` disables an option.
+ */
 export function parseOptions(
   words: Args,
   handlers: Readonly<Record<string, ((...values: Bytes[]) => unknown) | false>>,
@@ -74,9 +88,9 @@ export function parseOptions(
   }
 }
 
-/** Groups words in twos. An odd number fails with `otherwise`. */
-export function inPairs(words: Args, otherwise: ErrorReply): Pair[] {
-  if (words.length % 2 !== 0) fail(otherwise);
+/** Groups words in twos. An odd number fails with `errorMessage`. */
+export function inPairs(words: Args, errorMessage: ErrorReply): Pair[] {
+  if (words.length % 2 !== 0) fail(errorMessage);
   const pairs: Pair[] = [];
   for (let i = 0; i < words.length; i += 2) pairs.push({ key: words[i], value: words[i + 1] });
   return pairs;
@@ -91,22 +105,25 @@ export function ranksOf(size: number, start: number, stop: number): Ranks {
   return [from, Math.max(from, Math.min(size, (stop < 0 ? size + stop : stop) + 1))];
 }
 
-/** The same within a string, where an end before the first byte selects that byte. */
+/** Like `ranksOf`, for the bytes of a string. As in Redis, an `end` before the first byte selects that byte. */
 export function offsetsOf(length: number, start: number, end: number): Ranks {
   return start < 0 && end < 0 && start > end ? [0, 0] : ranksOf(length, start, Math.max(end, -length));
 }
 
 /** Parses `numkeys key [key ...] <first | second> [COUNT count]`. */
-export function multiPop(
+export function parseMultiPop(
   [numkeys, ...rest]: Args,
   first: string,
   second: string,
 ): { keys: Args; isFirst: boolean; count: number } {
-  const length = atLeast(1, numkeys, "numkeys should be greater than 0");
-  const isFirst = either(rest[length], first, second);
-  let count = 0;
-  parseOptions(rest.slice(length + 1), {
-    count: (word) => count = count > 0 ? fail(SYNTAX_ERROR) : atLeast(1, word, "count should be greater than 0"),
+  const keyCount = atLeast(1, numkeys, "numkeys should be greater than 0");
+  const isFirst = isFirstKeyword(rest[keyCount], first, second);
+  let count: number | undefined;
+  parseOptions(rest.slice(keyCount + 1), {
+    count(word) {
+      if (count !== undefined) fail(SYNTAX_ERROR);
+      count = atLeast(1, word, "count should be greater than 0");
+    },
   });
-  return { keys: rest.slice(0, length), isFirst, count: count || 1 };
+  return { keys: rest.slice(0, keyCount), isFirst, count: count ?? 1 };
 }

@@ -1,4 +1,5 @@
-// Turns the replies of typed commands into Redis replies.
+// Converts the state machine's replies to typed commands, such as `Set` and `Delete`, into Redis replies. A command's
+// `Translation` names one of these functions.
 import * as O from "fp-ts/lib/Option.js";
 import { FAILURES } from "../engine/errors.ts";
 import { bulk, failure, integer, NIL, OK, oneIf, type RespReply } from "../engine/reply.ts";
@@ -28,6 +29,7 @@ export function asStatus(reply: KvReply): RespReply {
   return reply.type === "Written" && !reply.written ? NIL : OK;
 }
 
+/** The value that a write has replaced, or nil. */
 export function asOldValue(reply: KvReply): RespReply {
   return reply.type === "Written" ? bulk(O.toUndefined(reply.old)) : asResult(reply);
 }

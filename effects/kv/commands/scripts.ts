@@ -1,9 +1,11 @@
-// Lua scripts. They run on every replica, and their sources are replicated state.
+// The Redis commands for Lua scripts. A script that may write runs on every replica, so its source is replicated state.
+// Two registries hold the sources by SHA-1: `loadedScripts` for `SCRIPT LOAD`, and the smaller `evaluatedScripts` for
+// `EVAL`, so that one-off scripts cannot evict loaded ones.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { addsData, fitsArity, keysIn } from "../engine/command_table.ts";
 import type { Context, DataCommand, Handler } from "../engine/context.ts";
-import { command, parent } from "../engine/definition.ts";
+import { command, parentCommand } from "../engine/definition.ts";
 import { fail, unknownCommand, unsupportedFeature } from "../engine/errors.ts";
 import { error, type ErrorReply, list, OK, oneIf, type RespReply, text } from "../engine/reply.ts";
 import { mapSteps, type Steps, type Work } from "../engine/steps.ts";
@@ -15,6 +17,9 @@ const INPUTS = "numkeys [key [key ...]] [arg [arg ...]]";
 const FLAGS = "noscript stale skip_monitor no_mandatory_keys movablekeys";
 const MAX_BYTES = { loadedScripts: 64 << 20, evaluatedScripts: 16 << 20 };
 const MAX_LOG_LINES = 100;
+const SHA1_HEX_LENGTH = 40;
+
+type Access = "readOnly" | "readWrite";
 
 export const NO_SCRIPT: ErrorReply = error("NOSCRIPT No matching script. Please use EVAL.");
 
@@ -23,26 +28,31 @@ const DISK_FULL = error("DISKFULL not executed: a disk is nearly full, and the s
 export const NOT_BUSY: ErrorReply = error("NOTBUSY No scripts in execution right now.");
 
 export const SCRIPT_COMMANDS: readonly DataCommand[] = [
-  command(`EVAL script ${INPUTS}`, `2.6.0 O(N) may_replicate ${FLAGS}`, "Runs a Lua script", evaluate("source", false)),
+  command(
+    `EVAL script ${INPUTS}`,
+    `2.6.0 O(N) may_replicate ${FLAGS}`,
+    "Runs a Lua script",
+    evaluate("source", "readWrite"),
+  ),
   command(
     `EVALSHA sha1 ${INPUTS}`,
     `2.6.0 O(N) may_replicate ${FLAGS}`,
     "Runs a loaded script",
-    evaluate("sha", false),
+    evaluate("sha", "readWrite"),
   ),
   command(
     `EVAL_RO script ${INPUTS}`,
     `7.0.0 O(N) readonly ${FLAGS}`,
     "Runs a read-only Lua script",
-    evaluate("source", true),
+    evaluate("source", "readOnly"),
   ),
   command(
     `EVALSHA_RO sha1 ${INPUTS}`,
     `7.0.0 O(N) readonly ${FLAGS}`,
     "Runs a loaded read-only script",
-    evaluate("sha", true),
+    evaluate("sha", "readOnly"),
   ),
-  parent("script", "Manages loaded scripts", [
+  parentCommand("script", "Manages loaded scripts", [
     command(
       "SCRIPT|LOAD script",
       "2.6.0 O(N) may_replicate noscript stale",
@@ -89,36 +99,52 @@ function sourceOf(context: Context, sha: Bytes): Bytes | undefined {
   return context.lookUp("loadedScripts", sha) ?? context.lookUp("evaluatedScripts", sha);
 }
 
+/** Compiles a script, and registers its source unless it is known. */
 function* load(context: Context, source: Bytes, kind: keyof typeof MAX_BYTES): Steps<Script> {
   const { followUps, registries } = context.environment;
   const sha = sha1(source);
   const script = yield* compile(sha, source, context.space.journal);
   const name = fromLatin1(sha);
-  if ((context.lookUp(kind, name) ?? context.lookUp("loadedScripts", name)) !== undefined) return script;
+  const isKnown = (context.lookUp(kind, name) ?? context.lookUp("loadedScripts", name)) !== undefined;
+  if (isKnown) return script;
+
   if (kind === "loadedScripts") registries[0].evaluatedScripts.delete(name);
-  if (followUps === undefined || context.call.isGuest) registries[0][kind].put(name, source, MAX_BYTES[kind]);
-  else followUps.push(loadRequest(source));
+  // A query cannot write replicated state, so the server loads the script afterwards. A guest's scripts stay local.
+  if (followUps !== undefined && !context.call.isGuest) followUps.push(loadRequest(source));
+  else registries[0][kind].put(name, source, MAX_BYTES[kind]);
   return script;
 }
 
-function evaluate(by: "source" | "sha", isReadOnly: boolean): Handler {
-  return function* (context, [first, numkeys, ...words]) {
-    if (by === "sha" && first.length !== 40) fail(NO_SCRIPT);
+function compileLoaded(context: Context, shaWord: Bytes): Steps<Script> {
+  const sha = asLatin1(shaWord).toLowerCase();
+  const source = sourceOf(context, fromLatin1(sha)) ?? fail(NO_SCRIPT);
+  return compile(sha, source, context.space.journal);
+}
+
+/** Decides what a script may do. `flags` come from its shebang line, and are undefined if it has none. */
+function rightsOf(context: Context, { flags }: Script, access: Access): ScriptRights {
+  const declaresNoWrites = flags?.includes("no-writes") === true;
+  if (access === "readOnly" && flags !== undefined && !declaresNoWrites) {
+    fail("Can not execute a script with write flag using *_ro command.");
+  }
+  const mayWrite = access === "readWrite" && !declaresNoWrites;
+  const mayGrow = !context.call.isDiskFull || flags?.includes("allow-oom") === true;
+  if (mayWrite && !mayGrow && flags !== undefined) fail(DISK_FULL);
+  return { mayWrite, mayGrow };
+}
+
+function evaluate(by: "source" | "sha", access: Access): Handler {
+  return function* (context, [sourceOrSha, numkeys, ...words]) {
+    if (by === "sha" && sourceOrSha.length !== SHA1_HEX_LENGTH) fail(NO_SCRIPT);
     const count = int(numkeys);
     if (count < 0) fail("Number of keys can't be negative");
     if (count > words.length) fail("Number of keys can't be greater than number of args");
-    const sha = by === "sha" ? asLatin1(first).toLowerCase() : undefined;
-    const script = yield* sha
-      ? compile(sha, sourceOf(context, fromLatin1(sha)) ?? fail(NO_SCRIPT), context.space.journal)
-      : load(context, first, "evaluatedScripts");
-    if (isReadOnly && script.flags?.includes("no-writes") === false) {
-      fail("Can not execute a script with write flag using *_ro command.");
-    }
+
+    const script = yield* by === "sha"
+      ? compileLoaded(context, sourceOrSha)
+      : load(context, sourceOrSha, "evaluatedScripts");
+    const rights = rightsOf(context, script, access);
     const { logs } = context.environment;
-    const mayWrite = !isReadOnly && !script.flags?.includes("no-writes");
-    const mayGrow = !context.call.isDiskFull || script.flags?.includes("allow-oom") === true;
-    if (mayWrite && !mayGrow && script.flags !== undefined) fail(DISK_FULL);
-    const rights = { mayWrite, mayGrow };
     context.isInScript = true;
     const reply = yield* script.run(
       {
@@ -142,9 +168,11 @@ const NOT_ALLOWED = error("ERR This Redis command is not allowed from script");
 
 interface ScriptRights {
   readonly mayWrite: boolean;
+  /** Whether the script may add data. This is false while a disk is nearly full, until the script's first write. */
   mayGrow: boolean;
 }
 
+/** Executes `redis.call`. */
 function callFromScript(context: Context, request: readonly Bytes[], rights: ScriptRights): Work<RespReply> {
   const spec = O.toUndefined(context.commands.commandOf(request))?.spec;
   if (spec === undefined) {

@@ -2,14 +2,15 @@
 import type { Bytes } from "../../../core/entry.ts";
 import type { WatchedKey } from "../engine/call.ts";
 import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";
-import { command, inGroup, typed } from "../engine/definition.ts";
+import { command, inGroup, typedCommand } from "../engine/definition.ts";
 import { fail, NO_SUCH_DATABASE, SYNTAX_ERROR, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, line, list, OK, type RespReply, text, verbatim } from "../engine/reply.ts";
-import { mapSteps } from "../engine/steps.ts";
+import { mapSteps, type Steps } from "../engine/steps.ts";
 import { REDIS_VERSION } from "../engine/version.ts";
 import { readUint48, withUint48 } from "../engine/words.ts";
-import type { KeySpace, Registry } from "../machine/key_space.ts";
-import { either, int, keyword } from "./parse.ts";
+import type { KeySpace } from "../machine/key_space.ts";
+import type { Registry } from "../machine/registries.ts";
+import { int, isFirstKeyword, keyword } from "./parse.ts";
 import { asResult, asStatus } from "./replies.ts";
 
 const MAX_WATCH_BYTES = 16 << 20;
@@ -25,8 +26,8 @@ export const SERVER_COMMANDS: readonly DataCommand[] = [
     command("DBSIZE", "1.0.0 O(1) readonly fast", "Returns the number of keys", function* ({ space }) {
       return integer(yield* space.count("default"));
     }),
-    typed("FLUSHDB [ASYNC | SYNC]", "1.0.0 O(N) write", "Deletes every key", flush),
-    typed("FLUSHALL [ASYNC | SYNC]", "1.0.0 O(N) write", "Deletes every key", flush),
+    typedCommand("FLUSHDB [ASYNC | SYNC]", "1.0.0 O(N) write", "Deletes every key", flush),
+    typedCommand("FLUSHALL [ASYNC | SYNC]", "1.0.0 O(N) write", "Deletes every key", flush),
     command(
       "TIME",
       "2.6.0 O(1) loading stale fast",
@@ -40,16 +41,16 @@ export const SERVER_COMMANDS: readonly DataCommand[] = [
       () => verbatim(`# Server\r\nredis_version:${REDIS_VERSION}\r\nredis_mode:standalone\r\n`),
     ),
   ]),
-  // Scripts get the same error for it as on a release without it, and clients reach the server's own CONFIG instead.
+  // Only the server proposes this command. A client's CONFIG is handled by `../redis/commands/config.ts`.
   command("CONFIG [word [word ...]]", "0.2.0 O(1) may_replicate noscript internal", "Stores limits", configure),
   ...inGroup("pubsub", [
-    typed(
+    typedCommand(
       "PUBLISH channel message",
       "2.0.0 O(N) pubsub loading stale fast may_replicate",
       "Publishes a message on every node",
       publish,
     ),
-    typed(
+    typedCommand(
       "SPUBLISH channel message",
       "7.0.0 O(N) pubsub loading stale fast may_replicate",
       "Publishes a message on every node",
@@ -68,52 +69,63 @@ export const SERVER_COMMANDS: readonly DataCommand[] = [
     "WATCH key [key ...]",
     "2.2.0 O(N) may_replicate noscript",
     "Returns a token for each key",
-    function* ({ environment: { registries: [{ pages, watches }] }, space }, keys) {
-      return list(
-        yield* mapSteps(keys, (key) => {
-          watches.put(key, watches.get(key) ?? withUint48(pages.nextNumber()), MAX_WATCH_BYTES);
-          return integer(tokenOf(space, watches, key));
-        }),
-      );
-    },
+    watchKeys,
   ),
 ];
 
+function* watchKeys({ environment, space }: Context, keys: Args): Steps<RespReply> {
+  const { pages, watches } = environment.registries[0];
+  const tokens = yield* mapSteps(keys, (key) => {
+    watches.put(key, watches.get(key) ?? withUint48(pages.nextNumber()), MAX_WATCH_BYTES);
+    return integer(tokenOf(space, watches, key));
+  });
+  return list(tokens);
+}
+
 /** Whether a key was written, has expired or was flushed since `WATCH` returned its token. */
 export function hasChanged(space: KeySpace, { key, token }: WatchedKey): boolean {
+  // The token is from one of the two registries.
   return [space.registries, space.guests].every(({ watches }) => tokenOf(space, watches, key) !== token);
 }
 
-/** Expiry and `FLUSHDB` leave the registry alone, so the token also records whether the key exists. */
+/**
+ * A write to a watched key removes its registration, and so changes the token. Expiry and `FLUSHDB` do not, so the
+ * token's lowest bit records whether the key exists. An unregistered key has the token -1.
+ */
 function tokenOf(space: KeySpace, watches: Registry, key: Bytes): number {
   const registration = watches.get(key);
   return registration === undefined ? -1 : 2 * readUint48(registration) + (space.has("default", key) ? 1 : 0);
 }
 
 /**
- * `CONFIG SET name value` changes a setting. `CONFIG BUDGET id bytes member...` records a budget, or none for 0.
- * `CONFIG VERSION number` selects the defaults of a cluster version.
+ * Changes the cluster's replicated limits:
+ * - `CONFIG SET name value` changes a setting.
+ * - `CONFIG BUDGET id bytes member...` records the memory budget of node `id`, and drops the budgets of non-members.
+ * - `CONFIG VERSION number` selects the defaults of a cluster version.
  */
-function configure({ space: { limits } }: Context, [action, name, value, ...members]: Args): RespReply {
+function configure(context: Context, [action, name, value, ...members]: Args): RespReply {
   if (name !== undefined && keyword(action) === "version") {
-    limits.update({ version: int(name) });
+    context.space.limits.update({ version: int(name) });
     return OK;
   }
   if (value === undefined) fail(SYNTAX_ERROR);
-  if (either(action, "set", "budget")) {
-    const setting = keyword(name);
-    const min = MIN_SETTINGS.get(setting) ?? fail(`unknown setting '${setting}'`);
-    const number = int(value);
-    if (number !== 0 && number < min) fail(`${setting} must be 0 for the default, or at least ${min}, got ${number}`);
-    limits.update({ [setting]: number });
-    return OK;
-  }
-  const id = int(name);
-  const bytes = int(value);
-  const known = limits.current?.budgets ?? {};
-  const budgets = members.map((word) => int(word)).map((member) => [member, member === id ? bytes : known[member]]);
-  limits.update({ budgets: Object.fromEntries(budgets.filter(([, budget]) => budget > 0)) });
+  if (isFirstKeyword(action, "set", "budget")) changeSetting(context, keyword(name), value);
+  else recordBudget(context, int(name), int(value), members.map((word) => int(word)));
   return OK;
+}
+
+function changeSetting({ space }: Context, setting: string, word: Bytes): void {
+  const min = MIN_SETTINGS.get(setting) ?? fail(`unknown setting '${setting}'`);
+  const value = int(word);
+  if (value !== 0 && value < min) fail(`${setting} must be 0 for the default, or at least ${min}, got ${value}`);
+  space.limits.update({ [setting]: value });
+}
+
+/** A budget of 0 bytes removes the node's budget. */
+function recordBudget({ space }: Context, id: number, bytes: number, members: readonly number[]): void {
+  const known = space.limits.current?.budgets ?? {};
+  const budgets = members.map((member) => [member, member === id ? bytes : known[member]]);
+  space.limits.update({ budgets: Object.fromEntries(budgets.filter(([, budget]) => budget > 0)) });
 }
 
 export function timeReply(ms: number): RespReply {
@@ -126,8 +138,8 @@ export function pong(args: Args): RespReply {
 }
 
 function flush(words: Args): Translation {
-  if (words.length > 1) fail(SYNTAX_ERROR);
-  if (words.length === 1) either(words[0], "async", "sync");
+  const isValid = words.length <= 1 && words.every((word) => ["async", "sync"].includes(keyword(word)));
+  if (!isValid) fail(SYNTAX_ERROR);
   return { command: { type: "Clear", cf: "default" }, reply: asStatus };
 }
 

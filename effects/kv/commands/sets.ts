@@ -1,4 +1,4 @@
-// Sets.
+// The Redis commands for sets. A set is a tree with `memberKey(member)` as keys, and empty values.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
@@ -9,7 +9,6 @@ import { countSteps, mapSteps, sortSteps, type Steps } from "../engine/steps.ts"
 import { asLatin1 } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import {
-  affected,
   byKey,
   cardinality,
   memberKey,
@@ -17,6 +16,7 @@ import {
   memberReplies,
   type Members,
   randomMembers,
+  replyAffected,
   sample,
   scanMembers,
   sortedIntegers,
@@ -38,7 +38,7 @@ export const SET_COMMANDS: readonly DataCommand[] = [
     "Adds members",
     function* (context, [key, ...members]) {
       const target = context.findOrCreate(key, "set");
-      return affected(target, "sadd", yield* countSteps(members, (member) => add(target, member)));
+      return replyAffected(target, "sadd", yield* countSteps(members, (member) => add(target, member)));
     },
   ),
   command(
@@ -47,11 +47,8 @@ export const SET_COMMANDS: readonly DataCommand[] = [
     "Removes members",
     function* (context, [key, ...members]) {
       const found = context.find(key, "set");
-      return affected(
-        found,
-        "srem",
-        yield* countSteps(members, (member) => found.tree.delete(memberKey(member)) !== undefined),
-      );
+      const removed = yield* countSteps(members, (member) => found.tree.delete(memberKey(member)) !== undefined);
+      return replyAffected(found, "srem", removed);
     },
   ),
   command("SCARD key", "1.0.0 O(1) readonly fast", "Returns the number of members", cardinality("set")),
@@ -70,7 +67,7 @@ export const SET_COMMANDS: readonly DataCommand[] = [
       return list(yield* mapSteps(members, (member) => oneIf(has(found, member))));
     },
   ),
-  command("SMEMBERS key", "1.0.0 O(N) readonly", "Returns all members", combined("inter")),
+  command("SMEMBERS key", "1.0.0 O(N) readonly", "Returns all members", replyCombined("inter")),
   command(
     "SMOVE source destination member",
     "1.0.0 O(1) write fast",
@@ -108,26 +105,26 @@ export const SET_COMMANDS: readonly DataCommand[] = [
     "Iterates over members",
     scanMembers(SET),
   ),
-  command("SINTER key [key ...]", "1.0.0 O(N*M) readonly", "Returns the intersection of sets", combined("inter")),
-  command("SUNION key [key ...]", "1.0.0 O(N) readonly", "Returns the union of sets", combined("union")),
-  command("SDIFF key [key ...]", "1.0.0 O(N) readonly", "Returns the difference of sets", combined("diff")),
+  command("SINTER key [key ...]", "1.0.0 O(N*M) readonly", "Returns the intersection of sets", replyCombined("inter")),
+  command("SUNION key [key ...]", "1.0.0 O(N) readonly", "Returns the union of sets", replyCombined("union")),
+  command("SDIFF key [key ...]", "1.0.0 O(N) readonly", "Returns the difference of sets", replyCombined("diff")),
   command(
     "SINTERSTORE destination key [key ...]",
     "1.0.0 O(N*M) write denyoom",
     "Stores the intersection of sets",
-    stored("inter"),
+    storeCombined("inter"),
   ),
   command(
     "SUNIONSTORE destination key [key ...]",
     "1.0.0 O(N) write denyoom",
     "Stores the union of sets",
-    stored("union"),
+    storeCombined("union"),
   ),
   command(
     "SDIFFSTORE destination key [key ...]",
     "1.0.0 O(N) write denyoom",
     "Stores the difference of sets",
-    stored("diff"),
+    storeCombined("diff"),
   ),
   command(
     "SINTERCARD numkeys key [key ...] [LIMIT limit]",
@@ -137,33 +134,46 @@ export const SET_COMMANDS: readonly DataCommand[] = [
       const count = atLeast(1, numkeys, "numkeys should be greater than 0");
       if (count > rest.length) fail("Number of keys can't be greater than number of args");
       const limit = parseLimit(rest.slice(count));
-      return integer((yield* combineMembers("inter", yield* setsAt(context, rest.slice(0, count)), limit)).length);
+      const sources = yield* setsAt(context, rest.slice(0, count));
+      const intersection = yield* combineMembers("inter", sources, limit);
+      return integer(intersection.length);
     },
   ),
 ];
 
+/** Parses `[LIMIT limit]`, where 0 means no limit. */
 export function parseLimit(words: Args): number {
   let limit = 0;
   parseOptions(words, { limit: (word) => limit = atLeast(0, word, "LIMIT can't be negative") });
   return limit || Infinity;
 }
 
-/** One item for each member of the result. It works for sets and sorted sets. */
+/** Computes an intersection, union or difference of sets or sorted sets. It stops after `limit` members. */
 export function* combineMembers(
   operation: SetOperation,
   sources: readonly Collection[],
   limit = Infinity,
 ): Steps<readonly Pair[]> {
+  // An intersection iterates over its smallest source.
   const [first, ...others] = operation === "inter" ? sources.toSorted((a, b) => a.size - b.size) : sources;
-  const result = [] as Pair[];
   const seen = new Set<string>();
+
+  function belongsToResult({ key }: Pair): boolean {
+    if (operation === "inter") return others.every(({ tree }) => tree.get(key) !== undefined);
+    if (operation === "diff") return others.every(({ tree }) => tree.get(key) === undefined);
+    const sizeBefore = seen.size;
+    seen.add(asLatin1(key));
+    return seen.size > sizeBefore;
+  }
+
+  const result: Pair[] = [];
   for (const source of operation === "union" ? sources : [first]) {
     for (const item of sortedIntegers(source) ?? source.tree.items()) {
-      const belongs = operation === "union"
-        ? seen.add(asLatin1(item.key)).size > result.length
-        : others.every(({ tree }) => (tree.get(item.key) !== undefined) === (operation === "inter"));
-      if (belongs) source.derive(1);
-      if (belongs && result.push(item) >= limit) return result;
+      if (belongsToResult(item)) {
+        source.chargeElements(1);
+        result.push(item);
+        if (result.length >= limit) return result;
+      }
       yield;
     }
   }
@@ -182,13 +192,14 @@ function setsAt(context: Context, keys: Args): Steps<Collection[]> {
   return mapSteps(keys, (key) => context.find(key, "set"));
 }
 
-function combined(operation: SetOperation): Handler {
+function replyCombined(operation: SetOperation): Handler {
   return function* (context, keys) {
-    return set(yield* memberReplies(yield* combineMembers(operation, yield* setsAt(context, keys))));
+    const items = yield* combineMembers(operation, yield* setsAt(context, keys));
+    return set(yield* memberReplies(items));
   };
 }
 
-function stored(operation: SetOperation): Handler {
+function storeCombined(operation: SetOperation): Handler {
   return function* (context, [destination, ...keys]) {
     const items = yield* combineMembers(operation, yield* setsAt(context, keys));
     const target = context.create(destination, "set");

@@ -1,20 +1,24 @@
-// Streams, without consumer groups. The first tree maps ids to fields, and the second holds three counters.
+// The Redis commands for streams, without consumer groups. A stream's main tree maps entry ids to their encoded fields.
+// Its secondary tree holds three counters, each stored in the format of an id.
 import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readList, writeList } from "../engine/call_codec.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../engine/context.ts";
-import { command, parent } from "../engine/definition.ts";
+import { command, parentCommand } from "../engine/definition.ts";
 import { fail, FAILURES, SYNTAX_ERROR, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, list, map, NIL, NO_LIST, OK, type RespReply, text, ZERO } from "../engine/reply.ts";
 import { countSteps, mapSteps, type Steps } from "../engine/steps.ts";
 import { copyWord, fromLatin1, isWord } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
-import { affected, cardinality } from "./members.ts";
+import { cardinality, replyAffected } from "./members.ts";
 import { int, int64, keyword, MAX_MS, parseOptions } from "./parse.ts";
 import { decodeId, encodeId, formatId, MAX_ID, parseBound, parseId } from "./stream_ids.ts";
 
-const [LAST_ID, ENTRIES_ADDED, MAX_DELETED_ID] = [0, 1, 2].map((key) => Uint8Array.of(key));
+/** The keys of the counters in the secondary tree. */
+const LAST_ID = Uint8Array.of(0);
+const ENTRIES_ADDED = Uint8Array.of(1);
+const MAX_DELETED_ID = Uint8Array.of(2);
 
 /** `~` trims only whole blocks of this many entries, the size of a node in Redis. */
 const TRIM_UNIT = 100;
@@ -31,25 +35,31 @@ export const STREAM_COMMANDS: readonly DataCommand[] = [
     add,
   ),
   command(`XTRIM key ${TRIM}`, "5.0.0 O(N) write", "Removes the oldest entries", (context, args) => {
-    const options = parseTrim(args, false);
+    const options = parseTrim(args, "xtrim");
     return trim(context.find(args[0], "stream"), options);
   }),
   command("XLEN key", "5.0.0 O(1) readonly fast", "Returns the number of entries", cardinality("stream")),
   command("XDEL key id [id ...]", "5.0.0 O(1) write fast", "Deletes entries", function* (context, [key, ...words]) {
     const stream = context.find(key, "stream");
-    const deleted = yield* countSteps(yield* mapSteps(stream.exists ? words : [], parseId), (id) => {
+    const ids = yield* mapSteps(stream.exists ? words : [], parseId);
+    const deleted = yield* countSteps(ids, (id) => {
       if (stream.tree.delete(encodeId(id)) === undefined) return false;
       if (id > counter(stream, MAX_DELETED_ID)) stream.secondary.put(MAX_DELETED_ID, encodeId(id));
       return true;
     });
-    return affected(stream, "xdel", deleted);
+    return replyAffected(stream, "xdel", deleted);
   }),
-  command("XRANGE key start end [COUNT count]", "5.0.0 O(N) readonly", "Returns a range of entries", range(false)),
+  command(
+    "XRANGE key start end [COUNT count]",
+    "5.0.0 O(N) readonly",
+    "Returns a range of entries",
+    range("ascending"),
+  ),
   command(
     "XREVRANGE key end start [COUNT count]",
     "5.0.0 O(N) readonly",
     "Returns a range of entries, newest first",
-    range(true),
+    range("descending"),
   ),
   command(
     "XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
@@ -63,7 +73,7 @@ export const STREAM_COMMANDS: readonly DataCommand[] = [
     "Sets the last id",
     setId,
   ),
-  parent("xinfo", "Describes streams", [
+  parentCommand("xinfo", "Describes streams", [
     command(
       "XINFO|STREAM key [FULL [COUNT count]]",
       "5.0.0 O(1) readonly",
@@ -95,33 +105,35 @@ interface TrimOptions {
   threshold?: number | bigint;
   isApproximate: boolean;
   limit?: number;
+  /** False with `NOMKSTREAM`. */
   creates: boolean;
-  /** The position of the first argument after the options. */
-  end: number;
+  /** The arguments after the options. */
+  rest: Args;
 }
 
-function parseTrim(args: Args, isAdd: boolean): TrimOptions {
-  const options: TrimOptions = { isApproximate: false, creates: true, end: 1 };
-  const count = (name: string): number => {
-    const value = int(args[++options.end]);
-    return value < 0 ? fail(`The ${name} argument must be >= 0.`) : value;
-  };
-  for (; options.end < args.length; options.end++) {
-    const name = keyword(args[options.end]);
-    const left = args.length - 1 - options.end;
-    if ((name === "maxlen" || name === "minid") && left > 0) {
+/** Parses the options that follow the key. For `XADD`, they end at the first word that is not an option. */
+function parseTrim(args: Args, name: "xadd" | "xtrim"): TrimOptions {
+  const isAdd = name === "xadd";
+  const options: TrimOptions = { isApproximate: false, creates: true, rest: [] };
+  let at = 1;
+  for (; at < args.length; at++) {
+    const option = keyword(args[at]);
+    const wordsLeft = args.length - 1 - at;
+    if ((option === "maxlen" || option === "minid") && wordsLeft > 0) {
       if (options.threshold !== undefined) {
         fail("syntax error, MAXLEN and MINID options at the same time are not compatible");
       }
-      if (left > 1 && /^[~=]$/.test(keyword(args[options.end + 1]))) {
-        options.isApproximate = isWord(args[++options.end], "~");
-      }
-      options.threshold = name === "maxlen" ? count("MAXLEN") : parseId(args[++options.end]);
-    } else if (name === "limit" && left > 0) options.limit = count("LIMIT");
+      const hasOperator = wordsLeft > 1 && /^[~=]$/.test(keyword(args[at + 1]));
+      if (hasOperator) options.isApproximate = isWord(args[++at], "~");
+      const word = args[++at];
+      options.threshold = option === "maxlen" ? parseCount(word, "MAXLEN") : parseId(word);
+    } else if (option === "limit" && wordsLeft > 0) options.limit = parseCount(args[++at], "LIMIT");
     else if (!isAdd) fail(SYNTAX_ERROR);
-    else if (name === "nomkstream") options.creates = false;
+    else if (option === "nomkstream") options.creates = false;
     else break;
   }
+  options.rest = args.slice(at);
+
   const { threshold, limit, isApproximate } = options;
   if (limit && threshold === undefined) {
     fail("syntax error, LIMIT cannot be used without specifying a trimming strategy");
@@ -129,6 +141,11 @@ function parseTrim(args: Args, isAdd: boolean): TrimOptions {
   if (!isAdd && threshold === undefined) fail("syntax error, XTRIM must be called with a trimming strategy");
   if (limit !== undefined && !isApproximate) fail("syntax error, LIMIT cannot be used without the special ~ option");
   return options;
+}
+
+function parseCount(word: Bytes, option: string): number {
+  const value = int(word);
+  return value < 0 ? fail(`The ${option} argument must be >= 0.`) : value;
 }
 
 function trim(
@@ -139,16 +156,18 @@ function trim(
   let count = typeof threshold === "number" ? Math.max(0, size - threshold) : tree.rank(encodeId(threshold));
   if (isApproximate) count = Math.min(count, limit || Infinity);
   if (isApproximate && count > 0 && count < size) {
+    // Blocks are counted from the first entry that was ever added.
     const removedEarlier = Number(counter(stream, ENTRIES_ADDED)) - size;
     count = Math.max(0, count - (removedEarlier + count) % TRIM_UNIT);
   }
   tree.remove(0, count);
-  return affected(stream, "xtrim", count);
+  return replyAffected(stream, "xtrim", count);
 }
 
 function add(context: Context, args: Args): RespReply {
-  const options = parseTrim(args, true);
-  const [word = fail(wrongArity("xadd")), ...fields] = args.slice(options.end);
+  const options = parseTrim(args, "xadd");
+  const [word = fail(wrongArity("xadd")), ...fields] = options.rest;
+  // The id is `*`, `time-*`, or explicit.
   const isAutomatic = isWord(word, "*");
   const hasOnlyTime = !isAutomatic && /^\d+-\*$/.test(keyword(word));
   let id = isAutomatic
@@ -156,12 +175,16 @@ function add(context: Context, args: Args): RespReply {
     : parseId(hasOnlyTime ? word.subarray(0, -2) : word);
   if (fields.length === 0 || fields.length % 2 !== 0) fail(wrongArity("xadd"));
   if (id === 0n && !isAutomatic && !hasOnlyTime) fail("The ID specified in XADD must be greater than 0-0");
+
   const stream = context.findOrCreate(args[0], "stream");
   if (!stream.exists && !options.creates) return NIL;
   const last = counter(stream, LAST_ID);
   if (last === MAX_ID) fail("The stream has exhausted the last possible ID, unable to add more items");
-  if (id <= last && (isAutomatic || hasOnlyTime && id >> 64n === last + 1n >> 64n)) id = last + 1n;
+  const successor = last + 1n;
+  const mayUseSuccessor = isAutomatic || (hasOnlyTime && (id >> 64n) === (successor >> 64n));
+  if (id <= last && mayUseSuccessor) id = successor;
   if (id <= last) fail("The ID specified in XADD is equal or smaller than the target stream top item");
+
   const key = encodeId(id);
   stream.tree.put(key, encodeFields(fields));
   stream.secondary.put(LAST_ID, key);
@@ -180,7 +203,7 @@ function encodeFields(fields: Args): Bytes {
 }
 
 function entryReply(stream: Collection, { key, value }: Pair): RespReply {
-  stream.derive(1 + new Reader(value).count());
+  stream.chargeElements(1 + new Reader(value).count());
   return list([bulk(formatId(decodeId(key))), list(readList(new Reader(value), (reader) => bulk(reader.bytes())))]);
 }
 
@@ -200,7 +223,8 @@ function entries(
   );
 }
 
-function range(isReversed: boolean): Handler {
+function range(order: "ascending" | "descending"): Handler {
+  const isReversed = order === "descending";
   return function* (context, [key, a, b, ...words]) {
     const first = parseBound(isReversed ? b : a, "start");
     const last = parseBound(isReversed ? a : b, "end");
@@ -211,11 +235,16 @@ function range(isReversed: boolean): Handler {
   };
 }
 
-function* read(context: Context, args: Args): Steps<RespReply> {
-  const start = args.findIndex((word, i) => i % 2 === 0 && isWord(word, "streams")) + 1;
+interface ReadOptions {
+  readonly count: number;
+  /** Undefined without `BLOCK`. */
+  readonly timeoutMs?: number;
+}
+
+function parseReadOptions(context: Context, words: Args): ReadOptions {
   let count = Infinity;
-  let timeoutMs = -1;
-  parseOptions(start > 0 ? args.slice(0, start - 1) : args, {
+  let timeoutMs: number | undefined;
+  parseOptions(words, {
     count: (word) => count = Math.max(0, int(word)) || Infinity,
     block(word) {
       if (context.isInScript) fail("xread command is not allowed with BLOCK option from scripts");
@@ -223,6 +252,13 @@ function* read(context: Context, args: Args): Steps<RespReply> {
       if (timeoutMs < 0) fail("timeout is negative");
     },
   });
+  return { count, timeoutMs };
+}
+
+function* read(context: Context, args: Args): Steps<RespReply> {
+  // `STREAMS` is followed by `length` keys from `start` on, and then by one id for each key.
+  const start = args.findIndex((word, i) => i % 2 === 0 && isWord(word, "streams")) + 1;
+  const { count, timeoutMs } = parseReadOptions(context, start > 0 ? args.slice(0, start - 1) : args);
   const length = (args.length - start) / 2;
   if (start === 0 || length === 0) fail(SYNTAX_ERROR);
   if (!Number.isInteger(length)) {
@@ -230,7 +266,7 @@ function* read(context: Context, args: Args): Steps<RespReply> {
   }
   // A retry must wait for entries after the id that `$` means now.
   const retry = [...args];
-  const items = [] as RespReply[];
+  const items: RespReply[] = [];
   for (let i = start; i < start + length; i++, yield) {
     if (context.call.isRetry && context.space.describe(args[i])?.type !== "stream") continue;
     const stream = context.find(args[i], "stream");
@@ -242,7 +278,7 @@ function* read(context: Context, args: Args): Steps<RespReply> {
     if (newer.length > 0) items.push(bulk(args[i]), list(newer));
   }
   if (items.length > 0) return { type: "Entries", items };
-  return timeoutMs < 0 ? NO_LIST : context.block(timeoutMs, NO_LIST, [fromLatin1("xread"), ...retry]);
+  return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs, NO_LIST, [fromLatin1("xread"), ...retry]);
 }
 
 function setId(context: Context, [key, word, ...words]: Args): RespReply {
@@ -295,11 +331,13 @@ function* describeStream(context: Context, [, key, full, ...words]: Args): Steps
     "max-deleted-entry-id": bulk(formatId(counter(stream, MAX_DELETED_ID))),
     "entries-added": integer(BigInt.asIntN(64, counter(stream, ENTRIES_ADDED))),
     "recorded-first-entry-id": bulk(formatId(size > 0 ? decodeId(tree.at(0).key) : 0n)),
-    ...full !== undefined ? { "entries": list(yield* entries(stream, 0n, MAX_ID, count)), "groups": list([]) } : {
+  };
+  const details = full !== undefined
+    ? { "entries": list(yield* entries(stream, 0n, MAX_ID, count)), "groups": list([]) }
+    : {
       "groups": ZERO,
       "first-entry": size > 0 ? entryReply(stream, tree.at(0)) : NIL,
       "last-entry": size > 0 ? entryReply(stream, tree.at(size - 1)) : NIL,
-    },
-  };
-  return map(Object.entries(fields).flatMap(([name, value]) => [text(name), value]));
+    };
+  return map(Object.entries({ ...fields, ...details }).flatMap(([name, value]) => [text(name), value]));
 }

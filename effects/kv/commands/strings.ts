@@ -1,8 +1,9 @@
-// Strings and counters.
+// The Redis commands for strings and counters. Most writes translate into one typed command of the state machine, which
+// `../machine/execute.ts` executes.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import type { Args, Context, DataCommand, Translation } from "../engine/context.ts";
-import { command, typed } from "../engine/definition.ts";
+import { command, typedCommand } from "../engine/definition.ts";
 import { fail, FAILURES, SYNTAX_ERROR, wrongArity } from "../engine/errors.ts";
 import { bulk, integer, list, type RespReply } from "../engine/reply.ts";
 import { mapSteps } from "../engine/steps.ts";
@@ -34,11 +35,15 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
     "STRLEN key",
     "2.2.0 O(1) readonly fast",
     "Returns the length of a value",
-    (context, [key]) => integer(O.toUndefined(context.space.lengthOf(cf, key)) || (context.string(key)?.length ?? 0)),
+    (context, [key]) => {
+      // `lengthOf` avoids reading the value. If it finds none, `string` fails for a key of another type.
+      const length = O.toUndefined(context.space.lengthOf(cf, key)) || context.string(key)?.length;
+      return integer(length ?? 0);
+    },
   ),
   command("GETRANGE key start end", "2.4.0 O(N) readonly", "Returns a substring", getRange),
   command("SUBSTR key start end", "1.0.0 O(N) readonly", "Returns a substring", getRange),
-  typed(
+  typedCommand(
     `SET key value [NX | XX] [GET] [${EXPIRATION} | KEEPTTL]`,
     "1.0.0 O(1) write denyoom",
     "Sets the value of a key",
@@ -53,19 +58,19 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       };
     },
   ),
-  typed(
+  typedCommand(
     "SETEX key seconds value",
     "2.0.0 O(1) write denyoom",
     "Sets a value with a TTL in seconds",
     (args) => setWithTtl(args, "ex", "setex"),
   ),
-  typed(
+  typedCommand(
     "PSETEX key milliseconds value",
     "2.6.0 O(1) write denyoom",
     "Sets a value with a TTL in milliseconds",
     (args) => setWithTtl(args, "px", "psetex"),
   ),
-  typed(
+  typedCommand(
     "SETNX key value",
     "1.0.0 O(1) write denyoom fast",
     "Sets a value if the key does not exist",
@@ -74,7 +79,7 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       reply: asResult,
     }),
   ),
-  typed(
+  typedCommand(
     "GETSET key value",
     "1.0.0 O(1) write denyoom fast",
     "Sets a value and returns the old one",
@@ -83,7 +88,7 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       reply: asOldValue,
     }),
   ),
-  typed("GETDEL key", "6.2.0 O(1) write fast", "Deletes a key and returns its value", ([key]) => ({
+  typedCommand("GETDEL key", "6.2.0 O(1) write fast", "Deletes a key and returns its value", ([key]) => ({
     command: { type: "Take", cf, key },
     reply: asOldValue,
   })),
@@ -107,11 +112,16 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       return bulk(value);
     },
   ),
-  typed("MSET key value [key value ...]", "1.0.1 O(N) write denyoom", "Sets several values atomically", (args) => ({
-    command: { type: "SetMany", cf, pairs: inPairs(args, wrongArity("mset")) },
-    reply: asStatus,
-  })),
-  typed(
+  typedCommand(
+    "MSET key value [key value ...]",
+    "1.0.1 O(N) write denyoom",
+    "Sets several values atomically",
+    (args) => ({
+      command: { type: "SetMany", cf, pairs: inPairs(args, wrongArity("mset")) },
+      reply: asStatus,
+    }),
+  ),
+  typedCommand(
     "MSETNX key value [key value ...]",
     "1.0.1 O(N) write denyoom",
     "Sets several values if none of the keys exists",
@@ -120,7 +130,7 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       reply: asResult,
     }),
   ),
-  typed(
+  typedCommand(
     "CAS key expected new",
     "0.1.0 O(1) write denyoom fast",
     "Sets a value if it equals the expected one",
@@ -129,11 +139,11 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       reply: asResult,
     }),
   ),
-  typed("APPEND key value", "2.0.0 O(1) write denyoom fast", "Appends to a value", ([key, value]) => ({
+  typedCommand("APPEND key value", "2.0.0 O(1) write denyoom fast", "Appends to a value", ([key, value]) => ({
     command: { type: "AppendValue", cf, key, value },
     reply: asResult,
   })),
-  typed(
+  typedCommand(
     "SETRANGE key offset value",
     "2.2.0 O(1) write denyoom",
     "Overwrites part of a value",
@@ -144,24 +154,39 @@ export const STRING_COMMANDS: readonly DataCommand[] = [
       return { command: { type: "SetRange", cf, key, offset, value }, reply: asResult };
     },
   ),
-  typed("INCR key", "1.0.0 O(1) write denyoom fast", "Increments an integer by one", ([key]) => increment(key, 1n)),
-  typed("DECR key", "1.0.0 O(1) write denyoom fast", "Decrements an integer by one", ([key]) => increment(key, -1n)),
-  typed(
+  typedCommand(
+    "INCR key",
+    "1.0.0 O(1) write denyoom fast",
+    "Increments an integer by one",
+    ([key]) => increment(key, 1n),
+  ),
+  typedCommand(
+    "DECR key",
+    "1.0.0 O(1) write denyoom fast",
+    "Decrements an integer by one",
+    ([key]) => increment(key, -1n),
+  ),
+  typedCommand(
     "INCRBY key increment",
     "1.0.0 O(1) write denyoom fast",
     "Increments an integer",
     ([key, by]) => increment(key, int64(by)),
   ),
-  typed(
+  typedCommand(
     "DECRBY key decrement",
     "1.0.0 O(1) write denyoom fast",
     "Decrements an integer",
     ([key, by]) => increment(key, -int64(by)),
   ),
-  typed("INCRBYFLOAT key increment", "2.6.0 O(1) write denyoom fast", "Increments a decimal number", ([key, by]) => {
-    if (/^[+-]?inf(inity)?$/.test(keyword(by))) fail("increment would produce NaN or Infinity");
-    return { command: { type: "AddDecimal", cf, key, by }, reply: asResult };
-  }),
+  typedCommand(
+    "INCRBYFLOAT key increment",
+    "2.6.0 O(1) write denyoom fast",
+    "Increments a decimal number",
+    ([key, by]) => {
+      if (/^[+-]?inf(inity)?$/.test(keyword(by))) fail("increment would produce NaN or Infinity");
+      return { command: { type: "AddDecimal", cf, key, by }, reply: asResult };
+    },
+  ),
 ];
 
 export function plainSet(key: Bytes, value: Bytes): SetCommand {
@@ -196,11 +221,16 @@ interface SetOptions {
   expiry?: () => Lifetime;
 }
 
+/** Parses the options of `SET` or `GETEX`. An option may repeat, but two different conditions or expiries conflict. */
 function setOptions(words: Args, name: "set" | "getex"): SetOptions {
   const options: SetOptions = { condition: "always", returnOld: false };
   const conditions = new Set<string>();
   const expiries = new Set<string>();
   const isSet = name === "set";
+  const requireCondition = (condition: SetCommand["condition"]): void => {
+    conditions.add(condition);
+    options.condition = condition;
+  };
   const expireBy = (kind: string, expiry: () => Lifetime): void => {
     expiries.add(kind);
     options.expiry = expiry;
@@ -211,14 +241,8 @@ function setOptions(words: Args, name: "set" | "getex"): SetOptions {
     px: timed("px"),
     exat: timed("exat"),
     pxat: timed("pxat"),
-    nx: isSet && (() => {
-      options.condition = "ifAbsent";
-      conditions.add(options.condition);
-    }),
-    xx: isSet && (() => {
-      options.condition = "ifPresent";
-      conditions.add(options.condition);
-    }),
+    nx: isSet && (() => requireCondition("ifAbsent")),
+    xx: isSet && (() => requireCondition("ifPresent")),
     get: isSet && (() => options.returnOld = true),
     keepttl: isSet && (() => expireBy("keepttl", () => ({ type: "Kept" }))),
     persist: !isSet && (() => expireBy("persist", () => ({ type: "Forever" }))),

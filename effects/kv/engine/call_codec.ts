@@ -28,42 +28,62 @@ const TICKET = 16;
 const DISK_FULL = 32;
 const GUEST = 64;
 const ALLOWANCE = 128;
+
+/** A reply's type is encoded as its index here, so new types must be appended. */
 const TYPES = [
-  ...["Line", "Error", "Integer", "Bulk", "Verbatim", "List", "Set", "Push", "Map", "Pairs", "Entries"] as const,
-  ...["Versioned", "Blocked", "Nothing", "Nil", "NoList"] as const,
-];
+  "Line",
+  "Error",
+  "Integer",
+  "Bulk",
+  "Verbatim",
+  "List",
+  "Set",
+  "Push",
+  "Map",
+  "Pairs",
+  "Entries",
+  "Versioned",
+  "Blocked",
+  "Nothing",
+  "Nil",
+  "NoList",
+] as const;
 const MAX_DEPTH = 256;
 
 export function writeCalls(writer: Writer, calls: readonly Call[]): void {
   writer.u8(ENGINE_VERSION);
-  writeList(
-    writer,
-    calls,
-    (_, { requests, multi, isRetry, watched, limits, ticket, isDiskFull, isGuest, allowance }) => {
-      writer.u8(
-        (multi ? MULTI : 0) | (isRetry ? RETRY : 0) | (watched ? WATCHED : 0) | (limits ? LIMITS : 0) |
-          (ticket ? TICKET : 0) | (isDiskFull ? DISK_FULL : 0) | (isGuest ? GUEST : 0) | (allowance ? ALLOWANCE : 0),
-      );
-      writeList(writer, requests, (_, words) => writeList(writer, words, writeWord));
-      if (watched) {
-        writeList(writer, watched, (_, { key, token }) => {
-          writeWord(writer, key);
-          writer.varint(token);
-        });
-      }
-      if (ticket) writer.bytes(fromLatin1(ticket));
-      if (allowance) {
-        writeLimits(
-          writer,
-          allowance.growthBytes,
-          allowance.smallGrowthBytes,
-          allowance.prepaidBytes,
-          allowance.writeBytes,
-        );
-      }
-      if (limits) writeLimits(writer, limits.maxAppendedBytes, limits.maxScanCount, limits.maxKeys, limits.maxCursors);
-    },
-  );
+  writeList(writer, calls, writeCall);
+}
+
+function writeCall(writer: Writer, call: Call): void {
+  const { allowance, limits, requests, ticket, watched } = call;
+  writer.u8(flagsOf(call));
+  writeList(writer, requests, (_, words) => writeList(writer, words, writeWord));
+  if (watched) {
+    writeList(writer, watched, (_, { key, token }) => {
+      writeWord(writer, key);
+      writer.varint(token);
+    });
+  }
+  if (ticket) writer.bytes(fromLatin1(ticket));
+  if (allowance) {
+    const { growthBytes, smallGrowthBytes, prepaidBytes, writeBytes } = allowance;
+    writeLimits(writer, growthBytes, smallGrowthBytes, prepaidBytes, writeBytes);
+  }
+  if (limits) writeLimits(writer, limits.maxAppendedBytes, limits.maxScanCount, limits.maxKeys, limits.maxCursors);
+}
+
+function flagsOf(call: Call): number {
+  let flags = 0;
+  if (call.multi) flags |= MULTI;
+  if (call.isRetry) flags |= RETRY;
+  if (call.watched) flags |= WATCHED;
+  if (call.limits) flags |= LIMITS;
+  if (call.ticket) flags |= TICKET;
+  if (call.isDiskFull) flags |= DISK_FULL;
+  if (call.isGuest) flags |= GUEST;
+  if (call.allowance) flags |= ALLOWANCE;
+  return flags;
 }
 
 function writeLimits(writer: Writer, ...limits: readonly number[]): void {
@@ -73,34 +93,36 @@ function writeLimits(writer: Writer, ...limits: readonly number[]): void {
 export function readCalls(reader: Reader): readonly Call[] {
   const version = reader.u8();
   if (version !== ENGINE_VERSION) throw reader.failure(`unknown engine version ${version}`);
-  return readList(reader, () => {
-    const flags = reader.u8();
-    const call: { -readonly [Field in keyof Call]: Call[Field] } = { requests: readList(reader, readWords) };
-    if (flags & MULTI) call.multi = true;
-    if (flags & RETRY) call.isRetry = true;
-    if (flags & DISK_FULL) call.isDiskFull = true;
-    if (flags & GUEST) call.isGuest = true;
-    if (flags & WATCHED) call.watched = readList(reader, () => ({ key: reader.bytes(), token: reader.varint() }));
-    if (flags & TICKET) call.ticket = asLatin1(reader.bytes());
-    if (call.ticket === "") throw reader.failure("a ticket must not be empty");
-    if (flags & ALLOWANCE) {
-      call.allowance = {
-        growthBytes: reader.varint(),
-        smallGrowthBytes: reader.varint(),
-        prepaidBytes: reader.varint(),
-        writeBytes: reader.varint(),
-      };
-    }
-    if (flags & LIMITS) {
-      call.limits = {
-        maxAppendedBytes: reader.varint(),
-        maxScanCount: reader.varint(),
-        maxKeys: reader.varint(),
-        maxCursors: reader.varint(),
-      };
-    }
-    return call;
-  });
+  return readList(reader, readCall);
+}
+
+function readCall(reader: Reader): Call {
+  const flags = reader.u8();
+  const call: { -readonly [Field in keyof Call]: Call[Field] } = { requests: readList(reader, readWords) };
+  if (flags & MULTI) call.multi = true;
+  if (flags & RETRY) call.isRetry = true;
+  if (flags & DISK_FULL) call.isDiskFull = true;
+  if (flags & GUEST) call.isGuest = true;
+  if (flags & WATCHED) call.watched = readList(reader, () => ({ key: reader.bytes(), token: reader.varint() }));
+  if (flags & TICKET) call.ticket = asLatin1(reader.bytes());
+  if (call.ticket === "") throw reader.failure("a ticket must not be empty");
+  if (flags & ALLOWANCE) {
+    call.allowance = {
+      growthBytes: reader.varint(),
+      smallGrowthBytes: reader.varint(),
+      prepaidBytes: reader.varint(),
+      writeBytes: reader.varint(),
+    };
+  }
+  if (flags & LIMITS) {
+    call.limits = {
+      maxAppendedBytes: reader.varint(),
+      maxScanCount: reader.varint(),
+      maxKeys: reader.varint(),
+      maxCursors: reader.varint(),
+    };
+  }
+  return call;
 }
 
 export function writeRespReply(writer: Writer, reply: RespReply): void {

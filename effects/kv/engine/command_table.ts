@@ -1,4 +1,5 @@
-// Command metadata, and lookup by name.
+// The metadata of Redis commands, and a table that finds a command by its name. Lookup hashes the request's bytes, so
+// that it creates no string.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
@@ -106,17 +107,27 @@ export function fitsArity(spec: CommandInfo, words: number): boolean {
 }
 
 /** The keys that a request names. Its arity must be valid. */
-export function keysIn({ arguments: args = [], keys }: CommandInfo, request: readonly Bytes[]): readonly Bytes[] {
-  if (args.some(({ token }) => token === "STREAMS")) {
-    const start = request.findIndex((word) => isWord(word, "streams")) + 1;
-    return start === 0 ? [] : request.slice(start, start + request.length >> 1);
-  }
-  const [first, last, step] = keys ?? [1, 0, 1];
+export function keysIn(spec: CommandInfo, request: readonly Bytes[]): readonly Bytes[] {
+  const args = spec.arguments ?? [];
+  if (args.some(({ token }) => token === "STREAMS")) return streamKeys(request);
+
+  const fixed = spec.keys === undefined ? [] : keysAtPositions(spec.keys, request);
+  // `numkeys` gives the number of keys that follow it. The request's first word is the command's name.
+  const numkeysAt = args.findIndex(({ name }) => name === "numkeys") + 1;
+  if (numkeysAt === 0) return fixed;
+  const count = parseSafe(request[numkeysAt], 0, request[numkeysAt].length);
+  return count > 0 ? fixed.concat(request.slice(numkeysAt + 1, numkeysAt + 1 + count)) : fixed;
+}
+
+function keysAtPositions([first, last, step]: NonNullable<CommandInfo["keys"]>, request: readonly Bytes[]): Bytes[] {
   const end = last < 0 ? request.length + last : last;
-  const fixed = request.filter((_, i) => i >= first && i <= end && (i - first) % step === 0);
-  const at = args.findIndex(({ name }) => name === "numkeys") + 1;
-  const count = at === 0 ? 0 : parseSafe(request[at], 0, request[at].length);
-  return count > 0 ? fixed.concat(request.slice(at + 1, at + 1 + count)) : fixed;
+  return request.filter((_, i) => i >= first && i <= end && (i - first) % step === 0);
+}
+
+/** The first half of the words after `STREAMS`. The second half are ids. */
+function streamKeys(request: readonly Bytes[]): readonly Bytes[] {
+  const start = request.findIndex((word) => isWord(word, "streams")) + 1;
+  return start === 0 ? [] : request.slice(start, (start + request.length) >> 1);
 }
 
 /** FNV-1a of the name in lower case. */

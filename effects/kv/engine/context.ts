@@ -1,12 +1,19 @@
-// What a command can see and do. Everything here is the same on every replica.
+// The `Context` that a Redis command's handler receives, and the `Collection` through which it reads and writes a hash,
+// list, set, sorted set or stream. Everything that a write can observe here is the same on every replica.
+//
+// A call executes in one of three environments: in the log, as a query, or in the fallback. The fallback serves a
+// cluster that cannot apply `Run` commands yet: it executes the call on fetched keys, and collects the writes as typed
+// commands.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Random, seededRandom } from "../../base/random/random.ts";
-import type { Attributes, KeySpace, KeyType, Registries } from "../machine/key_space.ts";
+import type { Attributes, KeyType } from "../machine/attributes.ts";
+import type { KeySpace } from "../machine/key_space.ts";
 import type { KvReply } from "../machine/command.ts";
 import type { KvEvent, ScriptLog } from "../machine/events.ts";
 import { execute, type SingleCommand, type SingleReply } from "../machine/execute.ts";
 import { eventsOf, sizeOfEvent, toWatchers } from "../machine/key_changes.ts";
+import type { Registries } from "../machine/registries.ts";
 import { ITEM_BYTES, Tree } from "../machine/tree.ts";
 import { type Call, type CallLimits, DEFAULT_CALL_LIMITS } from "./call.ts";
 import { type CommandInfo, type CommandTable, keysIn } from "./command_table.ts";
@@ -35,7 +42,7 @@ export interface DataCommand extends CommandInfo {
   readonly translate?: (args: Args, limits: CallLimits) => Translation;
 }
 
-/** Where a call executes: in the log, as a query, or in the upgrade fallback. */
+/** The state that a call executes against, and the lists that receive its output. */
 export interface Environment {
   readonly space: KeySpace;
   /** The time that `TTL` and `TIME` use, in Unix milliseconds. */
@@ -57,6 +64,7 @@ export interface Environment {
 /** The roots of a missing collection. These reserved pages are never written. */
 const NO_ROOT = 1;
 
+/** The view of the key space for one call: a request, a transaction or a script. */
 export class Context {
   readonly space: KeySpace;
   readonly limits: CallLimits;
@@ -101,9 +109,9 @@ export class Context {
   *apply(command: SingleCommand): Steps<SingleReply> {
     const work = execute(this.space, command);
     const reply = isSteps(work) ? yield* work : work;
-    const kept = toWatchers(command, reply);
-    for (const event of kept === null ? [] : eventsOf({ command, reply: kept, time: this.space.time })) {
-      this.emit(event);
+    const publicReply = toWatchers(command, reply);
+    if (publicReply !== null) {
+      for (const event of eventsOf({ command, reply: publicReply, time: this.space.time })) this.emit(event);
     }
     if (reply.type !== "Failed") this.environment.writes?.push(command);
     return reply;
@@ -148,7 +156,9 @@ export class Context {
     for (const key of keys) {
       yield;
       const attributes = this.space.describe(key);
-      if (attributes === undefined || this.call.isRetry && attributes.type !== type) continue;
+      if (attributes === undefined) continue;
+      // A client that is already blocked keeps waiting if one of its keys gets another type.
+      if (this.call.isRetry && attributes.type !== type) continue;
       this.poppedDeadline = attributes.deadline;
       return this.find(key, type);
     }
@@ -163,9 +173,11 @@ export class Context {
   /** A number in [0, 1), seeded by the time and a replicated counter. */
   random(): number {
     const { now, registries } = this.environment;
-    this.#random ??= seededRandom(
-      Math.floor(hash48(withUint48(registries[0].pages.nextNumber(), withUint48(now))) / 0x1_0000),
-    );
+    if (this.#random === undefined) {
+      const counter = registries[0].pages.nextNumber();
+      const hash = hash48(withUint48(counter, withUint48(now)));
+      this.#random = seededRandom(Math.floor(hash / 0x1_0000)); // the upper 32 bits
+    }
     return this.#random.next();
   }
 
@@ -213,14 +225,14 @@ export class Collection {
     return this.#context.space.journal.limits !== undefined;
   }
 
-  /** Charges for objects that a command derives from `count` elements. */
-  derive(count: number): void {
+  /** Counts the objects that a command creates for `count` elements towards the request's memory limit. */
+  chargeElements(count: number): void {
     this.#context.space.journal.borrow(ITEM_BYTES * count);
   }
 
-  /** Charges for an element that was looked up alone. A view of it keeps its whole page in memory. */
-  pin(): void {
-    this.derive(4);
+  /** Counts an element that was looked up alone. It costs more, because a view of it keeps its whole page in memory. */
+  chargeLookup(): void {
+    this.chargeElements(4);
   }
 
   /** Completes a write: creates the key or deletes it if it is empty, aborts its watchers and emits `event`. */

@@ -1,5 +1,8 @@
-// Executes Redis requests in the state machine. A plain request, a transaction and a script all run the same command
-// definitions.
+// Executes Redis requests in the state machine: writes from a `Run` command in the log, and reads from a `Read` query.
+// Each holds several calls, and a call is a plain request, a transaction or a script. All of them run the command
+// definitions in `../commands/`.
+//
+// Methods are generators (`Steps`), so that a long call can pause while heartbeats are handled.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { DATA_COMMANDS } from "../commands/mod.ts";
@@ -8,10 +11,11 @@ import { MAX_REPLY_BYTES } from "../machine/answer_query.ts";
 import type { Ran, Run } from "../machine/command.ts";
 import { GrowthMeter } from "../machine/growth_meter.ts";
 import { Journal, SHARED_LIMIT } from "../machine/journal.ts";
-import { type KeySpace, Registries } from "../machine/key_space.ts";
+import type { KeySpace } from "../machine/key_space.ts";
 import { Pages } from "../machine/pages.ts";
 import type { Read, Replies } from "../machine/query.ts";
 import { WORD_BYTES } from "../machine/cluster_limits.ts";
+import { Registries } from "../machine/registries.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { StoreFailure } from "../store/store.ts";
 import type { Call } from "./call.ts";
@@ -30,7 +34,7 @@ export class CommandEngine {
   readonly #space: KeySpace;
   /** The cursors that queries have issued. A query must not write replicated state. */
   readonly #local = localRegistries();
-  /** The same for guests, and their scripts, which are never replicated. */
+  /** The cursors and scripts of guests' queries, which are never replicated. */
   readonly #localGuests = localRegistries();
   readonly #lines = new WaitingLines();
 
@@ -38,6 +42,7 @@ export class CommandEngine {
     this.#space = space;
   }
 
+  /** Executes the calls of one log entry, in order. */
   *apply({ calls }: Run): Steps<Ran> {
     const space = this.#space;
     if (space.store.keepsCollections !== true) {
@@ -45,21 +50,23 @@ export class CommandEngine {
     }
     const environment: Environment = { space, now: space.time, registries: [space.registries], changes: [], logs: [] };
     const replies: RespReply[] = [];
-    let used = 0;
+    let usedMemory = 0;
     let poppedBytes = 0;
     for (const call of calls) {
       if (call.ticket !== undefined && poppedBytes > MAX_POPPED_BYTES) {
         replies.push(TOO_MANY_POPS);
         continue;
       }
-      const own = call.isGuest ? { ...environment, registries: [space.guests, space.registries] } : environment;
-      const reply = yield* runCall(own, call, { used });
+      const callEnvironment = call.isGuest
+        ? { ...environment, registries: [space.guests, space.registries] }
+        : environment;
+      const reply = yield* runCall(callEnvironment, call, { usedMemory });
       replies.push(reply);
       if (call.ticket !== undefined) {
         poppedBytes += sizeOfReply(reply);
         this.#observe(call.ticket, call.requests[0] ?? [], reply);
       }
-      used += space.journal.memory;
+      usedMemory += space.journal.memory;
       yield;
     }
     const { changes, logs } = environment;
@@ -71,6 +78,9 @@ export class CommandEngine {
     if ("run" in command) this.#lines.observe(ticket, command, request, reply, this.#space.time);
   }
 
+  /**
+   * Answers calls in order. It stops early once the replies exceed `maxBytes`, and the caller asks again for the rest.
+   */
   *read({ calls, maxBytes = Infinity, now = 0, lines }: Read): Steps<Replies> {
     const space = this.#space;
     const followUps: Environment["followUps"] = [];
@@ -86,16 +96,19 @@ export class CommandEngine {
     };
     const replies: RespReply[] = [];
     for (const call of calls) {
-      const own = call.isGuest
+      const callEnvironment = call.isGuest
         ? { ...environment, registries: [this.#localGuests, space.guests, space.registries] }
         : environment;
-      const reply = yield* runCall(own, call, { isReadOnly: true });
+      const reply = yield* runCall(callEnvironment, call, { isReadOnly: true });
       // Many small elements take far more memory than their bytes.
       maxBytes -= Math.max(sizeOfReply(reply), space.journal.memory >> 4);
-      if (replies.push(reply) === calls.length || maxBytes < 0) break;
+      replies.push(reply);
+      if (replies.length === calls.length || maxBytes < 0) break;
+      // Small calls are too cheap to pause after each one.
       if (replies.length % 8 === 1 || space.journal.bytes > 4_096) yield;
     }
     for (const { pages } of [this.#local, this.#localGuests]) if (pages.isDirty) yield* pages.flush();
+    // A query without calls asks for statistics.
     const scripts = calls.length > 0
       ? undefined
       : space.registries.loadedScripts.size + space.registries.evaluatedScripts.size;
@@ -118,27 +131,28 @@ export function localRegistries(): Registries {
 }
 
 /**
- * Runs a call. If it exceeds a limit, it is rolled back and answered with an error. `used` is the memory that the
+ * Runs a call. If it exceeds a limit, it is rolled back and answered with an error. `usedMemory` is the memory that the
  * earlier calls of its log entry hold.
  */
 export function* runCall(
   environment: Environment,
   call: Call,
-  { isReadOnly = false, used = 0 } = {},
+  { isReadOnly = false, usedMemory = 0 } = {},
 ): Steps<RespReply> {
   const { changes, space, writes } = environment;
   const changesBefore = changes.length;
   const context = new Context(environment, DATA_COMMANDS, call);
-  space.journal.beginCall(isReadOnly ? space.limits.forReads : space.limits.current, used);
+  space.journal.beginCall(isReadOnly ? space.limits.forReads : space.limits.current, usedMemory);
   const meter = call.allowance && !isReadOnly ? new GrowthMeter(call.allowance, space) : null;
   space.journal.meter = meter;
   try {
     if (!call.multi && call.requests.length !== 1) {
       return error("ERR a call without multi must have exactly one request");
     }
-    if (call.watched !== undefined && (yield* countSteps(call.watched, (one) => hasChanged(space, one))) > 0) {
+    if (call.watched !== undefined && (yield* countSteps(call.watched, (key) => hasChanged(space, key))) > 0) {
       return NO_LIST;
     }
+
     const replies: RespReply[] = [];
     let bytes = 0;
     for (const request of call.requests) {
@@ -165,16 +179,21 @@ export function* runCall(
     yield* space.journal.rollBack();
     changes.length = changesBefore;
     writes?.splice(0);
-    if (cause instanceof AllowanceExceeded) {
-      return error(`DISKFULL not executed: a disk is nearly full, and ${cause.message}.`);
-    }
-    const code = cause.message.startsWith(SHARED_LIMIT) ? "TRYAGAIN" : "ERR";
-    return error(`${call.multi ? "EXECABORT Transaction discarded:" : code} ${cause.message}; nothing was changed`);
+    return limitReply(call, cause);
   } finally {
     space.journal.commit();
   }
 }
 
+function limitReply(call: Call, cause: LimitExceeded): ErrorReply {
+  if (cause instanceof AllowanceExceeded) {
+    return error(`DISKFULL not executed: a disk is nearly full, and ${cause.message}.`);
+  }
+  const code = cause.message.startsWith(SHARED_LIMIT) ? "TRYAGAIN" : "ERR";
+  return error(`${call.multi ? "EXECABORT Transaction discarded:" : code} ${cause.message}; nothing was changed`);
+}
+
+/** Finds a request's command, or returns the error with which the request is rejected. */
 function resolve(request: readonly Bytes[], isReadOnly: boolean): DataCommand | ErrorReply {
   if (request.length === 0) return error("ERR a request must have a command name");
   const found = DATA_COMMANDS.commandOf(request);

@@ -1,4 +1,7 @@
-// How commands fail.
+// The errors of Redis commands. Their texts match those of Redis, because clients and scripts compare them.
+//
+// A command fails in one of two ways. `fail` ends only that command with an error reply. `LimitExceeded` rolls back the
+// whole call.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Failed } from "../machine/command.ts";
 import { error, type ErrorReply } from "./reply.ts";

@@ -15,25 +15,26 @@ const DASH = 0x2d;
  */
 export function matchesGlob(pattern: Bytes, key: Bytes): boolean {
   if (key.length === 0 && pattern.length > 1) return false;
-  let at = 0; // The position in the pattern.
-  let position = 0; // The position in the key.
-  let star = -1; // The position of the last `*`, whose match ends at `retry`.
-  let retry = 0;
+  let patternAt = 0;
+  let keyAt = 0;
+  // The position of the last `*` in the pattern, if any, and the end of the part of the key that it has consumed.
+  let star = -1;
+  let starMatchEnd = 0;
   for (;;) {
-    if (at < pattern.length && pattern[at] === STAR) {
-      star = at++;
-      retry = position;
-      if (at === pattern.length) return true;
+    if (patternAt < pattern.length && pattern[patternAt] === STAR) {
+      star = patternAt++;
+      starMatchEnd = keyAt;
+      if (patternAt === pattern.length) return true;
       continue;
     }
-    if (position === key.length) return at === pattern.length;
-    const next = at < pattern.length ? matchOne(pattern, at, key[position]) : -1;
+    if (keyAt === key.length) return patternAt === pattern.length;
+    const next = patternAt < pattern.length ? matchOne(pattern, patternAt, key[keyAt]) : -1;
     if (next >= 0) {
-      at = next;
-      position++;
+      patternAt = next;
+      keyAt++;
     } else if (star >= 0) { // Only the last `*` needs backtracking.
-      at = star + 1;
-      position = ++retry;
+      patternAt = star + 1;
+      keyAt = ++starMatchEnd;
     } else return false;
   }
 }
@@ -41,45 +42,45 @@ export function matchesGlob(pattern: Bytes, key: Bytes): boolean {
 /** The prefix that all matching keys share. */
 export function literalPrefix(pattern: Bytes): Bytes {
   const prefix: number[] = [];
-  for (let at = 0; at < pattern.length; at++) {
-    let byte = pattern[at];
+  for (let patternAt = 0; patternAt < pattern.length; patternAt++) {
+    let byte = pattern[patternAt];
     if (byte === STAR || byte === QUESTION_MARK || byte === OPEN) break;
-    if (byte === BACKSLASH && at + 1 < pattern.length) byte = pattern[++at];
+    if (byte === BACKSLASH && patternAt + 1 < pattern.length) byte = pattern[++patternAt];
     prefix.push(byte);
   }
   return Uint8Array.from(prefix);
 }
 
-/** Returns the position after the pattern element at `at`, or -1 if `byte` does not match it. */
-function matchOne(pattern: Bytes, at: number, byte: number): number {
-  switch (pattern[at]) {
+/** Returns the position after the pattern element at `patternAt`, or -1 if `byte` does not match it. */
+function matchOne(pattern: Bytes, patternAt: number, byte: number): number {
+  switch (pattern[patternAt]) {
     case QUESTION_MARK:
-      return at + 1;
+      return patternAt + 1;
     case OPEN:
-      return matchClass(pattern, at + 1, byte);
+      return matchClass(pattern, patternAt + 1, byte);
     case BACKSLASH:
-      if (at + 1 < pattern.length) return pattern[at + 1] === byte ? at + 2 : -1;
+      if (patternAt + 1 < pattern.length) return pattern[patternAt + 1] === byte ? patternAt + 2 : -1;
       break;
   }
-  return pattern[at] === byte ? at + 1 : -1;
+  return pattern[patternAt] === byte ? patternAt + 1 : -1;
 }
 
 /** Like `matchOne`, for a character class. An unclosed class extends to the end of the pattern. */
 function matchClass(pattern: Bytes, from: number, byte: number): number {
-  let at = from;
-  const negated = pattern[at] === CARET;
-  if (negated) at++;
+  let patternAt = from;
+  const negated = pattern[patternAt] === CARET;
+  if (negated) patternAt++;
   let found = false;
-  while (at < pattern.length && pattern[at] !== CLOSE) {
-    if (pattern[at] === BACKSLASH && at + 1 < pattern.length) {
-      if (pattern[++at] === byte) found = true;
-    } else if (at + 2 < pattern.length && pattern[at + 1] === DASH) {
-      const low = Math.min(pattern[at], pattern[at + 2]);
-      const high = Math.max(pattern[at], pattern[at + 2]);
+  while (patternAt < pattern.length && pattern[patternAt] !== CLOSE) {
+    if (pattern[patternAt] === BACKSLASH && patternAt + 1 < pattern.length) {
+      if (pattern[++patternAt] === byte) found = true;
+    } else if (patternAt + 2 < pattern.length && pattern[patternAt + 1] === DASH) {
+      const low = Math.min(pattern[patternAt], pattern[patternAt + 2]);
+      const high = Math.max(pattern[patternAt], pattern[patternAt + 2]);
       if (byte >= low && byte <= high) found = true;
-      at += 2;
-    } else if (pattern[at] === byte) found = true;
-    at++;
+      patternAt += 2;
+    } else if (pattern[patternAt] === byte) found = true;
+    patternAt++;
   }
-  return found === negated ? -1 : Math.min(at + 1, pattern.length);
+  return found === negated ? -1 : Math.min(patternAt + 1, pattern.length);
 }

@@ -1,4 +1,5 @@
-// Work that can pause. Commands share their thread with heartbeats, so long ones are generators.
+// Work that can pause. Commands share their thread with Raft's heartbeats, so a long command is a generator that yields
+// often. The `Scheduler` runs such generators, and lets the event loop turn whenever a time slice is used up.
 import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
 
 /** A point at which work may pause, or a promise that must settle before it continues. */
@@ -16,19 +17,20 @@ export function isSteps<A>(work: A): work is Extract<A, Generator> {
   return typeof work === "object" && work !== null && Object.prototype.isPrototypeOf.call(GENERATOR, work);
 }
 
+/** Runs `work` to its result, whether or not it has steps. */
 export function* complete<A>(work: Work<A>): Steps<A> {
   return isSteps(work) ? yield* work as Steps<A> : work as A;
 }
 
 /** Always waits, so that a script pauses at the same points whether its store is synchronous or not. */
 export function* awaited<A>(value: A | Promise<A>): Steps<A> {
-  let result!: () => A;
-  yield Promise.resolve(value).then((value) => result = () => value, (error) => {
-    result = () => {
-      throw error;
-    };
-  });
-  return result();
+  let outcome!: PromiseSettledResult<A>;
+  yield Promise.resolve(value).then(
+    (result) => outcome = { status: "fulfilled", value: result },
+    (reason) => outcome = { status: "rejected", reason },
+  );
+  if (outcome.status === "rejected") throw outcome.reason;
+  return outcome.value;
 }
 
 /** `Array.from` with a step after each item. */
@@ -67,7 +69,7 @@ export class Scheduler {
     if (this.#isBusy) {
       return new Promise((resolve) => this.#waiting.push(() => resolve(this.#finish(task, undefined))));
     }
-    // Reading the clock is a large part of the cost of a task with a single step.
+    // The slice starts only after the first step, because reading the clock would dominate the cost of a short task.
     for (let slice: TimeSlice | undefined;; slice ??= new TimeSlice(this.#clock)) {
       const next = task.next();
       if (next.done) return next.value;
@@ -78,6 +80,7 @@ export class Scheduler {
     }
   }
 
+  /** Runs the rest of a task that had to wait for `step`, and then starts the next waiting task. */
   async #finish<A>(task: Steps<A>, step: Step): Promise<A> {
     this.#isBusy = true;
     const slice = this.#slice ??= new TimeSlice(this.#clock);
@@ -96,18 +99,22 @@ export class Scheduler {
   }
 }
 
+const SORTED_PER_STEP = 1_024;
+
 /** A stable merge sort that can pause. */
 export function* sortSteps<A>(items: readonly A[], compare: (a: A, b: A) => number): Steps<A[]> {
   yield;
-  if (items.length <= 1_024) return items.toSorted(compare);
+  if (items.length <= SORTED_PER_STEP) return items.toSorted(compare);
   const half = items.length >> 1;
   const left = yield* sortSteps(items.slice(0, half), compare);
   const right = yield* sortSteps(items.slice(half), compare);
   const merged: A[] = [];
+  let i = 0;
   let j = 0;
-  for (let i = 0; i + j < items.length;) {
-    merged.push(j === right.length || i < half && compare(left[i], right[j]) <= 0 ? left[i++] : right[j++]);
-    if (merged.length % 1_024 === 0) yield;
+  while (merged.length < items.length) {
+    const takesLeft = j === right.length || (i < left.length && compare(left[i], right[j]) <= 0);
+    merged.push(takesLeft ? left[i++] : right[j++]);
+    if (merged.length % SORTED_PER_STEP === 0) yield;
   }
   return merged;
 }

@@ -1,7 +1,9 @@
-// The order in which clients on all nodes began to wait for each key. Every node derives it from the blocking pops in
-// its log, and uses it to decide whether its own clients are next.
+// Keeps blocking pops such as `BLPOP` fair across nodes. A ticket identifies one blocked client, and a line is the
+// queue of tickets that wait for one key. Every node derives the lines from the pops in its log, and asks them whether
+// its own clients are next.
 //
-// It is a hint and not part of the replicated state: no command's result depends on it, and a node may forget any of it.
+// The lines are only a hint, and not part of the replicated state. No command's result depends on them, so a node may
+// forget any of them.
 import type { Bytes } from "../../../core/entry.ts";
 import type { KeySpace } from "../machine/key_space.ts";
 import type { LineAnswer, LineQuery } from "../machine/query.ts";
@@ -10,7 +12,7 @@ import { type CommandInfo, keysIn } from "./command_table.ts";
 import type { RespReply } from "./reply.ts";
 import { hash48 } from "./words.ts";
 
-/** Disconnected clients leave their tickets behind, so beyond this many, the least recently joined line is dropped. */
+/** Disconnected clients leave their tickets behind. Above this total, the least recently joined line is dropped. */
 export const MAX_TICKETS = 50_000;
 
 /** The keys that a blocking command waits for. The destination of a move is not among them. */
@@ -25,7 +27,7 @@ export function poppedType({ group }: CommandInfo): LineQuery["type"] {
 export class WaitingLines {
   /** For each type and key, the log time until which each ticket waits, in arrival order. */
   readonly #lines = new Map<string, Map<string, number>>();
-  #tickets = 0;
+  #ticketCount = 0;
 
   /** Call with the reply to each pop that carries a ticket. */
   observe(ticket: string, command: CommandInfo, request: readonly Bytes[], reply: RespReply, time: number): void {
@@ -36,6 +38,11 @@ export class WaitingLines {
     }
   }
 
+  /**
+   * Reports the size of the collection at `key`. If `ticket` is still waiting, it also reports which tickets are next:
+   * one for each element. Departed and timed-out tickets are removed, and with `skipsAhead`, so are all before
+   * `ticket`.
+   */
   answer(space: KeySpace, { key, type, ticket, departed, skipsAhead }: LineQuery, now: number): LineAnswer {
     const name = nameOf(type, key);
     const found = space.describe(key);
@@ -46,7 +53,8 @@ export class WaitingLines {
     const next: string[] = [];
     for (const [other, deadline] of line) {
       if (next.length === size) break;
-      if (deadline <= now || skipsAhead && next.length === 0 && other !== ticket) this.#remove(name, other);
+      const isSkipped = skipsAhead && next.length === 0 && other !== ticket;
+      if (deadline <= now || isSkipped) this.#remove(name, other);
       else next.push(other);
     }
     return { size, next };
@@ -60,20 +68,24 @@ export class WaitingLines {
     const line = this.#lines.get(name) ?? new Map<string, number>();
     this.#lines.delete(name); // reinsert, to keep the map in LRU order
     this.#lines.set(name, line.set(ticket, time + timeoutMs));
-    if (++this.#tickets <= MAX_TICKETS) return;
-    const [[stalest, { size }]] = this.#lines;
-    this.#lines.delete(stalest);
-    this.#tickets -= size;
+    this.#ticketCount++;
+    if (this.#ticketCount > MAX_TICKETS) this.#dropStalestLine();
+  }
+
+  #dropStalestLine(): void {
+    const [[name, line]] = this.#lines;
+    this.#lines.delete(name);
+    this.#ticketCount -= line.size;
   }
 
   #remove(name: string, ticket: string): void {
     const line = this.#lines.get(name);
-    if (line?.delete(ticket)) this.#tickets--;
+    if (line?.delete(ticket)) this.#ticketCount--;
     if (line?.size === 0) this.#lines.delete(name);
   }
 }
 
-/** Keys can be megabytes long. */
+/** Identifies a line by a hash of its key, because a key can be megabytes long. */
 function nameOf(type: string, key: Bytes): string {
   return `${type}${hash48(key)}`;
 }

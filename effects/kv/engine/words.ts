@@ -1,8 +1,11 @@
-// Conversions between the words of a request and strings or numbers.
+// Conversions between words and strings or numbers. A word is one element of a Redis request, as bytes. These functions
+// run for every request, so they avoid allocations and calls into the runtime.
+//
+// Doubles are parsed and formatted exactly as by C's `strtod` and `printf`, because Redis' replies show them.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Slab } from "../../wire/slab.ts";
 
-// Doubles are formatted and parsed as by C's `printf` and `strtod`. JavaScript rounds ties differently.
+/** Scratch space for the bits of a double. */
 const BITS = new DataView(new ArrayBuffer(8));
 const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^[+-]?0x(?=\.?[\da-f])([\da-f]{0,200})(?:\.([\da-f]{0,50}))?(?:p([+-]?\d+))?$/i;
@@ -16,10 +19,12 @@ const CHUNK = 4_096;
 /** Up to this length, a loop copies faster than a call into V8. */
 const MAX_SHORT_BYTES = 64;
 
-/** Cached pages keep a few words among many temporary ones, so a slab must take no more than an `ArrayBuffer` itself. */
+/**
+ * Words share small buffers. The buffers must stay small, because one word in a cached page retains its whole buffer.
+ */
 const WORDS = new Slab(512);
 
-/** Zeroed bytes. A command needs dozens of short arrays, and Deno calls `malloc` for each one that has its own buffer. */
+/** Allocates zeroed bytes. A command needs dozens of short arrays, and a buffer for each would cost a `malloc` each. */
 export function newWord(length: number): Bytes {
   return WORDS.allocate(length);
 }
@@ -150,9 +155,10 @@ export function parseDouble(text: string): number | undefined {
 
 /** Returns `x * 2^exponent`. The `**` operator is not exact in every runtime. */
 export function ldexp(x: number, exponent: number): number {
+  // A double holds powers of two only up to 2^1023, so a larger exponent is applied in steps.
   for (let left = Math.max(-3_000, Math.min(3_000, exponent)); left !== 0;) {
     const step = left % 1_000 || Math.sign(left) * 1_000;
-    BITS.setUint32(0, step + 1023 << 20);
+    BITS.setUint32(0, (step + 1023) << 20); // the bits of 2^step
     BITS.setUint32(4, 0);
     x *= BITS.getFloat64(0);
     left -= step;
@@ -174,26 +180,34 @@ export function formatDouble(x: number, precision = 17, style = "g", alternate =
   if (x < 0 || Object.is(x, -0)) return `-${formatDouble(-x, precision, style, alternate)}`;
   if (x === Infinity) return "inf";
   if (style === "g" && !alternate && Number.isSafeInteger(x) && `${x}`.length <= precision) return `${x}`;
+
+  /** Inserts the decimal point before the last `places` digits. */
   const withPoint = (digits: string, places: number): string => {
     const padded = digits.padStart(places + 1, "0");
     const text = `${padded.slice(0, padded.length - places)}.${padded.slice(padded.length - places)}`;
     return alternate ? text : text.replace(style === "g" ? /\.?0*$/ : /\.$/, "");
   };
-  if (style === "f") return withPoint(scaled(x, precision), precision);
+  if (style === "f") return withPoint(scaledDigits(x, precision), precision);
   const places = style === "e" ? precision : Math.max(precision, 1) - 1;
   const exponent = Number(x.toExponential(places).split("e")[1]);
-  const digits = scaled(x, places - exponent);
+  const digits = scaledDigits(x, places - exponent);
   if (style === "g" && exponent >= -4 && exponent <= places) return withPoint(digits, places - exponent);
-  return `${withPoint(digits, places)}e${exponent < 0 ? "-" : "+"}${`${Math.abs(exponent)}`.padStart(2, "0")}`;
+  const exponentDigits = `${Math.abs(exponent)}`.padStart(2, "0");
+  return `${withPoint(digits, places)}e${exponent < 0 ? "-" : "+"}${exponentDigits}`;
 }
 
 /** The digits of `x * 10^places`, rounded half to even. */
-function scaled(x: number, places: number): string {
+function scaledDigits(x: number, places: number): string {
   const [mantissa, exponent] = decompose(x);
-  const factor = (sign: number): bigint =>
-    10n ** BigInt(Math.max(0, sign * places)) << BigInt(Math.max(0, sign * exponent));
-  const numerator = mantissa * factor(1);
-  const denominator = factor(-1);
+  // The exact value is the fraction `mantissa * 2^exponent * 10^places`. Negative powers go into its denominator.
+  const numerator = mantissa * positivePowers(places, exponent);
+  const denominator = positivePowers(-places, -exponent);
   const quotient = numerator / denominator;
-  return `${2n * (numerator % denominator) + (quotient & 1n) > denominator ? quotient + 1n : quotient}`;
+  const roundsUp = 2n * (numerator % denominator) + (quotient & 1n) > denominator;
+  return `${roundsUp ? quotient + 1n : quotient}`;
+}
+
+/** Returns `10^tens * 2^twos`, where a negative exponent counts as 0. */
+function positivePowers(tens: number, twos: number): bigint {
+  return (10n ** BigInt(Math.max(0, tens))) << BigInt(Math.max(0, twos));
 }

@@ -14,9 +14,9 @@ import { getWatch } from "./endpoints/watch.ts";
 export function findEndpoint(path: string): RouteMatch<Service> | undefined {
   const exact = STATIC_ENDPOINTS.get(path);
   if (exact !== undefined) return { endpoint: exact, parts: NO_PATH_PARAMETERS };
-  if (path.startsWith("/raw/")) return findRaw(path.slice(5));
-  if (path.startsWith("/kv/")) return { endpoint: KV, parts: [path.slice(4)] };
-  if (path.startsWith("/members/")) return { endpoint: MEMBER, parts: [path.slice(9)] };
+  if (path.startsWith("/raw/")) return findRaw(path.slice("/raw/".length));
+  if (path.startsWith("/kv/")) return { endpoint: KV, parts: [path.slice("/kv/".length)] };
+  if (path.startsWith("/members/")) return { endpoint: MEMBER, parts: [path.slice("/members/".length)] };
   return undefined;
 }
 

@@ -1,4 +1,5 @@
-// The interface between the interpreter and library functions, with Lua's conversions of arguments.
+// What the Lua libraries in `library/` are written against: the types of a library function, the errors that it can
+// raise, and access to its arguments with the conversions and error messages of Lua 5.1.
 import { formatDouble, parseDouble } from "../engine/words.ts";
 import type { Step } from "../engine/steps.ts";
 import { meter, STRING_BYTES } from "./meter.ts";
@@ -28,7 +29,10 @@ export class BadArgument {
   constructor(readonly position: number, readonly reason: string) {}
 }
 
-/** The arguments of a library function. Positions start at 1. */
+/**
+ * The arguments of a library function. Positions start at 1. A method that is named after a type raises `BadArgument`
+ * unless the argument has that type or can be converted to it. A `fallback` replaces nil.
+ */
 export class Arguments {
   constructor(readonly values: readonly Value[]) {}
 
@@ -45,25 +49,25 @@ export class Arguments {
     return this.optional(position);
   }
 
-  number(position: number, otherwise?: number): number {
-    return toNumber(this.optional(position) ?? otherwise) ?? this.expected(position, "number");
+  number(position: number, fallback?: number): number {
+    return toNumber(this.optional(position) ?? fallback) ?? this.expected(position, "number");
   }
 
   /** Truncated like a C `long`. */
-  long(position: number, otherwise?: number): number {
-    return toLong(this.number(position, otherwise));
+  long(position: number, fallback?: number): number {
+    return toLong(this.number(position, fallback));
   }
 
   /** Truncated like a C `int`. */
-  int(position: number, otherwise?: number): number {
-    return this.long(position, otherwise) | 0;
+  int(position: number, fallback?: number): number {
+    return this.long(position, fallback) | 0;
   }
 
-  string(position: number, otherwise?: string): string {
-    return toText(this.optional(position) ?? otherwise) ?? this.expected(position, "string");
+  string(position: number, fallback?: string): string {
+    return toText(this.optional(position) ?? fallback) ?? this.expected(position, "string");
   }
 
-  /** A string that the function reads completely, which is charged. */
+  /** Like `string`, and charges the script for reading the whole string. */
   scanned(position: number): string {
     const text = this.string(position);
     meter.scan(text.length);
@@ -106,10 +110,14 @@ export function isTruthy(value: Value): boolean {
   return value !== undefined && value !== false;
 }
 
+/** One word between optional white space. As in C, a NUL ends the string. */
+const PADDED_WORD = /^[\t-\r ]*([!-~]+)[\t-\r ]*(\0|$)/;
+
+/** Lua's implicit conversion to a number. Returns undefined if there is none. */
 export function toNumber(value: Value): number | undefined {
   if (typeof value !== "string") return typeof value === "number" ? value : undefined;
   meter.scan(value.length);
-  return parseDouble(value) ?? parseDouble(/^[\t-\r ]*([!-~]+)[\t-\r ]*(\0|$)/.exec(value)?.[1] ?? "");
+  return parseDouble(value) ?? parseDouble(PADDED_WORD.exec(value)?.[1] ?? "");
 }
 
 /** Converts as x86-64 does: a value out of range becomes the smallest integer. */
@@ -124,6 +132,7 @@ export function toUnsignedLong(number: number): bigint {
 
 const TWO_TO_63 = Number(1n << 63n);
 
+/** Lua's implicit conversion to a string, which formats numbers with `%.14g`. Returns undefined for other types. */
 export function toText(value: Value): string | undefined {
   if (typeof value !== "number") return typeof value === "string" ? value : undefined;
   if (!Number.isSafeInteger(value)) meter.execute(20);

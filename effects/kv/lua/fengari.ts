@@ -1,5 +1,11 @@
-// Adapts fengari's compiler and runtime (Lua 5.3) to deterministic, metered Lua 5.1. Its modules copy each
-// other's exports as they load, so they are loaded and patched one at a time. Its standard library is not used.
+// Turns fengari, a Lua 5.3 implementation in JavaScript, into the deterministic and metered Lua 5.1 that Redis scripts
+// need.
+//
+// We keep fengari's compiler and its handling of errors, metamethods and coroutines. The `patch…` functions replace its
+// strings, tables, compiled functions and instruction loop with ours. Its standard library is not used. The names of
+// the patched functions are those of Lua's C source.
+//
+// fengari's modules copy each other's exports as they load, so each one must be patched before the next is loaded.
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
 import { keyError, READONLY, toNumber, toText } from "./arguments.ts";
 import { load, OPCODES, type Untyped } from "./fengari_modules.ts";
@@ -7,7 +13,8 @@ import { patchInstructions } from "./instruction.ts";
 import { meter } from "./meter.ts";
 import { patchCompiler } from "./packing.ts";
 import { pow } from "./portable_math.ts";
-import { instructionLoop, LuaString, modulo, NIL, NUMBER, pushFrame, readSlot, USERDATA, writeSlot } from "./vm.ts";
+import { LuaString, NIL, NUMBER, readSlot, USERDATA, writeSlot } from "./slot.ts";
+import { instructionLoop, modulo, pushFrame } from "./vm.ts";
 import { Table, type Value } from "./table.ts";
 
 /** Lua's C API, with conversions between stack slots and values. */
@@ -105,6 +112,7 @@ async function withoutConfiguration<A>(work: () => Promise<A>): Promise<A> {
   }
 }
 
+/** Replaces byte-array strings with metered JavaScript strings. */
 function patchStrings(lstring: Untyped): void {
   // Not an arrow function, because fengari calls it with `new`.
   const create = function (_: Untyped, bytes: Uint8Array): LuaString {
@@ -128,6 +136,7 @@ function patchStrings(lstring: Untyped): void {
   });
 }
 
+/** Makes every number a double, as in 5.1, which has no integers. */
 function patchValues({ lobject }: Untyped): void {
   lobject.TValue.prototype.ttisinteger = () => false;
   lobject.luaO_str2num = (bytes: Uint8Array, result: Untyped) => {
@@ -138,6 +147,7 @@ function patchValues({ lobject }: Untyped): void {
   };
 }
 
+/** Replaces fengari's tables with `Table`, which has the layout and iteration order of 5.1. */
 function patchTables({ ldebug, ltable }: Untyped, toSlot: (value: Value) => Untyped): void {
   // The lexer interns strings through this field of fengari's tables. Interning is optional.
   Object.defineProperty(Table.prototype, "strong", { value: new Map() });
@@ -168,14 +178,14 @@ function fromKey(slot: Untyped): Value {
 /** In 5.1, tables ignore `__len`, and a comparison needs the same metamethod on both operands. */
 function patchMetamethods({ ltm }: Untyped): void {
   const { fasttm, luaT_callTM, luaT_callorderTM, luaT_gettmbyobj, TMS } = ltm;
-  const share = (thread: Untyped, a: Untyped, b: Untyped, event: number): boolean =>
+  const haveSameMetamethod = (thread: Untyped, a: Untyped, b: Untyped, event: number): boolean =>
     luaT_gettmbyobj(thread, a, event).value === luaT_gettmbyobj(thread, b, event).value;
   ltm.fasttm = (thread: Untyped, table: Table, event: number) =>
     event === TMS.TM_LEN ? null : fasttm(thread, table, event);
   ltm.luaT_callorderTM = (thread: Untyped, a: Untyped, b: Untyped, event: number) =>
-    share(thread, a, b, event) ? luaT_callorderTM(thread, a, b, event) : null;
+    haveSameMetamethod(thread, a, b, event) ? luaT_callorderTM(thread, a, b, event) : null;
   ltm.luaT_callTM = (thread: Untyped, method: Untyped, a: Untyped, b: Untyped, result: Untyped, hasResult: number) =>
-    instructionOf(thread)?.opcode === OPCODES.OP_EQ && !share(thread, a, b, TMS.TM_EQ)
+    instructionOf(thread)?.opcode === OPCODES.OP_EQ && !haveSameMetamethod(thread, a, b, TMS.TM_EQ)
       ? result.setbvalue(false)
       : luaT_callTM(thread, method, a, b, result, hasResult);
 }

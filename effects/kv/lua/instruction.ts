@@ -1,4 +1,5 @@
-// The fields of an instruction, which is one word.
+// Decodes the instructions of the Lua 5.3 virtual machine. An instruction is one 32-bit word with an opcode and up to
+// three operands, which are named as in Lua's `lopcodes.h`.
 //
 // ```text
 // bits  31–23  22–14  13–6  5–0
@@ -13,16 +14,18 @@ const B_SHIFT = 23;
 const SIGN_OFFSET = 2 ** 17 - 1;
 
 export const opcodeOf = (word: number): number => word & 0x3f;
-export const fieldA = (word: number): number => word >>> A_SHIFT & 0xff;
+export const fieldA = (word: number): number => (word >>> A_SHIFT) & 0xff;
 export const fieldB = (word: number): number => word >>> B_SHIFT;
-export const fieldC = (word: number): number => word >>> C_SHIFT & 0x1ff;
+export const fieldC = (word: number): number => (word >>> C_SHIFT) & 0x1ff;
 export const fieldBx = (word: number): number => word >>> C_SHIFT;
 export const fieldSignedBx = (word: number): number => fieldBx(word) - SIGN_OFFSET;
 export const fieldAx = (word: number): number => word >>> A_SHIFT;
 
 /**
- * An instruction as fengari expects it, but without a stored field for each operand. The setters do nothing: the compiler
- * changes `code`, and then assigns each field what its getter already returns.
+ * Replaces fengari's instruction object, which stores every operand in a field and so takes far more memory.
+ *
+ * The setters are empty on purpose. To change an operand, fengari's compiler first updates `code`, and then assigns
+ * each field the value that its getter already returns.
  */
 export class Instruction {
   constructor(public code: number) {}

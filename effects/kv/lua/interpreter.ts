@@ -1,5 +1,8 @@
-// Compiles and executes Lua. A script can pause anywhere, also inside callbacks and coroutines. All globals are read-only,
-// so no state carries over from one script to the next.
+// Compiles and executes Lua scripts on top of fengari's C-style API, in which values are passed on a thread's stack.
+//
+// A script shares its JavaScript thread with Raft's heartbeats, so it must be able to pause anywhere, also inside
+// callbacks and coroutines. A pause is a Lua yield with `Execution.pause` set, which every coroutine passes on to its
+// resumer until it reaches `run`. All globals are read-only, so no state carries over from one script to the next.
 import { isSteps, type Step, type Steps } from "../engine/steps.ts";
 import { fromLatin1 } from "../engine/words.ts";
 import {
@@ -13,6 +16,7 @@ import {
   toText,
   typeOf,
 } from "./arguments.ts";
+import { toLua51Message, toLua53Source } from "./dialect.ts";
 import { type Fengari, loadFengari, withPortablePow } from "./fengari.ts";
 import type { Untyped } from "./fengari_modules.ts";
 import { type Meter, meter, metered } from "./meter.ts";
@@ -35,6 +39,7 @@ interface Execution<State> {
   fatal?: { readonly error: unknown };
 }
 
+// fengari's status codes. Higher ones are errors.
 const OK = 0;
 const YIELDED = 1;
 const ALL_RESULTS = -1;
@@ -61,20 +66,17 @@ export class Interpreter<State> {
       if (this.#execution !== undefined) this.#execution.fatal ??= { error };
       throw error;
     });
+
+    // Gives all strings their metatable, and fetches the table of globals.
     api.lua_pushglobaltable(main);
     push(main, "");
     push(main, this.stringMetatable);
     api.lua_setmetatable(main, -2);
     this.globals = pop(main, 2)[0] as Table;
+
+    // These functions need the stack itself, so they cannot be part of a library.
     this.globals.set("pcall", this.#reference((thread) => this.#protectedCall(thread)));
-    this.globals.set(
-      "xpcall",
-      this.#reference((thread) => {
-        api.luaL_checkany(thread, 2);
-        api.lua_settop(thread, 2);
-        return this.#protectedCall(thread, pop(thread, 1)[0] ?? false);
-      }),
-    );
+    this.globals.set("xpcall", this.#reference((thread) => this.#protectedCallWithHandler(thread)));
     const coroutine = this.define(new Table(), this.#coroutines());
     coroutine.set("yield", this.#reference((thread) => api.lua_yield(thread, api.lua_gettop(thread))));
     this.globals.set("coroutine", coroutine);
@@ -182,6 +184,7 @@ export class Interpreter<State> {
     }
   }
 
+  /** Reads the result of a finished thread, or its error with the innermost known line. */
   #outcome(thread: Untyped, status: number): Outcome {
     const { api, pop } = this.#fengari;
     if (status === OK) return { ok: true, value: pop(thread, api.lua_gettop(thread))[0] };
@@ -194,6 +197,10 @@ export class Interpreter<State> {
     return { ok: false, value };
   }
 
+  /**
+   * Runs a library function's task until it returns, and returns the number of its results. If the task calls back into
+   * Lua or must pause, fengari continues it later through the continuation that is passed here.
+   */
   #advance(thread: Untyped, task: Task, input?: Value): number {
     const { api, pop } = this.#fengari;
     for (;;) {
@@ -223,6 +230,7 @@ export class Interpreter<State> {
     return count;
   }
 
+  /** Turns an exception from a library function into a Lua error. An unknown exception ends the script. */
   #raise(thread: Untyped, error: unknown): never {
     const { api, pop, push } = this.#fengari;
     if (error instanceof BadArgument) {
@@ -246,14 +254,24 @@ export class Interpreter<State> {
     return toLua51Message(error);
   }
 
+  /** `xpcall`. */
+  #protectedCallWithHandler(thread: Untyped): number {
+    const { api, pop } = this.#fengari;
+    api.luaL_checkany(thread, 2);
+    api.lua_settop(thread, 2);
+    const [handler] = pop(thread, 1);
+    return this.#protectedCall(thread, handler ?? false);
+  }
+
   /** `pcall`, or `xpcall` with a handler. As in Redis, `pcall` turns the error table of a command into a string. */
   #protectedCall(thread: Untyped, handler?: Value): number {
     const { api, push } = this.#fengari;
     const finish = (_: Untyped, status: number): number => {
       if (status <= YIELDED) return api.lua_gettop(thread);
       const error = this.#popError(thread);
-      if (handler !== undefined) return this.#advance(thread, handled(handler, error));
-      return this.#pushAll(thread, [false, (error instanceof Table ? toText(error.get("err")) : undefined) ?? error]);
+      if (handler !== undefined) return this.#advance(thread, callErrorHandler(handler, error));
+      const message = error instanceof Table ? toText(error.get("err")) : undefined;
+      return this.#pushAll(thread, [false, message ?? error]);
     };
     api.luaL_checkany(thread, 1);
     push(thread, true);
@@ -302,7 +320,10 @@ export class Interpreter<State> {
     meter.execute(50);
     if (!this.#fengari.api.lua_checkstack(thread, args.length + 8)) throw new LuaError("too many arguments to resume");
     let status = this.#resume(thread, from, this.#pushAll(thread, args));
-    for (; this.#running.pause !== undefined; status = this.#resume(thread, from, 0)) yield;
+    while (this.#running.pause !== undefined) {
+      yield; // passes the pause on to the resumer
+      status = this.#resume(thread, from, 0);
+    }
     if (status > YIELDED) return [false, this.#popError(thread)];
     return [true, ...this.#fengari.pop(thread, this.#fengari.api.lua_gettop(thread))];
   }
@@ -332,47 +353,6 @@ export class Interpreter<State> {
   }
 }
 
-function* handled(handler: Value, error: Value): Task {
+function* callErrorHandler(handler: Value, error: Value): Task {
   return [false, yield [handler, error]];
-}
-
-// Scripts are written in Lua 5.1, but fengari compiles Lua 5.3.
-
-/** Rewrites escapes that 5.3 reads differently, and turns syntax that only 5.3 has into a syntax error. */
-function toLua53Source(source: string): string {
-  const token = /(?:--)?\[(=*)\[|--[^\r\n]*|["']|\/\/|<<|>>|::|[&|]|~(?!=)|\b_ENV\b/g;
-  let result = "";
-  let copied = 0;
-  for (let match; (match = token.exec(source)) !== null;) {
-    const [text, level] = match;
-    if (level !== undefined) {
-      token.lastIndex = source.indexOf(`]${level}]`, token.lastIndex) + 1 || source.length;
-    } else if (text === '"' || text === "'") {
-      let at = token.lastIndex;
-      for (; at < source.length && source[at] !== text; at++) {
-        if (source[at] !== "\\" || /[abfnrtv\d\\"'\r\n]/.test(source[++at] ?? "n")) continue;
-        result += source.slice(copied, at - 1); // 5.1 ignores the backslash of an unknown escape.
-        copied = at;
-      }
-      token.lastIndex = at + 1;
-    } else if (!text.startsWith("--")) {
-      // A malformed number stops the lexer on this line. `toLua51Message` decodes the token from it.
-      return `${result}${source.slice(copied, match.index)} ${MARKER}${RESERVED.indexOf(text)}`;
-    }
-  }
-  return result + source.slice(copied);
-}
-
-const RESERVED = ["//", "<<", ">>", "::", "&", "|", "~", "_ENV"];
-const MARKER = "5.3.0.0.";
-
-/** Rewords an error of the compiler or the VM as 5.1 reports it. */
-function toLua51Message(message: string): string {
-  if (message.length > 1_000) return message;
-  return message
-    .replace(/malformed number near '5\.3\.0\.0\.(\d)'$/, (_, i) => `unexpected symbol near '${RESERVED[i]}'`)
-    .replace(/(?<=near )<eof>$|<(eof|name)>(?= expected)/g, "'$&'")
-    .replace(/: syntax error near /, ": '=' expected near ")
-    .replace(/(attempt to [a-z ]+ value) \((constant|for iterator) '.*'\)$/, "$1")
-    .replace(/(attempt to [a-z ]+) (a \w+ value) \((\w+ '.*')\)$/, "$1 $3 ($2)");
 }

@@ -1,5 +1,9 @@
-// Script limits. They count instructions and bytes, never time, so every replica aborts a script at the same point.
-// Changing a limit or a cost changes the meaning of log entries and needs a new cluster version.
+// Enforces the limits of a Lua script, and decides when it should pause. The limits count instructions and bytes, never
+// time, so every replica aborts a script at the same point. Changing a limit or a cost changes the meaning of log
+// entries, and needs a new cluster version.
+//
+// An allocation has two sizes. The nominal size is the estimate of the first releases, which old log entries still
+// depend on. The real size is the estimate that counts towards `request-max-memory`.
 import { LimitExceeded } from "../engine/errors.ts";
 import { Journal } from "../machine/journal.ts";
 import { DEFAULT_INSTRUCTIONS } from "../machine/cluster_limits.ts";
@@ -10,7 +14,10 @@ const MAX_STRING_MIB = 16;
 const BYTES_PER_INSTRUCTION = 16;
 const PAUSE_INTERVAL = 10_000;
 
-/** A script that works through a long reply earns instructions for it, whereas an endless loop still ends early. */
+/**
+ * Each element of a command's reply raises the instruction limit by this much, up to `MAX_EARNED_FACTOR` times the base
+ * limit. A script can thus process a long reply, while an endless loop still ends early.
+ */
 const INSTRUCTIONS_PER_ELEMENT = 1_000;
 const MAX_EARNED_FACTOR = 10;
 
@@ -25,11 +32,14 @@ export class Meter {
   /** Memory is charged to `journal`. Without one, nothing is limited. */
   constructor(journal?: Journal) {
     this.journal = journal ?? new Journal();
-    this.#bytes = journal === undefined ? -Infinity : 0;
-    this.#instructions = this.#bytes;
+    // A count that starts at minus infinity never reaches a limit.
+    const initialCount = journal === undefined ? -Infinity : 0;
+    this.#bytes = initialCount;
+    this.#instructions = initialCount;
     this.#maxInstructions = journal?.limits?.instructions ?? DEFAULT_INSTRUCTIONS;
   }
 
+  /** Charges for instructions. Throws `LimitExceeded` above the limit. */
   execute(instructions: number): void {
     this.#instructions += instructions;
     if (this.#instructions > this.#maxInstructions) {
@@ -84,14 +94,19 @@ export class Meter {
 
   /** Becomes true after about a millisecond of work. */
   get isPauseDue(): boolean {
-    return this.#instructions + this.#bytes / BYTES_PER_INSTRUCTION >= this.#pausedAt + PAUSE_INTERVAL;
+    return this.#work >= this.#pausedAt + PAUSE_INTERVAL;
   }
 
   /** Like `isPauseDue`, and starts the next interval. */
   shouldPause(): boolean {
     if (!this.isPauseDue) return false;
-    this.#pausedAt = this.#instructions + this.#bytes / BYTES_PER_INSTRUCTION;
+    this.#pausedAt = this.#work;
     return true;
+  }
+
+  /** All work so far, in instructions. */
+  get #work(): number {
+    return this.#instructions + this.#bytes / BYTES_PER_INSTRUCTION;
   }
 }
 

@@ -1,4 +1,5 @@
-// Redis scripts: the sandbox with its libraries, and a cache of compiled scripts.
+// The entry point for Redis scripts. It sets up the Lua sandbox with its libraries on first use, and caches compiled
+// scripts. The interpreter and the cache are shared by all nodes in a process.
 import type { Bytes } from "../../../core/entry.ts";
 import { fail, LimitExceeded } from "../engine/errors.ts";
 import { error, type RespReply } from "../engine/reply.ts";
@@ -6,7 +7,7 @@ import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1 } from "../engine/words.ts";
 import type { Journal } from "../machine/journal.ts";
 import { LuaError, toText } from "./arguments.ts";
-import { Interpreter } from "./interpreter.ts";
+import { Interpreter, type Outcome } from "./interpreter.ts";
 import { baseLibrary, type BaseState } from "./library/base.ts";
 import { CJSON, type JsonState } from "./library/cjson.ts";
 import { CMSGPACK } from "./library/cmsgpack.ts";
@@ -29,13 +30,13 @@ export interface Script {
   run(host: ScriptHost, journal: Journal, keys: readonly Bytes[], args: readonly Bytes[]): Steps<RespReply>;
 }
 
-/** Compiling cannot pause. */
+/** The compiler cannot pause, so the size of a source is limited. */
 const MAX_SCRIPT_BYTES = 1 << 20;
 const MAX_CACHED_BYTES = 16 << 20;
 const FLAGS = ["no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"];
 
-let loading: Promise<Interpreter<State>> | undefined;
-let loaded: Interpreter<State> | undefined;
+let loadingLua: Promise<Interpreter<State>> | undefined;
+let loadedLua: Interpreter<State> | undefined;
 const cache = new Map<string, Script>();
 let cachedBytes = 0;
 
@@ -54,32 +55,12 @@ export function* compile(sha: string, source: Bytes, journal: Journal): Steps<Sc
     fail(`a script must be at most ${MAX_SCRIPT_BYTES} bytes, got ${source.length}`);
   }
   const { flags, body } = splitShebang(asLatin1(source));
-  const lua = loaded ?? (yield* awaited(sandbox()));
+  const lua = loadedLua ?? (yield* awaited(sandbox()));
   // A script that is larger than the whole cache stays only until the next one is compiled.
   makeRoom(0);
   const compiled = lua.compile(body, "@user_script");
   if (typeof compiled === "string") fail(`Error compiling script (new function): ${compiled}`);
-  const script: Script = {
-    flags,
-    *run(host, journal, keys, args) {
-      const state: State = { call: host.call, log: host.log, random: host.random, protocol: 2 };
-      const before = journal.borrowed;
-      try {
-        const globals = { KEYS: tableOf(keys), ARGV: tableOf(args) };
-        return yield* lua.run(compiled, state, new Meter(journal), globals, ({ ok, value, line }) => {
-          if (ok) return toReply(value, state.protocol);
-          return error(errorText(value) + (line === undefined ? "" : ` script: ${sha}, on @user_script:${line}.`));
-        });
-      } catch (cause) {
-        // A defect in the interpreter recurs on every replica and must not stop them. A failing store must stop this one.
-        if (cause instanceof LimitExceeded || state.isInCommand) throw cause;
-        throw new LimitExceeded("the script caused an internal error in the interpreter", { cause });
-      } finally {
-        journal.borrowed = before;
-        forgetLastMatch();
-      }
-    },
-  };
+  const script = scriptOf(lua, compiled, sha, flags);
   const size = source.length + lua.sizeOf(compiled);
   makeRoom(size);
   cachedBytes += size;
@@ -87,6 +68,34 @@ export function* compile(sha: string, source: Bytes, journal: Journal): Steps<Sc
   return script;
 }
 
+function scriptOf(lua: Interpreter<State>, compiled: Value, sha: string, flags: Script["flags"]): Script {
+  function toScriptReply({ ok, value, line }: Outcome, { protocol }: State): RespReply {
+    if (ok) return toReply(value, protocol);
+    const location = line === undefined ? "" : ` script: ${sha}, on @user_script:${line}.`;
+    return error(errorText(value) + location);
+  }
+
+  return {
+    flags,
+    *run(host, journal, keys, args) {
+      const state: State = { call: host.call, log: host.log, random: host.random, protocol: 2 };
+      const borrowedBefore = journal.borrowed;
+      try {
+        const globals = { KEYS: tableOf(keys), ARGV: tableOf(args) };
+        return yield* lua.run(compiled, state, new Meter(journal), globals, (outcome) => toScriptReply(outcome, state));
+      } catch (cause) {
+        // A bug in the interpreter recurs on every replica, and must not stop them. A failing store must stop this node.
+        if (cause instanceof LimitExceeded || state.isInCommand) throw cause;
+        throw new LimitExceeded("the script caused an internal error in the interpreter", { cause });
+      } finally {
+        journal.borrowed = borrowedBefore;
+        forgetLastMatch();
+      }
+    },
+  };
+}
+
+/** Empties the cache unless it has room for `bytes` more. */
 function makeRoom(bytes: number): void {
   if (cachedBytes + bytes <= MAX_CACHED_BYTES) return;
   cache.clear();
@@ -94,7 +103,7 @@ function makeRoom(bytes: number): void {
 }
 
 function sandbox(): Promise<Interpreter<State>> {
-  return loading ??= Interpreter.load<State>().then((lua) => {
+  return loadingLua ??= Interpreter.load<State>().then((lua) => {
     const { globals, stringMetatable } = lua;
     lua.define(globals, { ...baseLibrary(lua), KEYS: false, ARGV: false });
     const standard = { string: stringLibrary(lua), table: TABLE, math: MATH };
@@ -109,8 +118,8 @@ function sandbox(): Promise<Interpreter<State>> {
     for (const value of [stringMetatable, globals.metatable, ...globals.entries().flat()]) {
       if (value instanceof Table) value.isReadonly = true;
     }
-    loaded = lua;
-    return loaded;
+    loadedLua = lua;
+    return loadedLua;
   });
 }
 

@@ -1,11 +1,14 @@
-// Packs the output of fengari's compiler while it runs, because one function of dense source would otherwise fill the heap
-// before it is complete. Instructions and constants stay exactly as they were emitted: what a script is charged depends on
-// them, and is part of the log's meaning.
+// Packs the output of fengari's compiler into the typed arrays that `prototype.ts` describes.
+//
+// fengari creates an object for each instruction, constant and variable, so one dense function could fill the heap
+// before it is complete. Packing therefore happens during compilation: between tokens, a sweep moves the items that the
+// compiler no longer needs out of its arrays. Instructions and constants stay exactly as they were emitted, because a
+// script's metering depends on them, and every replica must meter alike.
 import { OPCODES, type Untyped } from "./fengari_modules.ts";
 import type { Instruction } from "./instruction.ts";
 import { Chunk, Header, type Prototype, UPVALUE_IS_LOCAL, UPVALUE_NAME_SHIFT, VARIABLE_WORDS } from "./prototype.ts";
+import { readSlot } from "./slot.ts";
 import type { Value } from "./table.ts";
-import { readSlot } from "./vm.ts";
 
 /** A list is swept when it has grown by this many items. */
 const SWEEP_ITEMS = 1_024;
@@ -98,14 +101,17 @@ class Packer {
   /** Packs the innermost function, and returns its index. The index also replaces it in the function around it. */
   #close(): number {
     const [{ code, constants, lines, state, variables }] = this.#drafts.splice(-1);
-    const { f, nk, nlocvars, np, nups, pc, prev: outer } = state;
-    const start = this.#allocate(Header.Size + 2 * pc + nk + np + nups + VARIABLE_WORDS * nlocvars);
+    const { f, prev: outer } = state;
+    // Each instruction has a line, and each constant, inner function and upvalue takes one word.
+    const bodyWords = 2 * state.pc + state.nk + state.np + state.nups + VARIABLE_WORDS * state.nlocvars;
+    const start = this.#allocate(Header.Size + bodyWords);
     const words = this.#words;
     words[start + Header.Parameters] = f.numparams;
     words[start + Header.IsVararg] = Number(f.is_vararg);
     words[start + Header.StackSize] = f.maxstacksize;
     words[start + Header.FirstLine] = f.linedefined;
     words[start + Header.LastLine] = f.lastlinedefined;
+
     let at = code.finish(f.code, words, start + Header.Size);
     words[start + Header.Lines] = at;
     at = lines.finish(f.lineinfo, words, at);
@@ -119,6 +125,7 @@ class Packer {
     }
     words[start + Header.Variables] = at;
     words[start + Header.End] = variables.finish(f.locvars, words, at);
+
     const index = this.#chunk.addFunction(words, start);
     if (outer !== null) outer.f.p[outer.np - 1] = index;
     return index;

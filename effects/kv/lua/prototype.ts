@@ -1,6 +1,8 @@
-// Compiled functions, packed into typed arrays. fengari's own form has an object for each instruction, constant and
-// variable, which takes up to 1,000 bytes of heap per byte of source. A script is charged 80 while it is compiled, and
-// nothing while it runs or is cached.
+// Compiled Lua functions, packed into typed arrays by `packing.ts`. A `Prototype` is one function, and a `Chunk` holds
+// what the functions of one source share.
+//
+// fengari's own form has an object for each instruction, constant and variable, which takes up to 1,000 bytes of heap
+// per byte of source. The packed form stays within the 80 bytes per byte that a script is charged for compiling.
 //
 // ```text
 // function     header · instructions · their lines · constants · inner functions · upvalues · local variables
@@ -33,10 +35,14 @@ export const UPVALUE_IS_LOCAL = 1 << 8;
 export const UPVALUE_POSITION = 0xff;
 export const UPVALUE_NAME_SHIFT = 9;
 
-/** A slot takes three times the memory of a short string, so further values get a new one whenever they are used. */
+/**
+ * A slot is fengari's boxed value, which takes three times the memory of a short string. Only this many values of a
+ * chunk keep a slot. The others get a new one whenever they are used.
+ */
 const MAX_SLOTS = 4_096;
-/** The longest function that is ever decoded at once, and how many instructions that decodes in the time of one read. */
+/** A function with more instructions is never decoded into an array. */
 const MAX_DECODED = 32_768;
+/** Decoding this many instructions takes as long as one read through a proxy. */
 const DECODED_PER_READ = 4;
 /** Upper bounds on memory. A chunk includes its closure and its entry in the script cache. */
 const BYTES = { chunk: 4_096, function: 256, value: 48, slot: 160 };
@@ -78,7 +84,7 @@ export class Chunk {
   }
 }
 
-/** A compiled function. The members without a comment decode the fields of fengari's `Proto`, for fengari's own use. */
+/** A compiled function. The getters with C-style names imitate the fields of fengari's `Proto`, which fengari reads. */
 export class Prototype {
   #view: CodeView | undefined;
 
@@ -156,8 +162,12 @@ export class Prototype {
   }
 }
 
-/** The instructions of the one function that is held as an array. It has no reference to the function or its chunk. */
-let decoded: { instructions?: readonly Instruction[] } = {};
+interface DecodedCode {
+  instructions?: readonly Instruction[];
+}
+
+/** Only one function at a time is held as an array. This has no reference to that function, which can be collected. */
+let decoded: DecodedCode = {};
 
 /**
  * A function's instructions as fengari reads them. It scans them all to name the value in an error, which is slow through
@@ -165,7 +175,7 @@ let decoded: { instructions?: readonly Instruction[] } = {};
  */
 class CodeView implements ProxyHandler<Prototype> {
   readonly #proxy: Untyped;
-  #decoded: typeof decoded | undefined;
+  #decoded: DecodedCode | undefined;
   #reads = 0;
 
   constructor(prototype: Prototype) {
@@ -180,7 +190,10 @@ class CodeView implements ProxyHandler<Prototype> {
     const { words } = prototype;
     const start = prototype.at + Header.Size;
     const end = prototype.header(Header.Lines);
-    if (end - start <= MAX_DECODED && ++this.#reads * DECODED_PER_READ > end - start) {
+    const length = end - start;
+    if (length <= MAX_DECODED) this.#reads++;
+    const isWorthDecoding = this.#reads * DECODED_PER_READ > length;
+    if (isWorthDecoding) {
       this.#reads = 0;
       decoded.instructions = undefined;
       decoded = {

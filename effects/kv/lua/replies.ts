@@ -1,4 +1,5 @@
-// Converts between replies and Lua values, as Redis does.
+// Converts between Redis replies and Lua values by Redis' rules: a command's reply becomes the result of `redis.call`,
+// and a script's return value becomes its reply. Both directions are charged to the script.
 import {
   bulk,
   double,
@@ -22,13 +23,15 @@ import { meter } from "./meter.ts";
 import { Table, type Value } from "./table.ts";
 
 const MAX_DEPTH = 200;
+/** The instructions that are charged for converting one value. */
 const VALUE_COST = 10;
+/** The memory of a reply object, and of one that holds a byte array. */
 const REPLY_BYTES = 96;
 const BULK_BYTES = 256;
 
 /** The result of `redis.call`. */
-export function toValue(general: RespReply, protocol: Protocol): Value {
-  const reply = forProtocol(general, protocol);
+export function toValue(anyProtocol: RespReply, protocol: Protocol): Value {
+  const reply = forProtocol(anyProtocol, protocol);
   switch (reply.type) {
     case "Line":
       return Table.from({ ok: reply.text });
@@ -50,8 +53,12 @@ export function toValue(general: RespReply, protocol: Protocol): Value {
       const items = reply.items.map((item) => toValue(item, protocol));
       if (reply.type === "List" || protocol === 2) return Table.of(items);
       const table = new Table();
-      for (let i = 0; i < items.length; i++) table.set(items[i], reply.type === "Set" || items[++i]);
-      return Table.from(reply.type === "Set" ? { set: table } : { map: table });
+      if (reply.type === "Set") {
+        for (const member of items) table.set(member, true);
+        return Table.from({ set: table });
+      }
+      for (let i = 0; i < items.length; i += 2) table.set(items[i], items[i + 1]);
+      return Table.from({ map: table });
     }
     case "Versioned":
       return Table.from({ double: parseDouble(reply.resp3.slice(1)) }); // Commands return no other RESP3 line.
@@ -64,9 +71,10 @@ export function toValue(general: RespReply, protocol: Protocol): Value {
 export function toReply(value: Value, protocol: Protocol, depth = 0): RespReply {
   meter.execute(VALUE_COST);
   meter.journal.keep(typeof value === "string" ? BULK_BYTES : REPLY_BYTES);
-  if (typeof value === "string") return bulk(fromLatin1(charged(value)));
+  if (typeof value === "string") return bulk(fromLatin1(chargeReplyText(value)));
   if (typeof value === "number") {
-    return integer(Number.isSafeInteger(toLong(value)) ? toLong(value) : BigInt(toLong(value)));
+    const truncated = toLong(value);
+    return integer(Number.isSafeInteger(truncated) ? truncated : BigInt(truncated));
   }
   if (typeof value === "boolean" && protocol === 3) return value ? versioned("#t", ONE) : versioned("#f", ZERO);
   if (!(value instanceof Table)) return value === true ? ONE : NIL;
@@ -75,16 +83,17 @@ export function toReply(value: Value, protocol: Protocol, depth = 0): RespReply 
   const typed = typedReply(value, convert);
   if (typed !== undefined) return typed;
   const items: RespReply[] = [];
-  for (let item; (item = value.get(items.length + 1)) !== undefined;) items.push(convert(item));
+  // The list ends at the first nil.
+  for (let i = 1; value.get(i) !== undefined; i++) items.push(convert(value.get(i)));
   return list(items);
 }
 
 /** A table with one of these fields stands for a reply type that Lua lacks. */
 function typedReply(table: Table, convert: (item: Value) => RespReply): RespReply | undefined {
   const message = table.get("err");
-  if (typeof message === "string") return error(charged(message));
+  if (typeof message === "string") return error(chargeReplyText(message));
   const status = table.get("ok");
-  if (typeof status === "string") return line(charged(status));
+  if (typeof status === "string") return line(chargeReplyText(status));
   const number = table.get("double");
   if (typeof number === "number") return double(number);
   const bigNumber = table.get("big_number");
@@ -94,14 +103,14 @@ function typedReply(table: Table, convert: (item: Value) => RespReply): RespRepl
   }
   const verbatim = table.get("verbatim_string");
   const text = verbatim instanceof Table ? verbatim.get("string") : undefined;
-  if (typeof text === "string") return { type: "Verbatim", bytes: fromLatin1(charged(text)) };
+  if (typeof text === "string") return { type: "Verbatim", bytes: fromLatin1(chargeReplyText(text)) };
   const pairs = table.get("map");
   if (pairs instanceof Table) return map(pairs.entries().flat().map(convert));
   const members = table.get("set");
   return members instanceof Table ? set(members.entries().map(([key]) => convert(key))) : undefined;
 }
 
-function charged(text: string): string {
+function chargeReplyText(text: string): string {
   meter.allocate(4 * text.length, 0);
   meter.journal.keep(2 * text.length); // The reply, and its encoding for the client.
   return text;

@@ -1,5 +1,8 @@
-// Tables with the layout of Lua 5.1: an array part and a chained scatter table. The layout decides the order of `pairs`
-// and `cjson.encode`, and the length of a table with holes, so scripts see the same results as in Redis.
+// Lua tables with the layout of Lua 5.1's `ltable.c`: an array part for the keys 1 to n, and a hash part that is a
+// chained scatter table with Brent's variation. The layout decides the order of `pairs` and `cjson.encode`, and the
+// length of a table with holes, so it must match for scripts to see the same results as in Redis.
+//
+// The collision chains only decide where a key is stored. Lookups use a linear search or a `Map` instead.
 import { meter } from "./meter.ts";
 
 /** A function, a coroutine or `cjson.null`. Libraries only pass it around. */
@@ -21,6 +24,7 @@ interface Slot {
   next: number;
 }
 
+/** The two sizes of each allocation. See `meter.ts`. */
 const NOMINAL = { table: 200, item: 16, slot: 80 };
 /** An item or slot includes a boxed number or a short string. An array or a map starts with spare capacity. */
 const REAL = { table: 160, array: 160, item: 40, map: 240, slot: 160 };
@@ -38,7 +42,9 @@ export class Table {
   isReadonly = false;
   #array: Value[] = [];
   #slots: Slot[] = NO_SLOTS;
+  /** The position of each key in `#slots`. Small tables have no such index. */
   #positions: Map<Value, number> | undefined;
+  /** No slot from this position on is free. */
   #lastFree = 0;
 
   constructor(arraySize = 0, hashSize = 0) {
@@ -82,12 +88,18 @@ export class Table {
     if (size > this.#array.length) this.#resize(size, this.#slots.length);
   }
 
-  /** The result of `#`. */
+  /** The result of `#`: an index whose value is not nil, but whose successor's is. It is found by binary search. */
   get length(): number {
     let low = 0;
     let high = this.#array.length;
     if (high === 0 || this.#array[high - 1] !== undefined) {
-      for (low = high++; this.get(high) !== undefined && high < 2 ** 31; high *= 2) low = high;
+      // The array part is full, so the end is in the hash part. Doubling finds an upper bound.
+      low = high;
+      high++;
+      while (this.get(high) !== undefined && high < 2 ** 31) {
+        low = high;
+        high *= 2;
+      }
     }
     while (high - low > 1) {
       const middle = Math.floor((low + high) / 2);
@@ -100,8 +112,8 @@ export class Table {
   /** The entry after `key`: undefined at the end, null if `key` is not in the table. */
   next(key: Value): readonly [Value, Value] | undefined | null {
     const { length } = this.#array;
-    let at = key === undefined ? 0 : this.#isInArray(key) ? key : length + 1 + (this.#positionOf(key) ?? NaN);
-    if (Number.isNaN(at)) return null;
+    let at = this.#cursorAfter(key);
+    if (at === undefined) return null;
     for (; at < length + this.#slots.length; at++) {
       const value = at < length ? this.#array[at] : this.#slots[at - length].value;
       if (value !== undefined) return [at < length ? at + 1 : this.#slots[at - length].key, value];
@@ -118,6 +130,14 @@ export class Table {
     return entries;
   }
 
+  /** Where iteration continues after `key`, counting through the array part and then through the slots. */
+  #cursorAfter(key: Value): number | undefined {
+    if (key === undefined) return 0;
+    if (this.#isInArray(key)) return key;
+    const position = this.#positionOf(key);
+    return position === undefined ? undefined : this.#array.length + position + 1;
+  }
+
   #isInArray(key: Value): key is number {
     return typeof key === "number" && (key | 0) === key && key > 0 && key <= this.#array.length;
   }
@@ -130,6 +150,10 @@ export class Table {
     return undefined;
   }
 
+  /**
+   * Adds a new key to the hash part. Its main position is the slot that its hash selects. If that slot is taken, either
+   * the new key or the occupant moves to a free slot, so that every chain starts at its own main position.
+   */
   #insert(key: Value, value: Value): void {
     const slots = this.#slots;
     const positions = this.#positions;
@@ -143,15 +167,19 @@ export class Table {
     let { next } = occupant;
     if (occupant.value === undefined) positions?.delete(occupant.key);
     else {
-      while (--this.#lastFree >= 0 && slots[this.#lastFree].key !== undefined);
-      const free = this.#lastFree;
+      const free = this.#takeFreeSlot();
       if (free < 0) return this.#rehashAndSet(key, value);
       let previous = this.#mainPosition(occupant.key, occupant.hash);
       if (previous === at) {
+        // The occupant belongs here, so the new key joins its chain.
         at = free;
         occupant.next = free;
       } else {
-        for (; slots[previous].next !== at; meter.scan(1)) previous = slots[previous].next;
+        // The occupant is part of another chain, and makes room.
+        while (slots[previous].next !== at) {
+          previous = slots[previous].next;
+          meter.scan(1);
+        }
         slots[previous].next = free;
         slots[free] = occupant;
         positions?.set(occupant.key, free);
@@ -160,6 +188,12 @@ export class Table {
     }
     slots[at] = { key, value, hash, next };
     positions?.set(key, at);
+  }
+
+  /** Returns the position of the last unused slot, or a negative number if there is none. */
+  #takeFreeSlot(): number {
+    do this.#lastFree--; while (this.#lastFree >= 0 && this.#slots[this.#lastFree].key !== undefined);
+    return this.#lastFree;
   }
 
   #mainPosition(key: Value, hash: number): number {
@@ -176,9 +210,10 @@ export class Table {
     let size = 0;
     let inArray = 0;
     let sum = 0;
-    for (let log = 0; 1 << log >> 1 < total; log++) {
+    for (let log = 0; (1 << log) >> 1 < total; log++) {
+      const half = (1 << log) >> 1;
       sum += countByLog[log];
-      if (countByLog[log] > 0 && sum > 1 << log >> 1) {
+      if (countByLog[log] > 0 && sum > half) {
         size = 1 << log;
         inArray = sum;
       }
@@ -213,6 +248,7 @@ const NO_SLOTS: Slot[] = [];
 /** During a rehash, the number of integer keys up to each power of two and above the one before. */
 const COUNT_BY_LOG = new Int32Array(27);
 
+/** Adds a key that could be in the array part to `COUNT_BY_LOG`. Returns 1, for summing up all keys. */
 function countKey(key: Value): 1 {
   if (typeof key === "number" && (key | 0) === key && key > 0 && key <= 1 << 26) COUNT_BY_LOG[ceilLog2(key)]++;
   return 1;
@@ -230,6 +266,7 @@ function partBytes(items: number, slots: number): number {
   return (items && REAL.array + REAL.item * items) + (slots && REAL.map + REAL.slot * slots);
 }
 
+/** The hash functions of Lua 5.1 for strings, numbers and booleans. */
 function hashOf(key: Value): number {
   if (typeof key === "string") {
     let hash = key.length;

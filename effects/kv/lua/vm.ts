@@ -1,5 +1,8 @@
-// The instruction loop, which replaces fengari's. It meters every instruction and handles plain numbers, strings, tables
-// and calls itself. Metamethods, errors and coroutines are left to fengari, whose stack and call frames it shares.
+// The Lua virtual machine's instruction loop, a port of `lvm.c` that replaces fengari's. It is one long `switch` for
+// speed. A slot is a tagged value on the stack, `base` is a function's first register, and A, B and C are the operands.
+//
+// The loop meters every instruction, and has fast paths for numbers, strings, tables and function calls. Metamethods,
+// errors and coroutines are left to fengari, whose stack and call frames it shares.
 //
 // fengari allocates a stack slot whenever the top rises and deletes it when the top falls. This loop leaves the slots
 // in place, which is safe because a closure's variables are detached from the stack when their scope ends.
@@ -10,7 +13,20 @@ import { fieldA, fieldAx, fieldB, fieldBx, fieldC, fieldSignedBx, opcodeOf } fro
 import { meter } from "./meter.ts";
 import { pow } from "./portable_math.ts";
 import { Header, type Prototype, UPVALUE_IS_LOCAL, UPVALUE_POSITION } from "./prototype.ts";
-import { MAX_FREE_KEY_LENGTH, type Reference, Table, type Value } from "./table.ts";
+import {
+  BOOLEAN,
+  LUA_FUNCTION,
+  LuaString,
+  NATIVE_FUNCTION,
+  NIL,
+  NUMBER,
+  readSlot,
+  type Slot,
+  STRING,
+  TABLE,
+  writeSlot,
+} from "./slot.ts";
+import { MAX_FREE_KEY_LENGTH, Table } from "./table.ts";
 
 /** The opcodes of Lua 5.3. The bitwise ones and `//` are missing, because they are syntax errors in 5.1. */
 const enum Op {
@@ -496,75 +512,10 @@ function repeatUnlessNil({ ci: frame, stack }: Untyped, instruction: number): vo
 
 /** A table constructor's sizes are one-byte floats. */
 function decodeSize(byte: number): number {
-  return byte < 8 ? byte : (byte & 7) + 8 << (byte >> 3) - 1;
+  return byte < 8 ? byte : ((byte & 7) + 8) << ((byte >> 3) - 1);
 }
 
 /** Charges for stack slots with their call frames, or for a closure and its upvalues. */
 function allocateObjects(count: number): void {
   meter.allocate(OBJECT_BYTES * count, 3 * OBJECT_BYTES * count);
-}
-
-/** The tagged slot that fengari's stack, constants and upvalues consist of. */
-export interface Slot {
-  type: number;
-  value: Untyped;
-}
-
-// fengari's type tags.
-export const NIL = 0;
-export const BOOLEAN = 1;
-export const USERDATA = 2;
-export const NUMBER = 3;
-export const TABLE = 5;
-export const LUA_FUNCTION = 6;
-export const THREAD = 8;
-export const STRING = 20;
-const NATIVE_FUNCTION = 22;
-
-/** Where an interpreter object caches its `Reference`, which must be unique to serve as a table key. */
-const REFERENCE = Symbol("reference");
-
-export const JSON_NULL: Reference = referenceTo(USERDATA, {});
-
-/** Replaces fengari's byte strings. It needs bytes only for error messages and metamethods. */
-export class LuaString {
-  constructor(readonly text: string) {}
-
-  getstr(): Uint8Array {
-    return fromLatin1(this.text);
-  }
-
-  tsslen(): number {
-    return this.text.length;
-  }
-}
-
-export function readSlot({ type, value }: Slot): Value {
-  if (type === STRING) return value.text;
-  if (type === NUMBER || type === TABLE) return value;
-  if (type === NIL) return undefined;
-  return type === BOOLEAN ? Boolean(value) : referenceTo(type, value);
-}
-
-export function writeSlot(slot: Slot, value: Value): void {
-  if (typeof value === "string") {
-    slot.type = STRING;
-    slot.value = new LuaString(value);
-  } else if (typeof value === "object" && !(value instanceof Table)) {
-    slot.type = value.type;
-    slot.value = value.value;
-  } else {
-    if (typeof value === "object") slot.type = TABLE;
-    else if (typeof value === "number") slot.type = NUMBER;
-    else slot.type = value === undefined ? NIL : BOOLEAN;
-    slot.value = value ?? null;
-  }
-}
-
-function referenceTo(type: number, value: Untyped): Reference {
-  return value[REFERENCE] ??= {
-    kind: type === USERDATA ? "userdata" : type === THREAD ? "thread" : "function",
-    type,
-    value,
-  };
 }

@@ -1,4 +1,5 @@
-// Answers typed queries.
+// Answers the typed queries, such as `Get` and `Scan`, from the key space. The HTTP API and programs send them. Redis
+// reads go through `../engine/engine.ts` instead. The functions are generators, so that a query of many keys can pause.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
@@ -7,6 +8,7 @@ import { awaited, mapSteps, type Steps } from "../engine/steps.ts";
 import type { KeySpace } from "./key_space.ts";
 import type {
   Answers,
+  AskAll,
   Deadlines,
   Get,
   GetDeadlines,
@@ -34,19 +36,24 @@ export function* answerQuery(space: KeySpace, query: Exclude<KvQuery, Read | Get
       const size = { type: "Size", count: yield* space.count(query.cf) } as const;
       return query.withTtls && query.cf === "default" ? { ...size, ttls: yield* space.ttls() } : size;
     }
-    case "AskAll": {
-      const answers: Answers["answers"][number][] = [];
-      let bytes = 0;
-      for (const one of query.queries) {
-        if (one.type === "Get") bytes += yield* totalLength(space, one);
-        if (bytes > MAX_REPLY_BYTES) throw new Error(`the values total more than ${MAX_REPLY_BYTES >> 20} MiB`);
-        answers.push(yield* readKeys(space, one.type === "Get" ? { type: "Get", cf: one.cf, keys: one.keys } : one));
-      }
-      return { type: "Answers", answers };
-    }
+    case "AskAll":
+      return yield* answerAll(space, query);
     default:
       return yield* readKeys(space, query);
   }
+}
+
+function* answerAll(space: KeySpace, { queries }: AskAll): Steps<Answers> {
+  const answers: Answers["answers"][number][] = [];
+  let bytes = 0;
+  for (const query of queries) {
+    if (query.type === "Get") bytes += yield* totalLength(space, query);
+    if (bytes > MAX_REPLY_BYTES) throw new Error(`the values total more than ${MAX_REPLY_BYTES >> 20} MiB`);
+    // Inside `AskAll`, the options of a `Get` are ignored.
+    const plain: typeof query = query.type === "Get" ? { type: "Get", cf: query.cf, keys: query.keys } : query;
+    answers.push(yield* readKeys(space, plain));
+  }
+  return { type: "Answers", answers };
 }
 
 export function* readKeys(

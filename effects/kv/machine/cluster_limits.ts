@@ -23,8 +23,8 @@ export const DEFAULT_INSTRUCTIONS = 10_000_000;
 const MAX_DEFAULT_MEMORY = 1_024 * MIB;
 const RUNTIME_BYTES = 160 * MIB;
 /**
- * The thirds of a budget, less the runtime's memory, that a request may use. A read may use all of it: it holds its memory
- * only briefly and on one node, and is not repeated after a restart.
+ * How many thirds of the budget a request may use, after the runtime's own memory is subtracted. A read may use all of
+ * it, because it holds its memory only briefly, runs on one node, and is not repeated after a restart.
  */
 const THIRDS = { writeBeforeVersion5: 1, write: 2, read: 3 };
 /** The heap that the program and full caches take between requests. */
@@ -59,13 +59,14 @@ export class StoredLimits {
     return this.#limits?.read;
   }
 
+  /** Recomputes the limits if the page has changed. Pages are immutable, so comparing references is enough. */
   #load(): void {
     const page = this.#pages.get(SETTINGS_PAGE);
     if (page === this.#page) return;
     this.#page = page;
     this.#limits = page.items.length === 0
       ? undefined
-      : { write: limitsOf(this.#settings, false), read: limitsOf(this.#settings, true) };
+      : { write: limitsOf(this.#settings, "write"), read: limitsOf(this.#settings, "read") };
   }
 
   update(change: Partial<LimitSettings>): void {
@@ -89,15 +90,15 @@ export function neededHeapOf(budget: number): number {
   return requestMemoryOf(budget, THIRDS.read) + IDLE_HEAP_BYTES;
 }
 
-function limitsOf({ budgets, version, ...settings }: LimitSettings, isRead: boolean): ClusterLimits {
+function limitsOf({ budgets, version, ...settings }: LimitSettings, kind: "read" | "write"): ClusterLimits {
   const smallest = Math.min(...Object.values(budgets));
   const memory = settings["request-max-memory"];
-  const thirds = isRead ? THIRDS.read : version === undefined ? THIRDS.writeBeforeVersion5 : THIRDS.write;
-  return {
-    ...version === undefined ? {} : { version },
+  const thirds = kind === "write" && version === undefined ? THIRDS.writeBeforeVersion5 : THIRDS[kind];
+  const limits: ClusterLimits = {
     memoryBytes: memory || requestMemoryOf(smallest, thirds),
     isStrict: Boolean(memory) || smallest < Infinity,
     instructions: settings["script-max-instructions"] || DEFAULT_INSTRUCTIONS,
     budgets,
   };
+  return version === undefined ? limits : { version, ...limits };
 }

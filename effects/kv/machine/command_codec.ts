@@ -1,4 +1,4 @@
-// The binary formats of commands in the log, and of their replies.
+// The binary format of commands in the log.
 //
 // ```text
 // command        first byte · the rest by kind
@@ -28,19 +28,16 @@
 // accepts nothing else.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import type { Option } from "fp-ts/lib/Option.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
-import { Enumeration } from "../../wire/enumeration.ts";
-import { readOption, readOptionalNumber, writeOption, writeOptionalNumber } from "../../wire/option.ts";
-import { decode, Reader } from "../../wire/reader.ts";
+import { readOption, writeOption } from "../../wire/option.ts";
+import { decode, type Reader } from "../../wire/reader.ts";
 import { Slab } from "../../wire/slab.ts";
 import { Writer } from "../../wire/writer.ts";
-import { readCalls, readList, readRespReply, writeCalls, writeList, writeRespReply } from "../engine/call_codec.ts";
+import { readCalls, writeCalls } from "../engine/call_codec.ts";
 import { COLUMN_FAMILIES, type ColumnFamily, type Pair } from "../store/pair.ts";
-import type { Executed, Failed, KvCommand, KvReply, Lifetime, Run, Set, Transaction } from "./command.ts";
+import type { KvCommand, Lifetime, Run, Set, Transaction } from "./command.ts";
 import { readInt64, writeInt64 } from "./int64.ts";
 import { type CommandCodec, readTransaction, writeTransaction } from "./transaction_codec.ts";
 
@@ -54,15 +51,29 @@ export const kvCommandCodec: Codec<KvCommand> = {
   readsWhatItWrites: true,
 };
 
+// Each of these is encoded as its index in its list, so new entries must be appended.
 const KINDS = [
-  ...["Set", "SetMany", "Delete", "AppendValue", "Increment", "CompareAndSet"] as const,
-  ...["Take", "SetNew", "SetRange", "AddDecimal", "Copy"] as const,
-  ...["SetLiving", "Expire", "Transaction", "Publish", "SetBit", "Clear", "Run"] as const,
-];
+  "Set",
+  "SetMany",
+  "Delete",
+  "AppendValue",
+  "Increment",
+  "CompareAndSet",
+  "Take",
+  "SetNew",
+  "SetRange",
+  "AddDecimal",
+  "Copy",
+  "SetLiving",
+  "Expire",
+  "Transaction",
+  "Publish",
+  "SetBit",
+  "Clear",
+  "Run",
+] as const;
 const CONDITIONS = ["always", "ifAbsent", "ifPresent"] as const;
-const EXPIRE_CONDITIONS = [
-  ...["always", "ifForever", "ifMortal", "ifEarlier", "ifLater", "ifMortalAndLater"] as const,
-];
+const EXPIRE_CONDITIONS = ["always", "ifForever", "ifMortal", "ifEarlier", "ifLater", "ifMortalAndLater"] as const;
 const LIFETIMES = ["Kept", "Forever", "For", "Until"] as const;
 const DEFAULT_ONLY: ReadonlySet<string> = new globalThis.Set(["SetLiving", "Expire", "Transaction", "Publish", "Run"]);
 const KIND_BITS = 15;
@@ -78,17 +89,17 @@ const REMOVE = 2;
 /** A buffer that grew beyond this size is not reused. */
 const MAX_RETAINED_BYTES = 1 << 20;
 
-let shared = new Writer(4096);
+let commandWriter = new Writer(4096);
 
 /** Separate slabs, because encoded and decoded commands have different lifetimes. */
 const ENCODED_SLAB = new Slab();
 const DECODED_SLAB = new Slab();
 
 function encodeCommand(command: KvCommand): Bytes {
-  const writer = shared;
+  const writer = commandWriter;
   writer.reset();
   writeCommand(writer, command);
-  if (writer.length > MAX_RETAINED_BYTES) shared = new Writer(4096);
+  if (writer.length > MAX_RETAINED_BYTES) commandWriter = new Writer(4096);
   if (writer.length > MAX_COMMAND_LENGTH) throw new RangeError(`Cannot encode a command of ${writer.length} bytes.`);
   return ENCODED_SLAB.copy(writer.view());
 }
@@ -96,7 +107,7 @@ function encodeCommand(command: KvCommand): Bytes {
 function writeCommand(writer: Writer, command: KvCommand): void {
   const kind = codeOf(command.type, KINDS);
   const family = codeOf(command.cf, DEFAULT_ONLY.has(command.type) ? ["default"] : COLUMN_FAMILIES);
-  writer.u8(kind & KIND_BITS | family << FAMILY_SHIFT | (kind & ~KIND_BITS) << HIGH_SHIFT);
+  writer.u8((kind & KIND_BITS) | (family << FAMILY_SHIFT) | ((kind & ~KIND_BITS) << HIGH_SHIFT));
   writeRest(writer, command);
 }
 
@@ -175,9 +186,9 @@ function writeLifetime(writer: Writer, lifetime: Lifetime): void {
 // Untyped callers can pass anything, and an undecodable command in the log would stop every node.
 
 function codeOf<A>(name: A, list: readonly A[]): number {
-  const place = list.indexOf(name);
-  if (place < 0) throw new TypeError(`Cannot encode a command: expected one of ${list.join(", ")}, got ${name}.`);
-  return place;
+  const index = list.indexOf(name);
+  if (index < 0) throw new TypeError(`Cannot encode a command: expected one of ${list.join(", ")}, got ${name}.`);
+  return index;
 }
 
 function checked(bytes: Bytes): Bytes {
@@ -196,7 +207,7 @@ function decodeCommand(bytes: Bytes): Either<string, KvCommand> {
 
 function readCommand(reader: Reader): KvCommand {
   const first = reader.u8();
-  const cf = COLUMN_FAMILIES.at(first >> FAMILY_SHIFT & FAMILY_BITS);
+  const cf = COLUMN_FAMILIES.at((first >> FAMILY_SHIFT) & FAMILY_BITS);
   const type = kindOfOpcode(first);
   if (cf === undefined || type === undefined) throw reader.failure(`unknown opcode ${first}`);
   switch (type) {
@@ -240,7 +251,7 @@ function readCommand(reader: Reader): KvCommand {
 }
 
 function kindOfOpcode(first: number): KvCommand["type"] | undefined {
-  return KINDS.at(first & KIND_BITS | first >> HIGH_SHIFT & ~KIND_BITS);
+  return KINDS.at((first & KIND_BITS) | ((first >> HIGH_SHIFT) & ~KIND_BITS));
 }
 
 function readSet(reader: Reader, cf: ColumnFamily): Set {
@@ -313,200 +324,4 @@ function readPair(reader: Reader): Pair {
 
 function readBytes(reader: Reader): Bytes {
   return reader.bytes();
-}
-
-// The binary format of replies, which the session table caches so that a retry gets the original reply.
-//
-// ```text
-// reply     kind (1) · the rest by kind
-//   Written   bit 4 of the kind: written; bit 5: there is an old value, which reaches to the end
-//   Count     number
-//   Integer   number (8)
-//   Failed    reason (1)
-//   Value     value to the end
-//   Executed  bit 4 of the kind: executed; bit 5: the index of the failed expectation follows · number of replies · each with
-//             its length
-//   Ran       number of replies · each as in `engine/call_codec.ts`
-// only inside a transaction
-//   Values    number · for each 1 and the value, or 0
-//   Lengths   number · for each 1 and the length, or 0
-//   Deadlines number · for each 0 (no key), 1 (no TTL), or 2 and the deadline
-// ```
-
-/** The codec for replies. */
-export const kvReplyCodec: Codec<KvReply> = { encode: encodeReply, decode: decodeReply };
-
-const WRITTEN = 0;
-const COUNT = 1;
-const INTEGER = 2;
-const FAILED = 3;
-const VALUE = 4;
-const EXECUTED = 5;
-const VALUES = 6;
-const LENGTHS = 7;
-const DEADLINES = 8;
-const RAN = 9;
-const CONDITION_HELD = 16;
-const HAS_OLD = 32;
-const HAS_PLACE = 32;
-
-const REASONS = new Enumeration<Failed["reason"]>("reason", {
-  NotAnInteger: 0,
-  Overflow: 1,
-  TooLong: 2,
-  NotADecimal: 3,
-  NoKey: 4,
-  Exists: 5,
-  NoDeadlines: 6,
-  CannotClear: 7,
-  WrongType: 8,
-});
-
-/** The most frequent replies, encoded once. */
-const ENCODED_WRITTEN = Uint8Array.of(WRITTEN | CONDITION_HELD);
-const ENCODED_NOT_WRITTEN = Uint8Array.of(WRITTEN);
-
-/** A maximal value plus its type byte. */
-const MAX_REPLY_LENGTH = MAX_COMMAND_LENGTH + 1;
-
-const replyWriter = new Writer(4096);
-const encoded = new Slab();
-const decoded = new Slab();
-
-function encodeReply(reply: KvReply): Bytes {
-  if (reply.type === "Written" && O.isNone(reply.old)) return reply.written ? ENCODED_WRITTEN : ENCODED_NOT_WRITTEN;
-  const writer = replyWriter;
-  writer.reset();
-  writeReply(writer, reply);
-  return encoded.copy(writer.view());
-}
-
-type AnyReply = KvReply | Executed["replies"][number];
-
-function writeReply(writer: Writer, reply: AnyReply): void {
-  switch (reply.type) {
-    case "Written":
-      writer.u8(WRITTEN | (reply.written ? CONDITION_HELD : 0) | (O.isSome(reply.old) ? HAS_OLD : 0));
-      if (O.isSome(reply.old)) writer.raw(reply.old.value);
-      return;
-    case "Count":
-      writer.u8(COUNT);
-      return writer.varint(reply.count);
-    case "Integer":
-      writer.u8(INTEGER);
-      return writeInt64(writer, reply.value);
-    case "Failed":
-      writer.u8(FAILED);
-      return REASONS.write(writer, reply.reason);
-    case "Value":
-      writer.u8(VALUE);
-      return writer.raw(reply.value);
-    case "Executed":
-      writer.u8(
-        EXECUTED | (reply.executed ? CONDITION_HELD : 0) | (reply.unexpected === undefined ? 0 : HAS_PLACE),
-      );
-      if (reply.unexpected !== undefined) writer.varint(reply.unexpected);
-      return writeList(writer, reply.replies, writeNested);
-    case "Ran":
-      writer.u8(RAN);
-      return writeList(writer, reply.replies, (_, one) => writeRespReply(writer, one));
-    case "Values":
-      writer.u8(VALUES);
-      return writeList(writer, reply.values, (writer, value) => writeOption(writer, value, writeBytes));
-    case "Lengths":
-      writer.u8(LENGTHS);
-      return writeList(writer, reply.lengths, writeOptionalNumber);
-    case "Deadlines":
-      writer.u8(DEADLINES);
-      return writeList(writer, reply.deadlines, writeDeadline);
-  }
-}
-
-function writeNested(writer: Writer, reply: AnyReply): void {
-  const nested = new Writer(64);
-  writeReply(nested, reply);
-  writer.bytes(nested.view());
-}
-
-function writeBytes(writer: Writer, bytes: Bytes): void {
-  writer.bytes(bytes);
-}
-
-function writeDeadline(writer: Writer, deadline: Option<number>): void {
-  const tag = O.isNone(deadline) ? 0 : deadline.value === Infinity ? 1 : 2;
-  writer.u8(tag);
-  if (O.isSome(deadline) && deadline.value < Infinity) writer.varint(deadline.value);
-}
-
-function decodeReply(bytes: Bytes): Either<string, KvReply> {
-  if (bytes.length > MAX_REPLY_LENGTH) return E.left(`Cannot read a reply of ${bytes.length} bytes: it is too long.`);
-  const reply = decode(bytes, readWhole);
-  return E.isLeft(reply) ? E.left(reply.left.message) : reply;
-}
-
-function readWhole(reader: Reader): KvReply {
-  const reply = readReply(reader);
-  if (reply.type === "Values" || reply.type === "Lengths" || reply.type === "Deadlines") {
-    throw reader.failure(`${reply.type} is valid only inside a transaction`);
-  }
-  return reply;
-}
-
-function readReply(reader: Reader): AnyReply {
-  const first = reader.u8();
-  switch (first) {
-    case WRITTEN:
-    case WRITTEN | CONDITION_HELD:
-      return { type: "Written", written: first !== WRITTEN, old: O.none };
-    case WRITTEN | HAS_OLD:
-    case WRITTEN | CONDITION_HELD | HAS_OLD:
-      return {
-        type: "Written",
-        written: (first & CONDITION_HELD) !== 0,
-        old: O.some(decoded.copy(reader.remaining())),
-      };
-    case COUNT:
-      return { type: "Count", count: reader.varint() };
-    case INTEGER:
-      return { type: "Integer", value: readInt64(reader) };
-    case FAILED:
-      return { type: "Failed", reason: REASONS.read(reader) };
-    case VALUE:
-      return { type: "Value", value: decoded.copy(reader.remaining()) };
-    case EXECUTED:
-    case EXECUTED | CONDITION_HELD:
-      return { type: "Executed", executed: first !== EXECUTED, replies: readList(reader, readNested) };
-    case EXECUTED | HAS_PLACE: {
-      const unexpected = reader.varint();
-      return { type: "Executed", executed: false, replies: readList(reader, readNested), unexpected };
-    }
-    case RAN:
-      return { type: "Ran", replies: readList(reader, () => readRespReply(reader)) };
-    case VALUES:
-      return { type: "Values", values: readList(reader, (reader) => readOption(reader, readCopy)) };
-    case LENGTHS:
-      return { type: "Lengths", lengths: readList(reader, readOptionalNumber) };
-    case DEADLINES:
-      return { type: "Deadlines", deadlines: readList(reader, readDeadline) };
-    default:
-      throw reader.failure(`unknown reply type ${first}`);
-  }
-}
-
-function readNested(reader: Reader): Executed["replies"][number] {
-  const nested = new Reader(reader.bytes());
-  const reply = readReply(nested);
-  nested.end();
-  if (reply.type === "Executed" || reply.type === "Ran") throw reader.failure("transactions cannot be nested");
-  return reply;
-}
-
-function readCopy(reader: Reader): Bytes {
-  return decoded.copy(reader.bytes());
-}
-
-function readDeadline(reader: Reader): Option<number> {
-  const kind = reader.u8();
-  if (kind > 2) throw reader.failure(`invalid deadline kind ${kind}`);
-  return kind === 0 ? O.none : O.some(kind === 1 ? Infinity : reader.varint());
 }

@@ -54,8 +54,9 @@ function rounded({ digits, scale }: Decimal): bigint {
   if (scale <= MAX_PLACES) return scaled({ digits, scale }, MAX_PLACES);
   const unit = 10n ** BigInt(scale - MAX_PLACES);
   const whole = digits / unit;
-  const rest = 2n * (digits % unit);
-  const distance = (rest < 0n ? -rest : rest) - unit;
-  const roundsUp = distance > 0n || distance === 0n && whole % 2n !== 0n; // Round half to even.
+  const remainder = digits % unit;
+  const twiceRemainder = 2n * (remainder < 0n ? -remainder : remainder);
+  const isTie = twiceRemainder === unit;
+  const roundsUp = twiceRemainder > unit || (isTie && whole % 2n !== 0n); // Round half to even.
   return roundsUp ? whole + (digits < 0n ? -1n : 1n) : whole;
 }

@@ -7,7 +7,8 @@ import { equalBytes } from "../../base/bytes.ts";
 import { CommandError, LimitExceeded } from "../engine/errors.ts";
 import { complete, countSteps, type Steps, type Work } from "../engine/steps.ts";
 import { MAX_REPLY_BYTES, readKeys, totalLength } from "./answer_query.ts";
-import { type KeySpace, PLAIN_STRING } from "./key_space.ts";
+import { PLAIN_STRING } from "./attributes.ts";
+import type { KeySpace } from "./key_space.ts";
 import type {
   AddDecimal,
   AppendValue,
@@ -137,7 +138,7 @@ function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Fa
   if (command.type === "SetRange" && value.length === 0) return count(old.length);
   const offset = command.type === "SetRange" ? command.offset : old.length;
   if (offset + value.length > MAX_VALUE_LENGTH) return failed("TooLong");
-  const result = grown(space, old, offset + value.length);
+  const result = paddedCopy(space, old, offset + value.length);
   result.set(value, offset);
   space.update(cf, key, result);
   return count(result.length);
@@ -145,9 +146,9 @@ function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Fa
 
 function setBit(space: KeySpace, { cf, key, offset, on }: SetBit): DetailedCount | Failed {
   const at = Math.floor(offset / 8);
-  const bit = 0x80 >> offset % 8;
+  const bit = 0x80 >> (offset % 8);
   if (at >= MAX_VALUE_LENGTH) return failed("TooLong");
-  const value = grown(space, O.toUndefined(space.getString(cf, key)) ?? NO_BYTES, at + 1);
+  const value = paddedCopy(space, O.toUndefined(space.getString(cf, key)) ?? NO_BYTES, at + 1);
   const wasOn = (value[at] & bit) !== 0;
   value[at] = on ? value[at] | bit : value[at] & ~bit;
   space.update(cf, key, value);
@@ -192,7 +193,7 @@ function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<D
   const value = O.toUndefined(space.get(cf, key)) ?? NO_BYTES;
   let attributes = (cf === "default" ? space.describe(key) : undefined) ?? PLAIN_STRING;
   if (!equalBytes(key, to)) {
-    if (remove) space.remove(cf, key, true);
+    if (remove) space.remove(cf, key, { keepsElements: true });
     else if (attributes.type !== "string") {
       attributes = { ...attributes, root: yield* copyTrees(space, attributes.root) };
     }
@@ -201,6 +202,7 @@ function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<D
   return attributes.type === "string" ? count(value.length) : { ...count(0), isCollection: true };
 }
 
+/** Copies both trees of the collection whose first root is `from`, and returns the first root of the copy. */
 function* copyTrees({ elements, journal }: KeySpace, from: number): Steps<number> {
   const roots = [elements.allocate(), elements.allocate()];
   for (const [i, root] of roots.entries()) {
@@ -241,7 +243,7 @@ function deadlineAfter(space: KeySpace, key: Bytes, lifetime: Lifetime): number 
 }
 
 /** A copy of `value`, padded with zeros to at least `length`. */
-function grown({ journal }: KeySpace, value: Bytes, length: number): Bytes {
+function paddedCopy({ journal }: KeySpace, value: Bytes, length: number): Bytes {
   journal.borrow(Math.max(value.length, length));
   const result = new Uint8Array(Math.max(value.length, length));
   result.set(value);
@@ -308,5 +310,6 @@ function* atomically<A>(space: KeySpace, work: Steps<A>, isKept: (result: A) => 
 function preconditionHolds(space: KeySpace, { key, exists, value, deadline }: Expectation): boolean {
   if (exists && !space.has("default", key)) return false;
   if (deadline !== undefined && O.toUndefined(space.deadlineOf(key)) !== O.toUndefined(deadline)) return false;
-  return value === undefined || isSameValue(space.get("default", key), value) && !space.isCollection("default", key);
+  if (value === undefined) return true;
+  return isSameValue(space.get("default", key), value) && !space.isCollection("default", key);
 }

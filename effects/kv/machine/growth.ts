@@ -1,7 +1,8 @@
-// Predicts what a command needs from the disks, for the node that decides whether to propose it.
+// Classifies what a command needs from the disk, so that a node can decide whether to propose it while a disk is nearly
+// full. `DISK_USES` orders the classes, from needing nothing to adding data.
 //
-// A typed command's effect follows from its definition. What a Redis request does is known only once it runs, so its
-// call carries an allowance, which every replica enforces (`growth_meter.ts`).
+// A typed command's class follows from its definition. What a Redis request does is known only once it runs, so its
+// call also carries an allowance, which every replica enforces (`growth_meter.ts`).
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { DISK_USES, type DiskUse, MAX_SMALL_DELETE_BYTES } from "../../../core/disk/writes.ts";
@@ -59,7 +60,9 @@ export function diskUseOfCall(call: Call): DiskUse {
 
 function diskUseOfRequest(request: readonly Bytes[], { allowance, isDiskFull }: Call): DiskUse {
   const spec = O.toUndefined(DATA_COMMANDS.commandOf(request))?.spec;
-  if (isScript(request) ? !isDiskFull : spec !== undefined && addsData(spec)) return "data";
+  // With `isDiskFull`, the engine itself keeps a script from adding data.
+  const mayAddData = isScript(request) ? !isDiskFull : spec !== undefined && addsData(spec);
+  if (mayAddData) return "data";
   if (allowance !== undefined) return "log";
   // Without an allowance, as when a program proposes the command itself, only a guess remains.
   if (isScript(request)) return "metadata";

@@ -1,13 +1,13 @@
-// Rollback and resource limits for one request.
+// The undo log and the resource accounting of one request. Commands report what they read, write and allocate to the
+// `Journal`, which throws `LimitExceeded` at a limit. The caller then rolls the request back.
 //
 // Memory is estimated from sizes and counts, never measured, so every replica aborts a request at the same point.
-// Changing a cost changes the meaning of log entries and needs a new cluster version.
+// Changing a cost changes the meaning of log entries and needs a new cluster version. The estimate is the sum of three
+// bytes for each written byte, the size of the value that is replaced, about 250 bytes for each element that is read,
+// 384 bytes for each word of the request, and all that a script allocates.
 //
-// Calls that share a log entry share the limit. `COPY`, `SORT`, `BITOP` and the `STORE` commands always get an entry of
-// their own.
-//
-// The estimate is the sum of three bytes for each written byte, the size of the value that is replaced, about 250 bytes
-// for each element that is read, 384 bytes for each word of the request, and all that a script allocates.
+// Calls that share a log entry share the memory limit. `COPY`, `SORT`, `BITOP` and the `STORE` commands always get an
+// entry of their own.
 import { LimitExceeded } from "../engine/errors.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
 import type { ClusterLimits } from "./query.ts";
@@ -110,11 +110,13 @@ export class Journal {
     this.#check();
   }
 
+  /** Counts memory that stays in use until the log entry has been applied. */
   keep(bytes: number): void {
     this.#kept += bytes;
     if (this.memory > this.#maxMemory) this.#check();
   }
 
+  /** Counts memory that is needed only while the request runs. A negative number releases it. */
   borrow(bytes: number): void {
     this.borrowed += bytes;
     if (this.memory > this.#maxMemory) this.#check();
@@ -139,7 +141,10 @@ export class Journal {
 
   #check(): void {
     const { limits } = this;
-    if (limits === undefined || this.memory <= this.#maxMemory || !limits.isStrict && !this.#isBeyondBase) return;
+    if (limits === undefined || this.memory <= this.#maxMemory) return;
+    const isEnforced = limits.isStrict || this.#isBeyondBase;
+    if (!isEnforced) return;
+    // If earlier calls of the log entry have taken much of the limit, a retry may succeed.
     const subject = this.#maxMemory > 0.9 * limits.memoryBytes ? "the request needs" : SHARED_LIMIT;
     throw new LimitExceeded(`${subject} more than ${inMib(limits.memoryBytes)} MiB of memory (request-max-memory)`);
   }

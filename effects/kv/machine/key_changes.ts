@@ -1,5 +1,7 @@
-// Derives the effects of a command. A `Run` reports its own. For typed commands they follow from the log entry and a
-// small part of the reply, which keeps plain writes free of bookkeeping.
+// Derives the events that a command has caused, for watchers and subscribers.
+//
+// A `Run` lists its events in its reply. For a typed command, recording events would slow down every plain write, so
+// `eventsOf` derives them on demand, from the command and the small part of its reply that `toWatchers` keeps.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
@@ -22,6 +24,7 @@ export interface DetailedCount extends Count {
   readonly isCollection?: true;
 }
 
+/** Placeholders for a transaction's step that changed nothing, and for one whose events need no reply. */
 const UNCHANGED: Failed = { type: "Failed", reason: "NoKey" };
 const DONE: Written = { type: "Written", written: true, old: O.none };
 const EVENT_BYTES = 256;
@@ -71,14 +74,17 @@ export function watchedBytes(reply: KvReply): number {
 
 export function sizeOfEvent(event: KvEvent): number {
   if (event.type === "Publish") return 2 * EVENT_BYTES + event.channel.length + event.message.length;
-  return EVENT_BYTES + ("key" in event ? event.key.length : 0) + (event.type === "Set" ? event.value?.length ?? 0 : 0);
+  const keyBytes = "key" in event ? event.key.length : 0;
+  const valueBytes = event.type === "Set" ? event.value?.length ?? 0 : 0;
+  return EVENT_BYTES + keyBytes + valueBytes;
 }
 
 function executedSteps({ steps }: Transaction, { replies }: Executed): Executed | null {
   const kept = steps.map((step, i): Executed["replies"][number] => {
     const reply = replies[i];
     const part = isQuery(step) || isAnswer(reply) ? null : toWatchers(step, reply);
-    return part === null || part?.type === "Executed" || part?.type === "Ran" ? UNCHANGED : part ?? DONE;
+    if (part === undefined) return DONE;
+    return part === null || part.type === "Executed" || part.type === "Ran" ? UNCHANGED : part;
   });
   return kept.every((reply) => reply === UNCHANGED) ? null : { type: "Executed", executed: true, replies: kept };
 }
@@ -134,7 +140,8 @@ export function eventsOf({ command, reply, time }: Applied): readonly KvEvent[] 
     }
     case "SetLiving": {
       const deadline = newDeadline(command.lifetime, time);
-      return [{ ...written(command.key, command.value), ...deadline === null ? {} : { deadline } }];
+      const event = written(command.key, command.value);
+      return [deadline === null ? event : { ...event, deadline }];
     }
     case "Expire": {
       const deadline = newDeadline(command.lifetime, time);

@@ -1,5 +1,8 @@
-// The keys as commands and queries see them. A key is invisible from the first entry whose log time reaches its
-// deadline, even if its rows are deleted later.
+// The keys as commands and queries see them: values with a type and a deadline, on top of the store's plain rows.
+//
+// Only the `default` column family has types and deadlines, which are kept in rows of the `attributes` and `due`
+// families (`attributes.ts`). A key is invisible from the first entry whose log time reaches its deadline, even though
+// `sweep` deletes its rows later. Every write also records its undo action in the journal.
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
@@ -7,19 +10,31 @@ import { equalBytes } from "../../base/bytes.ts";
 import { isInstance } from "../../base/realm.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
-import { asLatin1, copyWord, newWord, readUint48, UINT48, withUint48 } from "../engine/words.ts";
+import { asLatin1, copyWord } from "../engine/words.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
-import { type PairStore, StoreFailure } from "../store/store.ts";
+import type { PairStore } from "../store/store.ts";
+import {
+  type Attributes,
+  decodeAttributes,
+  decodeDueRow,
+  dueRow,
+  encodeAttributes,
+  PLAIN_STRING,
+} from "./attributes.ts";
 import { StoredLimits } from "./cluster_limits.ts";
 import { Journal, ROW_OVERHEAD, WRITE_COPIES } from "./journal.ts";
 import { Pages } from "./pages.ts";
-import { Tree } from "./tree.ts";
+import { Registries } from "./registries.ts";
 
 /** The cleanup done at each timestamp in the log. Replicas must agree on these numbers to stay byte-identical. */
 const EXPIRED_PER_SWEEP = 1_000;
 const PAGES_PER_SWEEP = 500;
 
+/** The maximum number of keys whose mean TTL is computed. */
 const MAX_AVERAGED = 1_000;
+
+/** The first reserved page of the guests' registries. */
+const GUESTS_ROOT = 10;
 
 /** The memory of a written row besides its bytes: the undo action and the memtable's entry. */
 const ROW_BYTES = 320;
@@ -83,7 +98,7 @@ export class KeySpace {
   constructor(readonly store: PairStore) {
     this.elements = new Pages(store, "elements", this.journal);
     this.registries = new Registries(new Pages(store, "system", this.journal));
-    this.guests = new Registries(this.registries.pages, 10);
+    this.guests = new Registries(this.registries.pages, GUESTS_ROOT);
     this.limits = new StoredLimits(this.registries.pages);
     this.reset();
   }
@@ -181,15 +196,18 @@ export class KeySpace {
   }
 
   /** `keepsElements` is for a collection that moves to another key. */
-  remove(cf: ColumnFamily, key: Bytes, keepsElements = false): void {
-    if (cf === "default") this.setAttributes(key, PLAIN_STRING, keepsElements);
+  remove(cf: ColumnFamily, key: Bytes, options?: { readonly keepsElements: boolean }): void {
+    if (cf === "default") {
+      this.touch(key);
+      this.#replaceAttributes(key, PLAIN_STRING, options?.keepsElements ? "keep" : "discard");
+    }
     this.#write(cf, key, null);
   }
 
   /** Changes the attributes of a key. If its root changes, the old elements are discarded. */
-  setAttributes(key: Bytes, attributes: Attributes, keepsElements = false): void {
+  setAttributes(key: Bytes, attributes: Attributes): void {
     this.touch(key);
-    this.#replaceAttributes(key, attributes, keepsElements);
+    this.#replaceAttributes(key, attributes, "discard");
   }
 
   /** Aborts the transactions that watch `key`. */
@@ -226,7 +244,7 @@ export class KeySpace {
       else keys.push(row.value);
     }
     for (const key of keys) {
-      this.#replaceAttributes(key, PLAIN_STRING, false);
+      this.#replaceAttributes(key, PLAIN_STRING, "discard");
       this.#write("default", key, null);
       yield;
     }
@@ -286,17 +304,19 @@ export class KeySpace {
   }
 
   #attributesOf(cf: ColumnFamily, key: Bytes): Attributes {
-    if (cf !== "default" || this.#nextDeadline === Infinity && !this.elements.isUsed) return PLAIN_STRING;
+    if (cf !== "default") return PLAIN_STRING;
+    const hasOnlyPlainStrings = this.#nextDeadline === Infinity && !this.elements.isUsed;
+    if (hasOnlyPlainStrings) return PLAIN_STRING;
     const known = this.#hot.get(key);
     if (known !== undefined) return known.attributes;
     const row = this.store.get("attributes", key);
     return O.isSome(row) ? decodeAttributes(row.value) : PLAIN_STRING;
   }
 
-  #replaceAttributes(key: Bytes, next: Attributes, keepsElements: boolean): void {
+  #replaceAttributes(key: Bytes, next: Attributes, oldElements: "keep" | "discard"): void {
     const old = this.#attributesOf("default", key);
     if (old.deadline === next.deadline && old.root === next.root) return;
-    if (old.type !== "string" && old.root !== next.root && !keepsElements) {
+    if (old.type !== "string" && old.root !== next.root && oldElements === "discard") {
       this.elements.drop(old.root);
       this.elements.drop(old.root + 1);
     }
@@ -310,6 +330,7 @@ export class KeySpace {
     this.#nextDeadline = Math.min(this.#nextDeadline, next.deadline);
   }
 
+  /** Writes a row, or deletes it if `value` is null. This also updates the undo log and the cache of hot keys. */
   #write(family: StoredFamily, key: Bytes, value: Bytes | null): void {
     const known = family === "default" || family === "attributes" ? this.#hot.get(key) : undefined;
     if (this.journal.undo !== null) {
@@ -329,153 +350,4 @@ export class KeySpace {
 
 function storedSize(key: Bytes, value: Bytes | null): number {
   return value === null ? 0 : ROW_OVERHEAD + key.length + value.length;
-}
-
-// The stored type and deadline of a key. A string without a deadline has no attributes row. A collection also has an
-// empty value in the `default` family, so that scans and counts include it.
-//
-// ```text
-// attributes  type (1) · deadline in Unix milliseconds, or 0 (8) · collections only: root page id (6)
-// due         deadline (8, big-endian, so that rows sort by deadline) · key
-// ```
-
-const TYPES = ["string", "hash", "list", "set", "zset", "stream"] as const;
-const DEADLINE_BYTES = 8;
-
-export type KeyType = (typeof TYPES)[number];
-
-export interface Attributes {
-  readonly type: KeyType;
-  /** `Infinity` if the key does not expire. */
-  readonly deadline: number;
-  /** The root of a collection's first tree. Its second tree has the next id. */
-  readonly root: number;
-}
-
-export const PLAIN_STRING: Attributes = { type: "string", deadline: Infinity, root: 0 };
-
-function encodeAttributes({ type, deadline, root }: Attributes): Bytes {
-  const bytes = newWord(1 + DEADLINE_BYTES + (type === "string" ? 0 : UINT48));
-  bytes[0] = TYPES.indexOf(type);
-  writeNumber(bytes, 1, 1 + DEADLINE_BYTES, deadline === Infinity ? 0 : deadline);
-  writeNumber(bytes, 1 + DEADLINE_BYTES, bytes.length, root);
-  return bytes;
-}
-
-function decodeAttributes(bytes: Bytes): Attributes {
-  const type = TYPES.at(bytes[0]);
-  if (type === undefined || bytes.length !== 1 + DEADLINE_BYTES + (type === "string" ? 0 : UINT48)) {
-    throw new StoreFailure(`Cannot read a value of type ${bytes[0]}: it was stored by a newer version.`);
-  }
-  const root = type === "string" ? 0 : readNumber(bytes, 1 + DEADLINE_BYTES, bytes.length);
-  return { type, deadline: readNumber(bytes, 1, 1 + DEADLINE_BYTES) || Infinity, root };
-}
-
-function dueRow(deadline: number, key: Bytes): Bytes {
-  const bytes = newWord(DEADLINE_BYTES + key.length);
-  writeNumber(bytes, 0, DEADLINE_BYTES, deadline);
-  bytes.set(key, DEADLINE_BYTES);
-  return bytes;
-}
-
-function decodeDueRow(row: Bytes): { readonly deadline: number; readonly key: Bytes } {
-  return { deadline: readNumber(row, 0, DEADLINE_BYTES), key: row.slice(DEADLINE_BYTES) };
-}
-
-function writeNumber(bytes: Bytes, from: number, to: number, number: number): void {
-  for (; to > from; number = Math.floor(number / 256)) bytes[--to] = number; // Storing keeps the low byte.
-}
-
-function readNumber(bytes: Bytes, from: number, to: number): number {
-  let number = 0;
-  while (from < to) number = number * 256 + bytes[from++];
-  return number;
-}
-
-// Replicated state besides the keys: scripts, SCAN cursors and watched keys. Replicating it lets a client continue on
-// any node.
-
-/** An entry counts as at least this large, which also bounds the number of entries. */
-export const MIN_ENTRY_BYTES = 256;
-
-/** The size to which a registry may grow even on a full disk. */
-const MIN_REGISTRY_BYTES = 128 << 10;
-
-/** A map of bounded size that evicts the entries written least recently. */
-export class Registry {
-  readonly #pages: Pages;
-  /** name → sequence number · value. */
-  readonly #entries: Tree;
-  /** sequence number → name. The empty key holds the total size. */
-  readonly #order: Tree;
-
-  constructor(pages: Pages, root: number) {
-    this.#pages = pages;
-    this.#entries = new Tree(pages, root);
-    this.#order = new Tree(pages, root + 1);
-  }
-
-  get size(): number {
-    return this.#entries.size;
-  }
-
-  get(name: Bytes): Bytes | undefined {
-    return this.#entries.get(name)?.subarray(UINT48);
-  }
-
-  /** Writes an entry, then evicts older ones until the total size is at most `maxBytes`, or fits the disk. */
-  put(name: Bytes, value: Bytes, maxBytes: number): void {
-    if (!this.#pages.mayCache(name.length + value.length)) {
-      maxBytes = Math.min(maxBytes, Math.max(this.#bytes, MIN_REGISTRY_BYTES));
-    }
-    this.delete(name);
-    const sequence = this.#pages.nextNumber();
-    const key = name.slice();
-    const entry = withUint48(sequence, value);
-    this.#entries.put(key, entry);
-    this.#order.put(withUint48(sequence), key);
-    this.#account(1, name, entry);
-    while (this.#bytes > maxBytes && this.size > 1) this.delete(this.#order.at(1).value);
-  }
-
-  delete(name: Bytes): void {
-    const entry = this.#entries.delete(name);
-    if (entry === undefined) return;
-    this.#order.delete(entry.subarray(0, UINT48));
-    this.#account(-1, name, entry);
-  }
-
-  clear(): void {
-    this.#entries.clear();
-    this.#order.clear();
-  }
-
-  *values(): Generator<Bytes> {
-    for (const { value } of this.#entries.items()) yield value.subarray(UINT48);
-  }
-
-  get #bytes(): number {
-    return readUint48(this.#order.get(NO_BYTES) ?? withUint48(0));
-  }
-
-  #account(sign: number, name: Bytes, entry: Bytes): void {
-    this.#order.put(NO_BYTES, withUint48(this.#bytes + sign * Math.max(MIN_ENTRY_BYTES, name.length + entry.length)));
-  }
-}
-
-export class Registries {
-  /** Scripts from `SCRIPT LOAD` are kept apart, so that a stream of one-off `EVAL`s cannot evict them. */
-  readonly loadedScripts: Registry;
-  readonly evaluatedScripts: Registry;
-  readonly cursors: Registry;
-  /** A token per watched key. Writing the key deletes it. */
-  readonly watches: Registry;
-
-  /** The trees take eight reserved pages, from `root` on. */
-  constructor(readonly pages: Pages, root = 1) {
-    this.loadedScripts = new Registry(pages, root);
-    this.evaluatedScripts = new Registry(pages, root + 2);
-    this.cursors = new Registry(pages, root + 4);
-    this.watches = new Registry(pages, root + 6);
-  }
 }

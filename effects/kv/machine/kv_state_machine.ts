@@ -1,6 +1,8 @@
-// RaftKV as a replicated state machine.
+// RaftKV as a replicated state machine. This file connects the parts: typed commands go to `execute.ts`, typed queries
+// to `answer_query.ts`, and Redis requests to the engine. All of them run through one scheduler, so that a query never
+// sees half of a batch, even if the batch pauses.
 import type { Bytes } from "../../../core/entry.ts";
-import { type Cancel, type Clock, systemClock, turnTime } from "../../base/clock/clock.ts";
+import { systemClock } from "../../base/clock/clock.ts";
 import { digestOf } from "../../runtime/node/replica/digest.ts";
 import { IS_UNLINKED, isUnlinked } from "../../base/disk/unlinked.ts";
 import { DISCARD_STATE, discardOf, DISK_USE } from "../../runtime/node/contract/disk_reserve.ts";
@@ -14,16 +16,18 @@ import { awaited, isSteps, Scheduler, type Steps, type Work } from "../engine/st
 import type { KvStore } from "../store/store.ts";
 import { answerQuery } from "./answer_query.ts";
 import type { KvCommand, KvReply } from "./command.ts";
-import { kvCommandCodec, kvReplyCodec } from "./command_codec.ts";
+import { kvCommandCodec } from "./command_codec.ts";
 import { execute, executeLimited, transact } from "./execute.ts";
 import { diskUseOf, mayGrow } from "./growth.ts";
 import { toWatchers, watchedBytes, withoutDetails } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
 import type { Expired, KvAnswer, KvQuery } from "./query.ts";
+import { ReadThrottle } from "./read_throttle.ts";
+import { kvReplyCodec } from "./reply_codec.ts";
 
-/** The minimum number of keys that are kept. */
-const MIN_KEPT = 10_000;
+/** The minimum number of recently expired keys that `GetExpired` can report. */
+const MIN_EXPIRED_KEYS = 10_000;
 
 /** How often an idle leader appends a timestamp while deleted collections are being reclaimed. */
 const GARBAGE_INTERVAL_MS = 50;
@@ -56,31 +60,35 @@ export function kvStateMachine(
   const expired = new ExpiredKeys();
   const allPages = [space.elements, space.registries.pages];
   let appliedTime = 0;
-  let swept: readonly Bytes[] = [];
-  /** For the last batch, the replies that watchers need more of than the proposer got. */
-  const detailed = new Map<KvReply, KvReply>();
+  let sweptKeys: readonly Bytes[] = [];
+  /** Maps the last batch's replies to their forms with the details that watchers need, where the two differ. */
+  const detailedReplies = new Map<KvReply, KvReply>();
   let hasGarbage = false;
+
+  function start(command: KvCommand): Work<KvReply> {
+    if (command.type === "Run") return engine.apply(command);
+    if (command.type === "Transaction") return transact(space, command);
+    return mayAmplify(command) ? executeLimited(space, command) : execute(space, command);
+  }
 
   function* applyBatch(batch: Batch<KvCommand, KvReply>): Steps<readonly KvReply[] | Promise<readonly KvReply[]>> {
     const { commands, index, time = appliedTime, stamped = time !== appliedTime } = batch;
     space.time = time;
     appliedTime = time;
     // Batch boundaries differ between replicas, but a timestamp starts a batch on all of them.
-    swept = stamped ? yield* space.sweep() : [];
-    for (const key of swept) expired.add(key);
+    sweptKeys = stamped ? yield* space.sweep() : [];
+    for (const key of sweptKeys) expired.add(key);
     const replies: KvReply[] = [];
-    if (detailed.size > 0) detailed.clear();
+    if (detailedReplies.size > 0) detailedReplies.clear();
     for (const command of commands) {
-      let work: Work<KvReply>;
-      if (command.type === "Run") work = engine.apply(command);
-      else if (command.type === "Transaction") work = transact(space, command);
-      else work = mayAmplify(command) ? executeLimited(space, command) : execute(space, command);
-      const full = isSteps(work) ? yield* work : work;
-      const reply = withoutDetails(full);
-      if (reply !== full) detailed.set(reply, full);
+      const work = start(command);
+      const detailedReply = isSteps(work) ? yield* work : work;
+      const reply = withoutDetails(detailedReply);
+      if (reply !== detailedReply) detailedReplies.set(reply, detailedReply);
       replies.push(reply);
       if (replies.length < commands.length) yield;
     }
+
     for (const pages of allPages) if (pages.isDirty) yield* pages.flush();
     hasGarbage = allPages.some((pages) => pages.hasGarbage);
     const records = batch.records(replies);
@@ -98,8 +106,8 @@ export function kvStateMachine(
     space.reset();
   }
 
-  /** Starts `work` between two batches, without holding up the next one. */
-  function* between<A>(work: () => A): Steps<readonly [A]> {
+  /** Starts `work` between two batches. Its result is wrapped, so that the next batch does not wait for a promise. */
+  function* betweenBatches<A>(work: () => A): Steps<readonly [A]> {
     yield;
     return [work()];
   }
@@ -125,12 +133,12 @@ export function kvStateMachine(
       const next = Math.min(space.nextDeadline, hasGarbage ? appliedTime + GARBAGE_INTERVAL_MS : Infinity);
       return next < Infinity ? next : null;
     },
-    toWatchers: (command, reply) => toWatchers(command, detailed.get(reply) ?? reply),
+    toWatchers: (command, reply) => toWatchers(command, detailedReplies.get(reply) ?? reply),
     watchedBytes,
     expiredToWatchers: () =>
-      swept.length === 0
+      sweptKeys.length === 0
         ? undefined
-        : { type: "Ran", replies: [], changes: swept.map((key) => ({ type: "Deleted", cf: "default", key })) },
+        : { type: "Ran", replies: [], changes: sweptKeys.map((key) => ({ type: "Deleted", cf: "default", key })) },
     ...{ [HAS_FIXED_RULES]: true },
     digest: () => digestOf(store.snapshot()),
     snapshot: () => store.snapshot(),
@@ -142,7 +150,7 @@ export function kvStateMachine(
       notices: durability.notices,
       durable: () => durability.durable(),
       size: durability.size?.bind(durability),
-      sync: async () => (await scheduler.run(between(() => durability.sync())))[0],
+      sync: async () => (await scheduler.run(betweenBatches(() => durability.sync())))[0],
       ...{ [IS_UNLINKED]: () => isUnlinked(durability) },
       ...{ [OBSTACLE]: () => obstacleOf(durability), [BORROWED_BYTES]: () => borrowedBytes(durability) },
       ...{ [ON_START]: (phase: StartPhase) => notifyStart(durability, phase) },
@@ -158,83 +166,12 @@ class ExpiredKeys {
   add(key: Bytes): void {
     this.#count++;
     this.#keys.push(key);
-    if (this.#keys.length >= 2 * MIN_KEPT) this.#keys = this.#keys.slice(MIN_KEPT);
+    if (this.#keys.length >= 2 * MIN_EXPIRED_KEYS) this.#keys = this.#keys.slice(MIN_EXPIRED_KEYS);
   }
 
   /** The keys that expired after the first `count`. */
   after(count: number): Expired {
     const added = this.#count - count;
     return { type: "Expired", keys: added > 0 ? this.#keys.slice(-added) : [], count: this.#count };
-  }
-}
-
-// Spreads bursts of reads over several event-loop turns. Many clients may read large values at once, on the thread that
-// also sends heartbeats.
-
-/** The time budget for back-to-back reads. */
-const BURST_MS = 4;
-
-/** A longer gap between two reads means that other work has run. */
-const PAUSE_MS = 0.5;
-
-export class ReadThrottle {
-  readonly #clock: Clock;
-  readonly #turn: Pick<Clock, "now">;
-  /** The time spent in the current burst. */
-  #ms = 0;
-  #endedAt = 0;
-  /** Reads deferred to a later turn, in order. */
-  #waiting: (() => void)[] = [];
-  #cancelPause: Cancel | undefined;
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-    this.#turn = turnTime(clock);
-  }
-
-  /** Estimates the current time without reading the clock. */
-  now(): number {
-    return Math.max(this.#turn.now(), this.#endedAt);
-  }
-
-  /** Whether a read may start at `now`. Call `ended` after the read. */
-  hasTime(now: number): boolean {
-    if (this.#waiting.length === 0 && now - this.#endedAt > PAUSE_MS) this.#ms = 0;
-    return this.#ms < BURST_MS;
-  }
-
-  /** Accounts for a read that started at `began`. */
-  ended(began: number): void {
-    this.#endedAt = this.#clock.now();
-    this.#ms += this.#endedAt - began;
-    if (this.#waiting.length === 0 || this.#ms >= BURST_MS) return;
-    this.#waiting.shift()?.();
-    // A timer that outlasts the last read would count as a leak in a program's tests.
-    if (this.#waiting.length === 0) this.#cancelPause?.();
-  }
-
-  /** Runs `read` as soon as the budget allows. */
-  async run<A>(read: () => A | Promise<A>): Promise<A> {
-    if (!this.hasTime(this.#clock.now())) {
-      await new Promise<void>((resolve) => {
-        this.#waiting.push(resolve);
-        if (this.#waiting.length === 1) this.#pause();
-      });
-    }
-    const began = this.#clock.now();
-    try {
-      return read(); // Only the synchronous part counts.
-    } finally {
-      this.ended(began);
-    }
-  }
-
-  /** `soon` is not enough: while immediates are pending, Deno polls sockets only every 61 turns. */
-  #pause(): void {
-    this.#cancelPause = this.#clock.after(1, () => {
-      this.#ms = 0;
-      this.#waiting.shift()?.();
-      if (this.#waiting.length > 0) this.#pause();
-    });
   }
 }

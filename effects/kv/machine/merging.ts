@@ -1,4 +1,5 @@
-// Merges concurrent commands into one log entry.
+// Merges concurrently proposed commands into one log entry, and splits that entry's reply into one reply per command.
+// This saves the cost per entry under load.
 import * as O from "fp-ts/lib/Option.js";
 import type { CommandMerging } from "../../machine/state_machine.ts";
 import { isInstance } from "../../base/realm.ts";
@@ -9,12 +10,24 @@ import type { KvCommand, KvReply } from "./command.ts";
 import { UNSHARED_ALLOWANCES } from "./growth.ts";
 
 const WRITTEN: KvReply = { type: "Written", written: true, old: O.none };
-const BULK_COMMANDS = ["copy", "sort", "bitop", "zrangestore"]
-  .concat(["s", "z"].flatMap((type) => ["union", "inter", "diff"].map((operation) => `${type}${operation}store`)));
+/** The commands that copy whole collections. */
+const BULK_COMMANDS = [
+  "copy",
+  "sort",
+  "bitop",
+  "sunionstore",
+  "sinterstore",
+  "sdiffstore",
+  "zrangestore",
+  "zunionstore",
+  "zinterstore",
+  "zdiffstore",
+];
 const SET = fromLatin1("set");
 
 /** Plain writes merge into a `SetMany`, which every version can apply. With a `Run` among them, they join the `Run`. */
 export const kvMerging: CommandMerging<KvCommand, KvReply> = {
+  // The approximate encoded size, or null if the command must not be merged.
   sizeOf(command) {
     if (command.type === "Run") {
       return command.calls.some(needsOwnEntry) ? null : command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
@@ -25,14 +38,14 @@ export const kvMerging: CommandMerging<KvCommand, KvReply> = {
       if (!(isInstance(key, Uint8Array) && isInstance(value, Uint8Array))) return null;
       size += key.length + value.length + 2;
     }
-    return size || null;
+    return size > 0 ? size : null;
   },
   merge(commands) {
     if (commands.some(({ type }) => type === "Run")) {
       return {
         type: "Run",
         cf: "default",
-        calls: commands.flatMap((one) => callsOf(one)),
+        calls: commands.flatMap(callsOf),
       };
     }
     const pairs: Pair[] = [];

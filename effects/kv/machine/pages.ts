@@ -1,4 +1,5 @@
-// The pages of B+trees, stored as the rows of one family. Changed pages are written once per batch.
+// The pages of B+trees, stored as the rows of one family. `Pages` caches them, journals changes for rollback, and writes
+// changed pages once per batch. Deleting a subtree only pushes it on a garbage stack, which later entries work off.
 //
 // ```text
 // row key  page id (6 bytes, big-endian)
@@ -77,8 +78,8 @@ export function withChildren({ items, payload, count }: Branch, at: number, part
 /** Stands for a page that is not stored. */
 export const EMPTY_PAGE: Page = leaf([]);
 
-const LEAF = 0;
-const HEADER = 0;
+const LEAF_TAG = 0;
+const HEADER_ID = 0;
 /** Lower ids are for trees with a fixed root. */
 const LAST_RESERVED_ID = 31;
 const MAX_CACHE_BYTES = 8 << 20;
@@ -92,6 +93,7 @@ export class Pages {
   readonly #store: PairStore;
   readonly #family: StoredFamily;
   readonly #journal: Journal;
+  /** The pages that have changed since the last flush, decoded or encoded. */
   #dirty = new Map<number, Page | Bytes>();
   /** The changed pages that may be held in decoded form. */
   readonly #decoded = new Set<number>();
@@ -112,11 +114,11 @@ export class Pages {
 
   /** Whether any id has been allocated. */
   get isUsed(): boolean {
-    return this.get(HEADER) !== EMPTY_PAGE;
+    return this.get(HEADER_ID) !== EMPTY_PAGE;
   }
 
   get hasGarbage(): boolean {
-    return this.#header().id !== HEADER;
+    return this.#header().id !== HEADER_ID;
   }
 
   get(id: number): Page {
@@ -139,7 +141,7 @@ export class Pages {
     if (held === EMPTY_PAGE) return;
     const row = isInstance(held, Uint8Array) ? held : this.#encode(held).slice();
     this.#journal.charge(row.length, 0);
-    const page = row[0] === LEAF ? undefined : decode(row);
+    const page = row[0] === LEAF_TAG ? undefined : decode(row);
     if (page === undefined || page.isLeaf) {
       this.#change(to, row);
       yield;
@@ -226,8 +228,10 @@ export class Pages {
     for (const [id, page] of this.#dirty) {
       if (page === EMPTY_PAGE) this.#store.remove(this.#family, withUint48(id));
       else this.#store.put(this.#family, withUint48(id), isInstance(page, Uint8Array) ? page : this.#encode(page));
-      if (isInstance(page, Uint8Array)) { for (const cache of [this.#recent, this.#older]) cache.delete(id); }
-      else this.#cache(id, page);
+      if (isInstance(page, Uint8Array)) {
+        this.#recent.delete(id);
+        this.#older.delete(id);
+      } else this.#cache(id, page);
       this.#dirty.delete(id);
       yield;
     }
@@ -242,20 +246,25 @@ export class Pages {
   #change(id: number, page: Page | Bytes): void {
     // `get` decodes the page. Whether a replica happens to hold it encoded must not affect its size.
     this.#meter?.changed(id, storedSize(this.get(id)), storedSize(page));
+    this.#journalChange(id, page);
+    this.#setDirty(id, page);
+  }
+
+  /** Records how to undo a request's first change to a page, and charges for the page's latest size. */
+  #journalChange(id: number, page: Page | Bytes): void {
     const { limits, undo } = this.#journal;
     if (undo !== this.#journaledIn) this.#journaled.clear();
     this.#journaledIn = undo;
-    if (undo !== null) {
-      const charged = this.#journaled.get(id);
-      const size = limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * sizeOf(page);
-      if (charged === undefined) {
-        const previous = this.#dirty.get(id);
-        undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#setDirty(id, previous));
-      }
-      if (size !== charged) this.#journaled.set(id, size);
-      this.#journal.keep(size - (charged ?? 0));
+    if (undo === null) return;
+
+    const charged = this.#journaled.get(id);
+    const size = limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * sizeOf(page);
+    if (charged === undefined) {
+      const previous = this.#dirty.get(id);
+      undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#setDirty(id, previous));
     }
-    this.#setDirty(id, page);
+    if (size !== charged) this.#journaled.set(id, size);
+    this.#journal.keep(size - (charged ?? 0));
   }
 
   #setDirty(id: number, page: Page | Bytes): void {
@@ -271,12 +280,12 @@ export class Pages {
   }
 
   #header(): Child {
-    const page = this.get(HEADER);
-    return page.isLeaf ? { key: NO_BYTES, id: HEADER, count: LAST_RESERVED_ID } : page.items[0];
+    const page = this.get(HEADER_ID);
+    return page.isLeaf ? { key: NO_BYTES, id: HEADER_ID, count: LAST_RESERVED_ID } : page.items[0];
   }
 
   #setHeader(garbage: number, lastId: number): void {
-    this.put(HEADER, branch([{ key: NO_BYTES, id: garbage, count: lastId }]));
+    this.put(HEADER_ID, branch([{ key: NO_BYTES, id: garbage, count: lastId }]));
   }
 
   #cache(id: number, page: Page): Page {

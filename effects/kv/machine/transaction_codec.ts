@@ -23,18 +23,19 @@ const QUERIES = ["Get", "GetLengths", "GetDeadlines"] as const;
 const KIND_BITS = 15;
 const FAMILY_SHIFT = 4;
 
-/** The flags of an expectation. */
+/** The flags of an expectation. `…_GIVEN` means that the field is set, and `HAS_…` that its `Option` is a `some`. */
 const VALUE_GIVEN = 1;
 const HAS_VALUE = 2;
 const DEADLINE_GIVEN = 4;
 const HAS_DEADLINE = 8;
 const EXISTS = 16;
+const ALL_FLAGS = 31;
 
 export function writeTransaction(writer: Writer, transaction: Transaction, { write }: CommandCodec): void {
   const { allOrNothing, expected, steps } = transaction;
   writer.boolean(allOrNothing);
   writer.varint(expected.length);
-  for (const one of expected) writeExpectation(writer, one);
+  for (const expectation of expected) writeExpectation(writer, expectation);
   writer.varint(steps.length);
   const nested = new Writer(256);
   for (const step of steps) {
@@ -72,18 +73,17 @@ function writeExpectation(writer: Writer, { key, exists, value, deadline }: Expe
 
 function readExpectation(reader: Reader): Expectation {
   const key = reader.bytes();
-  const given = reader.u8();
-  const isKnown = given <= 31 && (given & (VALUE_GIVEN | HAS_VALUE)) !== HAS_VALUE &&
-    (given & (DEADLINE_GIVEN | HAS_DEADLINE)) !== HAS_DEADLINE;
-  if (!isKnown) throw reader.failure(`invalid expectation flags ${given}`);
-  const value = (given & HAS_VALUE) === 0 ? O.none : O.some(reader.bytes());
-  const deadline = (given & HAS_DEADLINE) === 0 ? O.none : O.some(reader.varint());
-  return {
-    key,
-    ...((given & EXISTS) === 0 ? {} : { exists: true }),
-    ...((given & VALUE_GIVEN) === 0 ? {} : { value }),
-    ...((given & DEADLINE_GIVEN) === 0 ? {} : { deadline }),
-  };
+  const flags = reader.u8();
+  const has = (flag: number): boolean => (flags & flag) !== 0;
+  const isValid = flags <= ALL_FLAGS && (has(VALUE_GIVEN) || !has(HAS_VALUE)) &&
+    (has(DEADLINE_GIVEN) || !has(HAS_DEADLINE));
+  if (!isValid) throw reader.failure(`invalid expectation flags ${flags}`);
+
+  const expectation: { -readonly [Field in keyof Expectation]: Expectation[Field] } = { key };
+  if (has(EXISTS)) expectation.exists = true;
+  if (has(VALUE_GIVEN)) expectation.value = has(HAS_VALUE) ? O.some(reader.bytes()) : O.none;
+  if (has(DEADLINE_GIVEN)) expectation.deadline = has(HAS_DEADLINE) ? O.some(reader.varint()) : O.none;
+  return expectation;
 }
 
 type Query = Exclude<TransactionStep, KvCommand>;

@@ -75,25 +75,28 @@ export class Tree {
   /** The item at `rank`, which must exist. */
   at(rank: number): Pair {
     const { page: { items }, at } = this.#seekRank(rank);
-    return this.#read(items[at]);
+    return this.#chargeRead(items[at]);
   }
 
   /** The items with ranks in [from, to). The tree must not change during the iteration. */
   items(from = 0, to: number = this.size, isReversed = false): Generator<Pair> {
-    return this.#range(from, to, isReversed, (item) => this.#read(item));
+    return this.#range(from, to, isReversed, (item) => this.#chargeRead(item));
   }
 
   /** All items, for a caller that keeps none of them and therefore needs no memory. */
   scan(isReversed = false): Generator<Pair> {
-    return this.#range(0, this.size, isReversed, (item) => this.#charged(item));
+    return this.#range(0, this.size, isReversed, (item) => this.#chargeItem(item));
   }
 
   *#range(from: number, to: number, isReversed: boolean, charge: (item: Pair) => Pair): Generator<Pair> {
     while (from < to) {
       const { page: { items }, at } = this.#seekRank(isReversed ? to - 1 : from);
       if (at >= items.length) throw new StoreFailure(`The store is corrupt: tree ${this.#root} lacks a page.`);
-      if (isReversed) { for (let i = at; i >= 0 && from < to; to--) yield charge(items[i--]); }
-      else for (let i = at; i < items.length && from < to; from++) yield charge(items[i++]);
+      if (isReversed) {
+        for (let i = at; i >= 0 && from < to; i--, to--) yield charge(items[i]);
+      } else {
+        for (let i = at; i < items.length && from < to; i++, from++) yield charge(items[i]);
+      }
     }
   }
 
@@ -101,7 +104,7 @@ export class Tree {
   put(key: Bytes, value: Bytes): boolean {
     const position = this.#seekKey(key);
     const isNew = valueAt(position, key) === undefined;
-    this.#update(position, spliced(position.page, position.at, isNew ? 0 : 1, this.#charged({ key, value })));
+    this.#update(position, spliced(position.page, position.at, isNew ? 0 : 1, this.#chargeItem({ key, value })));
     return isNew;
   }
 
@@ -116,7 +119,7 @@ export class Tree {
   /** Inserts an item at `rank`. In a tree with keys, it may only be used to append. */
   insert(rank: number, item: Pair): void {
     const position = this.#seekRank(rank);
-    this.#update(position, spliced(position.page, position.at, 0, this.#charged(item)));
+    this.#update(position, spliced(position.page, position.at, 0, this.#chargeItem(item)));
   }
 
   /** Fills an empty tree with items in their final order. It writes each page once, and fills it completely. */
@@ -134,12 +137,12 @@ export class Tree {
     const add = (level: number, item: Pair | Child): void => {
       const size = item.key.length + ("value" in item ? item.value.length : 0);
       const { items: { length }, bytes } = levels[level] ??= { items: [], bytes: 0 };
-      if (length === MAX_ITEMS || length >= (level === 0 ? 1 : 3) && bytes + size > MAX_PAYLOAD_BYTES) close(level);
+      if (exceedsPageLimits(level === 0, length + 1, bytes + size)) close(level);
       levels[level].items.push(item);
       levels[level].bytes += size;
     };
     for (const item of items) {
-      add(0, this.#charged(item));
+      add(0, this.#chargeItem(item));
       if (levels[0].items.length === 1) yield;
     }
     for (let level = 0; level < levels.length - 1; level++) close(level);
@@ -157,25 +160,26 @@ export class Tree {
     this.#pages.drop(this.#root);
   }
 
-  #charged(item: Pair): Pair {
+  #chargeItem(item: Pair): Pair {
     this.#journal?.charge(item.key.length + item.value.length);
     return item;
   }
 
-  #read(item: Pair): Pair {
+  #chargeRead(item: Pair): Pair {
     this.#journal?.borrow(ITEM_BYTES + 2 * (item.key.length + item.value.length));
-    return this.#charged(item);
+    return this.#chargeItem(item);
   }
 
   #seekKey(key: Bytes): Position {
     const path: Ancestor[] = [];
     for (let id = this.#root;;) {
       const page = this.#pages.get(id);
+      // Finds the first item that is not less than `key`, or in a branch, the child after the one that holds `key`.
       let low = page.isLeaf ? 0 : 1;
       for (let high = page.items.length; low < high;) {
-        const middle = low + high >> 1;
+        const middle = (low + high) >> 1;
         const order = compareBytes(page.items[middle].key, key);
-        if (order < 0 || order === 0 && !page.isLeaf) low = middle + 1;
+        if (order < 0 || (order === 0 && !page.isLeaf)) low = middle + 1;
         else high = middle;
       }
       if (page.isLeaf) return { path, id, page, at: low };
@@ -200,20 +204,20 @@ export class Tree {
   #update({ path, id }: Position, page: Page): void {
     for (let level = path.length - 1; level >= 0; level--) {
       const { page: parent, at } = path[level];
-      const parts = this.#store(id, page, parent.items[at].key);
+      const parts = this.#storeSplit(id, page, parent.items[at].key);
       if (parts.length === 1 && parts[0].count === parent.items[at].count) return;
       id = path[level].id;
       page = withChildren(parent, at, parts);
     }
     this.#pages.put(
       id,
-      isOverfull(page) ? branch(this.#store(this.#pages.allocate(), page, NO_BYTES)) : page,
+      isOverfull(page) ? branch(this.#storeSplit(this.#pages.allocate(), page, NO_BYTES)) : page,
     );
     if (!page.isLeaf) this.#collapseRoot();
   }
 
   /** Writes a page, split as often as needed, and returns the entries for its parent. */
-  #store(id: number, page: Page, key: Bytes): readonly Child[] {
+  #storeSplit(id: number, page: Page, key: Bytes): readonly Child[] {
     if (!isOverfull(page)) {
       this.#pages.put(id, page);
       return page.items.length === 0 ? [] : [{ key, id, count: page.count }];
@@ -223,11 +227,15 @@ export class Tree {
     const first = page.items[half].key;
     const separator = page.isLeaf ? first.slice(0, commonPrefix(last, first) + 1) : first;
     return [
-      ...this.#store(id, partOf(page, 0, half), key),
-      ...this.#store(this.#pages.allocate(), partOf(page, half, Infinity), separator),
+      ...this.#storeSplit(id, partOf(page, 0, half), key),
+      ...this.#storeSplit(this.#pages.allocate(), partOf(page, half, Infinity), separator),
     ];
   }
 
+  /**
+   * Removes the ranks [from, to) of a subtree. Children that lie wholly inside the range are discarded without being
+   * read.
+   */
   #removeBelow(id: number, from: number, to: number): void {
     const page = this.#pages.get(id);
     if (page.isLeaf) return this.#pages.put(id, spliced(page, from, to - from));
@@ -249,8 +257,11 @@ export class Tree {
     this.#pages.put(id, branch(kept));
   }
 
+  /** While the root has only one child, that child takes its place. */
   #collapseRoot(): void {
-    for (let root; !(root = this.#pages.get(this.#root)).isLeaf && root.items.length === 1;) {
+    for (;;) {
+      const root = this.#pages.get(this.#root);
+      if (root.isLeaf || root.items.length !== 1) return;
       const [{ id }] = root.items;
       this.#pages.put(this.#root, this.#pages.get(id));
       this.#pages.put(id, EMPTY_PAGE);
@@ -262,10 +273,14 @@ function valueAt({ page: { items }, at }: Position, key: Bytes): Bytes | undefin
   return at < items.length && equalBytes(items[at].key, key) ? items[at].value : undefined;
 }
 
-/** A large item ends up alone in its leaf, so that changing a neighbor does not rewrite it. */
 function isOverfull(page: Page): boolean {
-  const { length } = page.items;
-  return length > MAX_ITEMS || length > (page.isLeaf ? 1 : 3) && page.payload > MAX_PAYLOAD_BYTES;
+  return exceedsPageLimits(page.isLeaf, page.items.length, page.payload);
+}
+
+/** A large item ends up alone in its leaf, so that changing a neighbor does not rewrite it. */
+function exceedsPageLimits(isLeaf: boolean, itemCount: number, payload: number): boolean {
+  const canSplit = itemCount > (isLeaf ? 1 : 3);
+  return itemCount > MAX_ITEMS || (canSplit && payload > MAX_PAYLOAD_BYTES);
 }
 
 function partOf(page: Page, from: number, to: number): Page {

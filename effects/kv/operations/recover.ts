@@ -1,4 +1,6 @@
-// Turns one surviving node into a single-node cluster after a majority is permanently lost.
+// Offline repairs of a stopped node's log. Each has a `plan…` function that changes nothing, and a `run…` function.
+//
+// Recovery turns one surviving node into a single-node cluster after a majority is permanently lost.
 //
 // The node's whole log is treated as committed, and configuration changes that remove the other members are appended.
 // Entries that only the lost nodes had are lost.
@@ -60,23 +62,30 @@ export function planRecovery(storage: OpenStorage, known: KnownConfiguration): E
       `Cannot recover: the log ends at ${log.last.index}, but the state machine has applied index ${known.index}.`,
     );
   }
-  let current: ConfigurationIds = finalConfiguration(log, known);
-  const removed = membersOf(current).filter((member) => member !== id);
-  if (!membersOf(current).includes(id)) {
-    return refused(`Cannot recover: node ${id} was removed from its cluster.`);
-  }
-  const entries: Entry[] = [];
+
+  const final = finalConfiguration(log, known);
+  if (!membersOf(final).includes(id)) return refused(`Cannot recover: node ${id} was removed from its cluster.`);
+  const removed = membersOf(final).filter((member) => member !== id);
+  const entries = changesToSoleVoter(final, id, removed)
+    .map((change, i) => entryAt(proposeConfChange(change), log.last.index + 1 + i, term + 1));
+  return E.right({ id, commit, last: log.last.index, lastTerm: log.last.term, removed, entries });
+}
+
+/** The changes that leave a joint configuration, make `id` a voter, and then remove the `others` one at a time. */
+function changesToSoleVoter(start: ConfigurationIds, id: NodeId, others: readonly NodeId[]): readonly ConfChange[] {
+  let current = start;
+  const confChanges: ConfChange[] = [];
   const append = (changes: readonly Change[]): void => {
     const change: ConfChange = { transition: "auto", changes, context: NO_BYTES };
     const changed = changeConfiguration(current, change);
     if (E.isLeft(changed)) throw new Error(`The configuration cannot be changed: ${changed.left}.`);
     current = changed.right.configuration;
-    entries.push(entryAt(proposeConfChange(change), log.last.index + entries.length + 1, term + 1));
+    confChanges.push(change);
   };
   if (isJoint(current)) append([]);
   if (!isVoter(current, id)) append([{ type: "addNode", id }]);
-  for (const member of removed) if (membersOf(current).includes(member)) append([{ type: "removeNode", id: member }]);
-  return E.right({ id, commit, last: log.last.index, lastTerm: log.last.term, removed, entries });
+  for (const member of others) if (membersOf(current).includes(member)) append([{ type: "removeNode", id: member }]);
+  return confChanges;
 }
 
 /**

@@ -2,8 +2,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { fileURLToPath } from "node:url";
-import { kvCommandCodec, kvReplyCodec } from "../../../effects/kv/machine/command_codec.ts";
+import { kvCommandCodec } from "../../../effects/kv/machine/command_codec.ts";
 import { kvMerging } from "../../../effects/kv/machine/merging.ts";
+import { kvReplyCodec } from "../../../effects/kv/machine/reply_codec.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import type { KvStore } from "../../../effects/kv/store/store.ts";
 import { releaseTest } from "../../support/tiers.ts";

@@ -1,7 +1,7 @@
 // The throttling of read bursts.
 import { assertEquals, assertRejects } from "@std/assert";
-import { ReadThrottle } from "../../../effects/kv/machine/kv_state_machine.ts";
 import type { Clock } from "../../../effects/base/clock/clock.ts";
+import { ReadThrottle } from "../../../effects/kv/machine/read_throttle.ts";
 
 /** A clock whose time and timers the test controls. */
 class Turns implements Clock {

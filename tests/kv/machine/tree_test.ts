@@ -4,7 +4,7 @@ import { describe, it } from "@std/testing/bdd";
 import { asLatin1, fromLatin1 } from "../../../effects/kv/engine/words.ts";
 import { Journal } from "../../../effects/kv/machine/journal.ts";
 import { Pages } from "../../../effects/kv/machine/pages.ts";
-import { Registry } from "../../../effects/kv/machine/key_space.ts";
+import { Registry } from "../../../effects/kv/machine/registries.ts";
 import { Tree } from "../../../effects/kv/machine/tree.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";

@@ -1,4 +1,5 @@
-// Sorted sets: unions, intersections and differences. A plain set counts as having the score 1.
+// The Redis commands for unions, intersections and differences of sorted sets. They also accept plain sets, whose
+// members count as having the score 1.
 import { compareBytes } from "../../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";
@@ -13,45 +14,52 @@ import { decodeScore, type Scored, scoredReply, storeScored } from "./scores.ts"
 const KEYS = "numkeys key [key ...]";
 const WEIGHTED = `${KEYS} [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]`;
 
-const sum = (a: number, b: number): number => a + b || 0;
-const AGGREGATES = new Map([["sum", sum], ["min", (a, b) => b < a ? b : a], ["max", (a, b) => b > a ? b : a]]);
+type Aggregate = (a: number, b: number) => number;
+
+/** As in Redis, the sum of opposite infinities is 0. */
+const sum: Aggregate = (a, b) => a + b || 0;
+const AGGREGATES = new Map<string, Aggregate>([
+  ["sum", sum],
+  ["min", (a, b) => b < a ? b : a],
+  ["max", (a, b) => b > a ? b : a],
+]);
 
 export const ALGEBRA_COMMANDS: readonly DataCommand[] = [
   command(
     `ZUNION ${WEIGHTED} [WITHSCORES]`,
     "6.2.0 O(N) readonly movablekeys",
     "Returns the union of sorted sets",
-    combined("union"),
+    replyCombined("union"),
   ),
   command(
     `ZINTER ${WEIGHTED} [WITHSCORES]`,
     "6.2.0 O(N*K) readonly movablekeys",
     "Returns the intersection of sorted sets",
-    combined("inter"),
+    replyCombined("inter"),
   ),
   command(
     `ZDIFF ${KEYS} [WITHSCORES]`,
     "6.2.0 O(L+(N-K)log(N)) readonly movablekeys",
     "Returns the difference of sorted sets",
-    combined("diff"),
+    replyCombined("diff"),
   ),
   command(
     `ZUNIONSTORE destination ${WEIGHTED}`,
     "2.0.0 O(N) write denyoom movablekeys",
     "Stores the union of sorted sets",
-    combined("union", true),
+    storeCombined("union"),
   ),
   command(
     `ZINTERSTORE destination ${WEIGHTED}`,
     "2.0.0 O(N*K) write denyoom movablekeys",
     "Stores the intersection of sorted sets",
-    combined("inter", true),
+    storeCombined("inter"),
   ),
   command(
     `ZDIFFSTORE destination ${KEYS}`,
     "6.2.0 O(L+(N-K)log(N)) write denyoom movablekeys",
     "Stores the difference of sorted sets",
-    combined("diff", true),
+    storeCombined("diff"),
   ),
   command(
     `ZINTERCARD ${KEYS} [LIMIT limit]`,
@@ -59,7 +67,9 @@ export const ALGEBRA_COMMANDS: readonly DataCommand[] = [
     "Returns the size of an intersection",
     function* (context, args) {
       const sources = yield* sourcesOf(context, args, "zintercard");
-      return integer((yield* combineMembers("inter", sources, parseLimit(args.slice(1 + sources.length)))).length);
+      const limit = parseLimit(args.slice(1 + sources.length));
+      const intersection = yield* combineMembers("inter", sources, limit);
+      return integer(intersection.length);
     },
   ),
 ];
@@ -74,40 +84,76 @@ function sourcesOf(context: Context, [numkeys, ...rest]: Args, name: string): St
   );
 }
 
-function combined(operation: SetOperation, stores = false): Handler {
-  const name = `z${operation}${stores ? "store" : ""}`;
+function replyCombined(operation: SetOperation): Handler {
   return function* (context, args) {
-    const sources = yield* sourcesOf(context, stores ? args.slice(1) : args, name);
-    let weights = sources.map(() => 1);
-    let aggregate = sum;
-    let withScores = false;
-    for (let at = sources.length + (stores ? 2 : 1); at < args.length;) {
-      const option = keyword(args[at++]);
-      if (option === "withscores" && !stores) withScores = true;
-      else if (option === "aggregate" && operation !== "diff") {
-        aggregate = AGGREGATES.get(keyword(args[at++])) ?? fail(SYNTAX_ERROR);
-      } else if (option !== "weights" || operation === "diff" || at + sources.length > args.length) fail(SYNTAX_ERROR);
-      else weights = sources.map(() => float(args[at++], "weight value is not a float"));
-    }
-    // Redis adds the smallest input first, which affects rounding.
-    const inputs = sources.map(({ size, tree }, i) => ({ size, tree, weight: weights[i] })).sort((a, b) =>
-      a.size - b.size
-    );
-    const members = yield* mapSteps(yield* combineMembers(operation, sources), (item): Scored => {
-      let score: number | undefined;
-      for (const { tree, weight } of inputs) {
-        const stored = tree.get(item.key);
-        if (stored === undefined) continue;
-        const weighted = weight * (stored.length === 0 ? 1 : decodeScore(stored));
-        const orZero = Number.isNaN(weighted) ? 0 : weighted;
-        score = score === undefined ? orZero : aggregate(score, operation === "inter" ? weighted : orZero);
-      }
-      return { member: memberOf(item), score: score ?? 0 };
-    });
-    if (stores) return yield* storeScored(context, args[0], members, name);
-    return yield* scoredReply(
-      yield* sortSteps(members, (a, b) => a.score - b.score || compareBytes(a.member, b.member)),
-      withScores,
-    );
+    const sources = yield* sourcesOf(context, args, `z${operation}`);
+    const options = parseCombineOptions(args.slice(1 + sources.length), { operation, sources, allowsScores: true });
+    const members = yield* combineScored(operation, sources, options);
+    const sorted = yield* sortSteps(members, (a, b) => a.score - b.score || compareBytes(a.member, b.member));
+    return yield* scoredReply(sorted, options.withScores);
   };
+}
+
+function storeCombined(operation: SetOperation): Handler {
+  const name = `z${operation}store`;
+  return function* (context, [destination, ...args]) {
+    const sources = yield* sourcesOf(context, args, name);
+    const options = parseCombineOptions(args.slice(1 + sources.length), { operation, sources, allowsScores: false });
+    const members = yield* combineScored(operation, sources, options);
+    return yield* storeScored(context, destination, members, name);
+  };
+}
+
+interface CombineOptions {
+  /** The factor for the scores of each source. */
+  weights: readonly number[];
+  aggregate: Aggregate;
+  withScores: boolean;
+}
+
+interface CombineSyntax {
+  readonly operation: SetOperation;
+  readonly sources: readonly Collection[];
+  readonly allowsScores: boolean;
+}
+
+function parseCombineOptions(words: Args, { operation, sources, allowsScores }: CombineSyntax): CombineOptions {
+  const allowsWeights = operation !== "diff";
+  const options: CombineOptions = { weights: sources.map(() => 1), aggregate: sum, withScores: false };
+  for (let at = 0; at < words.length;) {
+    const option = keyword(words[at++]);
+    if (option === "withscores" && allowsScores) {
+      options.withScores = true;
+    } else if (option === "aggregate" && allowsWeights) {
+      options.aggregate = AGGREGATES.get(keyword(words[at++])) ?? fail(SYNTAX_ERROR);
+    } else if (option === "weights" && allowsWeights && at + sources.length <= words.length) {
+      options.weights = sources.map(() => float(words[at++], "weight value is not a float"));
+    } else fail(SYNTAX_ERROR);
+  }
+  return options;
+}
+
+/** The members of the result, each with the aggregate of its weighted scores. */
+function* combineScored(
+  operation: SetOperation,
+  sources: readonly Collection[],
+  { weights, aggregate }: CombineOptions,
+): Steps<Scored[]> {
+  // Redis adds the smallest input first, which affects rounding.
+  const inputs = sources
+    .map(({ size, tree }, i) => ({ size, tree, weight: weights[i] }))
+    .sort((a, b) => a.size - b.size);
+  const items = yield* combineMembers(operation, sources);
+  return yield* mapSteps(items, (item): Scored => {
+    let score: number | undefined;
+    for (const { tree, weight } of inputs) {
+      const stored = tree.get(item.key);
+      if (stored === undefined) continue;
+      const weighted = weight * (stored.length === 0 ? 1 : decodeScore(stored));
+      // Zero times infinity is NaN. Redis replaces it with 0, except in the later inputs of an intersection.
+      const orZero = Number.isNaN(weighted) ? 0 : weighted;
+      score = score === undefined ? orZero : aggregate(score, operation === "inter" ? weighted : orZero);
+    }
+    return { member: memberOf(item), score: score ?? 0 };
+  });
 }

@@ -1,4 +1,5 @@
-// Sorted sets: adding, looking up and popping members.
+// The Redis commands that add, look up and pop the members of sorted sets. `scores.ts` describes how a sorted set is
+// stored.
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
@@ -7,16 +8,16 @@ import { fail, SYNTAX_ERROR } from "../../engine/errors.ts";
 import { bulk, double, integer, list, NIL, NO_LIST, type RespReply } from "../../engine/reply.ts";
 import { countSteps, mapSteps, type Steps } from "../../engine/steps.ts";
 import {
-  affected,
   cardinality,
   MAX_COMPACT_ZSET,
   memberKey,
   memberOf,
   type Members,
   randomMembers,
+  replyAffected,
   scanMembers,
 } from "../members.ts";
-import { atLeast, float, inPairs, keyword, multiPop, timeout } from "../parse.ts";
+import { atLeast, float, inPairs, keyword, parseMultiPop, timeout } from "../parse.ts";
 import { decodeScore, orderKey, type Scored, scoredReply, scoreOf, setScore, takeRanks, withScore } from "./scores.ts";
 
 type End = "min" | "max";
@@ -55,7 +56,7 @@ export const SORTED_SET_COMMANDS: readonly DataCommand[] = [
         const score = zset.tree.delete(memberKey(member));
         return score !== undefined && zset.secondary.delete(orderKey(decodeScore(score), member)) !== undefined;
       });
-      return affected(zset, "zrem", removed);
+      return replyAffected(zset, "zrem", removed);
     },
   ),
   command("ZCARD key", "1.2.0 O(1) readonly fast", "Returns the number of members", cardinality("zset")),
@@ -126,30 +127,41 @@ export const SORTED_SET_COMMANDS: readonly DataCommand[] = [
   ),
 ];
 
-function* add(context: Context, args: Args, given: Set<string>): Steps<RespReply> {
+/** `ZADD`, and `ZINCRBY`, which passes the option `isIncrement`. The options in `args` are added to `options`. */
+function* add(context: Context, args: Args, options: Set<string>): Steps<RespReply> {
   let at = 1;
-  while (ADD_OPTIONS.includes(keyword(args[at]))) given.add(keyword(args[at++]));
-  const [nx, xx, gt, lt, ch, incr] = ADD_OPTIONS.map((name) => given.has(name));
+  while (ADD_OPTIONS.includes(keyword(args[at]))) options.add(keyword(args[at++]));
+  const onlyNew = options.has("nx");
+  const onlyExisting = options.has("xx");
+  const onlyGreater = options.has("gt");
+  const onlyLess = options.has("lt");
+  const isIncrement = options.has("incr");
   const pairs = at < args.length ? inPairs(args.slice(at), SYNTAX_ERROR) : fail(SYNTAX_ERROR);
-  if (nx && xx) fail("XX and NX options at the same time are not compatible");
-  if (gt && lt || nx && (gt || lt)) fail("GT, LT, and/or NX options at the same time are not compatible");
-  if (incr && pairs.length > 1) fail("INCR option supports a single increment-element pair");
+  if (onlyNew && onlyExisting) fail("XX and NX options at the same time are not compatible");
+  const comparesScores = onlyGreater || onlyLess;
+  if ((onlyGreater && onlyLess) || (onlyNew && comparesScores)) {
+    fail("GT, LT, and/or NX options at the same time are not compatible");
+  }
+  if (isIncrement && pairs.length > 1) fail("INCR option supports a single increment-element pair");
+
   const members = yield* mapSteps(pairs, ({ key, value }) => ({ score: float(key), member: value }));
   const zset = context.findOrCreate(args[0], "zset");
   const sizeBefore = zset.size;
   let lastScore: number | undefined;
   const changed = yield* countSteps(members, ({ member, score }) => {
     const old = scoreOf(zset, member);
-    if (old === undefined ? xx : nx) return false;
-    if (incr && old !== undefined) score += old;
+    if (old === undefined ? onlyExisting : onlyNew) return false;
+    if (isIncrement && old !== undefined) score += old;
     if (Number.isNaN(score)) fail("resulting score is not a number (NaN)");
-    if (old !== undefined && (gt && score <= old || lt && score >= old)) return false;
+    if (old !== undefined && onlyGreater && score <= old) return false;
+    if (old !== undefined && onlyLess && score >= old) return false;
     lastScore = score;
     if (score !== old) setScore(zset, { member, score }, old);
     return score !== old;
   });
-  if (changed > 0) zset.changed(incr ? "zincr" : "zadd");
-  return incr ? double(lastScore) : integer(ch ? changed : zset.size - sizeBefore);
+  if (changed > 0) zset.changed(isIncrement ? "zincr" : "zadd");
+  if (isIncrement) return double(lastScore);
+  return integer(options.has("ch") ? changed : zset.size - sizeBefore);
 }
 
 function rankFrom(end: End): Handler {
@@ -174,7 +186,8 @@ function take(zset: Collection, end: End, count: number): Steps<Scored[]> {
 
 function pop(end: End): Handler {
   return function* (context, [key, word, extra]) {
-    const count = extra === undefined ? word && atLeast(0, word) : fail(SYNTAX_ERROR);
+    if (extra !== undefined) fail(SYNTAX_ERROR);
+    const count = word && atLeast(0, word);
     const members = yield* take(context.find(key, "zset"), end, count ?? 1);
     return count === undefined ? list(members.flatMap(withScore)) : yield* scoredReply(members, true);
   };
@@ -191,10 +204,10 @@ function blockingPop(end: End): Handler {
 }
 
 function* popFromAny(context: Context, args: Args, seconds?: Bytes): Steps<RespReply> {
-  const { keys, isFirst, count } = multiPop(args, "min", "max");
+  const { keys, isFirst, count } = parseMultiPop(args, "min", "max");
   const timeoutMs = seconds && timeout(seconds);
   const zset = yield* context.firstOf(keys, "zset");
   if (zset === undefined) return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs);
   const members = yield* take(zset, isFirst ? "min" : "max", count);
-  return list([bulk(zset.key), list(yield* mapSteps(members, (one) => list(withScore(one))))]);
+  return list([bulk(zset.key), list(yield* mapSteps(members, (scored) => list(withScore(scored))))]);
 }

@@ -1,4 +1,5 @@
-// Sorted sets: ranges by rank, score and member.
+// The Redis commands that read, count, store and remove a range of a sorted set. A range is given by rank, by score or
+// lexicographically. Each kind is first resolved to ranks in the tree that is ordered by score.
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../../base/bytes.ts";
 import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
@@ -64,97 +65,129 @@ export const RANGE_COMMANDS: readonly DataCommand[] = [
   command("ZREMRANGEBYLEX key min max", "2.8.9 O(log(N)+M) write", "Removes a lexicographic range", removeRange("lex")),
 ];
 
-/** What a command's name does not preset comes from its options. */
-function range(preset: { kind?: RangeKind; isReversed?: boolean; stores?: boolean }): Handler {
+/** What a command's name implies. If `kind` or `isReversed` is missing, the command's options may set it. */
+interface RangePreset {
+  readonly kind?: RangeKind;
+  readonly isReversed?: boolean;
+  readonly stores?: boolean;
+}
+
+interface RangeOptions {
+  readonly kind: RangeKind;
+  readonly isReversed: boolean;
+  readonly offset: number;
+  /** Negative for no limit. */
+  readonly count: number;
+  readonly withScores: boolean;
+}
+
+function range(preset: RangePreset): Handler {
   return function* (context, args) {
     const [key, start, stop, ...words] = preset.stores ? args.slice(1) : args;
-    let { kind, isReversed } = preset;
-    let offset = 0;
-    let count = -1;
-    let withScores = false;
-    parseOptions(words, {
-      withscores: !preset.stores && (() => withScores = true),
-      limit: (first, length) => {
-        offset = int(first);
-        count = int(length);
-      },
-      rev: () => isReversed = isReversed === undefined || fail(SYNTAX_ERROR),
-      byscore: () => kind = kind === undefined ? "score" : fail(SYNTAX_ERROR),
-      bylex: () => kind = kind === undefined ? "lex" : fail(SYNTAX_ERROR),
-    });
-    kind ??= "rank";
-    if (kind === "rank" && count !== -1) {
-      fail("syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
-    }
-    if (kind === "lex" && withScores) fail("syntax error, WITHSCORES not supported in combination with BYLEX");
-    let [zset, [from, to]] = locate(
-      context,
-      kind,
-      isReversed && kind !== "rank" ? [key, stop, start] : [key, start, stop],
-    );
-    if (kind !== "rank") {
-      const length = offset < 0 ? 0 : Math.min(to - from - offset, count < 0 ? Infinity : count);
-      [from, to] = length <= 0
-        ? [0, 0]
-        : isReversed
-        ? [to - offset - length, to - offset]
-        : [from + offset, from + offset + length];
-    } else if (isReversed) {
-      const length = to - from;
-      from = zset.size - to;
-      to = from + length;
-    }
-    const members = yield* readRanks(zset, [from, to], isReversed);
-    return yield* preset.stores
-      ? storeScored(context, args[0], members, "zrangestore")
-      : scoredReply(members, withScores);
+    const options = parseRangeOptions(words, preset);
+    const { isReversed, kind } = options;
+    const isMaxFirst = isReversed && kind !== "rank";
+    const { zset, ranks } = locate(context, kind, isMaxFirst ? [key, stop, start] : [key, start, stop]);
+    const members = yield* readRanks(zset, selectRanks(ranks, zset.size, options), isReversed);
+    if (preset.stores) return yield* storeScored(context, args[0], members, "zrangestore");
+    return yield* scoredReply(members, options.withScores);
   };
+}
+
+function parseRangeOptions(words: Args, preset: RangePreset): RangeOptions {
+  let { kind, isReversed } = preset;
+  let offset = 0;
+  let count = -1;
+  let withScores = false;
+  const setKind = (value: RangeKind): void => {
+    if (kind !== undefined) fail(SYNTAX_ERROR);
+    kind = value;
+  };
+  parseOptions(words, {
+    withscores: !preset.stores && (() => withScores = true),
+    limit: (offsetWord, countWord) => {
+      offset = int(offsetWord);
+      count = int(countWord);
+    },
+    rev: () => {
+      if (isReversed !== undefined) fail(SYNTAX_ERROR);
+      isReversed = true;
+    },
+    byscore: () => setKind("score"),
+    bylex: () => setKind("lex"),
+  });
+  kind ??= "rank";
+  if (kind === "rank" && count !== -1) {
+    fail("syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
+  }
+  if (kind === "lex" && withScores) fail("syntax error, WITHSCORES not supported in combination with BYLEX");
+  return { kind, isReversed: isReversed ?? false, offset, count, withScores };
+}
+
+/** Applies `REV` and `LIMIT` to a located range of a sorted set with `size` members. The result is in ascending ranks. */
+function selectRanks([from, to]: Ranks, size: number, { kind, isReversed, offset, count }: RangeOptions): Ranks {
+  if (kind === "rank") return isReversed ? [size - to, size - from] : [from, to];
+  const length = Math.min(to - from - offset, count < 0 ? Infinity : count);
+  if (offset < 0 || length <= 0) return [0, 0];
+  return isReversed ? [to - offset - length, to - offset] : [from + offset, from + offset + length];
 }
 
 function countRange(kind: RangeKind): Handler {
   return (context, args) => {
-    const [, [from, to]] = locate(context, kind, args);
+    const [from, to] = locate(context, kind, args).ranks;
     return integer(to - from);
   };
 }
 
 function removeRange(kind: RangeKind): Handler {
   return function* (context, args) {
-    return integer((yield* takeRanks(...locate(context, kind, args), `zremrangeby${kind}`)).length);
+    const { zset, ranks } = locate(context, kind, args);
+    const removed = yield* takeRanks(zset, ranks, `zremrangeby${kind}`);
+    return integer(removed.length);
   };
 }
 
-/** Parses the bounds before it looks at the key, so that errors come in Redis' order. */
-function locate(context: Context, kind: RangeKind, [key, min, max]: Args): readonly [Collection, Ranks] {
+/** Resolves a range to ranks. It parses the bounds before it looks at the key, so that errors come in Redis' order. */
+function locate(context: Context, kind: RangeKind, [key, min, max]: Args): { zset: Collection; ranks: Ranks } {
   if (kind === "rank") {
     const start = int(min);
     const stop = int(max);
     const zset = context.find(key, "zset");
-    return [zset, ranksOf(zset.size, start, stop)];
+    return { zset, ranks: ranksOf(zset.size, start, stop) };
   }
   const parse = kind === "score" ? scoreBound : lexBound;
-  const lower = parse(min, false);
-  const upper = parse(max, true);
+  const lower = parse(min, "min");
+  const upper = parse(max, "max");
   const zset = context.find(key, "zset");
-  if (!zset.exists) return [zset, [0, 0]];
+  if (!zset.exists) return { zset, ranks: [0, 0] };
   const from = lower(zset.secondary);
-  return [zset, [from, Math.max(from, upper(zset.secondary))]];
+  return { zset, ranks: [from, Math.max(from, upper(zset.secondary))] };
 }
 
-function scoreBound(word: Bytes, isUpper: boolean): (order: Tree) => number {
+/** A parsed bound. It finds the rank at which the range begins or ends, in the tree that is ordered by score. */
+type Bound = (order: Tree) => number;
+
+/** Whether the range begins or ends before the members that equal the bound, as opposed to after them. */
+function cutsBefore(side: "min" | "max", isExclusive: boolean): boolean {
+  return side === "min" ? !isExclusive : isExclusive;
+}
+
+function scoreBound(word: Bytes, side: "min" | "max"): Bound {
   const bound = asLatin1(word);
   const isExclusive = bound[0] === "(";
   const score = parseDouble((bound.slice(isExclusive ? 1 : 0) || "0").trimStart()) ?? NaN;
   if (Number.isNaN(score)) fail("min or max is not a float");
-  return (order) => order.rank(isExclusive === isUpper ? orderKey(score) : orderKeyAfter(score));
+  return (order) => order.rank(cutsBefore(side, isExclusive) ? orderKey(score) : orderKeyAfter(score));
 }
 
 /** As in Redis, the result is only defined if the order by score is also lexicographic. */
-function lexBound(word: Bytes, isUpper: boolean): (order: Tree) => number {
+function lexBound(word: Bytes, side: "min" | "max"): Bound {
   const marker = asLatin1(word, 1);
   if (word.length === 1 && "+-".includes(marker)) return ({ size }) => marker === "+" ? size : 0;
   if (marker !== "(" && marker !== "[") fail("min or max not valid string range item");
-  const member = concatBytes([word.subarray(1), new Uint8Array((marker === "(") === isUpper ? 0 : 1)]);
+  // Appending a zero byte gives the smallest string that sorts after the bound.
+  const padding = new Uint8Array(cutsBefore(side, marker === "(") ? 0 : 1);
+  const member = concatBytes([word.subarray(1), padding]);
   return (order) => {
     let low = 0;
     for (let high = order.size; low < high;) {

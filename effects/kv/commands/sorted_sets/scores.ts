@@ -1,4 +1,6 @@
-// The layout of a sorted set. Its first tree maps members to scores, and its second is keyed by `score · member`.
+// How a sorted set is stored, and the operations that keep its two trees consistent. The main tree maps
+// `memberKey(member)` to the score. The secondary tree has the keys `orderKey(score, member)` and empty values, so that
+// a member's rank in that tree is its rank in the sorted set.
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { Collection, Context } from "../../engine/context.ts";
 import { bulk, double, integer, list, pairList, type RespReply } from "../../engine/reply.ts";
@@ -20,7 +22,7 @@ const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
 /** Encodes a score so that byte order is numeric order, followed by `member`. */
 export function orderKey(score: number, member: Bytes = NO_BYTES): Bytes {
   const key = newWord(SCORE_BYTES + member.length);
-  DOUBLE.setFloat64(0, score === 0 ? 0 : score);
+  DOUBLE.setFloat64(0, score === 0 ? 0 : score); // -0 sorts as 0
   for (let i = 0; i < SCORE_BYTES; i++) key[i] = DOUBLE.getUint8(i) ^ flipMask(score < 0, i);
   key.set(member, SCORE_BYTES);
   return key;
@@ -61,7 +63,7 @@ export function setScore({ tree, secondary }: Collection, { member, score }: Sco
 }
 
 export function readRanks(zset: Collection, [from, to]: Ranks, isReversed = false): Steps<Scored[]> {
-  zset.derive(to - from);
+  zset.chargeElements(to - from);
   return mapSteps(
     zset.secondary.items(from, to, isReversed),
     ({ key }) => ({ member: key.subarray(SCORE_BYTES), score: decodeScore(key) }),
@@ -86,13 +88,13 @@ export function* storeScored(
 ): Steps<RespReply> {
   const target = context.create(key, "zset");
   if (target.fillsPages) {
-    target.derive(2 * members.length);
-    const fill = function* (tree: Tree, toItem: (one: Scored) => Pair): Steps<void> {
+    target.chargeElements(2 * members.length);
+    const fill = function* (tree: Tree, toItem: (scored: Scored) => Pair): Steps<void> {
       yield* tree.fill(yield* sortSteps(yield* mapSteps(members, toItem), byKey));
     };
     yield* fill(target.tree, ({ member, score }) => ({ key: memberKey(member), value: orderKey(score) }));
     yield* fill(target.secondary, ({ member, score }) => ({ key: orderKey(score, member), value: NO_BYTES }));
-  } else yield* mapSteps(members, (one) => setScore(target, one));
+  } else yield* mapSteps(members, (scored) => setScore(target, scored));
   target.changed(event);
   return integer(members.length);
 }

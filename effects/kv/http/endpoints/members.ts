@@ -39,8 +39,10 @@ export function postMembers(call: Call): HttpResult {
 }
 
 export function deleteMember(call: Call): HttpResult {
+  const [idText] = call.parts;
+  const memberId = pipe(parseId(idText), E.fromNullable(invalidId(idText)));
   return pipe(
-    both(optionsOf(call, ["force"]), pipe(parseId(call.parts[0]), E.fromNullable(invalidId(call.parts[0])))),
+    both(optionsOf(call, ["force"]), memberId),
     E.match(TE.left, ([options, id]) => changeMembers(call, { remove: [id] }, options)),
   );
 }

@@ -1,5 +1,8 @@
-// `GET /raw/{cf}?start=&limit=`: lists pairs in byte order of their keys. Passing the response's `next` as `start`
-// fetches the next page.
+// The endpoints at `/raw/{cf}`.
+//
+// `GET /raw/{cf}?start=&limit=` lists pairs in byte order of their keys. Passing the response's `next` as `start`
+// fetches the next page. If that key is too long for a URL, `next` is a cursor instead. `POST` takes a key from the
+// body.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -49,14 +52,18 @@ export interface ScanParameters {
   readonly options: ReadOptions;
 }
 
-const DEFAULT_SCAN = 100;
+const DEFAULT_SCAN_LIMIT = 100;
 
 export function parseScanParameters(call: Call, parameters: Parameters): Either<HttpProblem, ScanParameters> {
   const { maxScan } = call.service.limits;
+  const cf = familyOf(call.parts[0]);
+  if (E.isLeft(cf)) return cf;
+  const limit = positiveIntParameter(parameters, "limit", maxScan);
+  if (E.isLeft(limit)) return limit;
+  const pageSize = limit.right ?? Math.min(DEFAULT_SCAN_LIMIT, maxScan);
   return pipe(
-    both(familyOf(call.parts[0]), positiveIntParameter(parameters, "limit", maxScan)),
-    (first) => both(first, both(encodingOf(parameters), readOptions(call, parameters))),
-    E.map(([[cf, limit = Math.min(DEFAULT_SCAN, maxScan)], [encoding, options]]) => ({ cf, limit, encoding, options })),
+    both(encodingOf(parameters), readOptions(call, parameters)),
+    E.map(([encoding, options]) => ({ cf: cf.right, limit: pageSize, encoding, options })),
   );
 }
 

@@ -156,6 +156,7 @@ interface ValueBody {
 }
 
 const ValueBody: t.Type<ValueBody> = exactly("Value", { value: t.string });
+
 // `/kv/{key}`: a value in the default column family, as a JSON string.
 
 const ENCODER = new TextEncoder();
@@ -170,29 +171,25 @@ export function getKv(call: Call): HttpResult {
 }
 
 export function putKv(call: Call): HttpResult {
-  const { request, service: { admission, limits } } = call;
-  return pipe(
-    parseQuery(call.query, ["timeoutMs", ...EXPIRY_PARAMETERS]),
-    E.match(
-      E.left,
-      (parameters) => both(both(kvKeyOf(call), parseExpiry(parameters, "default")), writeOptions(call, parameters)),
-    ),
-    E.match(
-      TE.left,
-      ([[key, lifetime], options]) =>
-        admission.withBody(request, limits.maxBodySize, (body) =>
-          pipe(
-            parseBody(body, ValueBody),
-            E.match(
-              TE.left,
-              ({ value }) =>
-                value.isWellFormed()
-                  ? storeValue(call, { ...key, value: ENCODER.encode(value), lifetime }, options)
-                  : TE.left(LONE_SURROGATE),
-            ),
-          )),
-    ),
-  );
+  const parameters = parseQuery(call.query, ["timeoutMs", ...EXPIRY_PARAMETERS]);
+  if (E.isLeft(parameters)) return TE.left(parameters.left);
+  const target = both(kvKeyOf(call), parseExpiry(parameters.right, "default"));
+  const parsed = both(target, writeOptions(call, parameters.right));
+  if (E.isLeft(parsed)) return TE.left(parsed.left);
+  const [[key, lifetime], options] = parsed.right;
+
+  const { admission, limits } = call.service;
+  return admission.withBody(call.request, limits.maxBodySize, (body) => {
+    const value = parseValueBody(body);
+    return E.isLeft(value) ? TE.left(value.left) : storeValue(call, { ...key, value: value.right, lifetime }, options);
+  });
+}
+
+function parseValueBody(body: Bytes): Either<HttpProblem, Bytes> {
+  const parsed = parseBody(body, ValueBody);
+  if (E.isLeft(parsed)) return parsed;
+  const { value } = parsed.right;
+  return value.isWellFormed() ? E.right(ENCODER.encode(value)) : E.left(LONE_SURROGATE);
 }
 
 export function deleteKv(call: Call): HttpResult {

@@ -122,9 +122,9 @@ function resultsReply(
   return service.replies.encoded(size, () => {
     let from = 0;
     const results = parts.map(({ steps, result }) => {
-      const own = replies.slice(from, from + steps.length);
+      const stepReplies = replies.slice(from, from + steps.length);
       from += steps.length;
-      return result(own);
+      return result(stepReplies);
     });
     return service.replies.json(request, { results });
   });
@@ -136,6 +136,7 @@ function abortReason({ replies, unexpected: index }: Executed, parts: readonly C
     return problem(412, "PreconditionFailed", `Transaction aborted: condition ${member} does not hold.`, { member });
   }
   const failed = replies.at(-1);
+  // The last reply belongs to the step that failed. Find the operation of that step.
   const indexes = parts.flatMap(({ steps }, index) => steps.map(() => index));
   const member = `do.${indexes[replies.length - 1]}`;
   const reason = failed?.type === "Failed" ? failed.reason : "Failed";
@@ -172,7 +173,7 @@ function compileOperation(index: number, operation: Operation): Either<HttpProbl
   if (Object.keys(operation).length > 1) return E.left(invalidOperation(index));
   if (get !== undefined) {
     const keys = [get.key];
-    return E.right({ steps: [{ type: "Get", cf, keys }, { type: "GetDeadlines", cf, keys }], result: valueIn });
+    return E.right({ steps: [{ type: "Get", cf, keys }, { type: "GetDeadlines", cf, keys }], result: getResult });
   }
   if (put !== undefined) {
     const { key, value } = put;
@@ -213,10 +214,10 @@ function invalidOperation(index: number): HttpProblem {
   return badRequest(`Invalid request body: do.${index} must have one of get, put, delete, increment, expire.`);
 }
 
-function valueIn([found, due]: readonly StepReply[]): unknown {
-  if (found.type !== "Values" || due.type !== "Deadlines") return throwUnexpectedReply(found);
+function getResult([found, expiry]: readonly StepReply[]): unknown {
+  if (found.type !== "Values" || expiry.type !== "Deadlines") return throwUnexpectedReply(found);
   const [value] = found.values;
-  if (O.isNone(value)) return { value: null, ...found.wrongType && { wrongType: true } };
-  const expires = O.toUndefined(due.deadlines[0]);
-  return { value: jsonOf(value.value, "utf8"), ...(expires === Infinity ? {} : { expires }) };
+  if (O.isNone(value)) return found.wrongType ? { value: null, wrongType: true } : { value: null };
+  const expires = O.toUndefined(expiry.deadlines[0]);
+  return { value: jsonOf(value.value, "utf8"), expires: expires === Infinity ? undefined : expires };
 }

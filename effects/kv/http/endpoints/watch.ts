@@ -70,30 +70,35 @@ async function* changesAfter(
   filter: WatchFilter,
   signal: AbortSignal,
 ): AsyncGenerator<ServerEvent, void, void> {
+  // To resume in the middle of an entry, the watch must deliver that entry again.
   const after = from.part === undefined ? from.index : Math.max(0, from.index - 1);
   for await (const event of node.watch({ after, epoch: from.epoch ?? 0, snapshot: false, signal })) {
     const { epoch, index } = event;
     if (event.type === "Missed") yield { id: formatEventId(event), data: JSON.stringify({ type: "missed" }) };
     if (event.type !== "Applied" && event.type !== "TimePassed") continue;
-    const expired = (event.expired?.type === "Ran" ? event.expired.changes ?? [] : []).filter((change) =>
-      change.type === "Deleted"
-    );
+
+    const expiryChanges = event.expired?.type === "Ran" ? event.expired.changes ?? [] : [];
+    const expired = expiryChanges.filter((change) => change.type === "Deleted");
     const changes = event.type === "Applied" ? [...expired, ...keyChanges(event)] : expired;
-    // Watchers of a recent entry get the same objects, even if each has its own event.
+    // The cache key for the formatted text. All watchers of a recent entry see the same object here.
     const source = event.type === "Applied" ? event.command : event.expired ?? event;
     const isResumed = index === from.index && (epoch ?? 0) === (from.epoch ?? 0);
-    for (let part = isResumed ? from.part ?? 0 : 0; part < changes.length;) {
-      const change = changes[part++];
-      const id = formatEventId({ index, epoch, part: part < changes.length ? part : undefined });
-      const isExpiry = part <= expired.length;
-      const text = (): string => formatChange(change, event.time, filter, isExpiry);
+    const alreadySent = isResumed ? from.part ?? 0 : 0;
+
+    for (let i = alreadySent; i < changes.length; i++) {
+      const change = changes[i];
+      const isLast = i === changes.length - 1;
+      const id = formatEventId({ index, epoch, part: isLast ? undefined : i + 1 });
+      const text = (): string => formatChange(change, event.time, filter, i < expired.length);
+      // An event without data still advances the client's position.
       yield matchesFilter(change, filter) ? { id, data: { source, form: filter.encoding, text } } : { id };
     }
   }
 }
 
 function matchesFilter(change: KeyChange | AllDeleted, { cf, prefix }: WatchFilter): boolean {
-  if (change.cf !== cf || change.type === "AllDeleted") return change.cf === cf;
+  if (change.cf !== cf) return false;
+  if (change.type === "AllDeleted") return true;
   const { key } = change;
   return key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
 }
@@ -107,7 +112,7 @@ function formatChange(
   if (change.type === "AllDeleted") return JSON.stringify({ type: "cleared", time });
   const key = jsonOf(change.key, encoding);
   if (change.type === "Deleted") {
-    return JSON.stringify({ type: "deleted", time, key, ...isExpiry && { expired: true } });
+    return JSON.stringify({ type: "deleted", time, key, expired: isExpiry ? true : undefined });
   }
   if (change.type === "Changed") return JSON.stringify({ type: "changed", time, key, event: change.event });
   if (change.type === "Expires") return JSON.stringify({ type: "expires", time, key, ...expiresAt(change.deadline) });

@@ -1,4 +1,5 @@
-// Lua's global functions.
+// Lua's global functions, such as `pairs`, `tostring` and `setmetatable`, with the results and error messages of Lua
+// 5.1. `pcall` and `xpcall` are in `../interpreter.ts`.
 import {
   BadArgument,
   isTruthy,
@@ -16,7 +17,7 @@ import {
 } from "../arguments.ts";
 import type { Interpreter } from "../interpreter.ts";
 import { COMPILED_BYTES, meter } from "../meter.ts";
-import { JSON_NULL } from "../vm.ts";
+import { JSON_NULL } from "../slot.ts";
 import { Table, type Value } from "../table.ts";
 
 export interface BaseState {
@@ -30,6 +31,9 @@ export function unsupported(name: string): Native {
     throw new LuaError(`${name} is not supported by RaftKV`);
   };
 }
+
+/** Real addresses would differ between replicas, so `tostring` numbers objects from here on. */
+const FIRST_ADDRESS = 0x5500_0000_0000;
 
 export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): Library<State> {
   const next = lua.native((args) => {
@@ -86,7 +90,7 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
       if (method !== undefined) return yield [method, value];
       const addresses = state.addresses ??= new Map();
       meter.hold(128);
-      if (!addresses.has(value)) addresses.set(value, 0x5500_0000_0000 + 16 * addresses.size);
+      if (!addresses.has(value)) addresses.set(value, FIRST_ADDRESS + 16 * addresses.size);
       return `${typeOf(value)}: 0x${addresses.get(value).toString(16)}`;
     },
     rawequal(args) {
@@ -105,12 +109,13 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
     getmetatable(args) {
       const value = args.any(1);
       if (typeof value === "string") return lua.stringMetatable;
-      return value instanceof Table ? value.metatable?.get("__metatable") ?? value.metatable ?? undefined : undefined;
+      if (!(value instanceof Table) || value.metatable === null) return undefined;
+      return value.metatable.get("__metatable") ?? value.metatable;
     },
     setmetatable(args) {
       const table = args.writableTable(1);
       const metatable = args.optional(2);
-      if (args.count < 2 || metatable !== undefined && !(metatable instanceof Table)) {
+      if (args.count < 2 || !(metatable === undefined || metatable instanceof Table)) {
         throw new BadArgument(2, "nil or table expected");
       }
       if (table.metatable?.get("__metatable") !== undefined) throw new LuaError("cannot change a protected metatable");
@@ -120,7 +125,11 @@ export function baseLibrary<State extends BaseState>(lua: Interpreter<State>): L
     loadstring: (args) => compile(args.string(1), args.string(2, args.string(1))),
     *load(args): Task {
       const source = new TextBuilder();
-      for (let part; (part = toText(yield [args.function(1)]));) source.add(part);
+      for (;;) {
+        const part = toText(yield [args.function(1)]);
+        if (!part) break;
+        source.add(part);
+      }
       return compile(source.text, args.string(2, "=(load)"));
     },
     collectgarbage: () => 0,

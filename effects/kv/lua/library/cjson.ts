@@ -1,6 +1,9 @@
-// Redis' `cjson` library. It works on bytes, so `JSON.parse` cannot stand in for it.
+// Redis' `cjson` library, with its settings and error messages. Lua strings are bytes, not UTF-16, so `JSON.parse`
+// cannot stand in for the parser. Encoding and parsing are generators, so that a script can pause within a large
+// document.
 import { asLatin1, formatDouble, parseDouble } from "../../engine/words.ts";
 import {
+  type Arguments,
   BadArgument,
   type Library,
   LuaError,
@@ -11,7 +14,7 @@ import {
   typeOf,
 } from "../arguments.ts";
 import { meter, STRING_BYTES } from "../meter.ts";
-import { JSON_NULL } from "../vm.ts";
+import { JSON_NULL } from "../slot.ts";
 import { Table, type Value } from "../table.ts";
 import { unsupported } from "./base.ts";
 
@@ -62,20 +65,30 @@ export const CJSON: Library<JsonState> = {
   encode_keep_buffer: setting(["keepBuffer"]),
 };
 
+/** Defines a function that sets the named options from its arguments and returns their values. nil keeps a value. */
 function setting(names: readonly (keyof Options)[], min = 0, max = 0x7fff_ffff): Native<JsonState> {
+  function readInteger(args: Arguments, position: number, fallback: Value): number {
+    const value = args.int(position, Number(fallback));
+    if (value < min || value > max) throw new BadArgument(1, `expected integer between ${min} and ${max}`);
+    return value;
+  }
+
   return (args, state) =>
     names.map((name, i) => {
-      let value = args.optional(i + 1) ?? (state.json ?? DEFAULTS)[name];
-      if (typeof DEFAULTS[name] === "number") {
-        value = args.int(i + 1, Number(value));
-        if (value < min || value > max) throw new BadArgument(1, `expected integer between ${min} and ${max}`);
-      } else if (value === "on" || value === "off") value = value === "on";
-      else if (typeof value !== "boolean" && (value !== "null" || name !== "encodeInvalid")) {
-        throw new BadArgument(i + 1, `invalid option '${args.string(i + 1)}'`);
-      }
-      state.json = { ...state.json ?? DEFAULTS, [name]: value };
+      const options = state.json ?? DEFAULTS;
+      const given = args.optional(i + 1) ?? options[name];
+      const value = typeof DEFAULTS[name] === "number" ? readInteger(args, i + 1, given) : toSwitch(name, given);
+      if (value === undefined) throw new BadArgument(i + 1, `invalid option '${args.string(i + 1)}'`);
+      state.json = { ...options, [name]: value };
       return value;
     });
+}
+
+/** The value of an on/off option, or undefined if `value` is invalid for it. */
+function toSwitch(name: keyof Options, value: Value): boolean | "null" | undefined {
+  if (typeof value === "boolean") return value;
+  if (value === "on" || value === "off") return value === "on";
+  return value === "null" && name === "encodeInvalid" ? value : undefined;
 }
 
 function* encode(value: Value, out: TextBuilder, options: Options, depth: number): Task<void> {
@@ -94,13 +107,15 @@ function* encode(value: Value, out: TextBuilder, options: Options, depth: number
   if (depth > options.encodeDepth) throw new LuaError(`Cannot serialise, excessive nesting (${depth})`);
   const entries = value.entries();
   const length = arrayLength(entries, options);
-  out.add(length > 0 ? "[" : "{");
-  for (let i = 0; i < (length || entries.length); i++) {
+  const isArray = length > 0;
+  const count = isArray ? length : entries.length;
+  out.add(isArray ? "[" : "{");
+  for (let i = 0; i < count; i++) {
     if (i > 0) out.add(",");
-    if (length === 0) out.add(`${quote(fieldName(entries[i][0]))}:`);
-    yield* encode(length > 0 ? value.get(i + 1) : entries[i][1], out, options, depth + 1);
+    if (!isArray) out.add(`${quote(fieldName(entries[i][0]))}:`);
+    yield* encode(isArray ? value.get(i + 1) : entries[i][1], out, options, depth + 1);
   }
-  out.add(length > 0 ? "]" : "}");
+  out.add(isArray ? "]" : "}");
 }
 
 /** Returns 0 for a table that is encoded as an object. */
@@ -144,8 +159,11 @@ const NUMBER = /(?!\.)[+-]?(0x[\da-f]+|(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?|inf(inity
 const PLAIN_TEXT = /[^"\\\0]*/y;
 const ESCAPE =
   /\\(["\\/bfnrt]|u(?![dD][89a-fA-F])[\da-fA-F]{4}|u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2})/y;
+/** What `strtod` accepts but JSON does not: a plus sign, leading zeros, hexadecimal, infinity and NaN. */
+const NONSTANDARD_NUMBER = /^(\+|-?(0[\dx]|[in]))/i;
 const UTF_8 = new TextEncoder();
 
+/** A recursive-descent parser. Tokens have cjson's names, because its error messages show them. */
 class Parser {
   #at = 0;
   /** The current token: its name or an error text, its position, and its value if it is a scalar. */
@@ -156,9 +174,9 @@ class Parser {
   constructor(readonly text: string, readonly options: Options) {}
 
   *document(): Task<Value> {
-    this.#next();
+    this.#nextToken();
     const value = yield* this.#value(1);
-    return this.#next() === "T_END" ? value : this.#fail("the end");
+    return this.#nextToken() === "T_END" ? value : this.#fail("the end");
   }
 
   *#value(depth: number): Task<Value> {
@@ -171,10 +189,10 @@ class Parser {
     }
     const table = new Table();
     const end = isObject ? "T_OBJ_END" : "T_ARR_END";
-    if (this.#next() === end) return table;
-    for (let i = 1;; i++, this.#next()) {
+    if (this.#nextToken() === end) return table;
+    for (let i = 1;; i++, this.#nextToken()) {
       table.set(isObject ? this.#key() : i, yield* this.#value(depth + 1));
-      const token = this.#next();
+      const token = this.#nextToken();
       if (token === end) return table;
       if (token !== "T_COMMA") this.#fail(`comma or ${isObject ? "object" : "array"} end`);
     }
@@ -182,12 +200,12 @@ class Parser {
 
   #key(): Value {
     const key = this.#token === "T_STRING" ? this.#scalar : this.#fail("object key string");
-    if (this.#next() !== "T_COLON") this.#fail("colon");
-    this.#next();
+    if (this.#nextToken() !== "T_COLON") this.#fail("colon");
+    this.#nextToken();
     return key;
   }
 
-  #next(): string {
+  #nextToken(): string {
     this.#take(SPACE);
     this.#start = this.#at;
     this.#scalar = undefined;
@@ -208,7 +226,7 @@ class Parser {
       return keyword === "null" ? "T_NULL" : "T_BOOLEAN";
     }
     const number = this.#take(NUMBER);
-    if (this.options.decodeInvalid || !/^(\+|-?(0[\dx]|[in]))/i.test(number)) this.#scalar = parseDouble(number);
+    if (this.options.decodeInvalid || !NONSTANDARD_NUMBER.test(number)) this.#scalar = parseDouble(number);
     if (this.#scalar !== undefined) return "T_NUMBER";
     return /[-+\d]/.test(first) ? "invalid number" : "invalid token";
   }

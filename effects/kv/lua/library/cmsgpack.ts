@@ -1,4 +1,5 @@
-// Redis' `cmsgpack` library.
+// Redis' `cmsgpack` library, which packs Lua values as MessagePack. A value starts with a marker byte that gives its
+// type. A "fix" marker also holds a small value or length in its low bits.
 import {
   BadArgument,
   keyError,
@@ -19,6 +20,27 @@ const MAX_UNPACK_DEPTH = 1_000;
 const VALUE_COST = 6;
 const byte = String.fromCharCode;
 
+/** The markers. Those for wider lengths or integers of the same type follow the first one. */
+const enum Marker {
+  FixMap = 0x80,
+  FixArray = 0x90,
+  FixString = 0xa0,
+  Nil = 0xc0,
+  False = 0xc2,
+  True = 0xc3,
+  Float32 = 0xca,
+  Float64 = 0xcb,
+  Uint8 = 0xcc,
+  Uint64 = 0xcf,
+  Int8 = 0xd0,
+  Int64 = 0xd3,
+  String8 = 0xd9,
+  String16 = 0xda,
+  Array16 = 0xdc,
+  Map16 = 0xde,
+  NegativeFixInt = 0xe0,
+}
+
 export const CMSGPACK: Library = {
   *pack({ values }): Task {
     if (values.length === 0) throw new BadArgument(0, "MessagePack pack needs input.");
@@ -34,34 +56,39 @@ export const CMSGPACK: Library = {
 function* pack(value: Value, out: TextBuilder, depth: number): Task<void> {
   meter.execute(VALUE_COST);
   if (meter.isPauseDue) yield;
-  if (typeof value === "boolean") return out.add(value ? "\xc3" : "\xc2");
+  if (typeof value === "boolean") return out.add(byte(value ? Marker.True : Marker.False));
   if (typeof value === "number") return out.add(packNumber(value));
-  if (typeof value === "string") {
-    const { length } = value;
-    const prefix = length < 32 ? byte(0xa0 | length) : length < 256 ? byte(0xd9, length) : header(0xda, length);
-    return out.add(prefix + value);
-  }
-  if (!(value instanceof Table) || depth === MAX_PACK_DEPTH) return out.add("\xc0");
+  if (typeof value === "string") return out.add(stringHeader(value.length) + value);
+  if (!(value instanceof Table) || depth === MAX_PACK_DEPTH) return out.add(byte(Marker.Nil));
+
   const entries = value.entries();
   const { length } = entries;
   const isArray = entries.every(([key]) =>
     typeof key === "number" && Number.isInteger(key) && key > 0 && key <= length
   );
-  out.add(length < 16 ? byte((isArray ? 0x90 : 0x80) | length) : header(isArray ? 0xdc : 0xde, length));
-  for (const item of isArray ? entries.map((_, i) => value.get(i + 1)) : entries.flat()) {
-    yield* pack(item, out, depth + 1);
-  }
+  if (length < 16) out.add(byte((isArray ? Marker.FixArray : Marker.FixMap) | length));
+  else out.add(header(isArray ? Marker.Array16 : Marker.Map16, length));
+  const items = isArray ? entries.map((_, i) => value.get(i + 1)) : entries.flat();
+  for (const item of items) yield* pack(item, out, depth + 1);
+}
+
+function stringHeader(length: number): string {
+  if (length < 32) return byte(Marker.FixString | length);
+  return length < 256 ? byte(Marker.String8, length) : header(Marker.String16, length);
 }
 
 function packNumber(value: number): string {
   if (toLong(value) !== value) {
-    return Math.fround(value) === value ? `\xca${packFloat(value, 4)}` : `\xcb${packFloat(value, 8)}`;
+    const isSingle = Math.fround(value) === value;
+    return isSingle ? byte(Marker.Float32) + packFloat(value, 4) : byte(Marker.Float64) + packFloat(value, 8);
   }
   if (value >= -32 && value < 0x80) return byte(value & 0xff);
+  // The integer takes 2^log bytes.
   const log = [0x100, 0x1_0000, 0x1_0000_0000, Infinity].findIndex((end) => value >= -end / 2 && value < end);
-  return byte((value < 0 ? 0xd0 : 0xcc) + log) + packInteger(value, 1 << log);
+  return byte((value < 0 ? Marker.Int8 : Marker.Uint8) + log) + packInteger(value, 1 << log);
 }
 
+/** A marker and a 16-bit length, or the next marker and a 32-bit length. */
 function header(marker: number, length: number): string {
   return length <= 0xffff ? byte(marker) + packInteger(length, 2) : byte(marker + 1) + packInteger(length, 4);
 }
@@ -91,16 +118,27 @@ class Reader {
     meter.execute(VALUE_COST);
     if (meter.isPauseDue) yield;
     const marker = this.#take(1).charCodeAt(0);
-    if (marker < 0x80 || marker >= 0xe0) return marker << 24 >> 24;
-    if (marker < 0xa0) return yield* this.#table(marker & 0x0f, marker < 0x90, depth);
-    if (marker < 0xc0) return this.#take(marker & 0x1f);
-    if (marker === 0xc0) return undefined;
-    if (marker === 0xc2 || marker === 0xc3) return marker === 0xc3;
-    if (marker === 0xca || marker === 0xcb) return unpackFloat(this.#take(4 << marker - 0xca));
-    if (marker >= 0xcc && marker <= 0xd3) return unpackInteger(this.#take(1 << (marker & 3)), marker >= 0xcf);
-    if (marker < 0xd9) throw new LuaError("Bad data format in input.");
-    const length = unpackInteger(this.#take(marker < 0xdc ? 1 << marker - 0xd9 : 2 << (marker & 1)), false);
-    return marker < 0xdc ? this.#take(length) : yield* this.#table(length, marker >= 0xde, depth);
+    if (marker < Marker.FixMap) return marker;
+    if (marker >= Marker.NegativeFixInt) return marker - 0x100;
+    if (marker < Marker.FixArray) return yield* this.#table("map", marker - Marker.FixMap, depth);
+    if (marker < Marker.FixString) return yield* this.#table("array", marker - Marker.FixArray, depth);
+    if (marker < Marker.Nil) return this.#take(marker - Marker.FixString);
+    if (marker === Marker.Nil) return undefined;
+    if (marker === Marker.False || marker === Marker.True) return marker === Marker.True;
+    if (marker === Marker.Float32) return unpackFloat(this.#take(4));
+    if (marker === Marker.Float64) return unpackFloat(this.#take(8));
+    if (marker >= Marker.Uint8 && marker <= Marker.Int64) {
+      const isSigned = marker >= Marker.Uint64; // Redis reads a uint64 as signed
+      return unpackInteger(this.#take(1 << (marker & 3)), isSigned);
+    }
+    if (marker < Marker.String8) throw new LuaError("Bad data format in input.");
+    if (marker < Marker.Array16) return this.#take(this.#length(1 << (marker - Marker.String8)));
+    if (marker < Marker.Map16) return yield* this.#table("array", this.#length(2 << (marker - Marker.Array16)), depth);
+    return yield* this.#table("map", this.#length(2 << (marker - Marker.Map16)), depth);
+  }
+
+  #length(bytes: number): number {
+    return unpackInteger(this.#take(bytes), false);
   }
 
   #take(length: number): string {
@@ -110,13 +148,13 @@ class Reader {
     return this.data.slice(start, this.at);
   }
 
-  *#table(length: number, isMap: boolean, depth: number): Task<Table> {
+  *#table(kind: "array" | "map", length: number, depth: number): Task<Table> {
     if (depth >= MAX_UNPACK_DEPTH) {
       throw new LuaError(`MessagePack input is nested deeper than ${MAX_UNPACK_DEPTH} levels`);
     }
     const table = new Table();
     for (let i = 1; i <= length; i++) {
-      const key = isMap ? yield* this.value(depth + 1) : i;
+      const key = kind === "map" ? yield* this.value(depth + 1) : i;
       if (keyError(key) !== undefined) throw new LuaError(keyError(key), 0);
       table.set(key, yield* this.value(depth + 1));
     }

@@ -1,7 +1,8 @@
-// Lua's `math` library and Redis' `bit` library.
+// Lua's `math` library and Redis' `bit` library. Every result must be the same on all replicas, so transcendental
+// functions come from `../portable_math.ts`, and `math.random` is a seeded generator.
 import { decompose, ldexp } from "../../engine/words.ts";
 import { type Arguments, BadArgument, type Library, LuaError, type Native } from "../arguments.ts";
-import { atan2, FUNCTIONS, pow } from "../portable_math.ts";
+import { atan2, pow, UNARY_FUNCTIONS } from "../portable_math.ts";
 
 export interface MathState {
   /** Seeds `math.random` if the script does not. It returns the same number on every replica. */
@@ -12,12 +13,14 @@ export interface MathState {
 
 const RADIANS_PER_DEGREE = Math.PI / 180;
 const RANDOM_MAX = 0x7fff_ffff;
+const RAND48_MULTIPLIER = 0x5deece66dn;
+const RAND48_INCREMENT = 11n;
 
-const unary = (work: (x: number) => number | number[]): Native => (args) => work(args.number(1));
-const binary = (work: (x: number, y: number) => number): Native => (args) => work(args.number(1), args.number(2));
+const unary = (fn: (x: number) => number | number[]): Native => (args) => fn(args.number(1));
+const binary = (fn: (x: number, y: number) => number): Native => (args) => fn(args.number(1), args.number(2));
 
 export const MATH: Library<MathState> = {
-  ...Object.fromEntries(Object.entries(FUNCTIONS).map(([name, work]) => [name, unary(work)])),
+  ...Object.fromEntries(Object.entries(UNARY_FUNCTIONS).map(([name, fn]) => [name, unary(fn)])),
   pi: Math.PI,
   huge: Infinity,
   abs: unary(Math.abs),
@@ -42,7 +45,7 @@ export const MATH: Library<MathState> = {
   min: (args) => numbersIn(args).reduce((a, b) => b < a ? b : a),
   random(args, state) {
     const seed = state.rand48 ?? seeded(Math.floor(state.random() * RANDOM_MAX));
-    state.rand48 = BigInt.asUintN(48, seed * 0x5deece66dn + 11n);
+    state.rand48 = BigInt.asUintN(48, seed * RAND48_MULTIPLIER + RAND48_INCREMENT);
     const fraction = Number(state.rand48 >> 17n) % RANDOM_MAX / RANDOM_MAX;
     if (args.count === 0) return fraction;
     if (args.count > 2) throw new LuaError("wrong number of arguments");
@@ -57,14 +60,14 @@ export const MATH: Library<MathState> = {
   },
 };
 
-const onBits = (work: (x: number) => number): Native => unary((x) => work(toBits(x)));
-const shift = (work: (x: number, by: number) => number): Native => binary((x, by) => work(toBits(x), toBits(by)) | 0);
-const fold = (work: (a: number, b: number) => number): Native => (args) => numbersIn(args).map(toBits).reduce(work);
+const onBits = (fn: (x: number) => number): Native => unary((x) => fn(toBits(x)));
+const shift = (fn: (x: number, by: number) => number): Native => binary((x, by) => fn(toBits(x), toBits(by)) | 0);
+const fold = (fn: (a: number, b: number) => number): Native => (args) => numbersIn(args).map(toBits).reduce(fn);
 
 export const BIT: Library = {
   tobit: onBits((x) => x),
   bnot: onBits((x) => ~x),
-  bswap: onBits((x) => x << 24 | (x & 0xff00) << 8 | x >>> 8 & 0xff00 | x >>> 24),
+  bswap: onBits((x) => (x << 24) | ((x & 0xff00) << 8) | ((x >>> 8) & 0xff00) | (x >>> 24)),
   band: fold((a, b) => a & b),
   bor: fold((a, b) => a | b),
   bxor: fold((a, b) => a ^ b),
@@ -92,6 +95,7 @@ function numbersIn(args: Arguments): number[] {
   return Array.from({ length: Math.max(1, args.count) }, (_, i) => args.number(i + 1));
 }
 
+/** The generator's state after C's `srand48(seed)`. */
 function seeded(seed: number): bigint {
   return BigInt(seed >>> 0) << 16n | 0x330en;
 }

@@ -1,4 +1,5 @@
-// The `redis` library.
+// The `redis` library of Lua scripts. Its main function is `redis.call`, which runs a command through the `ScriptHost`
+// and charges the script for the command's work.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { LogLevel } from "../../../base/logging/logger.ts";
@@ -30,11 +31,14 @@ export interface RedisState extends ScriptHost {
 const LEVELS: readonly LogLevel[] = ["debug", "debug", "info", "warn"];
 const [MAJOR, MINOR, PATCH] = REDIS_VERSION.split(".").map(Number);
 const REPL_ALL = 3;
+const MAX_LOG_LENGTH = 1_024;
+/** The instructions that are charged for starting a command, and for each of its steps. */
 const COMMAND_COST = 25;
 const STEP_COST = 10;
 /** A command that reads or writes large values is charged an additional step for each of these. */
 const BYTES_PER_STEP = 1_024;
 
+/** A hash table of recently converted arguments, for `bytesOf`. */
 const sharedWords = Array.from({ length: 1_024 }, () => ({ word: "", bytes: NO_BYTES }));
 const MAX_SHARED_LENGTH = 64;
 const HASHED_LENGTH = 8;
@@ -53,8 +57,8 @@ export const REDIS: Library<RedisState> = {
   REPL_ALL,
   REDIS_VERSION,
   REDIS_VERSION_NUM: MAJOR << 16 | MINOR << 8 | PATCH,
-  call: (args, state) => call(args, state, true),
-  pcall: (args, state) => call(args, state, false),
+  call: (args, state) => call(args, state, "raise"),
+  pcall: (args, state) => call(args, state, "return"),
   sha1hex(args) {
     if (args.count !== 1) fail("wrong number of arguments");
     const text = toText(args.any(1)) ?? "";
@@ -65,8 +69,10 @@ export const REDIS: Library<RedisState> = {
   status_reply: (args) => replyTable(args, (ok) => ({ ok })),
   log({ values: [level, ...words] }, state) {
     if (words.length === 0) fail("redis.log() requires two arguments or more.");
-    const name = LEVELS[Math.trunc(toNumber(level) ?? fail("First argument must be a number (log level)."))];
-    const text = words.flatMap((word) => toText(word)?.slice(0, 1_024) ?? []).join(" ").slice(0, 1_024);
+    const levelNumber = toNumber(level) ?? fail("First argument must be a number (log level).");
+    const name = LEVELS[Math.trunc(levelNumber)];
+    const parts = words.flatMap((word) => toText(word)?.slice(0, MAX_LOG_LENGTH) ?? []);
+    const text = parts.join(" ").slice(0, MAX_LOG_LENGTH);
     meter.scan(text.length);
     state.log(name ?? fail("Invalid debug level."), asText(fromLatin1(text)));
     return [];
@@ -91,16 +97,20 @@ export function sha1(bytes: Bytes): string {
   return createHash("sha1").update(bytes).digest("hex");
 }
 
-function call({ values }: Arguments, state: RedisState, raises: boolean): Value | Task {
+/** What happens to an error reply: `redis.call` raises it, and `redis.pcall` returns it. */
+type OnError = "raise" | "return";
+
+/** Runs a command. Most commands finish at once, and need no generator. */
+function call({ values }: Arguments, state: RedisState, onError: OnError): Value | Task {
   const { journal } = meter;
   const { borrowed, bytes } = journal;
-  const work = start(values, state);
+  const work = startCommand(values, state);
   return isSteps(work) || journal.bytes - bytes >= BYTES_PER_STEP
-    ? finish(work, state, raises, borrowed, bytes)
-    : resultOf(work, state, raises, borrowed);
+    ? finishCommand(work, state, onError, borrowed, bytes)
+    : resultOf(work, state, onError, borrowed);
 }
 
-function start(values: readonly Value[], state: RedisState): Work<RespReply> {
+function startCommand(values: readonly Value[], state: RedisState): Work<RespReply> {
   if (values.length === 0) return error("ERR Please specify at least one argument for this redis lib call");
   const request = new Array<Bytes>(values.length);
   for (let i = 0; i < values.length; i++) {
@@ -116,7 +126,13 @@ function start(values: readonly Value[], state: RedisState): Work<RespReply> {
 }
 
 /** Charges for the steps of a command and pauses between them. `borrowed` and `bytes` are from before the command. */
-function* finish(work: Work<RespReply>, state: RedisState, raises: boolean, borrowed: number, bytes: number): Task {
+function* finishCommand(
+  work: Work<RespReply>,
+  state: RedisState,
+  onError: OnError,
+  borrowed: number,
+  bytes: number,
+): Task {
   const steps = isSteps(work) ? work : complete(work);
   let next = steps.next();
   for (; !next.done; next = steps.next()) {
@@ -127,16 +143,16 @@ function* finish(work: Work<RespReply>, state: RedisState, raises: boolean, borr
     meter.execute(STEP_COST);
     if (meter.isPauseDue) yield;
   }
-  return resultOf(next.value, state, raises, borrowed);
+  return resultOf(next.value, state, onError, borrowed);
 }
 
-function resultOf(reply: RespReply, state: RedisState, raises: boolean, borrowedBefore: number): Value {
+function resultOf(reply: RespReply, state: RedisState, onError: OnError, borrowedBefore: number): Value {
   state.isInCommand = false;
   const { journal } = meter;
   const borrowedByCommand = journal.borrowed - borrowedBefore;
   const value = toValue(reply, state.protocol);
   journal.borrow(-borrowedByCommand);
-  if (raises && reply.type === "Error") throw new LuaError(value);
+  if (onError === "raise" && reply.type === "Error") throw new LuaError(value);
   return value;
 }
 
@@ -146,8 +162,8 @@ function bytesOf(word: string): Bytes {
   if (length === 0 || length > MAX_SHARED_LENGTH) return fromLatin1(word);
   // Keys tend to differ at their end. A collision only costs an allocation.
   let hash = length;
-  for (let i = Math.max(0, length - HASHED_LENGTH); i < length; i++) hash = hash * 31 + word.charCodeAt(i) | 0;
-  const shared = sharedWords[hash & sharedWords.length - 1];
+  for (let i = Math.max(0, length - HASHED_LENGTH); i < length; i++) hash = (hash * 31 + word.charCodeAt(i)) | 0;
+  const shared = sharedWords[hash & (sharedWords.length - 1)];
   if (shared.word !== word) {
     shared.bytes = fromLatin1(word);
     // `word` may be a slice that keeps a long string alive.

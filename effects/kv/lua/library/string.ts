@@ -1,5 +1,6 @@
-// Lua's `string` library.
-import { asLatin1, formatDouble, fromLatin1, toLower } from "../../engine/words.ts";
+// Lua's `string` library, as in Lua 5.1. Positions count from 1, and from the end if they are negative. Patterns are
+// matched by `pattern.ts`, and `string.format` is in `format.ts`.
+import { asLatin1, fromLatin1, toLower } from "../../engine/words.ts";
 import {
   type Arguments,
   BadArgument,
@@ -12,12 +13,13 @@ import {
   type Task,
   TextBuilder,
   toText,
-  toUnsignedLong,
   typeOf,
 } from "../arguments.ts";
 import type { Interpreter } from "../interpreter.ts";
-import { meter, STRING_BYTES } from "../meter.ts";
+import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
+import { format } from "./format.ts";
+import { Matcher } from "./pattern.ts";
 
 export function stringLibrary<State>(lua: Interpreter<State>): Library {
   // Indexing in Lua honors `__index`.
@@ -61,8 +63,8 @@ export function stringLibrary<State>(lua: Interpreter<State>): Library {
         return String.fromCharCode(args.int(i + 1));
       }).join("");
     },
-    find: (args) => find(args, true),
-    match: (args) => find(args, false),
+    find: (args) => find(args, "find"),
+    match: (args) => find(args, "match"),
     gmatch,
     gfind: gmatch,
     gsub: (args) => substitute(args, index),
@@ -90,11 +92,16 @@ function substring(text: string, first: number, last: number): string {
   return part;
 }
 
-function find(args: Arguments, withPositions: boolean): Results {
+/** Whether a pattern has a special character. As in C, a NUL ends the pattern. */
+const HAS_SPECIAL_CHARACTER = /^[^\0]*?[\^$*+?.([%-]/;
+
+/** `string.find` returns the match's positions and its captures, and `string.match` only the captures. */
+function find(args: Arguments, name: "find" | "match"): Results {
+  const withPositions = name === "find";
   const text = args.string(1);
   const pattern = args.scanned(2);
   const from = Math.min(Math.max(0, absolute(args.long(3, 1), text) - 1), text.length);
-  if (withPositions && (isTruthy(args.optional(4)) || !/^[^\0]*?[\^$*+?.([%-]/.test(pattern))) {
+  if (withPositions && (isTruthy(args.optional(4)) || !HAS_SPECIAL_CHARACTER.test(pattern))) {
     const at = text.indexOf(pattern, from);
     meter.scan((at < 0 ? text.length : at) - from);
     return at < 0 ? undefined : [at + 1, at + pattern.length];
@@ -110,6 +117,7 @@ function find(args: Arguments, withPositions: boolean): Results {
   return undefined;
 }
 
+/** `string.gsub`. `index` is a Lua function that looks a key up in a table. */
 function* substitute(args: Arguments, index: Value): Task {
   const text = args.string(1);
   const pattern = args.scanned(2);
@@ -130,7 +138,7 @@ function* substitute(args: Arguments, index: Value): Task {
     const whole = text.slice(at, end);
     const captures = matcher.captures(whole);
     result.add(text.slice(copied, at));
-    count = count + 1;
+    count++;
     copied = end;
     if (template !== undefined) expand(template, [whole, ...captures], result);
     else {
@@ -145,247 +153,15 @@ function* substitute(args: Arguments, index: Value): Task {
   return [result.text, count];
 }
 
+/** Appends a replacement template, in which `%0` to `%9` stand for `captures`. */
 function expand(template: string, captures: readonly Value[], result: TextBuilder): void {
   let from = 0;
-  for (let at; (at = template.indexOf("%", from)) >= 0; from = at + 2) {
+  for (let at = template.indexOf("%"); at >= 0; at = template.indexOf("%", from)) {
     const escaped = template[at + 1] ?? "\0";
     const part = /\d/.test(escaped) ? toText(captures[Number(escaped)]) : escaped;
     if (part === undefined) throw new LuaError("invalid capture index");
     result.add(template.slice(from, at) + part);
+    from = at + 2;
   }
   result.add(template.slice(from));
-}
-
-function format(args: Arguments): string {
-  const result = new TextBuilder();
-  let position = 1;
-  for (
-    const [text, flags, width, precision, type] of args.scanned(1).matchAll(/[^%]+|%([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/gs)
-  ) {
-    if (flags === undefined || text === "%%") {
-      result.add(text === "%%" ? "%" : text);
-      continue;
-    }
-    if (++position > args.count) throw new BadArgument(position, "no value");
-    if (flags.length > 5) throw new LuaError("invalid format (repeated flags)");
-    if (width.length > 2 || precision?.length > 2) throw new LuaError("invalid format (width or precision too long)");
-    meter.execute(10);
-    const digits = precision === undefined ? undefined : Number(precision);
-    result.add(convert(args, position, { flags, width: Number(width), precision: digits, type }));
-  }
-  return result.text;
-}
-
-interface Conversion {
-  readonly flags: string;
-  readonly width: number;
-  readonly precision: number | undefined;
-  readonly type: string;
-}
-
-const QUOTED: Readonly<Record<string, string>> = { "\r": "r", "\0": "000" };
-
-function convert(args: Arguments, position: number, { flags, width, precision, type }: Conversion): string {
-  const pad = (text: string): string => flags.includes("-") ? text.padEnd(width) : text.padStart(width);
-  const padNumber = (prefix: string, digits: string, allowsZeros: boolean): string => {
-    const hasZeros = allowsZeros && flags.includes("0") && !flags.includes("-");
-    const text = pad(prefix + (hasZeros ? digits.padStart(width - prefix.length, "0") : digits));
-    return "XEG".includes(type) ? text.toUpperCase() : text;
-  };
-  const signOf = (text: string): string => {
-    if (text[0] === "-") return "-";
-    if (flags.includes("+")) return "+";
-    return flags.includes(" ") ? " " : "";
-  };
-  if (type === "c") return pad(String.fromCharCode(args.int(position) & 0xff)).split("\0")[0];
-  if (type === "q") meter.reserve(STRING_BYTES * args.string(position).length);
-  if (type === "q") return `"${args.scanned(position).replace(/["\\\n\r\0]/g, (one) => `\\${QUOTED[one] ?? one}`)}"`;
-  if (type === "s") {
-    const text = args.string(position);
-    return precision === undefined && text.length >= 100 ? text : pad(text.slice(0, precision).split("\0")[0]);
-  }
-  if (/[eEfgG]/.test(type)) {
-    const text = formatDouble(args.number(position), precision ?? 6, type.toLowerCase(), flags.includes("#"));
-    return padNumber(signOf(text), text.replace(/^-/, ""), /\d/.test(text));
-  }
-  if (!/[diouxX]/.test(type)) throw new LuaError(`invalid option '%${type}' to 'format'`);
-  const isSigned = "di".includes(type);
-  const radix = type === "o" ? 8 : "xX".includes(type) ? 16 : 10;
-  const text = (isSigned ? BigInt(args.long(position)) : toUnsignedLong(args.number(position))).toString(radix);
-  const digits = text.replace(/^[-0]/, "").padStart(precision ?? 1, "0");
-  const base = radix === 16 && text !== "0" ? "0x" : radix === 8 && digits[0] !== "0" ? "0" : "";
-  const prefix = isSigned ? signOf(text) : flags.includes("#") ? base : "";
-  return padNumber(prefix, digits, precision === undefined);
-}
-
-/** Special capture lengths. */
-const OPEN = -1;
-const POSITION = -2;
-const MAX_CAPTURES = 32;
-const MAX_DEPTH = 200;
-
-const CLASSES = new Map(
-  Object.entries({
-    a: /[A-Za-z]/,
-    c: /[^ -~\x80-\xff]/,
-    d: /\d/,
-    l: /[a-z]/,
-    p: /[!-/:-@[-`{-~]/,
-    s: /[\t-\r ]/,
-    u: /[A-Z]/,
-    w: /[A-Za-z\d]/,
-    x: /[A-Fa-f\d]/,
-    z: /\0/,
-  }).flatMap(([name, members]) => {
-    const has = Array.from({ length: 256 }, (_, code) => members.test(String.fromCharCode(code)));
-    return [[name, has], [name.toUpperCase(), has.map((is) => !is)]] as const;
-  }),
-);
-
-/** Matches Lua 5.1 patterns. Every step of backtracking is metered. */
-class Matcher {
-  readonly #text: string;
-  readonly #pattern: string;
-  readonly #captures: { readonly start: number; length: number }[] = [];
-
-  constructor(text: string, pattern: string) {
-    this.#text = text;
-    [this.#pattern] = pattern.split("\0", 1);
-  }
-
-  /** The end of the match that begins at `start`, or -1. */
-  matchAt(start: number): number {
-    this.#captures.length = 0;
-    return this.#match(start, 0, 0);
-  }
-
-  /** The captures of the last match, or `whole` if the pattern has none. */
-  captures(whole?: string): Value[] {
-    if (this.#captures.length === 0) return whole === undefined ? [] : [whole];
-    return this.#captures.map(({ start, length }) => {
-      if (length === OPEN) throw new LuaError("unfinished capture");
-      return length === POSITION ? start + 1 : this.#text.slice(start, start + length);
-    });
-  }
-
-  #match(at: number, p: number, depth: number): number {
-    const text = this.#text;
-    const pattern = this.#pattern;
-    if (depth++ > MAX_DEPTH) throw new LuaError("pattern too complex");
-    while (p < pattern.length && at >= 0) {
-      meter.scan(8);
-      const symbol = pattern[p];
-      const escaped = symbol === "%" ? pattern[p + 1] : "";
-      if (symbol === "(" || symbol === ")") return this.#capture(at, p, depth);
-      if (symbol === "$" && p + 1 === pattern.length) return at === text.length ? at : -1;
-      if (escaped === "b") {
-        at = this.#balanced(at, p + 2);
-        p = p + 4;
-      } else if (escaped >= "0" && escaped <= "9") {
-        at = this.#backReference(at, Number(escaped));
-        p = p + 2;
-      } else if (escaped === "f") {
-        p += 2;
-        if (pattern[p] !== "[") throw new LuaError("missing '[' after '%f' in pattern");
-        const end = this.#itemEnd(p);
-        if (this.#accepts(text[at - 1] ?? "\0", p, end) || !this.#accepts(text[at] ?? "\0", p, end)) return -1;
-        p = end;
-      } else {
-        const end = this.#itemEnd(p);
-        if (end < pattern.length && "?*+-".includes(pattern[end])) return this.#repeat(at, p, end, depth);
-        if (!this.#accepts(text[at++], p, end)) return -1;
-        p = end;
-      }
-    }
-    return at;
-  }
-
-  #repeat(at: number, p: number, end: number, depth: number): number {
-    const quantifier = this.#pattern[end];
-    let result = -1;
-    if (quantifier === "-") {
-      while ((result = this.#match(at, end + 1, depth)) < 0 && this.#accepts(this.#text[at++], p, end));
-      return result;
-    }
-    let count = 0;
-    while ((quantifier !== "?" || count === 0) && this.#accepts(this.#text[at + count], p, end)) count++;
-    for (; result < 0 && count >= (quantifier === "+" ? 1 : 0); count--) {
-      result = this.#match(at + count, end + 1, depth);
-    }
-    return result;
-  }
-
-  #capture(at: number, p: number, depth: number): number {
-    if (this.#pattern[p] === "(") {
-      const isPosition = this.#pattern[p + 1] === ")";
-      this.#captures.push({ start: at, length: isPosition ? POSITION : OPEN });
-      if (this.#captures.length > MAX_CAPTURES) {
-        throw new LuaError("too many captures");
-      }
-      const result = this.#match(at, p + (isPosition ? 2 : 1), depth);
-      if (result < 0) this.#captures.pop();
-      return result;
-    }
-    const open = this.#captures.findLast(({ length }) => length === OPEN);
-    if (open === undefined) throw new LuaError("invalid pattern capture");
-    open.length = at - open.start;
-    const result = this.#match(at, p + 1, depth);
-    if (result < 0) open.length = OPEN;
-    return result;
-  }
-
-  #balanced(at: number, p: number): number {
-    if (p + 1 >= this.#pattern.length) throw new LuaError("unbalanced pattern");
-    if (this.#text[at] !== this.#pattern[p]) return -1;
-    for (let open = 1; ++at < this.#text.length; meter.scan(2)) {
-      if (this.#text[at] === this.#pattern[p + 1]) open--;
-      else if (this.#text[at] === this.#pattern[p]) open++;
-      if (open === 0) return at + 1;
-    }
-    return -1;
-  }
-
-  #backReference(at: number, index: number): number {
-    const { start, length } = this.#captures[index - 1] ?? { start: 0, length: OPEN };
-    if (length === OPEN) throw new LuaError("invalid capture index");
-    if (length === POSITION) return -1;
-    meter.scan(length);
-    return this.#text.startsWith(this.#text.slice(start, start + length), at) ? at + length : -1;
-  }
-
-  /** The end of the single-character item at `p`. */
-  #itemEnd(p: number): number {
-    const pattern = this.#pattern;
-    if (pattern[p] === "%" && p + 1 === pattern.length) throw new LuaError("malformed pattern (ends with '%')");
-    if (pattern[p] !== "[") return p + (pattern[p] === "%" ? 2 : 1);
-    p += pattern[p + 1] === "^" ? 2 : 1;
-    do {
-      if (p >= pattern.length) throw new LuaError("malformed pattern (missing ']')");
-      p += pattern[p] === "%" ? 2 : 1;
-    } while (pattern[p] !== "]");
-    return p + 1;
-  }
-
-  #accepts(character: string | undefined, p: number, end: number): boolean {
-    const pattern = this.#pattern;
-    meter.scan(4 + end - p);
-    if (character === undefined) return false;
-    if (pattern[p] === "%") return isInClass(character, pattern[p + 1]);
-    if (pattern[p] !== "[") return pattern[p] === "." || pattern[p] === character;
-    const isNegated = pattern[p + 1] === "^";
-    for (p += isNegated ? 2 : 1; p < end - 1; p++) {
-      const low = pattern[p];
-      if (low === "%") {
-        if (isInClass(character, pattern[++p])) return !isNegated;
-        continue;
-      }
-      if (pattern[p + 1] === "-" && p + 2 < end - 1) p += 2;
-      if (low <= character && character <= pattern[p]) return !isNegated;
-    }
-    return isNegated;
-  }
-}
-
-function isInClass(character: string, name: string): boolean {
-  return CLASSES.get(name)?.[character.charCodeAt(0)] ?? character === name;
 }

@@ -1,4 +1,8 @@
-// Redis' `struct` library, with the sizes and byte order of x86-64.
+// Redis' `struct` library, which packs values into binary strings with the sizes and byte order of x86-64.
+//
+// A format has one option for each field: `b`, `h`, `i` and `l` are signed integers, and their capitals and `T`
+// unsigned ones. `f` and `d` are floats, `x` is a padding byte, `cN` is N characters, and `s` is a zero-terminated
+// string.
 import { asLatin1, fromLatin1 } from "../../engine/words.ts";
 import {
   BadArgument,
@@ -17,7 +21,7 @@ interface Field {
   readonly size: number;
   readonly alignment: number;
   /** Converts between big-endian and the field's byte order. */
-  readonly order: (bytes: string) => string;
+  readonly inByteOrder: (bytes: string) => string;
 }
 
 const SIZES: Readonly<Record<string, number>> = {
@@ -47,7 +51,7 @@ export const STRUCT: Library = {
   pack(args) {
     const out = new TextBuilder();
     let position = 2;
-    for (const { type, size, alignment, order } of fieldsOf(args.string(1))) {
+    for (const { type, size, alignment, inByteOrder } of fieldsOf(args.string(1))) {
       out.add("\0".repeat(paddingAt(out.text.length, alignment)));
       if (type === "x") {
         out.add("\0");
@@ -58,7 +62,7 @@ export const STRUCT: Library = {
         out.add(type === "s" ? `${text}\0` : text.slice(0, size || undefined));
       } else {
         const pack = isFloat(type) ? packFloat : packInteger;
-        out.add(order(pack(args.number(position++), size)));
+        out.add(inByteOrder(pack(args.number(position++), size)));
       }
     }
     return out.text;
@@ -95,11 +99,18 @@ function paddingAt(offset: number, alignment: number): number {
   return -offset & (alignment - 1);
 }
 
+function isPowerOfTwo(number: number): boolean {
+  return /^10*$/.test(number.toString(2));
+}
+
 function isFloat(type: string): boolean {
   return type === "f" || type === "d";
 }
 
-/** Returns the length of the field that starts at `at`. That of `c0` is the previous value, which this removes. */
+/**
+ * Returns the length of the field that starts at `at`. The option `c0` takes its length from the previous value, and
+ * removes that value from `values`.
+ */
 function takeLength({ size, type }: Field, data: string, at: number, values: Value[]): number {
   if (type === "s") {
     const terminator = data.indexOf("\0", at);
@@ -112,35 +123,37 @@ function takeLength({ size, type }: Field, data: string, at: number, values: Val
   return length;
 }
 
-function unpackField({ order, type }: Field, bytes: string): Value {
+function unpackField({ inByteOrder, type }: Field, bytes: string): Value {
   if (type === "c") return bytes;
   if (type === "s") return bytes.slice(0, -1);
-  return isFloat(type) ? unpackFloat(order(bytes)) : unpackInteger(order(bytes), SIGNED_TYPES.includes(type));
+  return isFloat(type)
+    ? unpackFloat(inByteOrder(bytes))
+    : unpackInteger(inByteOrder(bytes), SIGNED_TYPES.includes(type));
 }
 
 /** Parses a format. `<` and `>` set the byte order of the later fields, and `!` their maximum alignment. */
 function* fieldsOf(format: string): Generator<Field> {
   let isLittleEndian = true;
   let maxAlignment = 1;
-  const order = (bytes: string): string => isLittleEndian ? [...bytes].reverse().join("") : bytes;
+  const inByteOrder = (bytes: string): string => isLittleEndian ? [...bytes].reverse().join("") : bytes;
   for (const [option] of format.matchAll(/[ciI!]\d*|./gs)) {
     meter.execute(INSTRUCTIONS_PER_OPTION);
     const type = option[0];
-    const given = option.length > 1 ? Number(option.slice(1)) : undefined;
-    const size = given ?? SIZES[type];
+    const explicitSize = option.length > 1 ? Number(option.slice(1)) : undefined;
+    const size = explicitSize ?? SIZES[type];
     if (size > 0x7fff_ffff) throw new LuaError("integral size overflow");
     if (type === "<" || type === ">") {
       isLittleEndian = type === "<";
     } else if (type === "!") {
-      maxAlignment = given ?? DEFAULT_MAX_ALIGNMENT;
-      if (!/^10*$/.test(maxAlignment.toString(2))) throw new LuaError(`alignment ${given} is not a power of 2`);
+      maxAlignment = explicitSize ?? DEFAULT_MAX_ALIGNMENT;
+      if (!isPowerOfTwo(maxAlignment)) throw new LuaError(`alignment ${explicitSize} is not a power of 2`);
     } else if (type !== " ") {
       if (size === undefined) throw new BadArgument(1, `invalid format option '${type}'`);
       if (type !== "c" && size > MAX_INTEGER_BYTES) {
         throw new LuaError(`integral size ${size} is larger than limit of ${MAX_INTEGER_BYTES}`);
       }
       const alignment = type === "c" || size === 0 ? 1 : Math.min(size, maxAlignment);
-      yield { type, size, order, alignment };
+      yield { type, size, inByteOrder, alignment };
     }
   }
 }

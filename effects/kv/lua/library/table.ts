@@ -1,4 +1,5 @@
-// Lua's `table` library.
+// Lua's `table` library, as in Lua 5.1. A function that calls back into Lua is a generator, and yields `[function,
+// ...arguments]` to get the result.
 import { isTruthy, type Library, LuaError, type Task, TextBuilder, toText, typeOf } from "../arguments.ts";
 import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
@@ -70,7 +71,7 @@ export const TABLE: Library = {
 };
 
 /** Quicksort with the pivot choice of Lua 5.1. It is unstable, so only the same choice puts ties in the same order. */
-function* sort(table: Table, order: Value): Task<void> {
+function* sort(table: Table, comparator: Value): Task<void> {
   const at = (i: number): Value => table.get(i);
   const swap = (i: number, j: number): void => {
     const value = at(i);
@@ -78,37 +79,47 @@ function* sort(table: Table, order: Value): Task<void> {
     table.set(j, value);
   };
   const ranges = [[1, table.length]];
-  for (let range; (range = ranges.pop()) !== undefined;) {
+  for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
     const [low, high] = range;
     if (low >= high) continue;
-    if (yield* isLess(at(high), at(low), order)) swap(low, high);
+
+    // Orders the first, middle and last element, whose median becomes the pivot.
+    if (yield* isLess(at(high), at(low), comparator)) swap(low, high);
     if (high - low === 1) continue;
-    const middle = low + high >>> 1;
-    if (yield* isLess(at(middle), at(low), order)) swap(middle, low);
-    else if (yield* isLess(at(high), at(middle), order)) swap(middle, high);
+    const middle = (low + high) >>> 1;
+    if (yield* isLess(at(middle), at(low), comparator)) swap(middle, low);
+    else if (yield* isLess(at(high), at(middle), comparator)) swap(middle, high);
     if (high - low === 2) continue;
+
+    // Partitions the elements in between. A scan runs out of its range only if the comparator is inconsistent.
     const pivot = at(middle);
     swap(middle, high - 1);
     let i = low;
     let j = high - 1;
-    for (;; swap(i, j)) {
-      while (yield* isLess(at(++i), pivot, order)) if (i > high) throw INVALID_ORDER;
-      while (yield* isLess(pivot, at(--j), order)) if (j < low) throw INVALID_ORDER;
+    for (;;) {
+      while (yield* isLess(at(++i), pivot, comparator)) if (i > high) throw INVALID_ORDER;
+      while (yield* isLess(pivot, at(--j), comparator)) if (j < low) throw INVALID_ORDER;
       if (j < i) break;
+      swap(i, j);
     }
     swap(high - 1, i);
-    const halves = [[low, i - 1], [i + 1, high]];
-    ranges.push(...i - low < high - i ? halves.reverse() : halves);
+
+    // The smaller part is sorted first, so it is pushed last.
+    const lower = [low, i - 1];
+    const upper = [i + 1, high];
+    if (i - low < high - i) ranges.push(upper, lower);
+    else ranges.push(lower, upper);
     yield;
   }
 }
 
 const INVALID_ORDER = new LuaError("invalid order function for sorting");
 
-function* isLess(a: Value, b: Value, order: Value): Task<boolean> {
+function* isLess(a: Value, b: Value, comparator: Value): Task<boolean> {
   meter.execute(typeof a === "string" ? 1 + (a.length >> 8) : 1);
-  if (order !== undefined) return isTruthy(yield [order, a, b]);
-  if (typeof a === "number" && typeof b === "number" || typeof a === "string" && typeof b === "string") return a < b;
+  if (comparator !== undefined) return isTruthy(yield [comparator, a, b]);
+  if (typeof a === "number" && typeof b === "number") return a < b;
+  if (typeof a === "string" && typeof b === "string") return a < b;
   const [method, other] = [a, b].map((value) => value instanceof Table ? value.metatable?.get("__lt") : undefined);
   if (method !== undefined && method === other) return isTruthy(yield [method, a, b]);
   const types = typeOf(a) === typeOf(b) ? `two ${typeOf(a)} values` : `${typeOf(a)} with ${typeOf(b)}`;
