@@ -1,10 +1,9 @@
-// A worker's exclusive use of a job's directory, from its takeover until it releases the directory or loses it.
+// A worker's exclusive hold on a job's directory, from its takeover until it releases the directory or loses it.
+// `standby.ts` describes the protocol, and creates the `Hold`.
 //
-// Every node also checks for a deleted directory (`node/replica/directory_watch.ts`), but that cannot replace this check.
-// It asks whether the node's data will be there at the next start, and only refuses writes, because the running node
-// may have the last copy. This one asks whether the lock still excludes other workers, and must stop the job if it does
-// not. It also has to work while no node runs, as when the holder waits for its cluster.
-import * as O from "fp-ts/lib/Option.js";
+// Once a second, the hold checks that the lock still excludes other workers, and aborts `lost` if it does not. Every
+// node also checks for a deleted directory (`node/replica/directory_watch.ts`), but that check only refuses writes, and
+// works only while a node runs.
 import type { Standing } from "../../../core/leadership/holder.ts";
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
 import type { HeldLock } from "../../base/platform/lock_file.ts";
@@ -16,7 +15,7 @@ import { fileId } from "./lock_poller.ts";
 /** How often the holder checks that it still has its directory. */
 export const CHECK_MS = 1_000;
 
-/** What a standby has acquired. */
+/** What a standby has acquired when it takes the directory over. */
 interface Takeover {
   readonly directory: string;
   /** The lock file. */
@@ -55,7 +54,10 @@ export class Hold {
     return this.#lost.signal;
   }
 
-  /** Looks at the directory now, and returns whether it is lost. The storage may notice that first. */
+  /**
+   * Checks the directory at once, and returns whether it is lost. Call after a storage error, which may be the first
+   * sign.
+   */
   check(): boolean {
     if (this.isDisplaced() || this.#isReplaced()) this.#lost.abort();
     return this.lost.aborted;
@@ -76,34 +78,52 @@ export class Hold {
   }
 
   release(): void {
-    const { id, lock, note, path } = this.#takeover;
+    const { lock, note } = this.#takeover;
     this.#isReleased = true;
     this.#cancelTick();
-    // A successor or a new directory has another holder's note.
-    O.tryCatch(() => fileId(path) === id && !this.isDisplaced() && note.remove());
+    this.#removeOwnNote();
     note.close();
     this.#releaseSpares();
     this.#socket?.close();
     lock.release();
   }
 
-  /** An error says nothing about the lock, and the storage reports a failing disk. */
+  /** After a takeover, or in a replaced directory, the note belongs to another holder and must stay. */
+  #removeOwnNote(): void {
+    const { id, note, path } = this.#takeover;
+    try {
+      if (fileId(path) === id && !this.isDisplaced()) note.remove();
+    } catch {
+      // A note that stays behind expires.
+    }
+  }
+
+  /** Whether the lock file was deleted or replaced. */
   #isReplaced(): boolean {
     const { id, path } = this.#takeover;
-    return O.exists((current) => current !== id)(O.tryCatch(() => fileId(path)));
+    try {
+      return fileId(path) !== id;
+    } catch {
+      return false; // An error says nothing about the lock, and the storage reports a failing disk.
+    }
   }
 
   #tick(): void {
     if (this.check()) return;
     this.#takeover.note.renew();
-    if ((this.#socket?.isDeleted() ?? true) && !this.#isOpeningSocket) void this.#openSocketIfNeeded();
+    const lacksSocket = this.#socket === undefined || this.#socket.isDeleted();
+    if (lacksSocket && !this.#isOpeningSocket) void this.#openSocketIfNeeded();
     this.#cancelTick = this.#clock.after(CHECK_MS, () => this.#tick());
   }
 
   /** The first worker without `flock` may arrive after this one has taken over, and a cleanup may delete the socket. */
   async #openSocketIfNeeded(): Promise<void> {
     const { directory, note, path } = this.#takeover;
-    if (!O.getOrElse(() => false)(O.tryCatch(() => needsSocket(path)))) return;
+    try {
+      if (!needsSocket(path)) return;
+    } catch {
+      return; // The next tick tries again.
+    }
     this.#isOpeningSocket = true;
     const socket = await openHolderSocket(directory);
     this.#isOpeningSocket = false;

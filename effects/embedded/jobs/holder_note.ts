@@ -1,6 +1,6 @@
-// The note beside the lock, in which a holder on Linux names its process, its locks and its socket. A standby reads it
-// to rule out a holder that the lock cannot exclude, and a holder to notice a successor. `standby.ts` has the protocol.
-import * as E from "fp-ts/lib/Either.js";
+// The file `holder.note`, in which the holder of a job's directory records its process, its locks and its socket. It
+// exists only on Linux, and backs up file locks that may not work. A standby reads the note to find a holder that the
+// lock cannot exclude. The holder checks it to notice a successor. `standby.ts` describes the whole protocol.
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import fs from "node:fs";
@@ -48,7 +48,7 @@ interface OwnNote {
 }
 
 /** Whose note is in the directory, and the content of a foreign one, if it is readable. */
-interface Look {
+interface NoteOnDisk {
   readonly note: HoldView["note"];
   readonly content?: Note;
 }
@@ -60,31 +60,31 @@ interface PreviousNote {
 }
 
 export class HolderNote {
-  readonly #lock: string;
+  readonly #lockPath: string;
   readonly #path: string;
   readonly #clock: Clock;
   /** The modification time of another holder's note, and since when it has had it. The wall clock may jump. */
-  #seen = { modifiedAt: NaN, since: 0 };
+  #lastChange = { modifiedAt: NaN, since: 0 };
   #own: OwnNote | undefined;
   #kinds: readonly KernelLock[] = [];
   /** The lock file's modification time after this holder's takeover. */
   #lockModifiedAt: number | undefined;
 
   constructor(lock: string, clock: Clock) {
-    this.#lock = lock;
+    this.#lockPath = lock;
     this.#path = `${lock}.note`;
     this.#clock = clock;
   }
 
   /** Call with the lock taken. Returns whether there is no note, or its writer counts as gone. */
   isFree(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): boolean {
-    return !IS_LINUX || this.#previous(kinds, rivals)?.isValid !== true;
+    return !IS_LINUX || this.#previousNote(kinds, rivals)?.isValid !== true;
   }
 
   /** Call with the lock taken. Writes this process's note, unless the previous holder may still be alive. */
   claim(kinds: readonly KernelLock[], rivals: readonly RivalSocket[] = [], socket?: SocketId): boolean {
     if (!IS_LINUX) return true;
-    const previous = this.#previous(kinds, rivals);
+    const previous = this.#previousNote(kinds, rivals);
     if (previous?.isValid) return false;
     const replacedAt = previous?.content?.claimedAt ?? 0;
     if (previous !== undefined) fs.unlinkSync(this.#path);
@@ -106,17 +106,18 @@ export class HolderNote {
   }
 
   /**
-   * Call after `claim`, once the lock file has this process's id. Returns false if another worker has claimed the note
-   * meanwhile. Any later successor changes the lock file's time, by which `standing` distinguishes it from a stale note.
+   * Call after `claim`, once this process's id is in the lock file. Returns false if another worker has claimed the
+   * note meanwhile. It also records the lock file's modification time. A later successor changes that time, which lets
+   * `standing` distinguish a takeover from a stale note.
    */
   confirm(): boolean {
     if (!IS_LINUX) return true;
     // Two writes in quick succession can get the same time, unless the first one's is moved.
     const seconds = Date.now() / 1_000 - BACKDATING.min - systemRandom.next() * BACKDATING.max;
-    O.tryCatch(() => fs.utimesSync(this.#lock, seconds, seconds));
-    this.#lockModifiedAt = O.toUndefined(O.tryCatch(() => fs.statSync(this.#lock).mtimeMs));
-    const isLost = this.#own !== undefined &&
-      O.exists(({ note }: Look) => note !== "own")(O.tryCatch(() => this.#look()));
+    O.tryCatch(() => fs.utimesSync(this.#lockPath, seconds, seconds));
+    this.#lockModifiedAt = O.toUndefined(O.tryCatch(() => fs.statSync(this.#lockPath).mtimeMs));
+    const onDisk = this.#own && O.toUndefined(O.tryCatch(() => this.#inspectNote()));
+    const isLost = onDisk !== undefined && onDisk.note !== "own";
     if (isLost) this.close();
     return !isLost;
   }
@@ -138,13 +139,13 @@ export class HolderNote {
     if (!IS_LINUX) return "Holder";
     try {
       // A successor writes its note first, so the lock file must be examined first.
-      const modifiedAt = fs.statSync(this.#lock, { throwIfNoEntry: false })?.mtimeMs;
+      const modifiedAt = fs.statSync(this.#lockPath, { throwIfNoEntry: false })?.mtimeMs;
       const isLockRewritten = this.#lockModifiedAt !== undefined && modifiedAt !== this.#lockModifiedAt;
-      const { content, note } = this.#look();
+      const { content, note } = this.#inspectNote();
       return standingOf({
         note,
         hasWrittenNote: this.#own !== undefined,
-        usesFallback: usesFallbackLock(this.#lock),
+        usesFallback: usesFallbackLock(this.#lockPath),
         isLockRewritten,
         kinds: this.#kinds,
         successor: content && O.toUndefined(O.tryCatch(() => this.#asSuccessor(content))),
@@ -157,7 +158,9 @@ export class HolderNote {
   /** Call every second while holding the lock. */
   renew(): void {
     const date = new Date();
-    O.tryCatch(() => usesFallbackLock(this.#lock) && fs.utimesSync(this.#path, date, date));
+    O.tryCatch(() => {
+      if (usesFallbackLock(this.#lockPath)) fs.utimesSync(this.#path, date, date);
+    });
   }
 
   /** Call before releasing the lock, unless the note is another holder's. */
@@ -168,11 +171,11 @@ export class HolderNote {
   close(): void {
     const own = this.#own;
     this.#own = undefined;
-    O.tryCatch(() => own && fs.closeSync(own.file));
+    if (own !== undefined) O.tryCatch(() => fs.closeSync(own.file));
   }
 
   /** A successor creates a new file, so a note that was overwritten in place is still this holder's. */
-  #look(): Look {
+  #inspectNote(): NoteOnDisk {
     const inode = fs.statSync(this.#path, { throwIfNoEntry: false })?.ino;
     if (inode === undefined) return { note: "missing" };
     if (inode === this.#own?.inode) return { note: "own" };
@@ -183,22 +186,23 @@ export class HolderNote {
     return (content?.claimedAt ?? Infinity) < this.#own.claimedAt ? { note: "earlier" } : { note: "foreign", content };
   }
 
+  /** Describes the writer of a foreign note, if its process id is also the one in the lock file. */
   #asSuccessor(note: Note): Successor | undefined {
     const { kinds, pid } = note;
-    if (Number(readWithSpare(this.#lock)) !== pid) return undefined;
-    const isShown = isInThisContainer(note) && inspect(() => fs.readlinkSync(`/proc/${pid}/cwd`)) !== undefined;
-    return { kinds, escapesFallback: isShown && descriptorsOf(pid, fs.realpathSync(this.#lock)).length === 0 };
+    if (Number(readWithSpare(this.#lockPath)) !== pid) return undefined;
+    const isVisible = isInThisContainer(note) && inspect(() => fs.readlinkSync(`/proc/${pid}/cwd`)) !== undefined;
+    return { kinds, escapesFallback: isVisible && descriptorsOf(pid, fs.realpathSync(this.#lockPath)).length === 0 };
   }
 
-  #previous(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): PreviousNote | undefined {
+  #previousNote(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): PreviousNote | undefined {
     const modifiedAt = fs.statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs;
     if (modifiedAt === undefined) return undefined;
     const now = this.#clock.now();
-    if (modifiedAt !== this.#seen.modifiedAt) this.#seen = { modifiedAt, since: now };
-    if (!usesFallbackLock(this.#lock)) return { isValid: false, content: tryReadNote(this.#path) };
+    if (modifiedAt !== this.#lastChange.modifiedAt) this.#lastChange = { modifiedAt, since: now };
+    if (!usesFallbackLock(this.#lockPath)) return { isValid: false, content: tryReadNote(this.#path) };
     // Here the note decides who holds the lock, so a failure to read it must not be ignored.
     const content = parseNote(fs.readFileSync(this.#path, "utf8"));
-    return { isValid: now - this.#seen.since < expiryMs(content, kinds, rivals), content };
+    return { isValid: now - this.#lastChange.since < expiryMs(content, kinds, rivals), content };
   }
 }
 
@@ -213,7 +217,12 @@ function noteText({ claimedAt, id }: OwnNote, kinds: readonly KernelLock[], sock
 }
 
 function parseNote(text: string): Note | undefined {
-  return O.toUndefined(O.fromEither(E.flatMap(E.tryCatch((): unknown => JSON.parse(text), String), NOTE.decode)));
+  try {
+    const note: unknown = JSON.parse(text);
+    return NOTE.is(note) ? note : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function tryReadNote(path: string): Note | undefined {

@@ -1,6 +1,7 @@
-// Lets the kernel say whether the holder of a directory lives, where workers share no lock. The holder listens on a Unix
-// socket beside the lock. That accepts connections from any container while the process exists, even if it is blocked or
-// paused, and refuses them once it has died. No data is sent. `standby.ts` has the protocol.
+// Detects whether the holder of a job's directory is alive, where workers share no file lock. The holder listens on a
+// Unix socket in the directory. The kernel accepts connections to it from any container as long as the process exists,
+// even if it is blocked or paused, and refuses them once it has died. No data is sent. `standby.ts` describes the whole
+// protocol.
 //
 // Only a directory that has used the fallback lock gets sockets, because `fs.cp` and some file watchers fail on them.
 import * as O from "fp-ts/lib/Option.js";
@@ -22,7 +23,7 @@ const SOCKET_NAME = /^holder\.[0-9a-f]{12}\.sock$/;
 /** The room in a socket's address. Node silently truncates a longer path. */
 const MAX_ADDRESS_BYTES = 107;
 
-/** Beside the holder's socket, a standby meets those of other standbys during a takeover. */
+/** How many listening sockets are remembered. Besides the holder's, a standby meets those of other standbys. */
 const MAX_REACHED = 16;
 
 const ACCEPT_RETRY_MS = 1_000;
@@ -44,7 +45,7 @@ export interface HolderSocket {
 /** Resolves with undefined if the file system, the runtime's permissions or a shortage allow no socket. */
 export async function openHolderSocket(directory: string): Promise<HolderSocket | undefined> {
   const name = `holder.${randomName(systemRandom, 6)}.sock`;
-  const draft = name.replace(/sock$/, "part");
+  const temporaryName = name.replace(/sock$/, "part");
   const path = `${directory}/${name}`;
   let stopListening: (() => void) | undefined;
   const close = (): void => {
@@ -53,15 +54,16 @@ export async function openHolderSocket(directory: string): Promise<HolderSocket 
   };
   try {
     stopListening = await withAddresses(directory, (addressOf) => {
-      const address = addressOf(draft);
-      return address === undefined ? undefined : ("Deno" in globalThis ? listenInDeno : listenInNode)(address);
+      const address = addressOf(temporaryName);
+      if (address === undefined) return undefined;
+      return "Deno" in globalThis ? listenInDeno(address) : listenInNode(address);
     });
     if (stopListening === undefined) return undefined;
     // The directory's mode decides who may connect. A holder that runs as root must not hide from the directory's owner.
-    fs.chmodSync(`${directory}/${draft}`, 0o666);
-    // A socket also refuses connections between `bind` and `listen`, so it gets its name only now. Under that name it
-    // outlasts an ended thread too, for which the runtime removes the path that it has bound.
-    fs.renameSync(`${directory}/${draft}`, path);
+    fs.chmodSync(`${directory}/${temporaryName}`, 0o666);
+    // A socket refuses connections between `bind` and `listen`, and would look dead, so it gets its real name only now.
+    // The rename also keeps the runtime from removing the file when a thread ends.
+    fs.renameSync(`${directory}/${temporaryName}`, path);
     const isDeleted = (): boolean => O.exists((id) => id === undefined)(O.tryCatch(() => fileId(path)));
     return { id: socketId(directory, name), isDeleted, close };
   } catch {
@@ -91,7 +93,7 @@ function listenInNode(address: string): Promise<() => void> {
 function listenInDeno(address: string): Promise<() => void> {
   const listener = Deno.listen({ path: address, transport: "unix" });
   const open = new Set<{ close(): void }>([listener]);
-  const keep = async (connection: Deno.Conn): Promise<void> => {
+  const keepOpen = async (connection: Deno.Conn): Promise<void> => {
     open.add(connection);
     connection.unref();
     if (open.has(listener)) await connection.read(new Uint8Array(1)).catch(() => {});
@@ -100,7 +102,7 @@ function listenInDeno(address: string): Promise<() => void> {
   const accept = async (): Promise<void> => {
     while (open.has(listener)) {
       try {
-        void keep(await listener.accept());
+        void keepOpen(await listener.accept());
       } catch {
         if (open.has(listener)) await delay(ACCEPT_RETRY_MS, undefined, { ref: false });
       }

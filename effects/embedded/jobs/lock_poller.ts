@@ -1,6 +1,7 @@
-// Polls a file lock cheaply. In Node and Bun on Linux, each attempt starts a process or searches all of `/proc`. So the
-// holder writes its process id into the file, and no attempt is made while that process still has the file open. To a
-// standby, the id only saves attempts: it never shows that the lock is free.
+// Decides when a standby should try the job's file lock again. In Node and Bun on Linux, an attempt is costly: it
+// starts a process or searches all of `/proc`. So the holder writes its process id into the lock file, and standbys
+// make no attempt while that process still has the file open. The id only saves attempts. It never proves that the lock
+// is free.
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
@@ -11,9 +12,11 @@ import { systemRandom } from "../../base/random/random.ts";
 const IS_LINUX = process.platform === "linux";
 const IS_ATTEMPT_COSTLY = IS_LINUX && !("Deno" in globalThis);
 
-/** These trade a standby's CPU time for the delay of a takeover. A look at `/proc` costs less than any attempt. */
+/**
+ * The intervals between cheap attempts, and between checks of the holder's descriptor. Shorter ones cost more CPU time.
+ */
 const ATTEMPT_MS = 250;
-const LOOK_MS = 200;
+const HOLDER_POLL_MS = 200;
 
 /**
  * A holder may be invisible for a moment while it locks or dies, so the first retry is quick.
@@ -34,7 +37,7 @@ interface Holder {
 export class LockPoller {
   readonly #path: string;
   readonly #isAttemptCostly: boolean;
-  #blindAttempts = 0;
+  #attemptsWithoutHolder = 0;
 
   /** Only tests pass `isAttemptCostly`. */
   constructor(path: string, isAttemptCostly: boolean = IS_ATTEMPT_COSTLY) {
@@ -42,7 +45,10 @@ export class LockPoller {
     this.#isAttemptCostly = isAttemptCostly;
   }
 
-  /** Call after claiming the note, and before writing to the log. By this write, an earlier holder notices the takeover. */
+  /**
+   * Writes this process's id into the lock file, by which an earlier holder notices the takeover. Call after claiming
+   * the note, and before writing to the log.
+   */
   announce(): void {
     if (IS_LINUX) O.tryCatch(() => fs.writeFileSync(this.#path, `${process.pid}\n`));
   }
@@ -51,14 +57,15 @@ export class LockPoller {
   untilAttemptDue(clock: Clock, signal: AbortSignal): Promise<void> {
     if (!this.#isAttemptCostly) return wait(ATTEMPT_MS, clock, signal);
     const holder = findHolder(this.#path);
-    this.#blindAttempts = holder === undefined ? this.#blindAttempts + 1 : 0;
-    if (holder !== undefined) return wait(LOOK_MS, repeatingWhileHeld(holder, clock), signal);
-    return wait(Math.min(MIN_RETRY_MS * 2 ** (this.#blindAttempts - 1), MAX_RETRY_MS), clock, signal);
+    this.#attemptsWithoutHolder = holder === undefined ? this.#attemptsWithoutHolder + 1 : 0;
+    if (holder !== undefined) return wait(HOLDER_POLL_MS, repeatingWhileHeld(holder, clock), signal);
+    const backoffMs = MIN_RETRY_MS * 2 ** (this.#attemptsWithoutHolder - 1);
+    return wait(Math.min(backoffMs, MAX_RETRY_MS), clock, signal);
   }
 
   /** Replaces `untilAttemptDue` once the holder is known to have gone. A dying process may release its lock last. */
   untilReleaseDue(clock: Clock, signal: AbortSignal): Promise<void> {
-    this.#blindAttempts = 0;
+    this.#attemptsWithoutHolder = 0;
     return wait(MIN_RETRY_MS + systemRandom.next() * MAX_JITTER_MS, clock, signal);
   }
 }
@@ -70,17 +77,20 @@ export function fileId(path: string): string | undefined {
 }
 
 function findHolder(path: string): Holder | undefined {
-  return O.toUndefined(O.tryCatch(() => {
+  try {
     const target = fs.realpathSync(path);
-    const [link] = descriptorsOf(Number(fs.readFileSync(target, "utf8")), target);
+    const pid = Number(fs.readFileSync(target, "utf8"));
+    const [link] = descriptorsOf(pid, target);
     const id = link && fileId(link);
     return id === undefined ? undefined : { link, id };
-  }));
+  } catch {
+    return undefined;
+  }
 }
 
 /**
- * A timer that starts over until the holder has closed the file, even a deleted one. A promise for each look would cost
- * more CPU time.
+ * A clock whose timer restarts itself until the holder has closed the lock file, even a deleted one. This costs less
+ * CPU time than a promise for each check.
  */
 function repeatingWhileHeld({ id, link }: Holder, clock: Clock): Pick<Clock, "after"> {
   const isClosed = (): boolean => {
@@ -93,11 +103,11 @@ function repeatingWhileHeld({ id, link }: Holder, clock: Clock): Pick<Clock, "af
   };
   return {
     after(ms, callback) {
-      const look = (): void => {
+      const poll = (): void => {
         if (isClosed()) callback();
-        else cancel = clock.after(ms, look);
+        else cancel = clock.after(ms, poll);
       };
-      let cancel = clock.after(ms, look);
+      let cancel = clock.after(ms, poll);
       return () => cancel();
     },
   };

@@ -91,7 +91,7 @@ const RETRY_MS = 250;
 const MAX_FAILING_MS = 10_000;
 
 /** Errors that a race with a deploy or a brief fault of the file system explains, rather than a wrong `dataDir`. */
-const PASSING = /no such file|no locks available|\b(EBUSY|EINTR|EIO|ENOLCK|ESTALE)\b|input\/output error/i;
+const TRANSIENT_ERROR = /no such file|no locks available|\b(EBUSY|EINTR|EIO|ENOLCK|ESTALE)\b|input\/output error/i;
 
 /** Waits until this worker holds `directory`. Resolves with null if `signal` aborts first. Rejects after a lasting error. */
 export async function holdDirectory(
@@ -149,12 +149,12 @@ class Standby {
   /** After a failure, the lock counts as held. */
   async attempt(): Promise<Hold | "held" | "unknown"> {
     try {
-      const result = await this.#lock();
+      const result = await this.#tryLock();
       this.#failing = undefined;
       this.#hasStoodBy = true;
       return result;
     } catch (error) {
-      this.#tolerate(error);
+      this.#recordFailure(error);
       return "unknown";
     }
   }
@@ -177,7 +177,7 @@ class Standby {
     O.tryCatch(() => probe?.close());
   }
 
-  async #lock(): Promise<Hold | "held" | "unknown"> {
+  async #tryLock(): Promise<Hold | "held" | "unknown"> {
     this.#rivals.disconnect();
     const path = this.#path;
     const id = this.#lockFileId();
@@ -220,14 +220,15 @@ class Standby {
   }
 
   /** The holder of a deleted or replaced directory must end its run before this worker starts one in the new directory. */
-  #awaitsFormerHolder(former: LockFile, isReplaced: boolean): boolean {
+  #mustWaitForFormerHolder(former: LockFile, isReplaced: boolean): boolean {
     former.goneAt ??= this.#clock.now();
     if (former.probe !== undefined) {
       if (former.probe.isHeld()) return true;
       this.#closeProbe();
       former.isReleased = true;
     }
-    return !(former.isReleased && isReplaced) && this.#clock.now() < former.goneAt + SETTLE_MS;
+    if (former.isReleased && isReplaced) return false;
+    return this.#clock.now() < former.goneAt + SETTLE_MS;
   }
 
   /** The `fileId` of the lock file to attempt, or undefined if none may be attempted yet. */
@@ -238,7 +239,7 @@ class Standby {
         this.#file = { id, probe: this.#file.probe }; // the directory may have been moved back
         return id;
       }
-      if (this.#awaitsFormerHolder(this.#file, id !== undefined)) return undefined;
+      if (this.#mustWaitForFormerHolder(this.#file, id !== undefined)) return undefined;
       this.#file = undefined;
     }
     withoutWaitingForFiles(() => createDirectory(this.#directory));
@@ -250,13 +251,13 @@ class Standby {
   }
 
   /** Throws if `error` lasts, or shows that a worker which has never reached the lock is misconfigured. */
-  #tolerate(error: unknown): void {
+  #recordFailure(error: unknown): void {
     const now = this.#clock.now();
     const failing = this.#failing ??= { since: now };
     const failure = asDiskError(error, this.#path);
     failing.lastingSince = isShortage(error) ? undefined : failing.lastingSince ?? now;
-    const limitMs = this.#hasStoodBy || PASSING.test(failure.message) ? MAX_FAILING_MS : 0;
-    if (now - (failing.lastingSince ?? Infinity) >= limitMs) throw failure;
+    const limitMs = this.#hasStoodBy || TRANSIENT_ERROR.test(failure.message) ? MAX_FAILING_MS : 0;
+    if (failing.lastingSince !== undefined && now - failing.lastingSince >= limitMs) throw failure;
     if (failing.isLogged || now - failing.since < CHECK_MS) return;
     failing.isLogged = true;
     this.#logger.log("error", CANNOT_CHECK, { dataDir: this.#directory, reason: failure.message });

@@ -1,5 +1,6 @@
-// A singleton job inside an application that owns the start and the signals. One worker of each machine holds the job's
-// directory, and runs the member of `runOnLeader` there.
+// `startJob`: runs a job in exactly one worker of an application. The workers of one machine compete for the job's
+// directory (`standby.ts`). The one that holds it runs a cluster member, as `runOnLeader` does, and the others stand
+// by. Unlike `runOnLeader`, it returns at once, and leaves signals to the application.
 import process from "node:process";
 import { withAnySignal } from "../../base/abortable.ts";
 import { systemClock, wait } from "../../base/clock/clock.ts";
@@ -136,7 +137,7 @@ class JobWorker {
 
   async #run(): Promise<void> {
     const { clock = systemClock, dataDir, logger = defaultLogger } = this.#settings;
-    const rarely = limitRepeats(logger, { clock, everyMs: 60_000 });
+    const throttledLogger = limitRepeats(logger, { clock, everyMs: 60_000 });
     const { signal } = this.closing;
     if (!this.#latestRun.returned.aborted && !signal.aborted) void this.#limitWaitForReplacedRun();
     try {
@@ -151,16 +152,14 @@ class JobWorker {
           if (!hold.lost.aborted) return;
         } catch (error) {
           if (!isShortage(error)) throw error;
-          rarely.log("error", SHORTAGE, { dataDir, reason: reasonOf(error) });
+          throttledLogger.log("error", SHORTAGE, { dataDir, reason: reasonOf(error) });
           await wait(SHORTAGE_PAUSE_MS, clock, signal);
         }
       }
     } catch (error) {
-      logger.log("error", "This worker cannot run its job until it is restarted.", {
-        dataDir,
-        reason: reasonOf(error),
-        ...this.#settings.local !== undefined && isAboutStoredData(error) && { remedy: DAMAGED_DIRECTORY_REMEDY },
-      });
+      const fields = { dataDir, reason: reasonOf(error) };
+      const mayDelete = this.#settings.local !== undefined && isAboutStoredData(error);
+      logger.log("error", CANNOT_RUN, mayDelete ? { ...fields, remedy: DAMAGED_DIRECTORY_REMEDY } : fields);
       this.closing.abort(); // a later call displaces nothing
       throw error;
     }
@@ -170,13 +169,13 @@ class JobWorker {
   async #limitWaitForReplacedRun(): Promise<void> {
     const { clock = systemClock, dataDir, logger = defaultLogger } = this.#settings;
     logger.log("error", RELOAD_WAITS, { dataDir });
-    const over = new AbortController();
-    this.#latestRun.returned.addEventListener("abort", () => over.abort());
-    this.#latestRun.returned = over.signal;
-    await withAnySignal([over.signal, this.closing.signal], (stop) => wait(MAX_RELOAD_WAIT_MS, clock, stop));
-    if (over.signal.aborted || this.closing.signal.aborted) return;
+    const waitEnded = new AbortController();
+    this.#latestRun.returned.addEventListener("abort", () => waitEnded.abort());
+    this.#latestRun.returned = waitEnded.signal;
+    await withAnySignal([waitEnded.signal, this.closing.signal], (stop) => wait(MAX_RELOAD_WAIT_MS, clock, stop));
+    if (waitEnded.signal.aborted || this.closing.signal.aborted) return;
     logger.log("error", RELOAD_GIVES_UP, { dataDir });
-    over.abort();
+    waitEnded.abort();
   }
 
   /**
@@ -199,7 +198,10 @@ class JobWorker {
     return isAlone ? JOB_STARTS_AGAIN : MEMBER_LOST_DATA;
   }
 
-  /** A local holder whose earlier run is stuck would keep the job from healthy workers. A member passes it on instead. */
+  /**
+   * Waits until this worker's earlier run has returned, if the job is local. Otherwise a stuck worker could take the
+   * directory, and keep the job from healthy workers. A cluster member passes leadership on instead.
+   */
   async #untilAbleToRun(): Promise<void> {
     if (this.#settings.local === undefined) return;
     await withAnySignal(
@@ -246,6 +248,8 @@ function isAboutStoredData(error: unknown): boolean {
   if (reason.type === "Storage") return reason.error.type === "Damaged" || reason.error.type === "UnknownVersion";
   return reason.type === "Identity" || reason.type === "Contradiction" || reason.type === "StateMachine";
 }
+
+const CANNOT_RUN = "This worker cannot run its job until it is restarted.";
 
 const DATA_DIR_REMEDY = "Set dataDir to a path that builds and deploys leave alone.";
 

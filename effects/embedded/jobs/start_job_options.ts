@@ -1,4 +1,5 @@
-// The options of `startJob`: their defaults, and the checks that let a standby refuse them as early as the holder.
+// The options of `startJob`, with their defaults and checks. A standby starts no node, so the node's settings are
+// checked here. A mistake then shows at once, and not only at a takeover.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { resolve } from "node:path";
@@ -61,7 +62,7 @@ const PARENT_DIRECTORY = ".raftfold";
 const ELECTION_MS = 30_000;
 const MAX_HEARTBEAT_MS = 1_000;
 
-/** Beside `local`, each suggests that the program expects one job for several machines. */
+/** These options are refused together with `local`, because they suggest that the job should span several machines. */
 const CLUSTER_OPTIONS = ["cluster", "id", "address", "listen", "expect", "join", "ephemeralMember", "transport"];
 
 /** Fills in the defaults. Throws a `StartFailure` if an option is invalid. */
@@ -117,11 +118,13 @@ function checkMember(settings: JobSettings): void {
   const tcp = { advertise: address, insecure, listen: bound, tls };
   const parts = { stateMachine: new FenceMachine(), storage: fileStorage(dataDir), transport: tcpTransport(tcp) };
   entryOf(settings, cluster, parts.storage);
-  const results: readonly E.Either<string, unknown>[] = [
-    checkSettings(completeSettings({ ...settings, ...parts, cluster, id })),
-    ...settings.transport === undefined ? [listenAddress(tcp, O.none)] : [],
-  ];
-  for (const result of results) if (E.isLeft(result)) throw invalidSetting(result.left);
-  const mistake = settings.id === undefined && invalidOption({ ...settings, peers: [...cluster.values()] });
+  throwIfInvalid(checkSettings(completeSettings({ ...settings, ...parts, cluster, id })));
+  if (settings.transport === undefined) throwIfInvalid(listenAddress(tcp, O.none));
+  if (settings.id !== undefined) return;
+  const mistake = invalidOption({ ...settings, peers: [...cluster.values()] });
   if (mistake) throw invalidSetting(`Cannot start discovery: ${mistake}`);
+}
+
+function throwIfInvalid(result: E.Either<string, unknown>): void {
+  if (E.isLeft(result)) throw invalidSetting(result.left);
 }

@@ -1,12 +1,15 @@
-// The fence of a job: an integer that grows with every leader. Terms start again in a recreated cluster, so it counts
-// from a base, the time of the cluster's first job.
+// The fence of a job: an integer that grows with every leader, so that an external resource can reject an outdated run.
+// The Raft term alone would start again in a recreated cluster. So the fence counts from a base, which is the time N of
+// the cluster's first job, in Unix milliseconds.
 //
-// From cluster version 4, `runOnLeader` logs `fence base N` once, where N is Unix milliseconds. A store with a job logs
-// N as the token of an empty commit by writer 0. In version 4, a fence is N plus the term. From version 5, it is 2N
-// plus the term. After a restore or a recovery, the term is itself a date, and the fence is the term plus the greater
-// of N and the term.
+// The base is committed once. `runOnLeader` logs the command `fence base N`, and a store with a job logs N as the token
+// of an empty commit by writer 0.
 //
-// These clusters stay below the cluster version in which the record has a base, so `whileLeader` gives them the bare term.
+// The fence is 2N plus the term, or N plus the term in cluster version 4. After a restore or a recovery, the term is
+// itself a date, and the fence is the term plus the greater of N and the term.
+//
+// The node's own `whileLeader` gives these clusters the bare term, because they stay below the cluster version that has
+// a built-in base.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { type Clock, wait } from "../../base/clock/clock.ts";
@@ -62,7 +65,7 @@ export class FenceMachine implements StateMachine<number, null, never, void> {
   base = 0;
 
   apply({ commands }: { readonly commands: readonly number[] }): readonly null[] {
-    this.base ||= commands[0] ?? 0;
+    if (this.base === 0) this.base = commands[0] ?? 0;
     return commands.map(() => null);
   }
 

@@ -57,6 +57,7 @@ export class FrozenJson {
       }
       if (slice.isOver) await slice.pause();
     }
+
     const resolve = (item: unknown): unknown => Array.isArray(item) ? table[item[0]] : item;
     for (const row of table) {
       // The keys are own properties already, so `__proto__` is an ordinary key.
@@ -107,8 +108,11 @@ export function sizeOf(frozen: unknown): number {
   let size = SIZES.get(frozen);
   if (size !== undefined) return size;
   size = 2;
-  if (Array.isArray(frozen)) { for (const item of frozen) size += sizeOf(item) + 1; }
-  else for (const key of keysOf(frozen)) size += key.length + sizeOf(frozen[key]) + 4;
+  if (Array.isArray(frozen)) {
+    for (const item of frozen) size += sizeOf(item) + 1;
+  } else {
+    for (const key of keysOf(frozen)) size += key.length + sizeOf(frozen[key]) + '"":,'.length;
+  }
   SIZES.set(frozen, size);
   return size;
 }

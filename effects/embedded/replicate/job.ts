@@ -1,5 +1,6 @@
-// Runs a job while this process leads, for `runOnLeader` and `replicate`. It reports a run that fails or hangs, and
-// `core/leadership/claim.ts` decides whether the job moves to another process.
+// Runs a job while this process is the leader, for `runOnLeader` and `replicate`. A run is one call of the job's
+// function, and it holds the leader's lease. The runner restarts a run that fails, and reports one that fails or hangs
+// to the node. `core/leadership/claim.ts` then decides whether leadership, and so the job, moves to another process.
 import * as E from "fp-ts/lib/Either.js";
 import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { withAnySignal } from "../../base/abortable.ts";
@@ -102,10 +103,13 @@ export class JobRunner {
     if (!returned.aborted) await this.#reportIfStuck(returned, 0);
     const lead = (leading: AbortSignal, term: number): Promise<void> => this.#lead(leading, term);
     const { signal } = this.#closed;
-    while (!this.#closing.signal.aborted && E.isRight(await this.#node.whileLeader(lead, { signal })));
+    while (!this.#closing.signal.aborted) {
+      const result = await this.#node.whileLeader(lead, { signal });
+      if (E.isLeft(result)) return;
+    }
   }
 
-  /** Runs the job once under a lease, and moves it on if it fails. */
+  /** Runs the job once under a lease. After a failure, it lets the node pass leadership on. */
   async #lead(leading: AbortSignal, term: number): Promise<void> {
     // A run must see every change of the earlier ones. `whileLeader` ensures that only for earlier terms.
     if (term === this.#previous.term && this.#node.status().applied < this.#previous.last) {
@@ -139,6 +143,7 @@ export class JobRunner {
     const returned = new AbortController();
     const aborted = new Promise((resolve) => run.signal.addEventListener("abort", resolve));
     const saving = new SaveWindow(this.#clock, this.#node.tenure());
+    // `close` only asks the run to stop. The end of the lease also ends its right to act.
     const stop = (): void => {
       this.#record.ended();
       run.abort();
@@ -155,6 +160,7 @@ export class JobRunner {
       end();
     });
     returned.signal.addEventListener("abort", () => this.#record.returned());
+
     this.#record.started(this.#graceMs);
     this.#job.latestRun.returned = returned.signal;
     void aborted.then(() => this.#reportIfStuck(returned.signal));

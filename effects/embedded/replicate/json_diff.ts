@@ -1,4 +1,9 @@
-// Computes the patch between two values, and checks in the same pass that the new one is JSON.
+// Computes the patch from a store's old state to the one that its reducer returned, and checks in the same pass that
+// the new state is JSON. `json_patch.ts` defines the format.
+//
+// A reducer usually shares the unchanged parts of the old state, so the diff compares by identity, and its cost follows
+// the change. An object of the old state that appears in another place becomes a `MOVED` operation, whose path is
+// looked up afterwards. For a reducer that deep-copies its state, equal contents are recognized too.
 import { Problem } from "../../base/problem.ts";
 import {
   ARRAY,
@@ -99,20 +104,21 @@ class Differ {
     this.#known = known;
   }
 
+  /** Returns the patch that builds `item`, whose counterpart in the old state is `old`. */
   visit(item: unknown, old: Place | null): Patch {
     if (item === null || typeof item === "string" || typeof item === "boolean") return item;
     // Adding zero turns -0 into 0, as JSON does.
     if (typeof item === "number") return Number.isFinite(item) ? item + 0 : this.#fail(String(item));
     if (!isContainer(item)) return this.#fail(typeof item);
     if (item === old?.value) return [SAME];
-    if (this.#known.has(item)) return this.#moved.get(item) ?? this.#move(item);
+    if (this.#known.has(item)) return this.#moved.get(item) ?? this.#startMove(item);
     if (this.#originals.has(item)) return this.visit(this.#originals.get(item), old);
     const number = this.#numbers.get(item);
     if (number !== undefined) return number === null ? this.#fail("a circular reference") : [REPEATED, number];
     this.#checkPlain(item, old?.value);
     this.#numbers.set(item, null);
     if (old !== null && isContainer(old.value)) this.#changed.push(old);
-    const patch = Array.isArray(item) ? this.#array(item, old) : this.#object(item, old);
+    const patch = Array.isArray(item) ? this.#diffArray(item, old) : this.#diffObject(item, old);
     if (old !== null && isUnchanged(patch, item, old.value) && this.#retain(old.value)) {
       this.#originals.set(item, old.value);
       return [SAME];
@@ -136,7 +142,7 @@ class Differ {
   locateMoved(root: unknown): ObjectSet | null {
     if (this.#moved.size === 0) return null;
     const top: Place = { value: root, key: "", parent: null };
-    this.#found(top);
+    this.#completeMove(top);
     for (const place of this.#changed) this.#searchChildren(place, () => {});
     const seen = new Set<unknown>([root]);
     const queue = isContainer(root) ? [top] : [];
@@ -158,25 +164,25 @@ class Differ {
     for (let i = 0; i < values.length && this.#moved.size > 0; i++) {
       const value = values[i];
       if (!isContainer(value)) continue;
-      if (this.#moved.has(value)) this.#found({ value, key: keys?.[i] ?? i, parent });
+      if (this.#moved.has(value)) this.#completeMove({ value, key: keys?.[i] ?? i, parent });
       visit(value, keys?.[i] ?? i);
     }
   }
 
-  #found(place: Place): void {
+  #completeMove(place: Place): void {
     const path: Patch[] = [];
     for (let at = place; at.parent !== null; at = at.parent) path.push(at.key);
     for (const key of path.reverse()) this.#moved.get(place.value)?.push(key);
     this.#moved.delete(place.value);
   }
 
-  #move(item: object): Patch {
+  #startMove(item: object): Patch {
     const patch = [MOVED];
     this.#moved.set(item, patch);
     return patch;
   }
 
-  #child(item: unknown, key: string | number, parent: Place | null, oldKey: string | number = key): Patch {
+  #diffChild(item: unknown, key: string | number, parent: Place | null, oldKey: string | number = key): Patch {
     this.#path.push(key);
     const value = isContainer(item) ? childOf(parent?.value, oldKey) : undefined;
     const patch = this.visit(item, value === undefined ? null : { value, key: oldKey, parent });
@@ -184,7 +190,7 @@ class Differ {
     return patch;
   }
 
-  #object(next: Container, place: Place | null): Patch {
+  #diffObject(next: Container, place: Place | null): Patch {
     const old = place?.value;
     let keys = Object.keys(next);
     let values = valuesOf(next, keys);
@@ -195,36 +201,39 @@ class Differ {
     const edit = isContainer(old) && !Array.isArray(old) ? changedKeys(old, keys, values) : null;
     if (edit === null) {
       const patch: Container = {};
-      keys.forEach((key, i) => define(patch, key, this.#child(values[i], key, place)));
+      keys.forEach((key, i) => define(patch, key, this.#diffChild(values[i], key, place)));
       return patch as Patch;
     }
     const patch: Patch[] = [EDIT, [...edit.removed]];
     for (const key of edit.set) {
-      const child = this.#child(next[key], key, place);
+      const child = this.#diffChild(next[key], key, place);
       if (!isSame(child) || edit.removed.has(key)) patch.push(key, child);
     }
     return patch;
   }
 
-  #array(items: readonly unknown[], place: Place | null): Patch {
+  #diffArray(items: readonly unknown[], place: Place | null): Patch {
     const old: readonly unknown[] = Array.isArray(place?.value) ? mirrorOf(place.value) : [];
     const next = Object.isFrozen(items) ? Array.from(items) : items;
     const isNew = (item: unknown): boolean => isContainer(item) && !this.#known.has(item);
     // The elements of a deep copy can be recognized only by their contents.
-    const isCopy = old.length > 1 &&
-      [next[0], next[next.length >> 1], next.at(-1)].every((item) =>
-        isNew(item) && Object.values(item as Container).filter(isContainer).every(isNew)
-      );
+    const isDeepCopy = (item: unknown): boolean =>
+      isNew(item) && Object.values(item as Container).filter(isContainer).every(isNew);
+    const isCopy = old.length > 1 && [next[0], next[next.length >> 1], next.at(-1)].every(isDeepCopy);
     const [oldIds, ids] = isCopy ? [old.map(contentsOf), next.map(contentsOf)] : [old, next];
     const find = searcher(oldIds);
     const patch: Patch[] = [ARRAY];
     // `at` is the position in `old` that corresponds to `i`.
     for (let i = 0, at = 0; i < next.length;) {
       const item = next[i];
-      const mayHaveMoved = isContainer(item)
-        ? isCopy || !isNew(item)
-        : at < old.length && ids[i + 1] !== oldIds[at + 1];
-      const start = at < old.length && ids[i] === oldIds[at] ? at : mayHaveMoved ? find(ids[i], at) : -1;
+      const hasCounterpart = at < old.length;
+      // A primitive whose successor is still in place was changed, not moved.
+      const mayHaveMoved = isContainer(item) ? isCopy || !isNew(item) : hasCounterpart && ids[i + 1] !== oldIds[at + 1];
+      // The position of an equal element in `old`, or -1.
+      let start = -1;
+      if (hasCounterpart && ids[i] === oldIds[at]) start = at;
+      else if (mayHaveMoved) start = find(ids[i], at);
+
       if (start >= 0 && item === old[start]) {
         const count = commonLength(next, i, old, start);
         addRange(patch, start, count);
@@ -232,10 +241,12 @@ class Differ {
         at = start + count;
         continue;
       }
+
+      // The item either replaces the old element at `at`, or is inserted before it.
       if (start >= 0) at = start;
       const replaces = start >= 0 || (at < old.length && ids[i + 1] !== oldIds[at]);
       const isEdit = replaces && isNew(item);
-      const child = this.#child(item, i, isEdit ? place : null, at);
+      const child = this.#diffChild(item, i, isEdit ? place : null, at);
       if (isSame(child)) addRange(patch, at, 1);
       else patch.push(isEdit ? [ELEMENT, at, child] : child);
       i++;
@@ -310,7 +321,9 @@ function knownPartsOf(root: unknown, known: ObjectSet): Set<unknown> | null {
     for (const parent of queue) {
       if (queue === parts && parts.size > MAX_STATE_TO_COPY_RATIO * fresh.size) return null;
       for (const item of Object.values(parent as Container)) {
-        if (isContainer(item)) (known.has(item) ? parts : fresh).add(item);
+        if (!isContainer(item)) continue;
+        if (known.has(item)) parts.add(item);
+        else fresh.add(item);
       }
     }
   }

@@ -1,4 +1,9 @@
-// The format of a patch, and how one is applied. The caches that make repeated edits fast also serve `json_diff.ts`.
+// The patches in which `replicate` logs the changes of its state: their format, and how one is applied. `json_diff.ts`
+// computes them.
+//
+// States are deeply frozen, so applying a patch copies each object that it changes. The copies are drafts until they
+// are frozen, and a later patch changes a draft in place. Two caches, which `json_diff.ts` also uses, speed up repeated
+// edits of large objects and arrays.
 
 /**
  * JSON that builds a new value from its counterpart, the old value in the same place. Patches are stored in the log, so
@@ -31,7 +36,7 @@ export const BARE = 7;
 /** An object or array. */
 export type Container = Record<string | number, unknown>;
 
-/** From this length, each pass over an array counts. */
+/** From this length on, an array gets a mirror, and optional passes over it are skipped. */
 export const LONG_ARRAY_LENGTH = 1_000;
 
 /** From this size, V8 stores an object as a hash table, where a loop over its keys beats spreading it. */
@@ -50,15 +55,17 @@ export class Patcher {
 
   /** Returns the draft that `patch` builds from `old`, which is changed in place if it is a draft too. */
   applyToDraft(old: unknown, patch: Patch): unknown {
-    const drafts = this.#drafts;
     const moved = new Map<Patch, unknown>();
     // The paths refer to the old state, so they are followed before anything changes.
     forEachMove(patch, (move) => {
-      moved.set(move, this.#share(move.slice(1).reduce<unknown>((parent, key) => childOf(parent, key as string), old)));
+      const source = move.slice(1).reduce<unknown>((parent, key) => childOf(parent, key as string), old);
+      moved.set(move, this.#share(source));
     });
+
+    /** The completed objects and arrays, to which `REPEATED` refers. */
     const built: object[] = [];
     const finish = (container: object, isBare = false): object => {
-      drafts.add(isBare ? Object.setPrototypeOf(container, null) : container);
+      this.#drafts.add(isBare ? Object.setPrototypeOf(container, null) : container);
       built.push(container);
       return container;
     };
@@ -72,19 +79,13 @@ export class Patcher {
           return counterpart;
         case EDIT: {
           const object = counterpart as Container;
-          const isInPlace = drafts.has(object) && hasNoPrototype(object) === isBare;
-          return finish((isInPlace ? editDraftObject : editObject)(object, patch, build), isBare);
+          const isInPlace = this.#drafts.has(object) && hasNoPrototype(object) === isBare;
+          return finish(isInPlace ? editDraftObject(object, patch, build) : editObject(object, patch, build), isBare);
         }
         case BARE:
           return build(patch[1], counterpart, true);
-        case ARRAY: {
-          const array = Array.isArray(counterpart) ? counterpart : [];
-          if (!drafts.has(array)) return finish(editArray(array, patch, build));
-          const layout = layoutOf(patch);
-          // The patch may use an element twice.
-          if (layout === "reordered") { for (const item of array) this.#share(item); }
-          return finish(fillArray(array, layout === "kept" ? array : array.slice(), patch, build));
-        }
+        case ARRAY:
+          return finish(this.#buildArray(Array.isArray(counterpart) ? counterpart : [], patch, build));
         case MOVED:
           return moved.get(patch);
         case REPEATED:
@@ -94,6 +95,15 @@ export class Patcher {
       }
     };
     return build(patch, old);
+  }
+
+  #buildArray(old: unknown[], patch: readonly Patch[], build: Build): unknown[] {
+    if (!this.#drafts.has(old)) return editArray(old, patch, build);
+    const layout = layoutOf(patch);
+    if (layout === "reordered") {
+      for (const item of old) this.#share(item); // The patch may use an element twice.
+    }
+    return fillArray(old, layout === "kept" ? old : old.slice(), patch, build);
   }
 
   freezeDrafts(): void {
@@ -130,7 +140,10 @@ function editObject(old: Container, patch: readonly Patch[], build: Build): Cont
   // A spread is several times slower once it has seen many shapes. Unlike it, `Object.assign` would set the prototype.
   const isAssignable = keys.length < MIN_DICTIONARY_KEYS && removed.length === 0 && !Object.hasOwn(old, "__proto__");
   const result: Container = isAssignable ? Object.assign({}, old) : {};
-  if (!isAssignable) { for (const key of keys) define(result, key, old[key]); }
+  if (!isAssignable) {
+    for (const key of keys) define(result, key, old[key]);
+  }
+
   let isOrdered = true;
   for (let i = 2; i < patch.length; i += 2) {
     const key = patch[i] as string;
@@ -160,6 +173,7 @@ function editDraftObject(draft: Container, patch: readonly Patch[], build: Build
   return draft;
 }
 
+/** Sets an own property, even if its name is `__proto__`. */
 export function define(object: Container, key: string, value: unknown): void {
   if (key !== "__proto__") object[key] = value;
   else Object.defineProperty(object, key, { value, enumerable: true, writable: true, configurable: true });
@@ -192,7 +206,9 @@ function fillArray(target: unknown[], source: readonly unknown[], patch: readonl
     const item = patch[i];
     if (Array.isArray(item) && item[0] === RANGE) {
       const [, start, count] = item as number[];
-      if (start !== length) { for (let k = 0; k < count; k++) target[length + k] = source[start + k]; }
+      if (start !== length) {
+        for (let k = 0; k < count; k++) target[length + k] = source[start + k];
+      }
       length += count;
     } else if (Array.isArray(item) && item[0] === ELEMENT) target[length++] = build(item[2], source[item[1] as number]);
     else target[length++] = build(item, undefined);

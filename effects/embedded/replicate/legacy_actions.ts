@@ -1,4 +1,6 @@
-// Checks the replay of a log that raftfold 0.2.0 has written. It holds actions, which the current reducer must accept.
+// Guards against data loss when a store replays a log that raftfold 0.2.0 has written. Such a log holds actions instead
+// of patches, so the replay runs the current reducer. If that reducer has changed and now rejects a logged action, an
+// acknowledged write may be missing from the state.
 import type { Logger } from "../../base/logging/logger.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
 import type { StoreError } from "./store_request.ts";
@@ -16,7 +18,7 @@ export interface LegacyHost {
 
 export class LegacyActions {
   readonly #host: LegacyHost;
-  /** The node can apply entries before `attach` is called. */
+  /** Resolves when `attach` is called. The node can apply entries before that. */
   readonly #attached: Promise<void>;
   #resolveAttached = (): void => {};
   #node!: StoreNode;
@@ -36,7 +38,10 @@ export class LegacyActions {
     this.#resolveAttached();
   }
 
-  /** The log does not say whether an action was accepted, so a changed reducer that rejects it may lose data. */
+  /**
+   * Call after each legacy action, with the reducer's error or null. If this process runs a newer `appVersion` than the
+   * log, an error marks the state as untrusted. Otherwise it is only remembered for `reportReplay`.
+   */
   async applied(error: StoreError | null): Promise<void> {
     const { acceptsRejections, appVersion, isAhead, machine } = this.#host;
     if (error === null || acceptsRejections) return;

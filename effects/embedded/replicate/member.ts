@@ -1,5 +1,5 @@
-// The life cycle of a process's membership, for `runOnLeader` and `replicate`: starts a node with durable defaults, and
-// shuts it down.
+// A member is one process's node in a cluster of `runOnLeader` or `replicate`. `startMember` starts the node with
+// durable defaults. `Member` watches the running node for outages, and shuts it down.
 import type { Config } from "../../../core/forming/state.ts";
 import { logDirectory } from "../../runtime/backup/restored_directory.ts";
 import { systemClock } from "../../base/clock/clock.ts";
@@ -60,7 +60,7 @@ export interface ClusterMember {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** One of the successive starts of a process. */
+/** What differs between the starts of one process, which starts a new node each time that it rejoins its cluster. */
 export interface Start {
   /** Ends the wait for a cluster or a predecessor. */
   readonly signal?: AbortSignal;
@@ -77,7 +77,10 @@ export interface Start {
 /** The monitor that each member's node has. */
 export const MONITORS: WeakMap<ClusterMember["node"], Monitor> = new WeakMap();
 
-/** `options` must be decoded. */
+/**
+ * Opens the storage and the transport, waits until the node has a place in a cluster, and starts it. `options` must be
+ * decoded.
+ */
 export async function startMember<Command, Reply, Query, Answer>(
   kind: "job" | "store" | "tie-breaker",
   options: MemberOptions | DiscoveringMemberOptions,
@@ -88,26 +91,28 @@ export async function startMember<Command, Reply, Query, Answer>(
   const { id } = options;
   const { address, bound, cluster } = checkPlacement(options);
   const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
-  const isDefault = dataDir === undefined && !options.storage;
-  if (kind === "store" && isDefault && !options.join && previous === undefined) {
+  const isDefaultDirectory = dataDir === undefined && !options.storage;
+  const mayFoundCluster = !options.join && previous === undefined;
+  if (kind === "store" && isDefaultDirectory && mayFoundCluster) {
     refuseDataOfOtherPort(directory, [...cluster.values()]);
   }
+
   const ownStorage = options.storage ?? storageIn(logDirectory(directory), diskAt);
   const { storage, transport } = waitingForPredecessor(
-    isDefault ? ignoredByGit(ownStorage, directory) : ownStorage,
+    isDefaultDirectory ? ignoredByGit(ownStorage, directory) : ownStorage,
     options.transport ?? tcp({ listen: bound ?? "", advertise: address, tls, insecure, signal }),
     options,
     signal,
   );
+
   const { acceptJoins = true, appVersion = 0, clock = systemClock, logger = defaultLogger } = options;
   // A recording covers one cluster, and the previous member has closed it.
   const recorder = previous === undefined ? options.recorder : undefined;
   const entry = entryOf(options, cluster, ownStorage);
   // Over the default transport, earlier members dial in real time, which a program's own clock does not measure.
   const mayListen = id === undefined || clock === systemClock || (entry.mayWait && options.transport !== undefined);
-  const monitor = options.monitor === undefined
-    ? undefined
-    : (previous && MONITORS.get(previous)) ?? await loadMonitor(options);
+  const monitor = options.monitor === undefined ? undefined : await monitorFor(options, previous);
+
   const start = async (isRepeated: boolean): Promise<NodeHandle<Command, Reply, Query, Answer>> => {
     const place = (onWait?: (reason: string) => void): ReturnType<typeof placeMember> =>
       placeMember({ ...settings, appVersion, onWait, signal, storage, transport }, entry, isRepeated);
@@ -130,6 +135,14 @@ export async function startMember<Command, Reply, Query, Answer>(
     await monitor?.port.close();
     throw error;
   }
+}
+
+/** A process that rejoins keeps the monitor of its previous node, whose port is still open. */
+async function monitorFor(
+  options: MemberOptions | DiscoveringMemberOptions,
+  previous: Start["previous"],
+): Promise<Monitor | undefined> {
+  return (previous && MONITORS.get(previous)) ?? await loadMonitor(options);
 }
 
 function storageIn(directory: string, diskAt: Start["diskAt"]): Storage {

@@ -121,23 +121,33 @@ interface Placement {
 /** Returns a member's addresses. Throws a `StartFailure` if they or `dataDir` are invalid. */
 export function checkPlacement(options: MemberOptions | DiscoveringMemberOptions): Placement {
   const { id, listen } = options;
-  // Errors quote these options.
-  for (const [name, value] of Object.entries(options)) {
-    if (![value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"))) continue;
-    throw invalidSetting(`${name} must not be a private key. Pass the key as tls: { ca, cert, key }.`);
-  }
-  for (const name of options.transport === undefined ? ["cluster", "address", "listen"] as const : []) {
-    if (!URL_WITH_CREDENTIALS.test(JSON.stringify(options[name]) ?? "")) continue;
-    throw invalidSetting(`${name} must use the form host:port, got a URL with credentials.`);
-  }
+  refuseSecrets(options);
   const cluster = membersById(options.cluster);
   if (options.transport === undefined) checkAddresses([...cluster.values()]);
   const address = options.address ?? (id === undefined ? undefined : cluster.get(id));
   const bound = listen ?? address;
-  if (!(options.storage && options.transport) && typeof (id === undefined ? bound : address) !== "string") {
+  const needsAddress = !(options.storage && options.transport);
+  const hasAddress = typeof (id === undefined ? bound : address) === "string";
+  if (needsAddress && !hasAddress) {
     throw invalidSetting(describeMissingAddress(options, cluster));
   }
   return { address, bound, cluster };
+}
+
+/** Error messages quote the options, so a secret in the wrong option must be refused first. */
+function refuseSecrets(options: MemberOptions | DiscoveringMemberOptions): void {
+  for (const [name, value] of Object.entries(options)) {
+    const hasPrivateKey = [value].flat().some((item) => typeof item === "string" && item.includes("PRIVATE KEY"));
+    if (hasPrivateKey) {
+      throw invalidSetting(`${name} must not be a private key. Pass the key as tls: { ca, cert, key }.`);
+    }
+  }
+  if (options.transport !== undefined) return;
+  for (const name of ["cluster", "address", "listen"] as const) {
+    if (URL_WITH_CREDENTIALS.test(JSON.stringify(options[name]) ?? "")) {
+      throw invalidSetting(`${name} must use the form host:port, got a URL with credentials.`);
+    }
+  }
 }
 
 function describeMissingAddress(
@@ -177,7 +187,7 @@ function checkAddresses(addresses: readonly Address[]): void {
   if (duplicate !== undefined) throw invalidSetting(`cluster must list each address once, got ${duplicate} twice.`);
 }
 
-/** How a program's process differs from a plain node while a cluster forms. */
+/** The rules by which a program's process enters a cluster, where they differ from those of a plain node. */
 export function entryOf(
   options: MemberOptions | DiscoveringMemberOptions,
   founders: ReadonlyMap<NodeId, Address>,
@@ -193,10 +203,11 @@ export function entryOf(
       "ephemeralMember must be able to move its data aside. Use dataDir, fileStorage or memoryStorage.",
     );
   }
+  const identity = options.id === undefined
+    ? { expect: O.fromNullable(options.expect) }
+    : { claim: O.some({ id: options.id, founders }) };
   return {
-    ...options.id === undefined
-      ? { expect: O.fromNullable(options.expect) }
-      : { claim: O.some({ id: options.id, founders }) },
+    ...identity,
     isAddedByOperator: join,
     isEphemeral,
     isProgram: true,
@@ -205,7 +216,10 @@ export function entryOf(
   };
 }
 
-/** The port separates clusters that share a working directory. It comes from `cluster`, so it survives a move. */
+/**
+ * Returns `PARENT/KIND-ID-PORT`. The port separates clusters that share a working directory. It is taken from
+ * `cluster`, so the name stays the same if the node later moves to another address.
+ */
 export function defaultDirectory(
   kind: string,
   id: NodeId | undefined,
@@ -213,15 +227,15 @@ export function defaultDirectory(
   address: Address | undefined,
   parent = "raftfold-data",
 ): string {
-  const listed = id ?? [...cluster].find(([, member]) => member === address)?.[0];
-  const own = cluster.get(listed ?? 0) ?? address;
-  const port = own?.split(":").at(-1);
-  if (listed === undefined) return `${parent}/${kind}-${port}`;
+  const listedId = id ?? [...cluster].find(([, member]) => member === address)?.[0];
+  const ownAddress = cluster.get(listedId ?? 0) ?? address;
+  const port = ownAddress?.split(":").at(-1);
+  if (listedId === undefined) return `${parent}/${kind}-${port}`;
   // After `cluster` was reordered, the data is under another id. Missing it would start a second, empty cluster.
-  const paths = [listed, ...cluster.keys()].map((id) => `${parent}/${kind}-${id}-${port}`);
+  const paths = [listedId, ...cluster.keys()].map((id) => `${parent}/${kind}-${id}-${port}`);
   const isOwn = (path: string, i: number): boolean => {
     const stored = O.toNullable(fileStorage(logDirectory(path)).peekIdentity?.() ?? O.none);
-    return stored !== null && (i === 0 || stored.members.get(stored.id) === own);
+    return stored !== null && (i === 0 || stored.members.get(stored.id) === ownAddress);
   };
   return paths.find(isOwn) ?? paths[0];
 }

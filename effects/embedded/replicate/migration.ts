@@ -1,4 +1,6 @@
-// Converts a store's state to the shape of this release, and reports a release that cannot.
+// Applies the `migrate` option of `replicate`. During a rollout, the stored state still has the shape of the previous
+// `appVersion`, so a process of the new release converts it for its own reads. If the conversion fails, an alarm stops
+// the rollout before any data has changed.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { type Clock, wait } from "../../base/clock/clock.ts";
@@ -7,8 +9,9 @@ import { reasonOf } from "../../base/problem.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
 import { reducerError, RETRY_DELAY_MS, StoreError } from "./store_request.ts";
 
-/** The state keeps changing during a rollout, so it is checked this often, but for at most a hundredth of the time. */
+/** The state keeps changing during a rollout, so its conversion is checked this often. */
 const CHECK_INTERVAL_MS = 1_000;
+/** The maximum share of the time that those checks may take. */
 const MAX_CHECK_SHARE = 0.01;
 
 type Migrate = (state: unknown, from: number) => unknown;
@@ -19,6 +22,9 @@ export class Migration {
   readonly #migrate: Migrate | undefined;
   /** The last result of `migrate`. */
   #last: { readonly from: unknown; readonly version: number; readonly to: unknown } | undefined;
+  /** Why the last check has failed, or null. */
+  #failure: string | null = null;
+  #nextCheckAt = Infinity;
 
   constructor(machine: StoreMachine, appVersion: number, migrate: Migrate | undefined) {
     this.#machine = machine;
@@ -55,35 +61,35 @@ export class Migration {
   /** Raises an alarm while the state cannot be converted. A leader then resigns, and `/ready` stops the rollout. */
   async watch(node: StoreNode, clock: Clock, stopped: AbortSignal): Promise<void> {
     if (!this.#isPending) return;
-    let result: Either<string, unknown> = E.right(undefined);
-    let dueAt = Infinity;
     node.journal.poll(() => {
-      const wasReadable = E.isRight(result);
-      if (!this.#isPending && wasReadable) return null;
-      const beganAt = clock.now();
-      if (beganAt >= dueAt || !this.#isPending) {
-        result = E.asUnit(this.check());
-        dueAt = beganAt + Math.max(CHECK_INTERVAL_MS, (clock.now() - beganAt) / MAX_CHECK_SHARE);
-      }
-      const isReadable = E.isRight(result);
-      // Any caller may poll the alarms, and must not start a transfer in the middle of its own work.
-      if (isReadable !== wasReadable) queueMicrotask(() => node.notifyLeadership({ type: "StateChecked", isReadable }));
-      if (E.isRight(result)) return null;
-      return {
-        type: "Alert",
-        peer: node.id,
-        code: "UnreadableState",
-        what: `it cannot read the state: ${result.left}`,
-      };
+      const failure = this.#pollFailure(node, clock);
+      if (failure === null) return null;
+      return { type: "Alert", peer: node.id, code: "UnreadableState", what: `it cannot read the state: ${failure}` };
     });
-    // `migrate` need not accept the past states that a replica replays. The barrier of `/ready` ends after this one.
+    // `migrate` need not accept the past states that a replica replays, so the checks wait until it has caught up.
     while (this.#isPending && !stopped.aborted) {
-      dueAt = Infinity;
+      this.#nextCheckAt = Infinity;
       const isCurrent = E.isRight(await node.barrier());
-      dueAt = -Infinity;
+      this.#nextCheckAt = -Infinity;
       if (isCurrent) return;
       await wait(RETRY_DELAY_MS, clock, stopped);
     }
+  }
+
+  /** Repeats the check if it is due, and returns why the state cannot be converted, or null. */
+  #pollFailure(node: StoreNode, clock: Clock): string | null {
+    const wasReadable = this.#failure === null;
+    if (!this.#isPending && wasReadable) return null;
+    const beganAt = clock.now();
+    if (beganAt >= this.#nextCheckAt || !this.#isPending) {
+      const result = this.check();
+      this.#failure = E.isLeft(result) ? result.left : null;
+      this.#nextCheckAt = beganAt + Math.max(CHECK_INTERVAL_MS, (clock.now() - beganAt) / MAX_CHECK_SHARE);
+    }
+    const isReadable = this.#failure === null;
+    // Any caller may poll the alarms, and must not start a transfer in the middle of its own work.
+    if (isReadable !== wasReadable) queueMicrotask(() => node.notifyLeadership({ type: "StateChecked", isReadable }));
+    return this.#failure;
   }
 
   get #isPending(): boolean {

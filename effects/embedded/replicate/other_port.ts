@@ -1,5 +1,6 @@
-// A store's default directory contains its port, so a store that restarts on another port would start empty beside its
-// own data. A second store in the same working directory differs only in that its directory is in use.
+// Keeps a store from starting empty after its port was changed. The name of a store's default directory contains its
+// port, so after such a change, the store would miss its own data and found a new cluster. A sibling directory with
+// another port counts as that data, unless a running store has locked it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { basename, dirname } from "node:path";
@@ -31,19 +32,28 @@ export function refuseDataOfOtherPort(directory: string, cluster: readonly Addre
 /** The directories that differ from a new `directory` only in the port. It is empty if `directory` has data. */
 function otherPortsOf(directory: string): readonly string[] {
   const parent = dirname(directory);
-  const own = basename(directory);
+  const ownName = basename(directory);
   if (!mayRead(parent) || !mayWrite(parent)) return [];
   const names = O.toNullable(O.tryCatch(() => systemDisk(parent).list(""))) ?? []; // the storage reports the failure
-  const others = names.filter((name) => name !== own && name.replace(PORT, "") === own.replace(PORT, ""));
+  const others = names.filter((name) => name !== ownName && name.replace(PORT, "") === ownName.replace(PORT, ""));
   return others.length === 0 || hasEntries(logFolder(directory)) ? [] : others.map((name) => `${parent}/${name}`);
 }
 
-/** A directory that cannot be opened is not this program's. */
+/** Whether `directory` has log entries and no running store. One that cannot be opened belongs to another program. */
 function hasUnusedData(directory: string): boolean {
   const folder = logFolder(directory);
-  const unlock = O.toUndefined(O.flatten(O.tryCatch(() => folder.list().length > 0 ? folder.lock(LOCK) : O.none)));
-  unlock?.();
-  return unlock !== undefined && hasEntries(folder);
+  return isUnlocked(folder) && hasEntries(folder);
+}
+
+function isUnlocked(folder: Folder): boolean {
+  try {
+    if (folder.list().length === 0) return false; // locking would create a file
+    const unlock = O.toUndefined(folder.lock(LOCK));
+    unlock?.();
+    return unlock !== undefined;
+  } catch {
+    return false;
+  }
 }
 
 /** A start that has failed, as on a busy port, leaves a log without entries. A damaged log counts as data. */

@@ -1,4 +1,6 @@
-// Explains why a member has no leader: logs each outage once, with its cause and remedy, and then its end.
+// Watches a member of `runOnLeader` or `replicate` for outages, in which it has no leader. Each outage is logged once,
+// with its likely cause and a remedy, and so is its end. If the cluster has excluded this process, waiting cannot help,
+// and the member is stopped instead.
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
 import type { Exclusion } from "../../../core/forming/action.ts";
@@ -57,16 +59,11 @@ export class OutageWatch {
         reportedRemedy = null;
       }
       if (leaderlessMs < limitMs) continue;
+
       const refusals = this.#refusals();
-      const own = refusals.map((one) => decodeRefusal(one)).find((one) =>
-        one?.node === id && one.code !== "OtherHistory"
-      );
-      const exclusion = this.#node.forming.outage(
-        O.fromNullable(own && (own.code === "Outdated" ? own.code : "WrongData")),
-      );
-      if (exclusion !== undefined) {
-        return onExcluded(`${EXCLUSIONS[exclusion]} ${exclusion === "Outdated" ? own?.message : REJOIN_REMEDY}`);
-      }
+      const exclusion = this.#whyExcluded(id, refusals);
+      if (exclusion !== null) return onExcluded(exclusion);
+
       if (this.#node.forming.isFounding && refusals.length === 0) continue; // the node reports for whom it waits
       const { cause, remedy } = OWN_OUTAGES[this.#node.forming.whyLeaderless] ??
         explainOutage(this.#node.status(), refusals, {
@@ -81,10 +78,21 @@ export class OutageWatch {
     }
   }
 
+  /** Why the cluster will never accept this process again, with the remedy, or null. */
+  #whyExcluded(id: number, refusals: readonly string[]): string | null {
+    const ownRefusal = refusals
+      .map((text) => decodeRefusal(text))
+      .find((refusal) => refusal?.node === id && refusal.code !== "OtherHistory");
+    const refusedAs = ownRefusal && (ownRefusal.code === "Outdated" ? "Outdated" : "WrongData");
+    const exclusion = this.#node.forming.outage(O.fromNullable(refusedAs));
+    if (exclusion === undefined) return null;
+    return `${EXCLUSIONS[exclusion]} ${exclusion === "Outdated" ? ownRefusal?.message : REJOIN_REMEDY}`;
+  }
+
   /** Why handshakes with the members currently fail. */
   #refusals(): readonly string[] {
-    return this.#node.journal.observations().flatMap((seen) =>
-      seen.type === "Unreachable" && seen.to === null ? seen.refusal ?? [] : []
+    return this.#node.journal.observations().flatMap((observation) =>
+      observation.type === "Unreachable" && observation.to === null ? observation.refusal ?? [] : []
     );
   }
 }
@@ -120,20 +128,13 @@ const OWN_OUTAGES: Readonly<Partial<Record<WatchedNode["forming"]["whyLeaderless
 
 /** Why a process has no leader. */
 function explainOutage(
-  { forming, id, members, removed = [] }: Status,
+  status: Status,
   refusals: readonly string[],
   { isEphemeral, isListedAlone }: { readonly isEphemeral: boolean; readonly isListedAlone: boolean },
 ): Outage {
+  const { id, members } = status;
   // The addresses of ephemeral members pass to other processes, so refusals are normal among them.
-  if (isEphemeral) {
-    const silent = members.filter(({ connected }) => !connected).map(({ id }) => id).join(", ");
-    const cause = forming?.state === "Rejoining" || removed.includes(id)
-      ? "It has left or was removed, and waits for a leader to admit it again."
-      : silent === ""
-      ? "No leader has contacted it yet."
-      : `Members that it cannot reach: ${silent}.`;
-    return { cause, remedy: `${LOST_MAJORITY}.` };
-  }
+  if (isEphemeral) return { cause: ephemeralCause(status), remedy: `${LOST_MAJORITY}.` };
   if (refusals.length > 0) {
     return {
       cause: `A handshake was refused: ${[...new Set(refusals)].join(" ")}`,
@@ -159,4 +160,14 @@ function explainOutage(
     cause: "It is connected to every member, but no election succeeds.",
     remedy: "Check that the others can reach this process's address, and that their disks and event loops keep up.",
   };
+}
+
+function ephemeralCause({ forming, id, members, removed = [] }: Status): string {
+  if (forming?.state === "Rejoining" || removed.includes(id)) {
+    return "It has left or was removed, and waits for a leader to admit it again.";
+  }
+  const silent = members.filter(({ connected }) => !connected).map((member) => member.id);
+  return silent.length === 0
+    ? "No leader has contacted it yet."
+    : `Members that it cannot reach: ${silent.join(", ")}.`;
 }

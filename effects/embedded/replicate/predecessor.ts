@@ -10,7 +10,7 @@ import type { Storage } from "../../runtime/storage/storage.ts";
 import type { Transport } from "../../runtime/transport/transport.ts";
 import type { MemberOptions } from "./member_options.ts";
 
-/** With the default `jobGraceMs`. A longer one extends it. */
+/** How long a start waits. A `jobGraceMs` above the default extends this. */
 const MAX_PREDECESSOR_MS = 30_000;
 const PREDECESSOR_POLL_MS = 100;
 
@@ -33,29 +33,36 @@ export function waitingForPredecessor(
   const { clock = systemClock, jobGraceMs = 0, logger = defaultLogger } = options;
   const limitMs = MAX_PREDECESSOR_MS + Math.max(0, jobGraceMs - ABORT_GRACE_MS);
   const limit = `${Math.round(limitMs / 1_000)} seconds`;
+  /** Set once anything was found busy. The storage and the transport share it. */
   let deadline: number | undefined;
-  async function whenFree<Failure extends { readonly message: string }, A>(
+
+  async function openWhenFree<Failure extends { readonly message: string }, A>(
     open: () => Promise<Either<Failure, A>>,
     whatIsBusy: (failure: Failure) => string | null,
   ): Promise<Either<Failure, A>> {
-    for (;; await wait(PREDECESSOR_POLL_MS, clock, signal)) {
+    for (;;) {
       const opened = await open();
-      const busy = E.isLeft(opened) ? whatIsBusy(opened.left) : null;
-      if (E.isRight(opened) || busy === null || !mayWait(options) || signal?.aborted) return opened;
-      if (deadline === undefined) logger.log("error", `Waiting up to ${limit} for a predecessor to stop.`, { busy });
-      if (clock.now() >= (deadline ??= clock.now() + limitMs)) {
-        return E.left({
-          ...opened.left,
-          message: `${busy} It was not released within ${limit}. ${PREDECESSOR_REMEDY}`,
-        });
+      if (E.isRight(opened)) return opened;
+      const busy = whatIsBusy(opened.left);
+      if (busy === null || !mayWait(options) || signal?.aborted) return opened;
+
+      if (deadline === undefined) {
+        logger.log("error", `Waiting up to ${limit} for a predecessor to stop.`, { busy });
+        deadline = clock.now() + limitMs;
       }
+      if (clock.now() >= deadline) {
+        const message = `${busy} It was not released within ${limit}. ${PREDECESSOR_REMEDY}`;
+        return E.left({ ...opened.left, message });
+      }
+      await wait(PREDECESSOR_POLL_MS, clock, signal);
     }
   }
+
   return {
     storage: {
       peekIdentity: storage.peekIdentity?.bind(storage),
       open: (repair) =>
-        whenFree(
+        openWhenFree(
           () => storage.open(repair),
           (error) =>
             error.type === "Locked" ? `Cannot open ${error.path}: it is locked, by this process or another.` : null,
@@ -63,7 +70,7 @@ export function waitingForPredecessor(
     },
     transport: {
       open: (local, handler) =>
-        whenFree(
+        openWhenFree(
           () => transport.open(local, handler),
           ({ message }) => deadline !== undefined && PORT_IN_USE.test(message) ? message : null,
         ),

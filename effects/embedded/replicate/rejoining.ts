@@ -1,5 +1,6 @@
-// Keeps a program's handle valid when its process starts over: it has left a premature cluster, lost its data, or was
-// removed as an ephemeral member. The member is closed, which ends its job, and a new one is started, which joins.
+// Keeps a program's handle valid while the member behind it is replaced. A process must sometimes start over with empty
+// data: when it has founded a cluster although another one existed, has lost its data, or was removed as an ephemeral
+// member. `Rejoining` then closes the member, which ends its job, and starts a new one that joins the cluster.
 import { withAnySignal } from "../../base/abortable.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
@@ -17,7 +18,7 @@ type Starter<Handle> = (start: Start) => Promise<Handle>;
 
 export class Rejoining<Handle extends ClusterMember> {
   /** Called with each member after the first, before it has applied anything. */
-  replaced: (next: Handle) => void = () => {};
+  onReplaced: (next: Handle) => void = () => {};
   #current: Handle;
   readonly #options: Omit<MemberOptions, "id">;
   readonly #clock: Clock;
@@ -69,7 +70,7 @@ export class Rejoining<Handle extends ClusterMember> {
     this.#stopped = supervised.finally(() => {
       const signalsReleased = signals?.end(this.#clock);
       this.#ended.abort();
-      // A node that gives way leaves the monitor's port open.
+      // A node that stops in order to rejoin leaves the monitor's port open.
       return Promise.all([signalsReleased, MONITORS.get(this.#current.node)?.port.close()]);
     });
     this.#stopped.catch(() => {}); // awaiting it is optional, and the failure is logged
@@ -103,7 +104,7 @@ export class Rejoining<Handle extends ClusterMember> {
     return Object.defineProperties(fields, Object.getOwnPropertyDescriptors(member)) as Fields & ClusterMember;
   }
 
-  /** Sends a request, and repeats it in the next member if it had no effect because this one gave way. */
+  /** Sends a request. If it had no effect because the member is being replaced, it is repeated in the next member. */
   request<A, Options extends StoreRequestOptions>(
     options: Options,
     send: (member: Handle, options: Options) => Promise<A>,
@@ -121,9 +122,9 @@ export class Rejoining<Handle extends ClusterMember> {
       if (this.#current !== member && remainingMs() > 0) {
         return await this.request({ ...options, timeoutMs: remainingMs() }, send);
       }
-      throw (ended.aborted && this.#current === member) || signal?.aborted
-        ? error
-        : new StoreError("NoLeader", STILL_JOINING);
+      const hasStoppedForGood = ended.aborted && this.#current === member;
+      if (hasStoppedForGood || signal?.aborted) throw error;
+      throw new StoreError("NoLeader", STILL_JOINING);
     });
   }
 
@@ -139,6 +140,7 @@ export class Rejoining<Handle extends ClusterMember> {
     return node instanceof NodeHandle && node.forming.restarts;
   }
 
+  /** Replaces each member that stops in order to rejoin. Settles when a member stops for any other reason. */
   async #supervise(start: Starter<Handle>): Promise<void> {
     const { signal } = this.#closing;
     for (;;) {
@@ -159,7 +161,7 @@ export class Rejoining<Handle extends ClusterMember> {
       }
       const ended = this.#ended;
       this.#ended = new AbortController();
-      this.replaced(this.#current);
+      this.onReplaced(this.#current);
       ended.abort();
       if (signal.aborted) void this.#current.close();
     }

@@ -105,14 +105,24 @@ export async function replicate<State, Action>(
   if (options.migrate !== undefined && !options.appVersion) {
     throw invalidSetting("migrate needs an appVersion of at least 1.");
   }
+
   const latestRun = new LatestRun();
   let store: Store | undefined;
   const members = await Rejoining.start(options, (start) => {
     store = createStore(options, reducer, initialState, store?.view.shown);
-    return startStore(options, store, job, latestRun, start);
+    return startStore<State, Action>(options, store, job, latestRun, start);
   });
+  return stableHandle(members);
+}
+
+/** The program's handle. It forwards to the current member, and moves the subscriptions when that is replaced. */
+function stableHandle<State, Action>(
+  members: Rejoining<ReplicatedStore<State, Action>>,
+): ReplicatedStore<State, Action> {
   const subscriptions = new Set<{ readonly listener: (state: State) => unknown; unsubscribe: () => void }>();
-  members.replaced = (next) => subscriptions.forEach((one) => one.unsubscribe = next.subscribe(one.listener));
+  members.onReplaced = (next) => {
+    for (const subscription of subscriptions) subscription.unsubscribe = next.subscribe(subscription.listener);
+  };
   return members.handle<Omit<ReplicatedStore<State, Action>, keyof ClusterMember>>({
     get state() {
       return members.current.state;

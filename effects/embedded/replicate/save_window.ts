@@ -1,9 +1,11 @@
-// Decides for how long a run of the job may dispatch.
+// Decides for how long a run of a store's job may still dispatch actions.
 //
-// A step that blocks can outlast the lease although its node still leads. Its work is done by then, and would be repeated
-// if it could not be saved. Saving needs no lease: an entry of this term either precedes those of every later leader, or
-// never commits. The window therefore closes at once with the leadership, before a proposal could be forwarded to a
-// successor, but stays open for one step after such a lapse. The next run in this process waits for that.
+// Suppose that the job sends an email, blocks the event loop beyond its lease, and then dispatches "sent". The lease
+// has lapsed, but the node still leads. If the dispatch were refused, the next run would send the email again. It is
+// safe to accept, because an entry of this term either precedes those of every later leader, or never commits.
+//
+// So after such a lapse, the window stays open for one more step, and the next run in this process waits for it. When
+// leadership itself ends, the window closes at once, before a proposal could be forwarded to the next leader.
 import type { Clock } from "../../base/clock/clock.ts";
 
 /** How long the step may take after the lapse. A run that ends by a rejection must do so before it counts as stuck. */
@@ -34,11 +36,11 @@ export class SaveWindow {
   async admit<A>(dispatch: (closed: AbortSignal) => Promise<A>): Promise<A> {
     if (this.#clock.now() >= this.#admitsUntil) return await dispatch(AbortSignal.abort());
     const result = dispatch(this.closed);
-    const note = (): void => {
+    const onSettled = (): void => {
       this.#pending.delete(settled);
       if (this.#hasLapsed) this.#admitsUntil = Math.min(this.#admitsUntil, this.#clock.now() + FOLLOW_UP_MS);
     };
-    const settled: Promise<void> = result.then(note, note);
+    const settled: Promise<void> = result.then(onSettled, onSettled);
     this.#pending.add(settled);
     return await result;
   }

@@ -1,4 +1,8 @@
 // Implements `closeOnSignal`: SIGINT and SIGTERM close a member, or cancel its start.
+//
+// The hard part is to coexist with the program's own listeners, and with frameworks and exit hooks. These often end the
+// process by removing their listener and sending the signal again, which would cut a member's graceful close short. So
+// while members are closing, such a repeated signal is postponed, and delivered once they have closed.
 import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
@@ -101,8 +105,8 @@ export class SignalWatch {
         watchRepeats(signal);
       }
       // An exit hook that has yet to run acts only if it is the sole listener.
-      if (hasListener) queueMicrotask(() => catchDuplicates(signal, true));
-      else catchDuplicates(signal, isHandledByProgram);
+      if (hasListener) queueMicrotask(() => catchDuplicates(signal, { isHandledByProgram: true }));
+      else catchDuplicates(signal, { isHandledByProgram });
     } else if (!hasListener && !this.#handledByDeno.includes(signal)) {
       this.#exiting = Promise.resolve(signal).then(exitAfterClosing); // the other members get the signal first
     }
@@ -173,14 +177,16 @@ function hasDenoListener(signal: Signal): boolean {
  * Keeps an immediate duplicate from ending the process while it closes. But a program's own listener may repeat the signal
  * in order to end. A duplicate that may be of that kind is only postponed.
  */
-function catchDuplicates(signal: Signal, isHandledByProgram: boolean): void {
+function catchDuplicates(signal: Signal, { isHandledByProgram }: { readonly isHandledByProgram: boolean }): void {
   if (CATCHING.has(signal)) return;
   // Deno passes the current signal even to a listener that is added meanwhile.
-  let isFirstOver = false;
-  queueMicrotask(() => isFirstOver = true);
+  let isFirstDelivered = false;
+  queueMicrotask(() => isFirstDelivered = true);
   const listener = (): void => {
-    if (!isFirstOver || !isHandledByProgram || hasProgramListener(signal)) return;
-    afterCleanup(() => hasProgramListener(signal) || raise(signal));
+    if (!isFirstDelivered || !isHandledByProgram || hasProgramListener(signal)) return;
+    afterCleanup(() => {
+      if (!hasProgramListener(signal)) raise(signal);
+    });
   };
   OWN_LISTENERS.add(listener);
   process.on(signal, listener);
@@ -199,11 +205,11 @@ function catchDuplicates(signal: Signal, isHandledByProgram: boolean): void {
 function watchRepeats(signal: Signal): void {
   if (REPEATS.unwatch !== undefined) return;
   const { kill } = process;
-  let isFirstOver = false;
-  queueMicrotask(() => isFirstOver = true);
+  let isFirstDelivered = false;
+  queueMicrotask(() => isFirstDelivered = true);
   const wrapper: typeof kill = (pid, sent = "SIGTERM") => {
     const isEnding = pid === process.pid && sent === signal && !hasProgramListener(signal);
-    if (isEnding && (!isFirstOver || CATCHING.has(signal))) {
+    if (isEnding && (!isFirstDelivered || CATCHING.has(signal))) {
       afterCleanup(() => raise(signal));
       return true;
     }

@@ -160,13 +160,13 @@ export class Store {
   #tokenCount = 0;
   #turnMs = MIN_TURN_MS;
   /** Whether this process has needed a turn right after its own commit, and has not passed since. */
-  #isBusy = false;
+  #isBusyWriter = false;
   /** The term and the time in which a failed attempt was last retried. */
   #lastRetry = { term: -1, at: 0 };
   /** The write loop, while it runs. */
   #writing: Promise<void> | null = null;
   /** The loop serves all callers, so it takes the async context of none. */
-  readonly #startWriting = bindContext(() => this.#write());
+  readonly #startWriting = bindContext(() => this.#writeLoop());
   /** Ends the write loop's wait for its turn, or its back-off. */
   #wake: Cancel = () => {};
   /** Whether this replica has been up to date since the start, and since the last failed proposal. */
@@ -393,7 +393,7 @@ export class Store {
    * The write loop. It has one commit in flight, and the next batch accumulates meanwhile. It also runs while the others
    * would wait for this process's turn.
    */
-  async #write(): Promise<void> {
+  async #writeLoop(): Promise<void> {
     let owesTurn: boolean;
     do {
       // Lets the callers of the previous batch dispatch again.
@@ -405,16 +405,22 @@ export class Store {
         owesTurn = false; // the next step would fail too
         const failure = error instanceof StoreError ? error : new StoreError("InvalidRequest", reasonOf(error), error);
         for (const request of this.#requests) if (!request.isSent) request.settle(E.left(failure));
-        if (this.machine.distrust === null) {
-          const event = ["error", "The store cannot accept actions.", errorFields(failure)] as const;
-          if (failure.message === this.#loggedFailure) counterOf(this.#logger)?.count(...event);
-          else this.#logger.log(...event);
-        }
-        this.#loggedFailure = failure.message;
+        this.#logFailure(failure);
       }
     } while ((this.#requests.size > 0 || owesTurn) && !this.#stopped.signal.aborted);
     this.#writing = null;
     this.#diskFull = null;
+  }
+
+  /** A repeated failure is only counted. An untrusted state is reported when the member stops. */
+  #logFailure(failure: StoreError): void {
+    if (this.machine.distrust === null) {
+      const message = "The store cannot accept actions.";
+      if (failure.message === this.#loggedFailure) {
+        counterOf(this.#logger)?.count("error", message, errorFields(failure));
+      } else this.#logger.log("error", message, errorFields(failure));
+    }
+    this.#loggedFailure = failure.message;
   }
 
   /** Commits one batch, or deals with what stands in its way. */
@@ -445,7 +451,7 @@ export class Store {
     // Nothing is awaited between the checks above and the header of the batch, which relies on them.
     const delayMs = this.#requests.size === 0 ? 0 : this.#turns.delayMs(this.#node.id, this.#clock.now());
     if (delayMs !== null) return delayMs === 0 ? this.#commitBatch() : this.#waitForTurn(delayMs);
-    this.#isBusy ||= this.#turns.lastWriter === this.#node.id;
+    this.#isBusyWriter ||= this.#turns.lastWriter === this.#node.id;
     return this.#askForTurn();
   }
 
@@ -455,7 +461,7 @@ export class Store {
     if (!this.#turns.has(id)) return;
     const delayMs = this.#turns.delayMs(id, this.#clock.now()) ?? 0;
     if (delayMs > 0) return await this.#waitForTurn(delayMs);
-    this.#isBusy = false;
+    this.#isBusyWriter = false;
     await this.#askForTurn(); // without an action, that passes
   }
 
@@ -541,8 +547,20 @@ export class Store {
       draft.state = machine.json.apply(undefined, patch);
       initial = `"initial":${JSON.stringify(patch)},`;
     } else if (this.view.state !== from) {
-      this.#add(draft, machine.json.diff(from, this.view.state, "state"));
+      this.#addPatch(draft, machine.json.diff(from, this.view.state, "state"));
     }
+    const { leading, queued } = this.#nextBatch();
+    // If another commit is applied before the actions run, the header's base keeps this one from applying.
+    return inCallerContexts(queued, (request) => {
+      if (!this.#requests.has(request)) return true; // it has just been aborted
+      if (request.key !== undefined && draft.keys.has(request.key)) return false; // the next batch finds the key stored
+      this.#runAction(request, draft);
+      return draft.length < MAX_PART_LENGTH && this.#clock.now() - began < MAX_BATCH_MS;
+    }, () => this.#commit(draft, { began, from, header, initial, leading }));
+  }
+
+  /** The oldest requests that all come from the program, or all from the same run of the job. */
+  #nextBatch(): { leading: AbortSignal | undefined; queued: Request[] } {
     const [oldest] = this.#requests;
     const leading = oldest?.leading;
     const queued: Request[] = [];
@@ -550,19 +568,15 @@ export class Store {
       if (request.leading !== leading || queued.length === MAX_BATCH_ACTIONS) break;
       queued.push(request);
     }
-    // If another commit is applied before the actions run, the header's base keeps this one from applying.
-    return inCallerContexts(queued, (request) => {
-      if (!this.#requests.has(request)) return true; // it has just been aborted
-      if (request.key !== undefined && draft.keys.has(request.key)) return false; // the next batch finds the key stored
-      this.#run(request, draft);
-      return draft.length < MAX_PART_LENGTH && this.#clock.now() - began < MAX_BATCH_MS;
-    }, () => this.#commit(draft, { began, from, header, initial, leading }));
+    return { leading, queued };
   }
 
   async #commit(draft: Draft, { began, from, header, initial, leading }: BatchStart): Promise<void> {
     const { machine } = this;
     const version = this.#appVersion;
     if (draft.outcomes.size === 0 && !this.#needsUpgrade()) return;
+
+    // The patches are JSON already, so the commit's JSON is put together as text.
     const keys = `"expiredKeys":${this.#countExpiredKeys()},"keys":${JSON.stringify([...draft.keys.values()])}`;
     const changes = `"patches":[${draft.patches.join(",")}]`;
     const text = `{${initial}${this.#formerWritersField()}"version":${version},${keys},${changes}}`;
@@ -574,12 +588,13 @@ export class Store {
         ? states.some((after, i) => grows(i === 0 ? from : states[i - 1], after, patches[i]))
         : from !== undefined || states.length > 0;
     machine.expected = { token: header.token, from, states, addsData };
-    const again = this.#isBusy && header.turnMs > 0 && !this.#isClosing;
+    const again = this.#isBusyWriter && header.turnMs > 0 && !this.#isClosing;
     const isChange = patches.length > 0 || draft.keys.size > 0;
     const noOps = isChange ? undefined : [...draft.outcomes.values()].filter(E.isRight).length;
     const parts = texts.map((text, index) => ({ ...header, again, noOps, index, count: texts.length, text }));
     await this.#send(parts, draft.outcomes, leading);
     machine.expected = null;
+
     const tookMs = this.#clock.now() - began;
     const isCommitted = machine.tokens.get(header.writer) === header.token;
     // A slow writer asks for longer turns, or it would never finish one. An election is no reason for that.
@@ -592,7 +607,7 @@ export class Store {
   }
 
   /** Runs one action on the draft's state. A repeated idempotency key is settled at once. */
-  #run(request: Request, draft: Draft): void {
+  #runAction(request: Request, draft: Draft): void {
     const { json, keys } = this.machine;
     const { action, json: text, key, result } = request;
     const digest = key === undefined || text === null ? "" : digestOf(text);
@@ -611,7 +626,7 @@ export class Store {
       }
       const value = withoutUnhandledRejection(result?.(after as never, before as never));
       const stored = value === undefined ? null : toJson(value, "result");
-      if (after !== before) this.#add(draft, patch, after);
+      if (after !== before) this.#addPatch(draft, patch, after);
       if (key !== undefined) draft.keys.set(key, { key, digest, time: Math.round(this.#node.now()), result: stored });
       draft.outcomes.set(request, E.right(result === undefined ? after : parseResult(stored)));
     } catch (thrown) {
@@ -619,7 +634,7 @@ export class Store {
     }
   }
 
-  #add(draft: Draft, patch: Patch, after: unknown = this.machine.json.apply(draft.state, patch)): void {
+  #addPatch(draft: Draft, patch: Patch, after: unknown = this.machine.json.apply(draft.state, patch)): void {
     const text = JSON.stringify(patch);
     draft.patches.push(text);
     draft.length += text.length;
@@ -644,7 +659,11 @@ export class Store {
     if (!(excess > 0)) return 0;
     const oldest = this.#node.now() - retentionOf(sessions, requestTimeoutMs).rememberMs;
     let count = 0;
-    for (const { time } of this.machine.keys.values()) if (time >= oldest || ++count === excess) break;
+    for (const { time } of this.machine.keys.values()) {
+      if (time >= oldest) break;
+      count++;
+      if (count === excess) break;
+    }
     return count;
   }
 
@@ -659,7 +678,7 @@ export class Store {
     const [{ base, token, writer }] = parts;
     let waiting = [...batch.keys()];
     let mayBeApplied = false;
-    for (const request of waiting) request.isSent = true;
+    markSent(waiting, true);
     for (let next = 0; this.machine.revision === base; next %= parts.length) {
       const now = this.#clock.now();
       const timeoutMs = waiting.reduce((ms, { deadline }) => Math.min(ms, deadline - now), this.#retries.attemptMs);
@@ -668,12 +687,16 @@ export class Store {
         next++;
         continue;
       }
+
+      // Only the last part applies the commit.
       mayBeApplied ||= result.left.type !== "Rejected" && next === parts.length - 1;
-      if (!mayBeApplied) { for (const request of waiting) request.isSent = false; }
+      if (!mayBeApplied) markSent(waiting, false);
       if (!mayBeApplied && result.left.type === "Rejected" && result.left.reason === "DiskFull") {
         this.#diskFull = result.left;
       }
-      if (isPermanent(result.left)) { for (const request of waiting) this.#giveUp(request, result.left); }
+      if (isPermanent(result.left)) {
+        for (const request of waiting) this.#giveUp(request, result.left);
+      }
       await this.#backOff(result.left);
       if (!mayBeApplied || this.#stopped.signal.aborted) return;
       if (this.machine.revision !== base) break;
@@ -682,7 +705,7 @@ export class Store {
       if (waiting.length === 0) return;
     }
     // Another commit came first, so this one never applies.
-    if (this.machine.tokens.get(writer) !== token) { for (const request of waiting) request.isSent = false; }
+    if (this.machine.tokens.get(writer) !== token) markSent(waiting, false);
   }
 
   /** Whether a member still runs a lower `appVersion`. Its reducer could undo what this one writes. */
@@ -716,6 +739,10 @@ type Obstacle = ProposeError | (() => StoreError);
 
 const TIMED_OUT: Obstacle = () =>
   new StoreError("Timeout", "The action timed out while it was queued, and had no effect.");
+
+function markSent(requests: readonly Request[], isSent: boolean): void {
+  for (const request of requests) request.isSent = isSent;
+}
 
 function runEnded(isSent: boolean): StoreError {
   const cause = "The run of the job that dispatched the action has stopped leading.";
@@ -761,8 +788,12 @@ function split(text: string, maxLength: number): readonly string[] {
   const pieces: string[] = [];
   for (let start = 0, end = 0; start < text.length; start = end) {
     end = start + maxLength;
-    if ((text.charCodeAt(end) & 0xfc00) === 0xdc00) end--;
+    if (isLowSurrogate(text.charCodeAt(end))) end--;
     pieces.push(text.slice(start, end));
   }
   return pieces;
+}
+
+function isLowSurrogate(codeUnit: number): boolean {
+  return (codeUnit & 0xfc00) === 0xdc00;
 }

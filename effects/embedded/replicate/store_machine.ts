@@ -155,7 +155,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
   tokens: Map<NodeId, string> = new Map();
   /** The commit that this process has sent. */
   expected: ExpectedCommit | null = null;
-  /** May be a draft (`FrozenJson.applyToDraft`), so only `#commit` reads it directly. */
+  /** May be a draft (`FrozenJson.applyToDraft`), so only `#applyChanges` reads it directly. */
   #state: unknown;
   #staged = new Map<NodeId, Staged>();
   readonly #reducer: (state: unknown, action: unknown) => unknown;
@@ -259,35 +259,49 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     return texts.length === count ? texts.join("") : null;
   }
 
-  #commit({ token, writer }: Part, { expiredKeys, formerWriters, initial, keys, patches, version }: Commit): void {
-    const known = this.expected?.token === token && this.expected.from === this.state ? this.expected.states : null;
-    if (initial !== undefined) {
-      const event = this.state === undefined ? "initialized" : "changed";
-      this.#state = this.json.apply(undefined, initial);
-      if (patches.length === 0) this.#observer[event](this.state, version, this.revision + 1);
-    }
-    const isObserved = known !== null || this.#observer.wantsEachState();
-    patches.forEach((patch, i) => {
-      if (!isObserved) {
-        this.#state = this.json.applyToDraft(this.#state, patch);
-        return;
-      }
-      const before = this.state;
-      this.#state = known !== null && initial === undefined ? known[i] : this.json.apply(before, patch);
-      if (this.state !== before) this.#observer.changed(this.state, version, this.revision + 1);
-    });
-    let expired = 0;
-    for (const key of expiredKeys > 0 ? this.keys.keys() : []) {
-      if (expired++ === expiredKeys) break;
-      this.keys.delete(key);
-    }
-    for (const record of keys) this.keys.set(record.key, record);
+  #commit({ token, writer }: Part, commit: Commit): void {
+    const { expiredKeys, formerWriters, keys, version } = commit;
+    this.#applyChanges(token, commit);
+    this.#updateKeys(expiredKeys, keys);
     this.revision++;
     this.version = version;
     this.distrust = null;
     for (const former of formerWriters ?? []) this.tokens.delete(former);
     this.tokens.set(writer, token);
     this.#staged.clear();
+  }
+
+  #applyChanges(token: string, { initial, patches, version }: Commit): void {
+    // The writer of this commit has already computed its states.
+    const isOwn = this.expected?.token === token && this.expected.from === this.state;
+    const known = isOwn ? this.expected?.states ?? null : null;
+    const revision = this.revision + 1;
+    if (initial !== undefined) {
+      const event = this.state === undefined ? "initialized" : "changed";
+      this.#state = this.json.apply(undefined, initial);
+      if (patches.length === 0) this.#observer[event](this.state, version, revision);
+    }
+    if (known === null && !this.#observer.wantsEachState()) {
+      for (const patch of patches) this.#state = this.json.applyToDraft(this.#state, patch);
+      return;
+    }
+    for (const [i, patch] of patches.entries()) {
+      const before = this.state;
+      this.#state = known !== null && initial === undefined ? known[i] : this.json.apply(before, patch);
+      if (this.state !== before) this.#observer.changed(this.state, version, revision);
+    }
+  }
+
+  /** Drops the `expiredCount` oldest idempotency keys, and adds new ones. */
+  #updateKeys(expiredCount: number, added: readonly KeyRecord[]): void {
+    let remaining = expiredCount;
+    if (remaining > 0) {
+      for (const key of this.keys.keys()) {
+        this.keys.delete(key);
+        if (--remaining === 0) break;
+      }
+    }
+    for (const record of added) this.keys.set(record.key, record);
   }
 
   async #applyLegacy({ action, initial }: LegacyAction): Promise<StoreReply> {

@@ -1,4 +1,5 @@
-// Retries a store's requests across elections, and turns final failures into exceptions.
+// The requests of a `replicate` store: their options and timeouts, retries across elections, and the `StoreError` that
+// explains a final failure to the program.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";

@@ -1,7 +1,8 @@
-// Shows a store's replica to the program, as `state` and to subscribers.
+// What a program sees of its store's replica: the `state` property and the calls of its subscribers.
 //
-// A restart needs care in both directions. A process that resumes its log must tell its subscribers where it stands. A
-// process that starts over with an empty log must not show its program the history again.
+// Two kinds of restart need care. A process that resumes its log has replayed it before the program can subscribe, so
+// the resumed state is announced afterwards. A process that rejoins with an empty log replays the whole history, and
+// its program must not see the state go back in time.
 import * as E from "fp-ts/lib/Either.js";
 import { type Clock, wait } from "../../base/clock/clock.ts";
 import { errorFields } from "../../base/logging/error_fields.ts";
@@ -101,12 +102,12 @@ export class StoreView {
 
   /** A process that rejoins its cluster replays the history, which its program must not see again. */
   get #newest(): Omit<Shown, "clusterId"> {
-    const shown = this.#shownSince(this.#machine.revision);
+    const shown = this.#alreadyShown(this.#machine.revision);
     return shown !== undefined && shown.revision > this.#machine.revision ? shown : this.#machine;
   }
 
   /** What the previous store showed, if that includes `revision`. Another cluster's revisions are not comparable. */
-  #shownSince(revision: number): Shown | undefined {
+  #alreadyShown(revision: number): Shown | undefined {
     const shown = this.#shownBefore;
     if (shown === undefined) return undefined;
     // Entries may be applied before `attach`.
@@ -136,12 +137,12 @@ export class StoreView {
 
   /** Call when the replica gets its first state. */
   initialized(state: unknown, version: number, revision: number): void {
-    if (!this.#shownSince(revision)) this.#notifyUnlessInitial(state, version);
+    if (!this.#alreadyShown(revision)) this.#notifyUnlessInitial(state, version);
   }
 
   /** Call for each later state of the replica. */
   changed(state: unknown, version: number, revision: number): void {
-    if (!this.#shownSince(revision)) this.#notify(state, version);
+    if (!this.#alreadyShown(revision)) this.#notify(state, version);
   }
 
   /**
@@ -153,28 +154,36 @@ export class StoreView {
     const { state } = this.#machine;
     const signal = this.#stopped;
     const isDue = (): boolean => state !== undefined && this.#machine.state === state && !signal.aborted;
-    const notified = new Set<Subscription>();
-    const notify = (subscriptions: Iterable<Subscription>): void => {
-      const waiting = [...subscriptions].filter((subscription) => !notified.has(subscription));
-      for (const subscription of waiting) notified.add(subscription);
-      if (waiting.length > 0) this.#notifyUnlessInitial(this.#machine.state, this.#machine.version, waiting);
-    };
+    if (!isDue() || this.#alreadyShown(this.#machine.revision)) return;
+
+    const notify = this.#notifierOncePerSubscription();
     let isAnnounced = false;
     const announce = (): void => {
       isAnnounced = true;
       if (isDue()) notify(this.#subscriptions);
     };
-    if (!isDue() || this.#shownSince(this.#machine.revision)) return;
     const setUpEnd = this.#clock.now() + this.#setUpMs;
     this.#announceLate = (subscription) => {
-      if ((isAnnounced || !isDue()) && !signal.aborted && this.#clock.now() <= setUpEnd) notify([subscription]);
+      const hasMissedState = isAnnounced || !isDue();
+      if (hasMissedState && !signal.aborted && this.#clock.now() <= setUpEnd) notify([subscription]);
     };
+
     const cancel = this.#clock.after(MAX_RESUME_WAIT_MS, announce);
     while (isDue() && E.isLeft(await this.#node.barrier())) await wait(RETRY_DELAY_MS, this.#clock, signal);
     cancel();
     announce();
     await wait(Math.max(0, setUpEnd - this.#clock.now()), this.#clock, signal);
     this.#announceLate = null;
+  }
+
+  /** Returns a function that gives the current state to those of the subscriptions that it has not notified yet. */
+  #notifierOncePerSubscription(): (subscriptions: Iterable<Subscription>) => void {
+    const notified = new Set<Subscription>();
+    return (subscriptions) => {
+      const waiting = [...subscriptions].filter((subscription) => !notified.has(subscription));
+      for (const subscription of waiting) notified.add(subscription);
+      if (waiting.length > 0) this.#notifyUnlessInitial(this.#machine.state, this.#machine.version, waiting);
+    };
   }
 
   /** Call when a request returns a state to the program, so that later subscribers get only changes. */

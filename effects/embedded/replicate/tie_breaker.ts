@@ -66,26 +66,25 @@ class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void>
       partApplied: ignore,
       // The first commit contains the whole state, and ends the distrust.
       legacyApplied: () => {
-        store.distrust = NEEDS_REDUCER;
+        this.#store.distrust = NEEDS_REDUCER;
       },
     });
-    const store: StoreMachine = this.#store;
-    const ofJob = this.#job.codec;
-    const ofStore = store.codec;
+    const jobCodec = this.#job.codec;
+    const storeCodec = this.#store.codec;
     this.codec = {
       command: {
         encode: (command) =>
-          typeof command === "number" ? ofJob.command.encode(command) : ofStore.command.encode(command),
+          typeof command === "number" ? jobCodec.command.encode(command) : storeCodec.command.encode(command),
         decode(bytes) {
-          const base = ofJob.command.decode(bytes);
-          const command = E.isRight(base) ? base : ofStore.command.decode(bytes);
+          const base = jobCodec.command.decode(bytes);
+          const command = E.isRight(base) ? base : storeCodec.command.decode(bytes);
           return E.isLeft(command) ? E.left(FOREIGN_DATA) : command;
         },
       },
       // The replicas of a job compare their encoded replies.
       reply: {
-        encode: (reply) => this.#isStore ? ofStore.reply.encode(reply) : ofJob.reply.encode(null),
-        decode: (bytes) => (this.#isStore ? ofStore : ofJob).reply.decode(bytes),
+        encode: (reply) => this.#isStore ? storeCodec.reply.encode(reply) : jobCodec.reply.encode(null),
+        decode: (bytes) => (this.#isStore ? storeCodec : jobCodec).reply.decode(bytes),
       },
     };
   }
@@ -110,6 +109,7 @@ class TieBreakerMachine implements StateMachine<Command, StoreReply, null, void>
   }
 
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
+    // The first chunk shows which machine has written the snapshot. That machine then gets all chunks.
     const rest = chunks[Symbol.asyncIterator]();
     const first = await rest.next();
     const all = async function* (): AsyncIterable<Bytes> {

@@ -1,12 +1,12 @@
-// Takes turns among processes that write at the same time. Otherwise the one nearest to the leader would win every
-// compare-and-swap.
+// Lets the processes of a `replicate` store take turns at writing. A commit is a compare-and-swap on the store's
+// revision, so without turns, the process nearest to the leader would win every time.
 //
-// A writer joins the queue with an entry of its own, or with a commit that lost. A busy writer instead keeps a place with
-// each commit (`Part.again`), so under steady load no entry only arranges turns. A writer that has nothing to commit in
-// its turn passes.
+// A writer joins the queue by logging a request for a turn, or a commit that loses. A busy writer rejoins the queue
+// with each commit (`Part.again`), so steady load needs no extra entries. A writer that has nothing to commit in its
+// turn passes.
 //
-// Every process derives the queue from the log. It affects only fairness: a writer may skip it, and a process that has
-// caught up from a snapshot starts with an empty one.
+// Every process derives the queue from the log. The queue affects only fairness, not safety: a writer may skip it, and
+// a process that has caught up from a snapshot starts with an empty one.
 import type { NodeId } from "../../../core/entry.ts";
 import type { MemberStatus } from "../../runtime/node/contract/raft_node.ts";
 import type { Part } from "./store_machine.ts";
@@ -33,11 +33,15 @@ export class Turns {
     isCommitted: boolean,
     now: number,
   ): void {
-    if (!isCommitted) return turnMs === 0 ? this.#remove(writer, now) : this.#enqueue(writer, turnMs, now);
+    if (!isCommitted && turnMs === 0) return this.#remove(writer, now);
+    if (!isCommitted) return this.#enqueue(writer, turnMs, now);
     this.lastWriter = writer;
     if (this.#queue.has(writer)) {
       // The writers ahead have missed their turns.
-      for (const waiting of this.#queue.keys()) if (this.#queue.delete(waiting) && waiting === writer) break;
+      for (const waiting of this.#queue.keys()) {
+        this.#queue.delete(waiting);
+        if (waiting === writer) break;
+      }
       this.#progressAt = now;
     }
     // A place in an empty queue would only make the next writer ask first.

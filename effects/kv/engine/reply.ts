@@ -101,7 +101,8 @@ export function error(text: string): ErrorReply {
 
 /** An error caused by the cluster. The server appends the node, index and time for diagnosis. */
 export function failure(text: string, index?: number): ErrorReply {
-  return { type: "Error", text, isFailure: true, ...index === undefined ? {} : { index } };
+  const reply: ErrorReply = { type: "Error", text, isFailure: true };
+  return index === undefined ? reply : { ...reply, index };
 }
 
 export function integer(value: number | bigint): RespReply {
@@ -139,6 +140,11 @@ export function double(value: number | undefined): RespReply {
 
 export function map(items: readonly RespReply[]): RespReply {
   return { type: "Map", items };
+}
+
+/** A map with these field names, in order. Fields whose value is undefined are omitted. */
+export function mapOf(fields: Readonly<Record<string, RespReply | undefined>>): RespReply {
+  return map(Object.entries(fields).flatMap(([name, value]) => value === undefined ? [] : [text(name), value]));
 }
 
 export function pairList(items: readonly RespReply[]): RespReply {

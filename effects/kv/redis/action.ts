@@ -1,4 +1,6 @@
-// What a request needs from the node. Knowing this up front lets a pipeline run requests concurrently.
+// An action is what the server must do to answer one Redis request. A command's `interpret` function returns it, and
+// the connection's `Pipeline` executes it. Knowing the kind of work up front lets the pipeline run requests
+// concurrently.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Tagged } from "../../../core/message.ts";
 import type { Call } from "../engine/call.ts";
@@ -44,10 +46,10 @@ export interface Close extends Tagged<"Close"> {
 
 export type Action = Respond | ReadAction | Put | Write | RunAlone | Close;
 
-export function answer(reply: RespReply): Action {
+export function respond(reply: RespReply): Action {
   return { type: "Respond", reply };
 }
 
-export function alone(run: () => Promise<RespReply>): RunAlone {
+export function runAlone(run: () => Promise<RespReply>): RunAlone {
   return { type: "RunAlone", run };
 }

@@ -1,4 +1,4 @@
-// The commands that clients can send.
+// Builds the table of the commands that Redis clients can send.
 import { DATA_COMMANDS } from "../commands/mod.ts";
 import { CommandTable } from "../engine/command_table.ts";
 import { CLIENT } from "./commands/client.ts";
@@ -13,17 +13,28 @@ import type { CommandSpec } from "./context.ts";
 import * as connection from "./commands/connection.ts";
 import * as publish from "./commands/publish.ts";
 
+/**
+ * Combines the commands that this node answers itself with those that run in the state machine. If both have a name,
+ * such as `INFO`, clients get the local one, and only scripts get the other.
+ */
 export function allCommands(): CommandTable<CommandSpec> {
   const local = [
     ...Object.values(connection),
     ...transactionCommands(() => table),
-    ...[CLIENT, CONFIG, INFO, TIME, ROLE, CLUSTER, RAFT, WAIT],
+    CLIENT,
+    CONFIG,
+    INFO,
+    TIME,
+    ROLE,
+    CLUSTER,
+    RAFT,
+    WAIT,
     ...MONITORING_COMMANDS,
     ...Object.values(publish),
     commandCommand(() => table),
   ];
   const data = DATA_COMMANDS.all.filter(({ flags, name }) =>
-    !flags.includes("internal") && !local.some((one) => one.name === name)
+    !flags.includes("internal") && !local.some((spec) => spec.name === name)
   );
   const table: CommandTable<CommandSpec> = new CommandTable([...data.map(dataCommand), ...local]);
   return table;

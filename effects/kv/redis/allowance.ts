@@ -1,4 +1,6 @@
-// Gives calls their disk allowance. Disks differ between replicas, so the proposing node decides and the log carries it.
+// Attaches a `DiskAllowance` to Redis calls while a disk of the cluster is short of space. The allowance limits how
+// much a call may add to the store. Free space differs between replicas, so the proposing node sets the limits, and the
+// log carries them to every replica (`../machine/growth_meter.ts`).
 import type { Clock } from "../../base/clock/clock.ts";
 import { DURABLE_BYTES, TIGHTEST_DISK, type WithTightestDisk } from "../../runtime/node/contract/disk_reserve.ts";
 import {
@@ -13,6 +15,7 @@ import { type Call, sizeOfCall } from "../engine/call.ts";
 import type { SingleCommand } from "../machine/execute.ts";
 import { diskUseOf, diskUseOfCall, isScript, RESTORING_CALLS, UNSHARED_ALLOWANCES } from "../machine/growth.ts";
 
+/** How long the state of the disks is cached. */
 const CHECK_MS = 20;
 
 /** The typed commands that can add far more than their own size. */
@@ -41,7 +44,8 @@ export class Allowances {
   /** Whether a request that translates to `command` must be proposed as a call instead, so that it is measured. */
   mustMeasure(command: SingleCommand): boolean {
     const { isFull, tightest } = this.#disks;
-    return tightest !== undefined && (AMPLIFYING.has(command.type) || isFull && diskUseOf(command) === "metadata");
+    if (tightest === undefined) return false;
+    return AMPLIFYING.has(command.type) || (isFull && diskUseOf(command) === "metadata");
   }
 
   /** Returns `call` with the restrictions that the disks require. */
@@ -67,10 +71,10 @@ export class Allowances {
     const now = this.#time.now();
     if (Math.abs(now - this.#last.checkedAt) < CHECK_MS) return this.#last;
     const { diskFull, [DURABLE_BYTES]: durableBytes = 0, [TIGHTEST_DISK]: tightest } = this.#status();
-    const isMeasured = (tightest?.freeBytes ?? Infinity) < AMPLE_BYTES;
+    const isShortOfSpace = (tightest?.freeBytes ?? Infinity) < AMPLE_BYTES;
     const isFull = diskFull !== undefined;
     this.#history = withMeasurement(this.#history, tightest, now);
-    this.#last = { checkedAt: now, durableBytes, isFull, tightest: isMeasured ? tightest : undefined };
+    this.#last = { checkedAt: now, durableBytes, isFull, tightest: isShortOfSpace ? tightest : undefined };
     return this.#last;
   }
 }

@@ -1,29 +1,27 @@
-// Blocking pops and reads. The state machine never waits: this node follows the log and retries a request when one of
-// its keys changes.
+// Serves blocking commands such as `BLPOP` and `XREAD BLOCK`. The state machine never waits: it replies `Blocked`. This
+// node then follows the log, and retries the request when one of its keys changes.
 //
-// Each pop carries a ticket, from which every node learns the order in which clients began to wait. A node retries the
-// pops whose turn it is, and leaves the other elements to the nodes whose clients have waited longer.
-import type { Either } from "fp-ts/lib/Either.js";
+// Clients on all nodes are served in the order in which they began to wait. Each pop carries a ticket that identifies
+// its client, so every node learns that order from the log (`../engine/waiting_lines.ts`). A node retries only the pops
+// whose turn it is, and leaves the other elements to other nodes for a grace period. A line is the queue of clients for
+// one key.
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
 import { allows, type Tokens } from "../../runtime/http/token.ts";
-import type { ProposeError, Session } from "../../runtime/node/contract/raft_node.ts";
-import { int } from "../commands/parse.ts";
-import { type Call, sizeOfCall } from "../engine/call.ts";
+import type { Call } from "../engine/call.ts";
 import type { DataCommand } from "../engine/context.ts";
-import { forProtocol, NO_LIST, NOTHING, type RespReply, sizeOfReply } from "../engine/reply.ts";
+import { NO_LIST, NOTHING, type RespReply, sizeOfReply } from "../engine/reply.ts";
 import { awaitedKeys, poppedType } from "../engine/waiting_lines.ts";
-import { asLatin1, fromLatin1, isWord } from "../engine/words.ts";
-import type { KvCommand, KvReply } from "../machine/command.ts";
-import { RESTORING_CALLS } from "../machine/growth.ts";
+import { asLatin1 } from "../engine/words.ts";
 import { eventsOf } from "../machine/key_changes.ts";
 import type { LineAnswer, LineQuery } from "../machine/query.ts";
-import { type Backend, clusterTime, errorOf, type NodeAccess } from "./backend.ts";
+import type { Backend } from "./backend.ts";
 import { SMALL_REPLY_BYTES, type UnreadReplies } from "./client_memory.ts";
 import { type Client, updateRights } from "./client_state.ts";
-import { INTERNAL_WRITE_ERROR, isLeftOver, NO_AUTH } from "./error_replies.ts";
+import { NO_AUTH } from "./error_replies.ts";
+import { clusterTime, type NodeAccess } from "./node_access.ts";
+import { Pops } from "./pops.ts";
 import type { RespRequest } from "./request_parser.ts";
 
 /** The log is no longer followed after this many entries without a blocked client. */
@@ -70,10 +68,11 @@ interface Line {
   readonly type: typeof TYPES[number];
   /** By ticket, in arrival order. */
   readonly waiters: Map<string, Waiter>;
-  /** The tickets of this node's former waiters that still stand in the way. */
+  /** The tickets of this node's former waiters, which the state machine still has in its line. */
   departed: string[];
-  /** The tickets of other nodes that elements were left to, and whether their time is up. */
+  /** The running grace period, and the tickets of other nodes that elements are left to. */
   grace?: { readonly tickets: ReadonlySet<string>; readonly cancel: Cancel; isOver: boolean };
+  /** Set once a grace period has passed in vain, so that the tickets ahead of this node's first waiter are dropped. */
   skipsAhead: boolean;
 }
 
@@ -113,10 +112,10 @@ export class BlockedClients {
     }
     client.unblock = waiter.end;
     try {
-      const reply = await this.#attempt(waiter, command, request, false);
+      const reply = await this.#attempt(waiter, command, request, "first");
       if (reply.type !== "Blocked") return reply;
       const retried = reply.retry.length > 0 ? reply.retry : request;
-      return await this.#wait(waiter, lines, reply.timeoutMs, () => this.#attempt(waiter, command, retried, true));
+      return await this.#wait(waiter, lines, reply.timeoutMs, () => this.#attempt(waiter, command, retried, "retry"));
     } finally {
       client.unblock = undefined;
       for (const line of lines) this.#leave(line, waiter);
@@ -143,7 +142,13 @@ export class BlockedClients {
   }
 
   /** Once a pop is proposed, its reply overrides a timeout. Only a disconnect makes it return the elements. */
-  async #attempt(waiter: Waiter, command: DataCommand, request: RespRequest, isRetry: boolean): Promise<RespReply> {
+  async #attempt(
+    waiter: Waiter,
+    command: DataCommand,
+    request: RespRequest,
+    attempt: "first" | "retry",
+  ): Promise<RespReply> {
+    const isRetry = attempt === "retry";
     const { client, ticket } = waiter;
     updateRights(client, this.#passwords);
     if (!allows(client.rights, command.isWrite ? "write" : "read")) return NO_AUTH;
@@ -223,7 +228,7 @@ export class BlockedClients {
     } else if (line.type !== "stream") this.#signal(line); // Elements may be left for the next client.
   }
 
-  /** Wakes every reader of a stream, or has the turns in a line of pops checked. */
+  /** Wakes every reader of a stream. For a line of pops, it schedules a check of whose turn it is. */
   #signal(line: Line): void {
     if (line.type === "stream") {
       for (const waiter of line.waiters.values()) {
@@ -242,23 +247,23 @@ export class BlockedClients {
   async #checkTurns(): Promise<void> {
     try {
       while (this.#changed.size > 0) {
-        const asked = new Map<Line, LineQuery>();
+        const queries = new Map<Line, LineQuery>();
         for (const line of this.#changed) {
           const first = line.waiters.values().find(({ isIdle }) => isIdle);
           if (first === undefined || line.type === "stream") continue;
           const { key, type, skipsAhead } = line;
-          asked.set(line, { key, type, ticket: first.ticket, departed: line.departed.splice(0), skipsAhead });
+          queries.set(line, { key, type, ticket: first.ticket, departed: line.departed.splice(0), skipsAhead });
           line.skipsAhead = false;
         }
         this.#changed.clear();
-        if (asked.size === 0) return;
+        if (queries.size === 0) return;
         const found = await this.#access.node.read(
-          { type: "Read", cf: "default", calls: [], lines: [...asked.values()], now: clusterTime(this.#access) },
+          { type: "Read", cf: "default", calls: [], lines: [...queries.values()], now: clusterTime(this.#access) },
           { consistency: "stale" },
         );
         const answers = E.isRight(found) && found.right.type === "Replies" ? found.right.lines : undefined;
         // If the read has failed, for example behind a slow request, the first client tries its pop.
-        [...asked.keys()].forEach((line, i) => this.#wakeNext(line, answers?.[i] ?? { size: 1 }));
+        [...queries.keys()].forEach((line, i) => this.#wakeNext(line, answers?.[i] ?? { size: 1 }));
       }
     } finally {
       this.#isChecking = false;
@@ -266,23 +271,29 @@ export class BlockedClients {
   }
 
   #wakeNext(line: Line, { size, next }: LineAnswer): void {
-    const others = new Set<string>();
+    const remoteTickets = new Set<string>();
     for (const ticket of next ?? line.waiters.keys().take(size)) {
       const waiter = line.waiters.get(ticket);
       if (waiter !== undefined) waiter.wake();
       else if (ticket.startsWith(`${this.#access.node.id}.`)) line.departed.push(ticket);
-      else others.add(ticket);
+      else remoteTickets.add(ticket);
     }
+    this.#updateGrace(line, remoteTickets);
+  }
+
+  /** Starts, continues or ends the grace period, given the tickets of other nodes whose turn it is. */
+  #updateGrace(line: Line, remoteTickets: ReadonlySet<string>): void {
     const { grace } = line;
-    const isKeptWaiting = grace !== undefined && !grace.tickets.isDisjointFrom(others);
+    const isKeptWaiting = grace !== undefined && !grace.tickets.isDisjointFrom(remoteTickets);
     if (isKeptWaiting && grace.isOver) line.skipsAhead = true;
     if (line.skipsAhead || line.departed.length > 0) this.#changed.add(line);
     if (isKeptWaiting && !grace.isOver) return;
+
     grace?.cancel();
     line.grace = undefined;
-    if (others.size === 0 || line.skipsAhead || line.waiters.size === 0) return;
+    if (remoteTickets.size === 0 || line.skipsAhead || line.waiters.size === 0) return;
     const started: NonNullable<Line["grace"]> = {
-      tickets: others,
+      tickets: remoteTickets,
       isOver: false,
       cancel: this.#access.clock.after(GRACE_MS, () => {
         started.isOver = true;
@@ -298,7 +309,7 @@ export class BlockedClients {
       for await (const event of this.#access.node.watch({ snapshot: false, failOnStall: true, signal })) {
         idleEvents = this.#lines.size > 0 ? 0 : idleEvents + 1;
         if (idleEvents > MAX_IDLE_EVENTS) return this.close();
-        if (event.type === "Missed") { for (const line of this.#lines.values()) this.#signal(line); }
+        if (event.type === "Missed") this.#lines.forEach((line) => this.#signal(line));
         if (event.type !== "Applied" || event.reply === undefined || idleEvents > 0) continue;
         for (const change of eventsOf(event)) if (change.type === "Changed") this.#keyChanged(asLatin1(change.key));
       }
@@ -325,204 +336,4 @@ export class BlockedClients {
       for (const { client } of waiters.values()) client.disconnect();
     }
   }
-}
-
-// Proposes the pops of blocked clients so that no element is lost while this node runs.
-//
-// All pops that are due share one log entry. It goes through a session, which learns the reply even across a change of
-// leader or a snapshot. If a client has disconnected by then, its elements are put back.
-
-const cf = "default";
-const MAX_CALLS = 1_024;
-const MAX_BYTES = 1 << 20;
-const MAX_PUT_BACK_WORDS = 2_000;
-/** Giving up would lose the elements. Clients are disconnected much earlier if the cluster is unreachable. */
-const TIMEOUT_MS = 600_000;
-
-/**
- * Reverts a move, unless another client has taken the element, or a pop from a key with a TTL. KEYS: the source, and the
- * destination of a move. ARGV: the deadline or 0, LREM's count, the command that adds the elements, and its arguments.
- */
-const PUT_BACK = `
-local isNew = redis.call('exists', KEYS[1]) == 0
-if KEYS[2] and redis.call('lrem', KEYS[2], ARGV[2], ARGV[4]) == 0 then return end
-redis.call(ARGV[3], KEYS[1], unpack(ARGV, 4))
-if isNew and ARGV[1] ~= '0' then redis.call('pexpireat', KEYS[1], ARGV[1]) end`;
-
-interface QueuedCall {
-  readonly call: Call;
-  /** Returns a reply if the call must no longer be proposed. */
-  readonly withdrawn: () => RespReply | undefined;
-  readonly resolve: (reply: RespReply) => void;
-}
-
-class Pops {
-  readonly #access: NodeAccess;
-  readonly #backend: Backend;
-  /** For the reply of a pop, when its key was to expire. A pop that empties the key deletes the TTL with it. */
-  readonly #deadlines = new WeakMap<RespReply, number>();
-  #queue: QueuedCall[] = [];
-  #isProposing = false;
-  #session: Pick<Session<KvCommand, KvReply>, "propose"> | undefined;
-
-  constructor(access: NodeAccess, backend: Backend) {
-    this.#access = access;
-    this.#backend = backend;
-  }
-
-  /** Executes a pop, unless `withdrawn` returns a reply before it is proposed. */
-  async pop(call: Call, withdrawn: QueuedCall["withdrawn"]): Promise<RespReply> {
-    const reply = await new Promise<RespReply>((resolve) => {
-      this.#queue.push({ call, withdrawn, resolve });
-      void this.#proposeAll();
-    });
-    if (reply.type !== "Push" || reply.items[1].type !== "Integer") return reply;
-    this.#deadlines.set(reply.items[0], Number(reply.items[1].value));
-    return reply.items[0];
-  }
-
-  /** Reverts a pop whose reply cannot be delivered. Pops that are passed in a row are reverted last first. */
-  async putBack(command: DataCommand, request: readonly Bytes[], popped: RespReply): Promise<void> {
-    const inverse = inverseOf(command, request, popped, this.#deadlines.get(popped) ?? 0);
-    const replies = inverse.toReversed().map((request) =>
-      new Promise<RespReply>((resolve) => {
-        const call = this.#backend.callOf([request]);
-        RESTORING_CALLS.add(call.requests);
-        this.#queue.unshift({ call, withdrawn: () => undefined, resolve });
-      })
-    );
-    void this.#proposeAll();
-    const cause = (await Promise.all(replies)).find((reply) => reply.type === "Error")?.text;
-    if (cause === undefined) return;
-    this.#access.logger?.log("error", "Cannot put back what was popped for a disconnected client", { cause });
-  }
-
-  async #proposeAll(): Promise<void> {
-    if (this.#isProposing) return;
-    this.#isProposing = true;
-    while (this.#queue.length > 0) {
-      let group = this.#queue;
-      try {
-        const refusal = await this.#prepare();
-        group = this.#takeGroup();
-        if (refusal !== undefined) {
-          // Refusing to put elements back would lose them, so those calls wait for a leader.
-          const isRestoring = ({ call }: QueuedCall): boolean => RESTORING_CALLS.has(call.requests);
-          for (const one of group) if (!isRestoring(one)) one.resolve(refusal);
-          group = group.filter(isRestoring);
-        }
-        const replies = await this.#propose(group);
-        // The calls of an entry share its memory limit. Those that did not fit get another entry.
-        this.#queue.unshift(...group.filter((_, i) => isLeftOver(replies[i])));
-        group.forEach(({ resolve }, i) => isLeftOver(replies[i]) || resolve(replies[i]));
-      } catch (cause) {
-        this.#access.logger?.log("error", "A request failed with an internal error", { cause: String(cause) });
-        for (const { resolve } of group.splice(0)) resolve(INTERNAL_WRITE_ERROR);
-      }
-    }
-    this.#isProposing = false;
-  }
-
-  /** Returns an error if pops cannot be proposed now. Without a leader, that takes the usual timeout. */
-  async #prepare(): Promise<RespReply | undefined> {
-    const { node } = this.#access;
-    const refusal = await this.#backend.probe();
-    if (refusal !== undefined || !this.#backend.hasEngine) return refusal;
-    if (O.isNone(node.status().lead)) {
-      const reached = await node.read({ type: "Read", cf, calls: [] });
-      if (E.isLeft(reached)) return errorOf(reached.left, this.#access, false);
-    }
-    if (this.#session !== undefined || node.openSession === undefined) return undefined;
-    const opened = await node.openSession({ timeoutMs: TIMEOUT_MS });
-    if (E.isRight(opened)) this.#session = opened.right;
-    else if (opened.left.type !== "Rejected" || opened.left.reason !== "TooManyKeys") {
-      return errorOf(opened.left, this.#access, false);
-    }
-    return undefined;
-  }
-
-  #takeGroup(): QueuedCall[] {
-    const group: QueuedCall[] = [];
-    let bytes = 0;
-    for (let next; (next = this.#queue[0]) !== undefined && group.length < MAX_CALLS; this.#queue.shift()) {
-      bytes += sizeOfCall(next.call);
-      if (group.length > 0 && bytes > MAX_BYTES) break;
-      const reply = next.withdrawn();
-      if (reply === undefined) group.push(next);
-      else next.resolve(reply);
-    }
-    return group;
-  }
-
-  async #propose(group: readonly QueuedCall[]): Promise<readonly RespReply[]> {
-    const { node } = this.#access;
-    const calls = group.map(({ call }) => call);
-    if (!this.#backend.hasEngine || calls.length === 0) {
-      return await Promise.all(calls.map((one) => this.#backend.run(one)));
-    }
-    const result: Either<ProposeError, KvReply> = await (this.#session ?? node)
-      .propose({ type: "Run", cf, calls: calls.map((call) => this.#backend.allowances.restrict(call)) }, {
-        timeoutMs: TIMEOUT_MS,
-      });
-    if (E.isRight(result) && result.right.type === "Ran") return result.right.replies;
-    return calls.map(() => E.isLeft(result) ? errorOf(result.left, this.#access, true) : INTERNAL_WRITE_ERROR);
-  }
-}
-
-/** The strings in a reply, in order. */
-function wordsIn(general: RespReply): readonly Bytes[] {
-  const reply = forProtocol(general, 2);
-  if ("items" in reply) return reply.items.flatMap(wordsIn);
-  return "bytes" in reply ? [reply.bytes] : [];
-}
-
-/** The requests that revert a pop. */
-function inverseOf(
-  { name: fullName, group }: DataCommand,
-  request: readonly Bytes[],
-  reply: RespReply,
-  deadline: number,
-): readonly (readonly Bytes[])[] {
-  const name = fullName.replace(/^b/, "");
-  const words = wordsIn(reply);
-  if (words.length === 0) return [];
-  const script = (keys: readonly Bytes[], count: number, add: string, args: readonly Bytes[]): readonly Bytes[] => [
-    ...["eval", PUT_BACK, `${keys.length}`].map(fromLatin1),
-    ...keys,
-    ...[`${deadline}`, `${count}`, add].map(fromLatin1),
-    ...args,
-  ];
-  if (name === "lmove" || name === "rpoplpush") {
-    const fromLeft = name === "lmove" && isWord(request[3], "left");
-    const toLeft = name === "rpoplpush" || isWord(request[4], "left");
-    return [script(request.slice(1, 3), toLeft ? 1 : -1, fromLeft ? "lpush" : "rpush", words)];
-  }
-  const isBlocking = name !== fullName;
-  const [key, ...popped] = isBlocking || name.endsWith("mpop") ? words : [request[1], ...words];
-  const add = (command: string, args: readonly Bytes[]): readonly Bytes[] =>
-    deadline > 0 ? script([key], 0, command, args) : [fromLatin1(command), key, ...args];
-  if (group === "set") return batchesOf(popped, 1).map((batch) => add("sadd", batch));
-  if (group !== "list") {
-    // Members and scores alternate. A member that was added again keeps its new score.
-    return batchesOf(popped.map((_, i) => popped[i ^ 1]), 2).map((batch) => add("zadd", [fromLatin1("nx"), ...batch]));
-  }
-  const numkeysAt = isBlocking ? 2 : 1;
-  const isLeft = name === "lmpop" ? isWord(request[numkeysAt + 1 + int(request[numkeysAt])], "left") : name === "lpop";
-  return batchesOf(popped.toReversed(), 1).map((batch) => add(isLeft ? "lpush" : "rpush", batch));
-}
-
-/** Splits elements of `width` words each, because one pop can return more than a request may hold. */
-function batchesOf(words: readonly Bytes[], width: number): readonly (readonly Bytes[])[] {
-  const batches: Bytes[][] = [];
-  let bytes = Infinity;
-  for (let at = 0; at < words.length; at += width) {
-    const size = words[at + width - 1].length;
-    if (bytes + size > MAX_BYTES || batches[batches.length - 1].length >= MAX_PUT_BACK_WORDS) {
-      batches.push([]);
-      bytes = 0;
-    }
-    batches[batches.length - 1].push(...words.slice(at, at + width));
-    bytes += size;
-  }
-  return batches;
 }

@@ -1,4 +1,8 @@
-// Connects a client's socket to its request handler.
+// One client's connection: it moves bytes between the socket and the `RequestHandler`, and applies backpressure.
+//
+// The read loop stops reading while too many replies are unsent. A client that sends its whole pipeline before it reads
+// would then deadlock, so a client that has stopped reading is marked as stuck, and may buffer more while the server
+// has memory to spare.
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";
@@ -18,6 +22,15 @@ const DEADLOCK_MS = 30_000;
 const DEADLOCKED = "it sent a pipeline whose replies do not fit into memory (maxUnreadBytes), and read none of them. " +
   "Make its pipelines shorter";
 
+/** What all connections of a server share. */
+interface SharedParts {
+  readonly commands: CommandTable<CommandSpec>;
+  readonly flusher: Flusher;
+  readonly time: Pick<Clock, "now">;
+  /** It must limit repeated messages. */
+  readonly logger: Logger;
+}
+
 /** Reads requests and writes replies until either side closes the connection. */
 export class Connection {
   readonly #socket: Socket;
@@ -30,7 +43,7 @@ export class Connection {
   readonly #handler: RequestHandler;
   #stopping = false;
   #closed = false;
-  #flushing = false; // A flush is scheduled.
+  #isFlushScheduled = false;
   #writing = false;
   /** Whether the client has read none of its many replies for a while. */
   #isStuck = false;
@@ -41,20 +54,14 @@ export class Connection {
   #cancelLinger: Cancel | undefined;
   #wake: () => void = () => {};
 
-  constructor(socket: Socket, context: CommandContext, { commands, flusher, logger, time }: {
-    readonly commands: CommandTable<CommandSpec>;
-    readonly flusher: Flusher;
-    readonly time: Pick<Clock, "now">;
-    /** It must limit repeated messages. */
-    readonly logger: Logger;
-  }) {
+  constructor(socket: Socket, context: CommandContext, { commands, flusher, logger, time }: SharedParts) {
     this.#socket = socket;
     this.#context = context;
     this.#flusher = flusher;
     this.#time = time;
     this.#unread = context.server.unread;
     this.#logger = logger;
-    this.#handler = new RequestHandler(context, commands, () => this.#progress());
+    this.#handler = new RequestHandler(context, commands, () => this.#onProgress());
     context.client.push = (message) => this.#push(message);
     context.client.disconnect = () => this.close();
     this.#input = new ReadAhead(socket, context.server.limits.maxUnansweredBytes);
@@ -86,15 +93,15 @@ export class Connection {
   /** When the client last sent data, or the current time if it is subscribed or waiting for a reply. */
   get idleSince(): number {
     const { client, server } = this.#context;
-    const isServed = isSubscribed(client) || this.#handler.unanswered > 0 && this.#handler.writer.unsent === 0;
-    return isServed ? server.clock.now() : client.lastInputAt;
+    const awaitsReply = this.#handler.unanswered > 0 && this.#handler.writer.unsent === 0;
+    return isSubscribed(client) || awaitsReply ? server.clock.now() : client.lastInputAt;
   }
 
   /** Stops reading, and closes once all started requests are answered. */
   stop(): void {
     this.#stopping = true;
     this.#context.client.unblock?.(NOTHING);
-    this.#progress();
+    this.#onProgress();
   }
 
   close(): void {
@@ -118,7 +125,7 @@ export class Connection {
   }
 
   flush(): void {
-    this.#flushing = false;
+    this.#isFlushScheduled = false;
     if (!this.#writing && !this.#closed && this.#handler.writer.size > 0) void this.#write();
   }
 
@@ -131,7 +138,7 @@ export class Connection {
       if (wants === "nothing") return "closed by the server";
       if (this.#stopping || this.#closed) return "closed by the client";
       if (wants === "bytes") {
-        const turn = requests.turnOf(this, this.#handler.growth);
+        const turn = requests.reserveInput(this, this.#handler.growth);
         if (turn !== undefined) await turn;
         const count = await this.#input.read(this.#handler.room());
         if (count === null) return "closed by the client"; // A half-closed client still gets its replies.
@@ -171,7 +178,7 @@ export class Connection {
     }
     this.#writing = false;
     if (!this.#closed) this.#handler.resume();
-    this.#progress();
+    this.#onProgress();
   }
 
   /** Sets `#isStuck` unless the client reads soon. It repeats, so that a stuck connection notices spare room. */
@@ -182,7 +189,7 @@ export class Connection {
       this.#cancelReadCheck = undefined;
       this.#isStuck = true;
       this.#handler.resume();
-      this.#progress();
+      this.#onProgress();
     });
   }
 
@@ -205,7 +212,8 @@ export class Connection {
     }
     if (this.#unread.hasSpareRoom) return;
     const now = this.#context.server.clock.now();
-    if (now - (this.#pausedAt ??= now) >= DEADLOCK_MS) this.drop(DEADLOCKED);
+    this.#pausedAt ??= now;
+    if (now - this.#pausedAt >= DEADLOCK_MS) this.drop(DEADLOCKED);
   }
 
   /** A write in flight may still complete a reply, so this waits for its result. */
@@ -214,7 +222,7 @@ export class Connection {
   }
 
   /** Wakes the read loop, or completes `stop`, after a reply was produced or written. */
-  #progress(): void {
+  #onProgress(): void {
     this.#putBackUnsent();
     this.#reportMemory();
     this.#requestFlush();
@@ -257,13 +265,13 @@ export class Connection {
     if (client.rights === "none") return this.drop("its token was replaced");
     const { writer } = this.#handler;
     writer.push(message, requests.bufferBytes);
-    if (this.#writing) this.#unread.hold(this, writer.unsent, true);
+    if (this.#writing) this.#unread.hold(this, writer.unsent, "push");
     this.#requestFlush();
   }
 
   #requestFlush(): void {
-    if (this.#flushing || this.#writing || this.#handler.writer.size === 0) return;
-    this.#flushing = true;
+    if (this.#isFlushScheduled || this.#writing || this.#handler.writer.size === 0) return;
+    this.#isFlushScheduled = true;
     this.#flusher.add(this);
   }
 

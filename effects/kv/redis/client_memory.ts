@@ -2,6 +2,7 @@
 // them, and there can be thousands of connections.
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
 
+/** A connection, as far as these limits are concerned. */
 export interface Receiver {
   /** Closes the connection, and logs why. */
   drop(reason: string): void;
@@ -112,11 +113,12 @@ export class PendingRequests {
   }
 
   /** Reserves `bytes` for more input. Returns a promise if the connection must wait for them. */
-  turnOf(receiver: Receiver, bytes: number): Promise<void> | undefined {
+  reserveInput(receiver: Receiver, bytes: number): Promise<void> | undefined {
     const { incomplete } = this.#memory.get(receiver) ?? NO_MEMORY;
     if (bytes === 0 || incomplete + bytes <= SMALL_REQUEST_BYTES) return undefined;
     this.#large.add(receiver);
-    if (this.#waiting.size === 0 && this.#fits(bytes) || this.#mayExceed(receiver)) {
+    const hasRoomNow = this.#waiting.size === 0 && this.#fits(bytes);
+    if (hasRoomNow || this.#mayExceed(receiver)) {
       this.#reserve(receiver, bytes);
       return;
     }
@@ -209,14 +211,14 @@ export class UnreadReplies {
   }
 
   /** Records a connection's unsent bytes. Only pushed messages, which never end, can drop `receiver` itself. */
-  hold(receiver: Receiver, bytes: number, isPush = false): void {
+  hold(receiver: Receiver, bytes: number, source: "reply" | "push" = "reply"): void {
     if (bytes <= SMALL_REPLY_BYTES) return;
     const growth = bytes - (this.#bytes.get(receiver) ?? 0);
     this.#total += growth;
     this.#bytes.set(receiver, bytes);
     if (growth <= 0) return;
     for (const slowest of this.#bytes.keys()) {
-      if (this.#total <= this.#max || slowest === receiver && !isPush) return;
+      if (this.#total <= this.#max || (slowest === receiver && source === "reply")) return;
       slowest.drop(UNREAD);
     }
   }
@@ -238,8 +240,8 @@ export class UnreadReplies {
   }
 
   #resumeWaiters(): void {
-    for (let next; (next = this.#waiting[0]) !== undefined && this.#fits(next.bytes);) {
-      this.#waiting.shift();
+    while (this.#waiting.length > 0 && this.#fits(this.#waiting[0].bytes)) {
+      const [next] = this.#waiting.splice(0, 1);
       this.#reserved += next.bytes;
       next.resume();
     }

@@ -9,11 +9,12 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import type { CommandInfo } from "../engine/command_table.ts";
 import type { DataCommand } from "../engine/context.ts";
 import type { Action } from "./action.ts";
-import type { Backend, RespNode } from "./backend.ts";
+import type { Backend } from "./backend.ts";
 import type { BlockedClients } from "./blocked_clients.ts";
 import type { PendingRequests, UnreadReplies } from "./client_memory.ts";
 import type { Client } from "./client_state.ts";
 import type { RespLimits } from "./limits.ts";
+import type { RespNode } from "./node_access.ts";
 import type { RespRequest } from "./request_parser.ts";
 import type { Subscriptions } from "./subscriptions.ts";
 

@@ -22,8 +22,12 @@ export type ClientAddress = (id: NodeId) => Option<Address>;
 /** Rejections that the client can avoid by asking the leader. */
 const REDIRECTABLE: ReadonlySet<WhyRejected> = new Set(["ForwardingDisabled", "NoLeader"]);
 
-/** The reply for a request that the node failed. `isWrite` says whether it may have had an effect. */
-export function proposeError(cause: ProposeError, isWrite: boolean, clientAddress: ClientAddress): ErrorReply {
+/** A failed write may have had an effect, unlike a failed read. */
+export type RequestKind = "read" | "write";
+
+/** The reply for a request that the node has failed. */
+export function proposeError(cause: ProposeError, kind: RequestKind, clientAddress: ClientAddress): ErrorReply {
+  const isWrite = kind === "write";
   switch (cause.type) {
     case "Rejected":
       return rejected(cause, clientAddress);

@@ -14,14 +14,14 @@ export class Flusher {
   }
 
   /** Schedules a flush at the end of this turn. */
-  add(one: Flushable): void {
-    this.#waiting.push(one);
+  add(connection: Flushable): void {
+    this.#waiting.push(connection);
     if (this.#waiting.length === 1) this.#clock.soon(() => this.#flush());
   }
 
   #flush(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const one of waiting) one.flush();
+    for (const connection of waiting) connection.flush();
   }
 }

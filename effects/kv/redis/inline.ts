@@ -8,6 +8,7 @@ const SPACE = 0x20;
 const DOUBLE_QUOTE = 0x22;
 const SINGLE_QUOTE = 0x27;
 const BACKSLASH = 0x5c;
+const LOWERCASE_X = 0x78;
 const ESCAPES: ReadonlyMap<number, number> = new Map(
   [["n", "\n"], ["r", "\r"], ["t", "\t"], ["b", "\b"], ["a", "\x07"]].map(([name, byte]) => [
     name.charCodeAt(0),
@@ -21,36 +22,41 @@ const ESCAPES: ReadonlyMap<number, number> = new Map(
  */
 export function splitInline(line: Bytes): Option<readonly Bytes[]> {
   const words: Bytes[] = [];
-  const word = new Uint8Array(line.length); // Unescaping never makes a word longer.
+  const buffer = new Uint8Array(line.length); // Unescaping never makes a word longer.
   let at = 0;
   for (;;) {
     while (at < line.length && isSpace(line[at])) at++;
     if (at >= line.length) return O.some(words);
-    let length = 0;
-    let quote = 0;
-    for (;; at++) {
-      if (at >= line.length) {
-        if (quote !== 0) return O.none;
-        break;
-      }
-      const byte = line[at];
-      if (quote !== 0) {
-        if (byte === quote) {
-          if (at + 1 < line.length && !isSpace(line[at + 1])) return O.none;
-          at++;
-          break;
-        }
-        if (byte === BACKSLASH && isEscaped(line, at, quote)) {
-          const width = escapeWidth(line, at, quote);
-          word[length++] = unescape(line, at, width);
-          at += width - 1;
-        } else word[length++] = byte;
-      } else if (endsWord(byte)) break;
-      else if (byte === DOUBLE_QUOTE || byte === SINGLE_QUOTE) quote = byte;
-      else word[length++] = byte;
-    }
-    words.push(word.slice(0, length));
+    const parsed = readWord(line, at, buffer);
+    if (parsed === null) return O.none;
+    words.push(parsed.word);
+    at = parsed.end;
   }
+}
+
+/** Reads the word at `start`, using `buffer` as scratch space. Returns null if its quotes are invalid. */
+function readWord(line: Bytes, start: number, buffer: Bytes): { word: Bytes; end: number } | null {
+  let at = start;
+  let length = 0;
+  while (at < line.length && !endsWord(line[at]) && !isQuote(line[at])) buffer[length++] = line[at++];
+  if (!isQuote(line[at])) return { word: buffer.slice(0, length), end: at };
+
+  // A quote may open in the middle of a word, but the closing quote must end the word.
+  const quote = line[at++];
+  while (line[at] !== quote) {
+    if (at >= line.length) return null;
+    if (line[at] === BACKSLASH && isEscaped(line, at, quote)) {
+      const width = escapeWidth(line, at, quote);
+      buffer[length++] = unescape(line, at, width);
+      at += width;
+    } else buffer[length++] = line[at++];
+  }
+  const end = at + 1;
+  return end < line.length && !isSpace(line[end]) ? null : { word: buffer.slice(0, length), end };
+}
+
+function isQuote(byte: number): boolean {
+  return byte === DOUBLE_QUOTE || byte === SINGLE_QUOTE;
 }
 
 /** Whether the backslash at `at` starts an escape sequence. */
@@ -60,7 +66,7 @@ function isEscaped(line: Bytes, at: number, quote: number): boolean {
 }
 
 function escapeWidth(line: Bytes, at: number, quote: number): number {
-  const isHex = quote === DOUBLE_QUOTE && line[at + 1] === 0x78 && hexDigit(line[at + 2]) >= 0 &&
+  const isHex = quote === DOUBLE_QUOTE && line[at + 1] === LOWERCASE_X && hexDigit(line[at + 2]) >= 0 &&
     hexDigit(line[at + 3]) >= 0;
   return isHex ? 4 : 2;
 }

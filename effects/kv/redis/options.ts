@@ -9,7 +9,7 @@ import type { Address } from "../../runtime/storage/storage.ts";
 import type { ServerCertificate } from "../../runtime/http/server_certificate.ts";
 import type { InfoSections, RespCounters } from "./context.ts";
 import type { RespLimits } from "./limits.ts";
-import type { RespNode } from "./backend.ts";
+import type { RespNode } from "./node_access.ts";
 
 /** Options of `respServer`. */
 export interface RespServerOptions {

@@ -1,4 +1,5 @@
-// Encodes replies into one buffer, so that they can be sent with one write.
+// Encodes one connection's replies as RESP2 or RESP3. Replies are collected in a buffer, so that many can be sent with
+// one write. A large value is not copied: it becomes a segment of its own, between two parts of the buffer.
 import type { Bytes } from "../../../core/entry.ts";
 import { forProtocol, type Protocol, type RespReply, type SwitchReply } from "../engine/reply.ts";
 import type { PutBack } from "./action.ts";
@@ -30,13 +31,13 @@ export class ReplyWriter {
   /** Set by the connection while its client will read only after it has sent more requests. */
   mayExceedLimit = false;
   #buffer = new Uint8Array(INITIAL_SIZE);
-  #other = new Uint8Array(0);
+  #spareBuffer = new Uint8Array(0);
   /** The range of the buffer that is not yet in a segment. */
   #from = 0;
   #to = 0;
   #segments: Bytes[] = [];
-  #inSegments = 0;
-  #taken = 0;
+  #segmentBytes = 0;
+  #sendingBytes = 0;
   #protocol: Protocol = 2;
   /** The size from which the values of the current reply are not copied. */
   #minUncopiedBytes = LARGE_VALUE_BYTES;
@@ -50,12 +51,12 @@ export class ReplyWriter {
 
   /** Bytes that `take` has not returned yet. */
   get size(): number {
-    return this.#inSegments + this.#to - this.#from;
+    return this.#segmentBytes + this.#to - this.#from;
   }
 
   /** The bytes that are buffered or still being sent. */
   get unsent(): number {
-    return this.#taken + this.size;
+    return this.#sendingBytes + this.size;
   }
 
   /** Adds a reply, unless replies are suppressed. */
@@ -139,8 +140,8 @@ export class ReplyWriter {
     this.#suppressed = suppressed === 0 ? 0 : Math.max(suppressed, this.#suppressed);
   }
 
-  #items(kind: number, count: number, items: readonly RespReply[]): void {
-    this.#integer(kind, count);
+  #items(marker: number, count: number, items: readonly RespReply[]): void {
+    this.#integer(marker, count);
     for (const item of items) this.#encode(item);
   }
 
@@ -150,20 +151,20 @@ export class ReplyWriter {
     this.#reserve(TEXT_FORMAT.length);
     this.#buffer.set(TEXT_FORMAT, this.#to);
     this.#to += TEXT_FORMAT.length;
-    this.#rest(bytes);
+    this.#payload(bytes);
   }
 
   /** The encoded replies, in order. They stay valid until the next call. A buffer above `maxReused` bytes is dropped. */
   take(maxReused: number = MAX_REUSED_BYTES): readonly Bytes[] {
     this.#closeSegment();
     const segments = this.#segments;
-    this.#taken = this.#inSegments;
-    this.#totalTaken += this.#taken;
+    this.#sendingBytes = this.#segmentBytes;
+    this.#totalTaken += this.#sendingBytes;
     this.#segments = [];
-    this.#inSegments = 0;
+    this.#segmentBytes = 0;
     const written = this.#buffer;
-    this.#buffer = this.#other.length === 0 ? new Uint8Array(INITIAL_SIZE) : this.#other;
-    this.#other = written.length > Math.min(maxReused, MAX_REUSED_BYTES) ? new Uint8Array(0) : written;
+    this.#buffer = this.#spareBuffer.length === 0 ? new Uint8Array(INITIAL_SIZE) : this.#spareBuffer;
+    this.#spareBuffer = written.length > Math.min(maxReused, MAX_REUSED_BYTES) ? new Uint8Array(0) : written;
     this.#from = 0;
     this.#to = 0;
     return segments;
@@ -171,15 +172,15 @@ export class ReplyWriter {
 
   /** Call when the result of `take` has been sent. */
   sent(): void {
-    this.#taken = 0;
+    this.#sendingBytes = 0;
   }
 
   /** Writes one byte per character, replacing line breaks and characters above U+00FF. */
-  #line(kind: number, text: string): void {
+  #line(marker: number, text: string): void {
     this.#reserve(text.length + 3);
     const buffer = this.#buffer;
     let to = this.#to;
-    buffer[to++] = kind;
+    buffer[to++] = marker;
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i);
       buffer[to++] = code === CR || code === LF ? SPACE : code > 0xff ? QUESTION_MARK : code;
@@ -189,11 +190,11 @@ export class ReplyWriter {
     this.#to = to;
   }
 
-  #integer(kind: number, value: number | bigint): void {
-    if (typeof value === "bigint" || value < 0 || value > 999_999_999) return this.#line(kind, String(value));
+  #integer(marker: number, value: number | bigint): void {
+    if (typeof value === "bigint" || value < 0 || value > 999_999_999) return this.#line(marker, String(value));
     this.#reserve(12);
     const buffer = this.#buffer;
-    buffer[this.#to] = kind;
+    buffer[this.#to] = marker;
     let width = 1;
     for (let rest = value; rest >= 10; rest = Math.floor(rest / 10)) width++;
     const end = this.#to + 1 + width;
@@ -208,11 +209,11 @@ export class ReplyWriter {
 
   #bulk(bytes: Bytes): void {
     this.#integer(DOLLAR, bytes.length);
-    this.#rest(bytes);
+    this.#payload(bytes);
   }
 
   /** Writes a payload and its CRLF. */
-  #rest(bytes: Bytes): void {
+  #payload(bytes: Bytes): void {
     if (bytes.length < this.#minUncopiedBytes) {
       this.#reserve(bytes.length + 2);
       this.#buffer.set(bytes, this.#to);
@@ -220,7 +221,7 @@ export class ReplyWriter {
     } else {
       this.#closeSegment();
       this.#segments.push(bytes);
-      this.#inSegments += bytes.length;
+      this.#segmentBytes += bytes.length;
       this.#reserve(2);
     }
     this.#buffer[this.#to++] = CR;
@@ -230,7 +231,7 @@ export class ReplyWriter {
   #closeSegment(): void {
     if (this.#to === this.#from) return;
     this.#segments.push(this.#buffer.subarray(this.#from, this.#to));
-    this.#inSegments += this.#to - this.#from;
+    this.#segmentBytes += this.#to - this.#from;
     this.#from = this.#to;
   }
 

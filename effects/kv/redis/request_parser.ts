@@ -1,4 +1,5 @@
-// Requests in the Redis protocol: arrays of bulk strings, or inline commands.
+// Parses requests in the Redis protocol as their bytes arrive. A request is an array of bulk strings, such as
+// `*2\r\n$3\r\nGET\r\n$1\r\nk\r\n`, or an inline command. Each of its elements is called a word.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
@@ -37,19 +38,19 @@ export class RequestParser {
   #from = 0;
   #to = 0;
   /** No line ends before this position. */
-  #searched = 0;
+  #searchedTo = 0;
   /** The start of the last consumed line. */
   #lineFrom = 0;
   #largestRead = 0;
-  /** The words of the current request so far. `#missing` is 0 between requests. */
+  /** The words of the current request so far. `#missingWords` is 0 between requests. */
   #words: Bytes[] = [];
-  #missing = 0;
-  #size = 0;
+  #missingWords = 0;
+  #requestBytes = 0;
   #isSkipping = false;
   /** The length of the next word, once its header has been read. */
-  #announced = NONE;
+  #wordLength = NONE;
   /** A partially received large word. */
-  #large: Bytes | null = null;
+  #largeWord: Bytes | null = null;
   #largeFilled = 0;
 
   constructor(limits: ParserLimits) {
@@ -63,27 +64,27 @@ export class RequestParser {
 
   /** The memory of the request that is being received. */
   get memory(): number {
-    if (this.#missing === 0) return 0;
-    const complete = this.#isSkipping ? 0 : this.#size - Math.max(this.#announced, 0);
-    return complete + WORD_BYTES * this.#words.length + (this.#large?.length ?? 0);
+    if (this.#missingWords === 0) return 0;
+    const complete = this.#isSkipping ? 0 : this.#requestBytes - Math.max(this.#wordLength, 0);
+    return complete + WORD_BYTES * this.#words.length + (this.#largeWord?.length ?? 0);
   }
 
   /** About how many bytes the next `room` adds to `memory`. */
   get growth(): number {
-    if (this.#large === null) return this.#buffer.length - this.#to < MIN_READ_BYTES ? MIN_BUFFER : 0;
-    return this.#largeFilled < this.#large.length ? 0 : this.#grownLength(this.#large) - this.#large.length;
+    if (this.#largeWord === null) return this.#buffer.length - this.#to < MIN_READ_BYTES ? MIN_BUFFER : 0;
+    return this.#largeFilled < this.#largeWord.length ? 0 : this.#grownLength(this.#largeWord) - this.#largeWord.length;
   }
 
   /** The buffer to read input into. It is never empty. Only an incomplete word or line can make it exceed `maxBytes`. */
   room(maxBytes: number = MAX_BUFFER): Bytes {
-    if (this.#large !== null && this.#largeFilled < this.#announced) return this.#roomInLarge(this.#large);
+    if (this.#largeWord !== null && this.#largeFilled < this.#wordLength) return this.#roomInLarge(this.#largeWord);
     if (this.#buffer.length - this.#to < MIN_READ_BYTES) this.#renewBuffer(Math.min(maxBytes, MAX_BUFFER));
     return this.#buffer.subarray(this.#to);
   }
 
   /** Call after reading `count` bytes into `room()`. */
   received(count: number): void {
-    if (this.#large !== null && this.#largeFilled < this.#announced) {
+    if (this.#largeWord !== null && this.#largeFilled < this.#wordLength) {
       this.#largeFilled += count;
       return;
     }
@@ -97,7 +98,7 @@ export class RequestParser {
    */
   next(authenticated = true, maxWords = Infinity): Option<RespRequest> {
     while (O.isNone(this.#failure)) {
-      if (this.#missing > 0) return this.#readWords(authenticated) ? O.some(this.#complete()) : O.none;
+      if (this.#missingWords > 0) return this.#readWords(authenticated) ? O.some(this.#complete()) : O.none;
       if (this.#from === this.#to) return O.none;
       if (this.#buffer[this.#from] !== STAR) {
         const line = this.#readLine();
@@ -113,7 +114,7 @@ export class RequestParser {
   #complete(): RespRequest {
     const words = this.#words;
     this.#words = [];
-    this.#size = 0;
+    this.#requestBytes = 0;
     return words;
   }
 
@@ -121,21 +122,23 @@ export class RequestParser {
   #readArrayHeader(authenticated: boolean, maxWords: number): boolean {
     const count = this.#readNumber("too big mbulk count string");
     if (count === null) return false;
-    if (Number.isNaN(count) || count > this.#limits.maxArguments) return this.#failed("invalid multibulk length");
-    if (!authenticated && count > UNAUTHENTICATED_ARGUMENTS) return this.#failed("unauthenticated multibulk length");
-    this.#missing = Math.max(count, 0);
+    if (Number.isNaN(count) || count > this.#limits.maxArguments) return this.#failAndStop("invalid multibulk length");
+    if (!authenticated && count > UNAUTHENTICATED_ARGUMENTS) {
+      return this.#failAndStop("unauthenticated multibulk length");
+    }
+    this.#missingWords = Math.max(count, 0);
     this.#isSkipping = count > maxWords;
     return true;
   }
 
   /** Whether the request is complete. */
   #readWords(authenticated: boolean): boolean {
-    for (; this.#missing > 0; this.#missing--) {
-      if (this.#announced === NONE && !this.#readWordHeader(authenticated)) return false;
-      const word = this.#large === null ? this.#readWord() : this.#readLarge(this.#large);
+    for (; this.#missingWords > 0; this.#missingWords--) {
+      if (this.#wordLength === NONE && !this.#readWordHeader(authenticated)) return false;
+      const word = this.#largeWord === null ? this.#readWord() : this.#readLarge(this.#largeWord);
       if (word === null) return false;
       if (!this.#isSkipping) this.#words.push(word);
-      this.#announced = NONE;
+      this.#wordLength = NONE;
     }
     return true;
   }
@@ -143,96 +146,96 @@ export class RequestParser {
   #readWordHeader(authenticated: boolean): boolean {
     if (this.#from === this.#to) return false;
     const first = this.#buffer[this.#from];
-    if (first !== DOLLAR) return this.#failed(`expected '$', got '${String.fromCharCode(first)}'`);
+    if (first !== DOLLAR) return this.#failAndStop(`expected '$', got '${String.fromCharCode(first)}'`);
     const length = this.#readNumber("too big bulk count string");
     if (length === null) return false;
-    if (Number.isNaN(length) || length < 0) return this.#failed("invalid bulk length");
+    if (Number.isNaN(length) || length < 0) return this.#failAndStop("invalid bulk length");
     const { maxBulkBytes, maxRequestBytes } = this.#limits;
     if (length > maxBulkBytes) {
-      return this.#failed(`invalid bulk length: a word must be at most ${maxBulkBytes} bytes, got ${length}`);
+      return this.#failAndStop(`invalid bulk length: a word must be at most ${maxBulkBytes} bytes, got ${length}`);
     }
-    if (!authenticated && length > UNAUTHENTICATED_BULK_BYTES) return this.#failed("unauthenticated bulk length");
-    if (this.#size + length > maxRequestBytes) {
-      return this.#failed(`too big request: its words must total at most ${maxRequestBytes} bytes`);
+    if (!authenticated && length > UNAUTHENTICATED_BULK_BYTES) return this.#failAndStop("unauthenticated bulk length");
+    if (this.#requestBytes + length > maxRequestBytes) {
+      return this.#failAndStop(`too big request: its words must total at most ${maxRequestBytes} bytes`);
     }
-    this.#announced = length;
-    this.#size += length;
+    this.#wordLength = length;
+    this.#requestBytes += length;
     return true;
   }
 
   /** Returns the next word, or null if it is not completely buffered. */
   #readWord(): Bytes | null {
     const from = this.#from;
-    const end = from + this.#announced;
+    const end = from + this.#wordLength;
     if (end > this.#to) {
-      if (this.#announced >= Math.min(LARGE_WORD_BYTES, this.#buffer.length / 2)) this.#beginLarge();
+      if (this.#wordLength >= Math.min(LARGE_WORD_BYTES, this.#buffer.length / 2)) this.#beginLarge();
       return null;
     }
     return this.#readLineEnd(end) ? this.#buffer.subarray(from, end) : null;
   }
 
   #readLarge(large: Bytes): Bytes | null {
-    if (this.#largeFilled < this.#announced || !this.#readLineEnd(this.#from)) return null;
-    this.#large = null;
+    if (this.#largeFilled < this.#wordLength || !this.#readLineEnd(this.#from)) return null;
+    this.#largeWord = null;
     return large;
   }
 
   /** The word gets its own buffer in `room`, so a connection that has to wait for memory allocates nothing. */
   #beginLarge(): void {
-    this.#large = this.#buffer.subarray(this.#from, this.#to);
-    this.#largeFilled = this.#large.length;
+    this.#largeWord = this.#buffer.subarray(this.#from, this.#to);
+    this.#largeFilled = this.#largeWord.length;
     this.#from = this.#to;
   }
 
   /** A word grows with the bytes that arrive, so announcing a very large one costs little memory. */
   #grownLength({ length }: Bytes): number {
-    return Math.min(this.#announced, Math.max(length < MAX_BUFFER ? MAX_BUFFER : MAX_PREALLOCATION, 2 * length));
+    return Math.min(this.#wordLength, Math.max(length < MAX_BUFFER ? MAX_BUFFER : MAX_PREALLOCATION, 2 * length));
   }
 
   #roomInLarge(large: Bytes): Bytes {
     if (this.#largeFilled < large.length) return large.subarray(this.#largeFilled);
     const larger = new Uint8Array(this.#grownLength(large));
     larger.set(large);
-    this.#large = larger;
+    this.#largeWord = larger;
     return larger.subarray(this.#largeFilled);
   }
 
   /** Consumes the input up to a CRLF at `at`. Returns false if the CRLF is incomplete or missing. */
   #readLineEnd(at: number): boolean {
-    if (at < this.#to && this.#buffer[at] !== CR) return this.#failed("expected CRLF after a bulk string");
+    if (at < this.#to && this.#buffer[at] !== CR) return this.#failAndStop("expected CRLF after a bulk string");
     if (at + 2 > this.#to) return false;
-    if (this.#buffer[at + 1] !== LF) return this.#failed("expected CRLF after a bulk string");
-    this.#searched = at + 2;
-    this.#from = this.#searched;
+    if (this.#buffer[at + 1] !== LF) return this.#failAndStop("expected CRLF after a bulk string");
+    this.#searchedTo = at + 2;
+    this.#from = this.#searchedTo;
     return true;
   }
 
   /** Consumes a header line and returns its number, or null if the line is incomplete or too long. */
-  #readNumber(tooLong: string): number | null {
-    const end = this.#readLineOr(tooLong);
+  #readNumber(tooLongMessage: string): number | null {
+    const end = this.#consumeLine(tooLongMessage);
     if (end === NONE) return null;
     return this.#buffer[end] === CR ? parseSafe(this.#buffer, this.#lineFrom + 1, end) : NaN;
   }
 
   #readLine(): Bytes | null {
-    const end = this.#readLineOr("too big inline request");
+    const end = this.#consumeLine("too big inline request");
     return end === NONE ? null : this.#buffer.subarray(this.#lineFrom, end);
   }
 
   /** Consumes a line and returns the end of its content. Its start is left in `#lineFrom`. */
-  #readLineOr(tooLong: string): number {
+  #consumeLine(tooLongMessage: string): number {
     const from = this.#from;
-    let at = Math.max(this.#searched, from);
+    let at = Math.max(this.#searchedTo, from);
     const limit = Math.min(this.#to, from + this.#limits.maxInlineBytes + 2);
     while (at < limit && this.#buffer[at] !== LF) at++;
-    this.#searched = at;
+    this.#searchedTo = at;
     if (at === limit) {
-      if (limit - from >= this.#limits.maxInlineBytes + 2) this.#failed(tooLong);
+      if (limit - from >= this.#limits.maxInlineBytes + 2) this.#failAndStop(tooLongMessage);
       return NONE;
     }
     this.#lineFrom = from;
-    this.#searched = at + 1;
-    this.#from = this.#searched;
+    this.#searchedTo = at + 1;
+    this.#from = this.#searchedTo;
     return at > from && this.#buffer[at - 1] === CR ? at - 1 : at;
   }
 
@@ -241,7 +244,7 @@ export class RequestParser {
     const wanted = Math.max(MIN_BUFFER, Math.min(maxBytes, 4 * this.#largestRead), 2 * kept + MIN_READ_BYTES);
     const buffer = new Uint8Array(wanted);
     buffer.set(this.#buffer.subarray(this.#from, this.#to));
-    this.#searched = Math.max(0, this.#searched - this.#from);
+    this.#searchedTo = Math.max(0, this.#searchedTo - this.#from);
     this.#buffer = buffer;
     this.#from = 0;
     this.#to = kept;
@@ -253,7 +256,7 @@ export class RequestParser {
     return O.none;
   }
 
-  #failed(message: string): false {
+  #failAndStop(message: string): false {
     this.#fail(message);
     return false;
   }

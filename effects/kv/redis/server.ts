@@ -1,13 +1,8 @@
-// The Redis server: listens with Deno's API or Node's, accepts connections and tracks the connected clients.
+// The Redis server: accepts connections, enforces the connection limit, and tracks the connected clients. `listener.ts`
+// provides the sockets, and `client_connection.ts` serves each client.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
-import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import { on, once } from "node:events";
-import { createServer, isIP, type Server, type Socket as NetSocket } from "node:net";
-import { Duplex } from "node:stream";
-import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
-import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, turnTime } from "../../base/clock/clock.ts";
 import { rightsOf } from "../../runtime/http/token.ts";
 import { watchedBy } from "../../runtime/diagnosis/journal.ts";
@@ -15,13 +10,12 @@ import type { Logger } from "../../base/logging/logger.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import { containerMemory } from "../../runtime/node/contract/memory_budget.ts";
-import { keepAccepting } from "../../base/platform/keep_accepting.ts";
 import type { Problem } from "../../base/problem.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
-import { formatAddress, type HostAndPort, parseAddress } from "../../runtime/transport/address.ts";
+import { formatAddress, parseAddress } from "../../runtime/transport/address.ts";
 import { cannotListen } from "../../runtime/http/cannot_listen.ts";
 import type { CommandTable } from "../engine/command_table.ts";
-import { currentOf, SERVER_TLS } from "../../runtime/http/server_certificate.ts";
+import { SERVER_TLS } from "../../runtime/http/server_certificate.ts";
 import { checkExposure } from "../exposure.ts";
 import { allCommands } from "./all_commands.ts";
 import { Backend } from "./backend.ts";
@@ -32,9 +26,9 @@ import { type Client, newClient } from "./client_state.ts";
 import { advertisedBy, type CommandSpec, newCounters, type RespCounters, type ServerContext } from "./context.ts";
 import { Flusher } from "./flusher.ts";
 import { DEFAULT_RESP_LIMITS } from "./limits.ts";
+import { type AcceptedSocket, type Listener, NodeListener } from "./listener.ts";
 import type { RespServer, RespServerOptions } from "./options.ts";
-import { SizedReads } from "./sized_reads.ts";
-import { closeGracefully, type Socket, writeAll } from "./socket.ts";
+import { closeGracefully, writeAll } from "./socket.ts";
 import { Subscriptions } from "./subscriptions.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import {
@@ -49,6 +43,8 @@ import {
   secret,
   STRING,
 } from "../../base/options/types.ts";
+
+export type { AcceptedSocket, Listener };
 
 const OPTION_TABLE: OptionTable<RespServerOptions> = {
   listen: required(STRING),
@@ -89,235 +85,6 @@ export function respServer(given: RespServerOptions): Either<Problem, RespServer
   }
 }
 
-// The listener of every runtime. Deno's own listeners cannot set the keepalive interval, and with TLS they can neither
-// rotate the certificate nor disable Nagle's algorithm.
-
-/** A client that has closed its sending side still expects its replies. */
-const OPTIONS = { allowHalfOpen: true };
-/** Redis's default `tcp-keepalive`. With the system's two hours, a dead worker's blocking pop would swallow jobs. */
-const KEEPALIVE_MS = 300_000;
-const HANDSHAKE_MS = 10_000;
-/** Connections count towards the server's limit only after their handshake. */
-const MAX_HANDSHAKES = 1_000;
-
-export class NodeListener implements Listener {
-  readonly #at: HostAndPort;
-  readonly #server: Server;
-  readonly #reads = new SizedReads();
-  readonly #closing = new AbortController();
-  /** The connections in their TLS handshake, oldest first. */
-  readonly #handshakes = new Set<NetSocket>();
-  #connections: AsyncIterator<AcceptedSocket[]>;
-  readonly listening: Promise<unknown>;
-
-  constructor(at: HostAndPort, tls?: RespServerOptions["tls"], isSynchronous = false) {
-    this.#at = at;
-    const context = tls && secureContexts(tls);
-    this.#server = createServer({ ...OPTIONS, pauseOnConnect: context === undefined });
-    this.#connections = this.#next();
-    this.#server.on("connection", (tcp: NetSocket) => {
-      if (context === undefined) this.#server.emit("accepted", this.#startPlain(tcp));
-      else this.#startTls(tcp, context());
-    });
-    this.listening = once(this.#server, "listening");
-    if (isSynchronous) listenNow(this.#server, at);
-    else this.#server.listen(at.port, at.hostname);
-    this.#closing.signal.addEventListener("abort", keepAccepting(this.#server));
-  }
-
-  get addr(): HostAndPort {
-    const bound = this.#server.address();
-    return bound === null || typeof bound === "string" ? this.#at : { ...this.#at, port: bound.port };
-  }
-
-  async accept(): Promise<AcceptedSocket> {
-    await this.listening;
-    try {
-      return (await this.#connections.next()).value[0];
-    } catch (error) {
-      if (!this.#closing.signal.aborted) this.#connections = this.#next();
-      throw error;
-    }
-  }
-
-  close(): void {
-    this.#closing.abort();
-    for (const tcp of this.#handshakes) tcp.destroy();
-    this.listening.then(() => this.#server.close(), () => {}); // Closing before the port is bound has no effect.
-  }
-
-  /** Iterates over new connections until an accept fails. */
-  #next(): AsyncIterator<AcceptedSocket[]> {
-    return on(this.#server, "accepted", { signal: this.#closing.signal });
-  }
-
-  #startPlain(accepted: NetSocket): NodeSocket {
-    const tcp = this.#reads.adopt(accepted, OPTIONS, {
-      received: (chunk) => socket.received(chunk),
-      wanted: () => socket.wanted,
-    });
-    const socket: NodeSocket = new NodeSocket(tcp, tcp, tcp);
-    return socket;
-  }
-
-  #startTls(tcp: NetSocket, secureContext: SecureContext): void {
-    const drop = (socket: NetSocket): void => void this.#handshakes.delete(socket.destroy());
-    if (this.#handshakes.size >= MAX_HANDSHAKES) this.#handshakes.values().take(1).forEach(drop);
-    this.#handshakes.add(tcp.setNoDelay(true));
-    const timer = setTimeout(drop, HANDSHAKE_MS, tcp);
-    const endHandshake = (): void => {
-      clearTimeout(timer);
-      this.#handshakes.delete(tcp);
-    };
-    // Deno's TLS socket keeps reading a TCP socket into an unbounded buffer while it is paused. With a relay between the
-    // two, pausing the TCP socket stops the input.
-    const isRelayed = "Deno" in globalThis;
-    const secure = new TLSSocket(isRelayed ? relayOf(tcp) : tcp, { ...OPTIONS, isServer: true, secureContext });
-    const socket = new NodeSocket(tcp, secure, isRelayed ? tcp : secure);
-    const abandon = (): void => {
-      endHandshake();
-      secure.destroy(); // Deno would keep it forever, because the relay hides that the connection has closed.
-    };
-    tcp.once("close", abandon);
-    for (const event of ["error", "end"]) secure.once(event, () => this.#handshakes.has(tcp) && drop(tcp));
-    secure.once("secure", () => {
-      tcp.off("close", abandon);
-      endHandshake();
-      this.#server.emit("accepted", socket);
-    });
-  }
-}
-
-/** Binds synchronously, because Deno programs rely on getting the port or the error from `respServer` itself. */
-function listenNow(
-  server: Server & { _listen2?(host: string, port: number, family: number): void },
-  at: HostAndPort,
-): void {
-  const trial = Deno.listen(at); // Resolves the name and throws the error.
-  const { hostname } = trial.addr;
-  trial.close();
-  const { port } = at; // For port 0, the trial's port is not reused, because another program may have taken it by now.
-  // `listen` calls this method only after a lookup, even for an IP address.
-  if (server._listen2 !== undefined) server._listen2(hostname, port, isIP(hostname));
-  else server.listen(port, hostname);
-}
-
-/** Returns a function that gives the context of the current certificate. Throws if the first one is invalid. */
-function secureContexts(tls: NonNullable<RespServerOptions["tls"]>): () => SecureContext {
-  let { certificate: cert, key } = currentOf(tls);
-  let context = createSecureContext({ cert, key, honorCipherOrder: true });
-  return () => {
-    const current = currentOf(tls);
-    if (current.certificate === cert && current.key === key) return context;
-    ({ certificate: cert, key } = current);
-    context = createSecureContext({ cert, key, honorCipherOrder: true });
-    return context;
-  };
-}
-
-function relayOf(tcp: NetSocket): Duplex {
-  const relay = new Duplex({
-    read() {},
-    write: (chunk, _, done) => void tcp.write(chunk, done),
-    final: (done) => void tcp.end(done),
-  });
-  tcp.on("data", (chunk) => relay.push(chunk)).on("end", () => relay.push(null));
-  return relay;
-}
-
-class NodeSocket implements AcceptedSocket {
-  readonly #tcp: NetSocket;
-  readonly #stream: NetSocket;
-  readonly #input: NetSocket;
-  readonly #chunks: Bytes[] = [];
-  readonly remoteAddr: HostAndPort;
-  /** The room of the waiting `read` that the input has not filled yet. */
-  wanted = 0;
-  #error: Error | undefined;
-  #wake: () => void = () => {};
-
-  /** `stream` carries the plain text, and pausing `input` stops it. Without TLS, both are `tcp`. */
-  constructor(tcp: NetSocket, stream: NetSocket, input: NetSocket) {
-    this.#tcp = tcp;
-    this.#stream = stream;
-    this.#input = input;
-    this.remoteAddr = { hostname: tcp.remoteAddress ?? "unknown", port: tcp.remotePort ?? 0 };
-    stream.on("data", (chunk: Bytes) => this.received(chunk) || input.pause());
-    for (const socket of new Set([tcp, stream])) {
-      socket.on("error", (error) => this.#error ??= error);
-      for (const event of ["end", "error", "close"]) socket.on(event, () => this.#wake());
-    }
-  }
-
-  /** Returns whether there is room for more. */
-  received(chunk: Bytes): boolean {
-    this.wanted = Math.max(this.wanted - chunk.length, 0);
-    this.#wake();
-    return this.#chunks.push(chunk) < 2;
-  }
-
-  async read(into: Bytes): Promise<number | null> {
-    for (;;) {
-      const chunk = this.#chunks.shift();
-      if (chunk !== undefined) {
-        if (chunk.length > into.length) this.#chunks.unshift(chunk.subarray(into.length));
-        const taken = chunk.subarray(0, into.length);
-        into.set(taken);
-        return taken.length;
-      }
-      if (this.#error !== undefined) throw this.#error;
-      if (this.#stream.readableEnded || this.#stream.destroyed) return null;
-      this.wanted = into.length;
-      this.#input.resume();
-      await new Promise<void>((resolve) => this.#wake = resolve);
-    }
-  }
-
-  write(bytes: Bytes): Promise<number> {
-    return new Promise((resolve, reject) => {
-      this.#stream.write(bytes, (error) => {
-        // Deno does not report the errors of a relay to the writer.
-        if (error || this.#tcp.errored) reject(error ?? this.#tcp.errored);
-        else resolve(bytes.length);
-      });
-    });
-  }
-
-  closeWrite(): Promise<void> {
-    return new Promise((resolve) => this.#stream.end(resolve));
-  }
-
-  close(): void {
-    this.#stream.destroy();
-    this.#tcp.destroy();
-  }
-
-  setNoDelay(noDelay: boolean): void {
-    this.#tcp.setNoDelay(noDelay);
-  }
-
-  setKeepAlive(keepAlive: boolean): void {
-    this.#tcp.setKeepAlive(keepAlive, KEEPALIVE_MS);
-  }
-}
-
-/** The subset of `Deno.TcpConn` that an accepted connection needs. */
-export interface AcceptedSocket extends Socket {
-  readonly remoteAddr: HostAndPort;
-  setNoDelay(noDelay: boolean): void;
-  setKeepAlive(keepAlive: boolean): void;
-}
-
-/** The subset of `Deno.TcpListener` that the server needs. */
-export interface Listener {
-  readonly addr: HostAndPort;
-  /** Resolves once the port is bound, or rejects. Absent if binding is synchronous. */
-  readonly listening?: Promise<unknown>;
-  accept(): Promise<AcceptedSocket>;
-  /** Stops listening; a waiting `accept` rejects. */
-  close(): void;
-}
-
 const TOO_MANY_CLIENTS = new TextEncoder().encode("-ERR max number of clients reached\r\n");
 /** The concurrent rejections that get an error reply. Each holds a file descriptor, so fewer do when those are scarce. */
 const MAX_REJECTING = { usually: 100, withoutRoom: 16 };
@@ -334,7 +101,7 @@ export class Acceptor implements RespServer {
   readonly #failures: Logger;
   readonly #clients = new Map<number, Client>();
   readonly #connections = new Set<Connection>();
-  readonly #served = new Set<Promise<void>>();
+  readonly #sessions = new Set<Promise<void>>();
   readonly #accepting: Promise<void>;
   readonly listening: Promise<Either<Problem, Address>>;
   #lastId = 0;
@@ -401,9 +168,12 @@ export class Acceptor implements RespServer {
   async close(): Promise<void> {
     this.#stop();
     const { clock, limits } = this.#context;
-    const cancel = clock.after(limits.closeTimeoutMs, () => this.#connections.forEach((one) => one.close()));
+    const cancel = clock.after(
+      limits.closeTimeoutMs,
+      () => this.#connections.forEach((connection) => connection.close()),
+    );
     await this.#accepting;
-    while (this.#served.size > 0) await Promise.all(this.#served);
+    while (this.#sessions.size > 0) await Promise.all(this.#sessions);
     this.#context.blocked.close();
     cancel();
   }
@@ -445,8 +215,8 @@ export class Acceptor implements RespServer {
     this.#context.counters.connectionsReceived++;
     if (this.#isFull()) this.#closeIdlest();
     const served = this.#isFull() ? this.#reject(socket) : this.#serveClient(socket);
-    this.#served.add(served);
-    served.finally(() => this.#served.delete(served));
+    this.#sessions.add(served);
+    served.finally(() => this.#sessions.delete(served));
   }
 
   #isFull(): boolean {
@@ -470,18 +240,18 @@ export class Acceptor implements RespServer {
   }
 
   async #serveClient(socket: AcceptedSocket): Promise<void> {
-    const connection = this.#connect(socket);
-    if (O.isNone(connection)) return;
-    const [client, served] = connection.value;
+    const connected = this.#connect(socket);
+    if (connected === null) return;
+    const { client, connection } = connected;
     this.#clients.set(client.id, client);
-    this.#connections.add(served);
-    await served.run();
-    this.#connections.delete(served);
+    this.#connections.add(connection);
+    await connection.run();
+    this.#connections.delete(connection);
     this.#clients.delete(client.id);
     this.#context.subscriptions.release(client);
   }
 
-  #connect(socket: AcceptedSocket): Option<readonly [Client, Connection]> {
+  #connect(socket: AcceptedSocket): { client: Client; connection: Connection } | null {
     const server = this.#context;
     try {
       socket.setNoDelay(true);
@@ -494,11 +264,11 @@ export class Acceptor implements RespServer {
         readOnly: server.readOnlyDefault,
       });
       const shared = { commands: this.#commands, flusher: this.#flusher, logger: this.#failures, time: this.#time };
-      return O.some([client, new Connection(socket, { server, client }, shared)]);
+      return { client, connection: new Connection(socket, { server, client }, shared) };
     } catch (cause) { // The peer has already reset the connection.
       server.logger.log("debug", "A connection failed during setup", { cause: String(cause) });
       socket.close();
-      return O.none;
+      return null;
     }
   }
 
@@ -510,7 +280,9 @@ export class Acceptor implements RespServer {
       if (!closed) socket.close();
       closed = true;
     };
-    if (++this.#rejecting <= (this.#hasRoom() ? MAX_REJECTING.usually : MAX_REJECTING.withoutRoom)) {
+    const maxRejecting = this.#hasRoom() ? MAX_REJECTING.usually : MAX_REJECTING.withoutRoom;
+    this.#rejecting++;
+    if (this.#rejecting <= maxRejecting) {
       await writeAll(socket, TOO_MANY_CLIENTS).catch(close);
       if (!closed) await closeGracefully(socket, this.#context.clock, close);
     }

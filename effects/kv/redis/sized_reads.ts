@@ -1,8 +1,9 @@
-// Limits what the plain connections of a Redis server read ahead.
+// Limits how much the Redis server's unencrypted connections read ahead.
 //
-// A paused socket of `node:net` holds three or four reads of 64 KiB, which for 1,000 clients is most of a small budget. The
-// option `onread` chooses the size of each read, and bypasses the stream's buffer. A server does not have that option, so
-// each connection moves to a new socket. That needs the undocumented `_handle`, and the option `handle`.
+// A paused socket of `node:net` holds three or four reads of 64 KiB, which for 1,000 clients is most of a small memory
+// budget. The socket option `onread` chooses the size of each read, and bypasses the stream's buffer. But a server
+// cannot pass that option for the sockets that it accepts. So each connection's native handle is moved to a new socket,
+// through the undocumented field `_handle` and option `handle`.
 import { Socket, type SocketConstructorOpts } from "node:net";
 import type { Bytes } from "../../../core/entry.ts";
 
@@ -23,7 +24,7 @@ type Accepted = Socket & { _handle?: { readonly readStart?: unknown } | null };
 export class SizedReads {
   /** Each read is copied at once, so all sockets share this. */
   readonly #buffer = new Uint8Array(MAX_READ_BYTES);
-  #count = 0;
+  #openSockets = 0;
 
   /**
    * Returns the socket that replaces `accepted`, which must not have begun to read. Where the runtime has no such handle,
@@ -37,14 +38,18 @@ export class SizedReads {
     // A socket asks for its next buffer after each read. Many more clients may connect before its first one.
     let isFirst = true;
     const buffer = (): Bytes => {
-      const [share, wanted] = isFirst ? [0, 0] : [Math.floor(TOTAL_READ_BYTES / this.#count), reader.wanted()];
+      const size = isFirst ? MIN_READ_BYTES : this.#nextReadSize(reader);
       isFirst = false;
-      const size = Math.max(MIN_READ_BYTES, share, wanted);
       return size >= MAX_READ_BYTES ? this.#buffer : this.#buffer.subarray(0, size);
     };
     const callback = (count: number): boolean => reader.received(this.#buffer.slice(0, count));
     const withHandle = { ...options, handle, onread: { buffer, callback } };
-    this.#count++;
-    return new Socket(withHandle).once("close", () => this.#count--);
+    this.#openSockets++;
+    return new Socket(withHandle).once("close", () => this.#openSockets--);
+  }
+
+  #nextReadSize(reader: Reader): number {
+    const fairShare = Math.floor(TOTAL_READ_BYTES / this.#openSockets);
+    return Math.max(MIN_READ_BYTES, fairShare, reader.wanted());
   }
 }

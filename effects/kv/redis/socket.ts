@@ -1,4 +1,5 @@
-// Socket helpers.
+// The socket interface of the Redis server, and what connections need on top of it: complete writes, a graceful close,
+// and noticing that a client has disconnected.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import type { Clock } from "../../base/clock/clock.ts";
@@ -57,8 +58,8 @@ export class ReadAhead {
   read(into: Bytes): Promise<number | null> {
     this.#onEnd = undefined;
     if (this.#buffered.length === 0) {
-      return this.#pending?.then(() => this.read(into)) ??
-        (this.#hasEnded ? Promise.resolve(null) : this.#socket.read(into));
+      if (this.#pending !== undefined) return this.#pending.then(() => this.read(into));
+      return this.#hasEnded ? Promise.resolve(null) : this.#socket.read(into);
     }
     const taken = this.#buffered.subarray(0, into.length);
     into.set(taken);

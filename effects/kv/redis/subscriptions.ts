@@ -1,5 +1,5 @@
-// The subscriptions of this node's clients. Messages travel through the log, which a node follows while it has
-// subscribers.
+// Redis pub/sub for the clients of this node. `PUBLISH` goes through the log, so a node delivers messages by following
+// the log while it has subscribers. It derives keyspace notifications from the same entries.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import type { Logger } from "../../base/logging/logger.ts";
@@ -117,9 +117,8 @@ export class Subscriptions {
   #deliverExpired(expired: KvReply | undefined): void {
     if (expired?.type !== "Ran" || this.#keyEventTopics.size === 0) return;
     for (const change of expired.changes ?? []) {
-      for (const { channel, message } of "key" in change ? keyEvent(change.key, "expired") : []) {
-        this.#deliver(channel, message);
-      }
+      if (!("key" in change)) continue;
+      for (const { channel, message } of keyEvent(change.key, "expired")) this.#deliver(channel, message);
     }
   }
 

@@ -44,7 +44,7 @@ export class ClientLimit {
   /** Whether one more client can be served. Watches are refused halfway to the threshold for closing connections. */
   hasRoom(kind: "clients" | "watches" = "clients"): boolean {
     const extra = kind === "watches" ? (this.#files.max - this.max) >> 2 : 0;
-    if (this.#counted() < this.max + extra) return true;
+    if (this.#openCount() < this.max + extra) return true;
     this.#warn(`Refusing new ${kind}`);
     return false;
   }
@@ -55,7 +55,7 @@ export class ClientLimit {
 
   #poll(): void {
     const { clock, closeIdle } = this.#parts;
-    const left = this.#files.max - this.#counted();
+    const left = this.#files.max - this.#openCount();
     // Redis clients are refused before this threshold, so they alone never cause HTTP connections to close.
     if (left <= (this.#files.max - this.max) >> 1) {
       this.#warn("Closing idle HTTP connections");
@@ -64,7 +64,7 @@ export class ClientLimit {
     this.#cancel = clock.after(clamp(left * POLL_MS.perFile, POLL_MS.min, POLL_MS.max), () => this.#poll());
   }
 
-  #counted(): number {
+  #openCount(): number {
     const { clock } = this.#parts;
     if (clock.now() - this.#countedAt < COUNT_CACHE_MS) return this.#count;
     this.#countedAt = clock.now();

@@ -1,4 +1,5 @@
-// Tells whether RaftKV's log holds a client's data. A cluster without any may still give way to another one.
+// Lets the runtime find out whether RaftKV's log holds any data of a client. A newly formed cluster without such data
+// may still be abandoned, so that its nodes can join another one.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { CommandReader } from "../../runtime/node/forming/node_view.ts";
@@ -7,13 +8,16 @@ import { hasStoredKey } from "../machine/kv_state_machine.ts";
 import type { KvStore } from "../store/store.ts";
 
 /** The requests of `shareBudget`, which no client has sent. */
-const OWN_REQUEST = /^config (budget|version)$/;
+const INTERNAL_REQUEST = /^config (budget|version)$/;
 
 /** Common requests that leave an empty store empty. */
 const ADDS_NOTHING =
   /^(clear|config|del|delete|p?expire|[hx]del|b?[lr]pop|b?lmove|b?rpoplpush|publish|script|[lsz]rem|take|unlink|b?zpopm(in|ax))\b/i;
 
-/** Blocking pops, limits and scripts that poll are in the log too, so only the store shows whether a client has written. */
+/**
+ * Many commands in the log store nothing, such as blocking pops and scripts that poll. Only the store can show whether
+ * a client has written a key, so `isChange` returns undefined for a command that has not been applied yet.
+ */
 export function kvCommandReader(store: KvStore): CommandReader {
   const resumedAt = store.durability?.index ?? 0;
   return {
@@ -23,7 +27,8 @@ export function kvCommandReader(store: KvStore): CommandReader {
       // A durable store does not apply its earlier commands again, and their keys may be gone.
       return isApplied ? index <= resumedAt : undefined;
     },
-    countRequests: (commands) => commands.flatMap(requestsIn).filter((request) => !OWN_REQUEST.test(request)).length,
+    countRequests: (commands) =>
+      commands.flatMap(requestsIn).filter((request) => !INTERNAL_REQUEST.test(request)).length,
   };
 }
 

@@ -9,10 +9,15 @@ import { neededHeapOf } from "../machine/cluster_limits.ts";
 const CHECK_MS = 20;
 const GLIBC_SYMBOLS = { malloc_trim: { parameters: ["usize"], result: "i32" } } as const;
 
-/** A forced collection pauses the node for tens of milliseconds, so it runs only near the limit and if it can help. */
+/**
+ * Whether to force a collection, given the resident size and the `growth` of used memory since the last collection. A
+ * collection pauses the node for tens of milliseconds, so it runs only near the budget, and only if it can free enough.
+ */
 export function needsCollection(budget: number, rss: number, growth: number): boolean {
   // One turn of the event loop can allocate tens of MiB, so collections must start well below the limit.
-  return rss > 0.65 * budget && growth > budget / (rss > 0.8 * budget ? 32 : 16);
+  const isNearLimit = rss > 0.65 * budget;
+  const minGrowth = budget / (rss > 0.8 * budget ? 32 : 16);
+  return isNearLimit && growth > minGrowth;
 }
 
 /**
@@ -32,17 +37,17 @@ export function limitGarbage(budget: number): { close(): void } {
   setFlagsFromString("--expose-gc");
   const collect: (() => void) | undefined = runInNewContext("globalThis.gc");
   const glibc = openGlibc();
-  let lowest = Infinity;
+  let lowestUsage = Infinity;
   let hasCollected = false;
   const timer = setInterval(() => {
     // V8 frees buffers on another thread, shortly after the collection.
     if (hasCollected) glibc?.symbols.malloc_trim(0n);
     const { external, heapUsed, rss } = process.memoryUsage();
-    lowest = Math.min(lowest, external + heapUsed);
-    hasCollected = needsCollection(budget, rss, external + heapUsed - lowest);
+    lowestUsage = Math.min(lowestUsage, external + heapUsed);
+    hasCollected = needsCollection(budget, rss, external + heapUsed - lowestUsage);
     if (!hasCollected) return;
     collect?.();
-    lowest = Infinity;
+    lowestUsage = Infinity;
   }, CHECK_MS);
   let isClosed = false;
   return {

@@ -1,4 +1,5 @@
-// Assembles a RaftKV node: storage, transport, store, Raft node and client servers.
+// Assembles the RaftKV node that `raftfold serve` runs: storage, transport, store, Raft node, and the HTTP and Redis
+// servers.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -26,7 +27,7 @@ import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract
 import { moveAside, startUntilPlaced, suffixOf } from "../../runtime/node/forming/start_over.ts";
 import { startNodeHandle } from "../../runtime/start_node.ts";
 import { volumeSpace } from "../../base/disk/volume.ts";
-import { attempt, type Problem } from "../../base/problem.ts";
+import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Address, Storage } from "../../runtime/storage/storage.ts";
 import type { Metric } from "../../runtime/telemetry/metric.ts";
@@ -87,7 +88,7 @@ export interface NodeContext {
 export function startRaftKvNode(settings: RaftKvSettings, context: NodeContext): TaskEither<Problem, RaftKvNode> {
   const start = async (isRejoining: boolean): Promise<RaftKvNode> => {
     const opened: Closable[] = [];
-    const started = await open(settings, { ...context, isRejoining }, opened)();
+    const started = await attempt(() => open(settings, { ...context, isRejoining }, opened))();
     if (E.isRight(started)) return started.right;
     for (const part of opened.reverse()) await part.close();
     throw started.left;
@@ -153,7 +154,7 @@ export async function place(
     const { cluster: members, id } = placement;
     const options = { ...local, address: advertise ?? members.get(id), logger, onWait, signal };
     const { address: _, ...placed } = await findPlace(options, entryOf(settings), isRejoining ?? false);
-    return { ...local, ...placed, ...hasGrown(placed.cluster, members) && { acceptJoins: true } };
+    return hasGrown(placed.cluster, members) ? { ...local, ...placed, acceptJoins: true } : { ...local, ...placed };
   }
   const discovered = await discover({ ...local, ...placement, logger, onWait, signal }, entryOf(settings));
   // A restart must not replace the recorded DNS name with the listen address.
@@ -218,142 +219,130 @@ function warnOfCopyOnWrite(data: string, logger: Logger): void {
   logger.log("warn", message, { code: "CopyOnWrite", data });
 }
 
-/** Opens the components in order, adding each to `opened` for cleanup. */
-function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): TaskEither<Problem, RaftKvNode> {
+/** Opens the components in order, and adds each to `opened`, so that the caller can close them after a failure. */
+async function open(settings: RaftKvSettings, context: NodeContext, opened: Closable[]): Promise<RaftKvNode> {
   const { host } = context;
+  const { data, memoryBytes } = settings;
   const clock = host?.clock ?? systemClock;
   const logger = countingLogger(context.logger, clock); // the servers pass it to the journal
-  const shares = memoryShares(settings.memoryBytes);
-  const garbageLimit = limitGarbage(settings.memoryBytes);
-  opened.push(garbageLimit);
-  const smallHeap = heapWarning(settings.memoryBytes);
+  const track = <A extends Closable>(part: A): A => {
+    opened.push(part);
+    return part;
+  };
+
+  const garbageLimit = track(limitGarbage(memoryBytes));
+  const smallHeap = heapWarning(memoryBytes);
   if (smallHeap !== null) logger.log("warn", smallHeap);
-  const keep = <A extends Closable>(part: TaskEither<Problem, A>): TaskEither<Problem, A> =>
-    pipe(part, TE.tapIO((opening) => () => opened.push(opening)));
-  let clientLimit: ClientLimit | undefined;
-  return pipe(
-    TE.Do,
-    TE.tap(() => host ? TE.right(undefined) : TE.fromEither(createDataDir(settings.data, "--data"))),
-    TE.bindW("security", () => TE.fromEither(clientSecurity(settings, clock, logger))),
-    TE.bindW("meters", () => TE.right(new NodeHistograms())),
-    TE.bindW("store", () => keep(openStore(settings))),
-    TE.bindW(
-      "settings",
-      () =>
-        TE.right({
-          ...settings,
-          compactBytes: settings.compactBytes ?? Math.min(shares.log, logLimitIn(settings.data) ?? Infinity),
-        }),
-    ),
-    TE.bindW(
-      "placed",
-      ({ security, settings }) =>
-        attempt(() =>
-          whileServingReason(
-            { clock, insecure: settings.insecure, listen: settings.http, logger, security },
-            (onWait) => place(settings, context, onWait),
-          )
-        ),
-    ),
-    TE.bindW("tracer", ({ placed }) => TE.fromTask(() => tracerOf(placed))),
-    TE.bindW("bound", () => TE.right<never, BoundAddresses>({ http: O.none, resp: O.none })),
-    TE.bindW("node", ({ bound, placed, settings, ...parts }) => {
-      const { advertiseHttp, advertiseResp } = settings;
-      const clients = (peer: Address | undefined): ClientAddresses =>
-        announcedAddresses({
-          resp: { bound: bound.resp, advertised: advertiseResp },
-          http: { bound: bound.http, advertised: advertiseHttp },
-        }, peer);
-      return keep(
-        attempt(() =>
-          startNodeHandle({ ...host, ...placed, ...nodeSettings(settings, { ...context, ...parts, clients }) }, {
-            commands: kvCommandReader(parts.store),
-            entry: entryOf(settings),
-          })
-        ),
-      );
-    }),
-    TE.tapIO(({ node }) => () => node.status().disk ?? logger.log("warn", UNKNOWN_SPACE, { data: settings.data })),
-    TE.tapIO(() => () => warnOfCopyOnWrite(settings.data, logger)),
-    TE.bindW("http", ({ bound, meters, node, security: { adminToken, readToken, tls, token, validity }, tracer }) => {
-      node.journal.poll(() => expiryAlarm(node.id, "client", validity(), node.journal.now));
-      const metrics = (): readonly Metric[] => [...meters.metrics(), expiryGauge("client", validity()?.to)];
-      const options = {
-        clock,
-        hosts: allowedHosts(settings.http, settings.advertiseHttp, settings.allowHost),
-        dataDir: settings.data,
-        insecure: settings.insecure,
-        limits: clientLimits(settings.memoryBytes).http,
-        logger,
-        metrics,
-        node,
-        origins: settings.cors,
-        token,
-        readToken,
-        adminToken,
-        tls,
-        tracer,
-      };
-      const resources = {
-        hasRoom: (): boolean => clientLimit?.hasRoom("watches") ?? true,
-        maxConnections: maxHttpConnections(settings.memoryBytes),
-        maxActiveBodyBytes: settings.memoryBytes === Infinity ? Infinity : shares.queued / 8,
-      };
-      return pipe(
-        keep(
-          serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, resources)),
-        ),
-        TE.tapIO(({ address }) => () => bound.http = withConfiguredHost(settings.http, address)),
-      );
-    }),
-    TE.bindW(
-      "clients",
-      ({ http }) => {
-        clientLimit = host ? undefined : clientLimitOf(logger, () => http.closeIdle?.());
-        return TE.right(clientLimit);
-      },
-    ),
-    TE.tapIO(({ clients }) => () => opened.push({ close: () => clients?.close() })),
-    TE.bindW("resp", ({ bound, clients, node, security: { adminToken, readToken, tls, token } }) => {
-      const { memoryBytes } = settings;
-      const limits = {
-        ...clientLimits(memoryBytes).resp,
-        maxConnections: Math.min(clients?.max ?? Infinity, DEFAULT_RESP_LIMITS.maxConnections),
-      };
-      const passwords = { password: token, readPassword: readToken, adminPassword: adminToken };
-      const options = {
-        ...passwords,
-        insecure: true, // the command has checked its addresses
-        limits,
-        logger,
-        memoryBytes,
-        node,
-        tls,
-        hasRoom: () => clients?.hasRoom() ?? true,
-      };
-      return pipe(
-        keep(serverAt(settings.resp, (listen) => respServer({ ...options, listen }))),
-        TE.tapIO(({ address }) => () => bound.resp = withConfiguredHost(settings.resp, address)),
-      );
-    }),
-    TE.bindW("budget", ({ node }) => TE.right(keepSharingBudget(node, settings.memoryBytes, clock))),
-    TE.bindW("reloading", ({ http, security }) => TE.right(security.watch(() => http.closeIdle?.()))),
-    TE.map(({ budget, reloading, clients, http, node, resp, store }) => ({
-      node,
-      resp: resp.address,
-      http: http.address,
-      mustRejoin: () => node.forming.restarts,
-      async close(): Promise<void> {
-        garbageLimit.close();
-        budget.close();
-        reloading.close();
-        clients?.close();
-        await Promise.all([resp.close(), http.close()]);
-        await node.close();
-        await store.close();
-      },
-    })),
+  if (!host) orThrow(createDataDir(data, "--data"));
+  const security = orThrow(clientSecurity(settings, clock, logger));
+  const meters = new NodeHistograms();
+  const store = track(await openStore(settings));
+
+  const compactBytes = settings.compactBytes ?? Math.min(memoryShares(memoryBytes).log, logLimitIn(data) ?? Infinity);
+  const sized = { ...settings, compactBytes };
+  const placed = await whileServingReason(
+    { clock, insecure: settings.insecure, listen: settings.http, logger, security },
+    (onWait) => place(sized, context, onWait),
   );
+  const tracer = await tracerOf(placed);
+  const bound: BoundAddresses = { http: O.none, resp: O.none };
+  const clients = (peer: Address | undefined): ClientAddresses =>
+    announcedAddresses({
+      resp: { bound: bound.resp, advertised: settings.advertiseResp },
+      http: { bound: bound.http, advertised: settings.advertiseHttp },
+    }, peer);
+  const options = { ...host, ...placed, ...nodeSettings(sized, { ...context, clients, meters, store, tracer }) };
+  const node = track(await startNodeHandle(options, { commands: kvCommandReader(store), entry: entryOf(settings) }));
+  if (node.status().disk === undefined) logger.log("warn", UNKNOWN_SPACE, { data });
+  warnOfCopyOnWrite(data, logger);
+  node.journal.poll(() => expiryAlarm(node.id, "client", security.validity(), node.journal.now));
+
+  const parts: ServerParts = { clock, logger, meters, node, security, settings, tracer };
+  const http = track(await startHttpServer(parts));
+  bound.http = withConfiguredHost(settings.http, http.address);
+  parts.clientLimit = host ? undefined : clientLimitOf(logger, () => http.closeIdle?.());
+  if (parts.clientLimit !== undefined) track(parts.clientLimit);
+  const resp = track(await startRespServer(parts));
+  bound.resp = withConfiguredHost(settings.resp, resp.address);
+  const budget = keepSharingBudget(node, memoryBytes, clock);
+  const reloading = security.watch(() => http.closeIdle?.());
+
+  return {
+    node,
+    resp: resp.address,
+    http: http.address,
+    mustRejoin: () => node.forming.restarts,
+    async close(): Promise<void> {
+      garbageLimit.close();
+      budget.close();
+      reloading.close();
+      parts.clientLimit?.close();
+      await Promise.all([resp.close(), http.close()]);
+      await node.close();
+      await store.close();
+    },
+  };
+}
+
+/** What the client servers are started with. */
+interface ServerParts {
+  readonly settings: RaftKvSettings;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly meters: NodeHistograms;
+  readonly node: RaftKvNode["node"];
+  readonly security: ClientSecurity;
+  readonly tracer: Tracer | undefined;
+  /** Set once the HTTP server is running, whose idle connections it closes. */
+  clientLimit?: ClientLimit;
+}
+
+function startHttpServer(parts: ServerParts): Promise<ClientServer> {
+  const { clock, logger, meters, node, settings, tracer } = parts;
+  const { adminToken, readToken, tls, token, validity } = parts.security;
+  const { memoryBytes } = settings;
+  const options = {
+    clock,
+    hosts: allowedHosts(settings.http, settings.advertiseHttp, settings.allowHost),
+    dataDir: settings.data,
+    insecure: settings.insecure,
+    limits: clientLimits(memoryBytes).http,
+    logger,
+    metrics: (): readonly Metric[] => [...meters.metrics(), expiryGauge("client", validity()?.to)],
+    node,
+    origins: settings.cors,
+    token,
+    readToken,
+    adminToken,
+    tls,
+    tracer,
+  };
+  const resources = {
+    hasRoom: (): boolean => parts.clientLimit?.hasRoom("watches") ?? true,
+    maxConnections: maxHttpConnections(memoryBytes),
+    maxActiveBodyBytes: memoryBytes === Infinity ? Infinity : memoryShares(memoryBytes).queued / 8,
+  };
+  return serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, resources));
+}
+
+function startRespServer({ clientLimit, logger, node, security, settings }: ServerParts): Promise<ClientServer> {
+  const { memoryBytes } = settings;
+  const options = {
+    password: security.token,
+    readPassword: security.readToken,
+    adminPassword: security.adminToken,
+    insecure: true, // the command has checked its addresses
+    limits: {
+      ...clientLimits(memoryBytes).resp,
+      maxConnections: Math.min(clientLimit?.max ?? Infinity, DEFAULT_RESP_LIMITS.maxConnections),
+    },
+    logger,
+    memoryBytes,
+    node,
+    tls: security.tls,
+    hasRoom: () => clientLimit?.hasRoom() ?? true,
+  };
+  return serverAt(settings.resp, (listen) => respServer({ ...options, listen }));
 }
 
 /** The client servers' shares of a memory budget. */
@@ -380,10 +369,14 @@ async function tracerOf({ id }: FixedPlacement): Promise<(Tracer & NodeTracer) |
   return openTelemetryTracer({ node: id });
 }
 
-function openStore({ data, memoryBytes, store }: RaftKvSettings): TaskEither<Problem, KvStore> {
-  return store === "memory"
-    ? TE.fromIO(memoryStore)
-    : () => sqliteStore({ folder: `${data}/kv`, memoryBytes: memoryShares(memoryBytes).store, quarantine: true });
+async function openStore({ data, memoryBytes, store }: RaftKvSettings): Promise<KvStore> {
+  if (store === "memory") return memoryStore();
+  const opened = await sqliteStore({
+    folder: `${data}/kv`,
+    memoryBytes: memoryShares(memoryBytes).store,
+    quarantine: true,
+  });
+  return orThrow(opened);
 }
 
 /** Limits clients on platforms that report the file descriptor limit. */
@@ -403,23 +396,20 @@ interface ClientServer extends Closable {
 
 const NO_SERVER: ClientServer = { address: O.none, close: () => {} };
 
-function serverAt(
+interface StartingServer extends Closable {
+  readonly listening: Promise<Either<Problem, Address>>;
+  closeIdle?(): void;
+}
+
+/** Starts a server unless `listen` is undefined, and waits until its port is bound. */
+async function serverAt(
   listen: Address | undefined,
-  serve: (
-    listen: Address,
-  ) => Either<Problem, { readonly listening: Promise<Either<Problem, Address>>; closeIdle?(): void } & Closable>,
-): TaskEither<Problem, ClientServer> {
-  if (listen === undefined) return TE.right(NO_SERVER);
-  return pipe(
-    TE.Do,
-    TE.bindW("server", () => TE.fromEither(serve(listen))),
-    TE.bindW("address", ({ server }) => () => server.listening),
-    TE.map(({ address, server }) => ({
-      address: O.some(address),
-      close: () => server.close(),
-      closeIdle: () => server.closeIdle?.(),
-    })),
-  );
+  serve: (listen: Address) => Either<Problem, StartingServer>,
+): Promise<ClientServer> {
+  if (listen === undefined) return NO_SERVER;
+  const server = orThrow(serve(listen));
+  const address = await server.listening;
+  return { address: O.some(orThrow(address)), close: () => server.close(), closeIdle: () => server.closeIdle?.() };
 }
 
 /** The compaction threshold in bytes if `folder` is on a small volume, otherwise undefined. */

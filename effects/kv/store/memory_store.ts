@@ -37,7 +37,7 @@ export interface MemoryStore extends KvStore {
 
 /** Creates an empty in-memory store. */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
-  return new Memory(decodeOrThrow(options, OPTION_TABLE), emptyState());
+  return new InMemoryStore(decodeOrThrow(options, OPTION_TABLE), emptyState());
 }
 
 /** An immutable copy of the store's contents. */
@@ -53,7 +53,7 @@ const YIELD_BYTES = 64 << 10;
 /** One ordered map per family. */
 export type Families = { readonly [CF in StoredFamily]: OrderedMap<Bytes> };
 
-/** Stores pairs by reference, without copying them. */
+/** The key-value operations alone, without batches or snapshots. It stores pairs by reference, without copying them. */
 export class PairsInMemory implements PairStore {
   readonly keepsAttributes = true;
   readonly keepsCollections = true;
@@ -106,7 +106,7 @@ function emptyFamilies(): Families {
   };
 }
 
-class Memory extends PairsInMemory implements MemoryStore {
+class InMemoryStore extends PairsInMemory implements MemoryStore {
   readonly durability?: Durability;
   readonly #options: MemoryStoreOptions;
   readonly clock: Clock;
@@ -115,19 +115,19 @@ class Memory extends PairsInMemory implements MemoryStore {
   #synced: State;
   #isInBatch = false;
 
-  constructor(options: MemoryStoreOptions, found: State) {
-    super(options.durable === true ? copyOf(found.families) : found.families);
+  constructor(options: MemoryStoreOptions, initial: State) {
+    super(options.durable === true ? copyOf(initial.families) : initial.families);
     this.#options = options;
     this.clock = options.clock ?? systemClock;
-    this.#records = new Map(found.records);
-    this.#index = found.index;
-    this.#synced = found;
-    if (options.durable === true) this.durability = this.#durabilityOf(found);
+    this.#records = new Map(initial.records);
+    this.#index = initial.index;
+    this.#synced = initial;
+    if (options.durable === true) this.durability = this.#durabilityOf(initial);
   }
 
   override put(cf: StoredFamily, key: Bytes, value: Bytes): void {
     this.#isInBatch = true;
-    set(this.families[cf], key, value);
+    setCopy(this.families[cf], key, value);
   }
 
   override remove(cf: StoredFamily, key: Bytes): void {
@@ -155,7 +155,7 @@ class Memory extends PairsInMemory implements MemoryStore {
 
   async restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
     const families = emptyFamilies();
-    const decoder = new SnapshotDecoder((family, key, value) => set(families[STORED_FAMILIES[family]], key, value));
+    const decoder = new SnapshotDecoder((family, key, value) => setCopy(families[STORED_FAMILIES[family]], key, value));
     for await (const chunk of chunks) {
       for (let at = 0; at < chunk.length; at += YIELD_BYTES) {
         decoder.push(chunk.subarray(at, at + YIELD_BYTES));
@@ -170,17 +170,17 @@ class Memory extends PairsInMemory implements MemoryStore {
   }
 
   crash(): MemoryStore {
-    return new Memory(this.#options, this.#options.durable === true ? this.#synced : emptyState());
+    return new InMemoryStore(this.#options, this.#options.durable === true ? this.#synced : emptyState());
   }
 
   close(): Promise<void> {
     return Promise.resolve();
   }
 
-  #durabilityOf(found: State): Durability {
+  #durabilityOf(initial: State): Durability {
     return {
-      index: found.index,
-      records: Array.from(found.records, ([key, value]) => ({ key, value })),
+      index: initial.index,
+      records: Array.from(initial.records, ([key, value]) => ({ key, value })),
       durable: () => this.#synced.index,
       sync: async () => {
         const state = this.#state();
@@ -219,7 +219,7 @@ class Memory extends PairsInMemory implements MemoryStore {
 }
 
 /** Copies the key and value, so that the store does not retain the larger buffer they were decoded from. */
-function set(pairs: OrderedMap<Bytes>, key: Bytes, value: Bytes): void {
+function setCopy(pairs: OrderedMap<Bytes>, key: Bytes, value: Bytes): void {
   const pair = new Uint8Array(key.length + value.length);
   pair.set(key);
   pair.set(value, key.length);

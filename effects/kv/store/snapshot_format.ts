@@ -39,7 +39,7 @@ export class SnapshotEncoder {
   #used = 0;
   #pairs = 0;
   readonly #pairHeader = new Uint8Array(PAIR_HEADER);
-  readonly #words = new DataView(this.#pairHeader.buffer);
+  readonly #pairHeaderView = new DataView(this.#pairHeader.buffer);
 
   constructor() {
     this.#write(Uint8Array.of(...RAFTKV_MAGIC, ...VERSION));
@@ -47,7 +47,7 @@ export class SnapshotEncoder {
 
   /** Appends a pair. Pairs must be added in order. `family` is an index into `STORED_FAMILIES`. */
   add(family: number, key: Bytes, value: Bytes): void {
-    this.#header(family, key.length, value.length);
+    this.#writePairHeader(family, key.length, value.length);
     this.#write(key);
     this.#write(value);
   }
@@ -57,7 +57,7 @@ export class SnapshotEncoder {
     let at = 0;
     for (let i = 0; i < lengths.length; i += 2) {
       const end = at + lengths[i] + lengths[i + 1];
-      this.#header(family, lengths[i], lengths[i + 1]);
+      this.#writePairHeader(family, lengths[i], lengths[i + 1]);
       this.#write(bytes, at, end);
       at = end;
     }
@@ -66,15 +66,15 @@ export class SnapshotEncoder {
   /** Writes the end marker and moves the last chunk to `ready`. */
   end(): void {
     this.#pairHeader[0] = END;
-    this.#words.setBigUint64(1, BigInt(this.#pairs), true);
+    this.#pairHeaderView.setBigUint64(1, BigInt(this.#pairs), true);
     this.#write(this.#pairHeader);
     this.ready.push(this.#chunk.slice(0, this.#used));
   }
 
-  #header(family: number, keyLength: number, valueLength: number): void {
+  #writePairHeader(family: number, keyLength: number, valueLength: number): void {
     this.#pairHeader[0] = family;
-    this.#words.setUint32(1, keyLength, true);
-    this.#words.setUint32(5, valueLength, true);
+    this.#pairHeaderView.setUint32(1, keyLength, true);
+    this.#pairHeaderView.setUint32(5, valueLength, true);
     this.#write(this.#pairHeader);
     this.#pairs++;
   }
@@ -107,7 +107,7 @@ export class SnapshotDecoder {
   #ended = false;
   #pairs = 0;
   #family = 0;
-  #last: Bytes | null = null;
+  #lastKey: Bytes | null = null;
 
   /** The callback receives views into a chunk and must copy any bytes it keeps. */
   constructor(onPair: PairCallback) {
@@ -134,9 +134,9 @@ export class SnapshotDecoder {
 
   /** Decodes all complete pairs and returns the number of bytes consumed. */
   #readAll(bytes: Bytes): number {
-    const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     let at = 0;
-    if (!this.#hasHeader) at = this.#begin(bytes);
+    if (!this.#hasHeader) at = this.#readStreamHeader(bytes);
     for (;;) {
       this.#needed = PAIR_HEADER;
       if (this.#ended && at < bytes.length) {
@@ -144,23 +144,23 @@ export class SnapshotDecoder {
       }
       if (bytes.length - at < PAIR_HEADER) break;
       if (bytes[at] === END) {
-        this.#finish(words.getBigUint64(at + 1, true));
+        this.#readEndMarker(view.getBigUint64(at + 1, true));
         at += PAIR_HEADER;
         continue;
       }
-      const keyLength = words.getUint32(at + 1, true);
-      this.#needed = PAIR_HEADER + keyLength + words.getUint32(at + 5, true);
+      const keyLength = view.getUint32(at + 1, true);
+      this.#needed = PAIR_HEADER + keyLength + view.getUint32(at + 5, true);
       if (bytes.length - at < this.#needed) break;
       const key = bytes.subarray(at + PAIR_HEADER, at + PAIR_HEADER + keyLength);
-      this.#accept(bytes[at], key, bytes.subarray(at + PAIR_HEADER + keyLength, at + this.#needed));
+      this.#acceptPair(bytes[at], key, bytes.subarray(at + PAIR_HEADER + keyLength, at + this.#needed));
       at += this.#needed;
     }
     // Copy the last key: the order check needs it after the caller has reused the chunk.
-    if (this.#last !== null) this.#last = this.#last.slice();
+    if (this.#lastKey !== null) this.#lastKey = this.#lastKey.slice();
     return at;
   }
 
-  #begin(bytes: Bytes): number {
+  #readStreamHeader(bytes: Bytes): number {
     if (RAFTKV_MAGIC.some((byte, i) => bytes[i] !== byte)) {
       throw new StoreFailure("Cannot restore a snapshot: it is not a RaftKV snapshot.");
     }
@@ -174,20 +174,20 @@ export class SnapshotDecoder {
     return HEADER;
   }
 
-  #accept(family: number, key: Bytes, value: Bytes): void {
+  #acceptPair(family: number, key: Bytes, value: Bytes): void {
     if (family >= STORED_FAMILIES.length) {
       throw new StoreFailure(`Cannot restore a snapshot: unknown column family ${family}.`);
     }
-    const inOrder = this.#last === null || family > this.#family ||
-      (family === this.#family && compareBytes(this.#last, key) < 0);
+    const inOrder = this.#lastKey === null || family > this.#family ||
+      (family === this.#family && compareBytes(this.#lastKey, key) < 0);
     if (!inOrder) throw new StoreFailure("Cannot restore a snapshot: its keys are not in order.");
     this.#family = family;
-    this.#last = key;
+    this.#lastKey = key;
     this.#pairs++;
     this.#onPair(family, key, value);
   }
 
-  #finish(pairs: bigint): void {
+  #readEndMarker(pairs: bigint): void {
     if (pairs !== BigInt(this.#pairs)) {
       throw new StoreFailure(`Cannot restore a snapshot: expected ${pairs} pairs, got ${this.#pairs}.`);
     }

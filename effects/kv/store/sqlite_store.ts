@@ -14,7 +14,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
-import { type Cancel, type Clock, systemClock, wait } from "../../base/clock/clock.ts";
+import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { type Durability, type Restored, StateCorruption, type SystemRecord } from "../../machine/state_machine.ts";
 import { IS_UNLINKED, watchPath } from "../../base/disk/unlinked.ts";
 import { NO_SPACE } from "../../base/input/no_space.ts";
@@ -30,17 +30,13 @@ import { Memtables } from "./sqlite/memtables.ts";
 import { PairReader } from "./sqlite/pair_reader.ts";
 import { describeObstacle, storeError } from "./sqlite/row_checksum.ts";
 import { connect, PAGE_BYTES } from "./sqlite/schema.ts";
+import { Vacuum } from "./sqlite/vacuum.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
 import { SqliteWriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, CLOCK, NON_NEGATIVE, PATH, RANDOM, required } from "../../base/options/types.ts";
-
-/** The delay after a delete, during which new writes may reuse the space. */
-const DELAY_MS = 5000;
-const STEP_DELAY_MS = 10;
-const MIN_FREE_BYTES = 4 << 20;
 
 /** The pause before a flush or a checkpoint that was blocked is tried again. */
 const RETRY_MS = 500;
@@ -124,7 +120,7 @@ class OpenSqliteStore implements SqliteStore {
   #isRetryingCheckpoint = false;
   /** Whether a flush is waiting for space or for a lock. */
   #isFlushBlocked = false;
-  #snapshots = 0;
+  #lastSnapshotId = 0;
 
   constructor(options: SqliteStoreOptions, share: number, worker: WorkerClient, opened: Opened) {
     const { path, records, status, wasCorrupt, notices } = opened;
@@ -220,7 +216,7 @@ class OpenSqliteStore implements SqliteStore {
 
   snapshot(): AsyncIterable<Bytes> {
     this.#failIfInBatch();
-    const snapshot = ++this.#snapshots;
+    const snapshot = ++this.#lastSnapshotId;
     const pinned = this.#queue.now(() => this.#worker.call({ type: "Pin", snapshot }));
     return new SnapshotChunks(this.#worker, snapshot, pinned);
   }
@@ -308,7 +304,7 @@ class OpenSqliteStore implements SqliteStore {
   #sync(): Promise<number> {
     this.#failIfInBatch();
     return this.#queue.soon(async () => {
-      if (this.#status.durable < this.#status.applied) await this.#checkpoint(true);
+      if (this.#status.durable < this.#status.applied) await this.#checkpoint({ complete: true });
       return this.#status.durable;
     });
   }
@@ -319,26 +315,29 @@ class OpenSqliteStore implements SqliteStore {
     this.#queue.fail(new StoreFailure("Cannot sync, snapshot or restore the store in the middle of a batch."));
   }
 
+  /** Sends a memtable's blocks to the worker, for the next `Commit` or `Count`. */
   async #stage(memtable: Memtable): Promise<void> {
     for (const block of memtable.copies()) await this.#worker.call({ type: "Stage", block }, [block.buffer]);
   }
 
   async #flush(memtable: Memtable): Promise<void> {
+    // On a full disk, a commit either fails (null) or leaves pending rows. Each retry first frees the WAL's space.
     let status = await this.#write(memtable);
     let isPending = false;
     while (status === null || status.hasPending) {
       isPending ||= status !== null;
       this.#reader.refresh();
-      await this.#checkpoint(false);
+      await this.#checkpoint();
       await this.#truncateWal();
       if (status === null) await this.#waitForRetry();
       status = await (isPending ? this.#worker.call({ type: "WritePending" }) : this.#write(memtable));
     }
+
     this.#status = status;
     this.#isFlushBlocked = false;
     this.#memtables.markFlushed(memtable);
     this.#reader.refresh();
-    if (status.logBytes >= Math.min(this.#logBytes, status.scratchBytes)) await this.#checkpoint(false);
+    if (status.logBytes >= Math.min(this.#logBytes, status.scratchBytes)) await this.#checkpoint();
     // SQLite shrinks the WAL only at the next write, which a full volume would reject for good.
     if (status.logBytes > status.scratchBytes) await this.#truncateWal();
     this.#limitFlushes();
@@ -366,7 +365,8 @@ class OpenSqliteStore implements SqliteStore {
     this.#queue.limits = { bytes: Math.min(this.#layerBytes, scratchBytes / 2), keys };
   }
 
-  async #checkpoint(complete: boolean): Promise<void> {
+  /** With `complete`, all commits become durable, even if a reader blocks the checkpoint. */
+  async #checkpoint({ complete = false } = {}): Promise<void> {
     this.#status = await this.#worker.call({ type: "Checkpoint", complete });
     this.#reader.refresh();
     this.#retryBlockedCheckpoint();
@@ -383,7 +383,7 @@ class OpenSqliteStore implements SqliteStore {
     const retry = async (): Promise<void> => {
       this.#isRetryingCheckpoint = false;
       this.#reader.refresh();
-      await this.#checkpoint(false);
+      await this.#checkpoint();
       if (this.#status.logBytes > Math.min(this.#logBytes, this.#status.scratchBytes)) await this.#truncateWal();
       this.#limitFlushes();
     };
@@ -397,9 +397,10 @@ class OpenSqliteStore implements SqliteStore {
     // A reader that has let the WAL fill the volume is the cause of the lack of space.
     const isReading = checkpointObstacle === "connection" || checkpointObstacle === "snapshot";
     const cause = this.#isFlushBlocked && !isReading ? commitObstacle : checkpointObstacle;
-    const need = this.#isFlushBlocked && cause === "volume" && neededBytes > 0 && { neededBytes };
-    return cause &&
-      { cause, blocksWrites: this.#isFlushBlocked, walPath: `${this.#reader.path}-wal`, walBytes, ...need };
+    if (cause === null) return null;
+    const obstacle = { cause, blocksWrites: this.#isFlushBlocked, walPath: `${this.#reader.path}-wal`, walBytes };
+    const isWaitingForSpace = this.#isFlushBlocked && cause === "volume" && neededBytes > 0;
+    return isWaitingForSpace ? { ...obstacle, neededBytes } : obstacle;
   }
 
   /**
@@ -414,7 +415,7 @@ class OpenSqliteStore implements SqliteStore {
   async #vacuumStep(): Promise<boolean> {
     if (!await this.#worker.call({ type: "Vacuum" })) return false;
     this.#reader.refresh();
-    await this.#checkpoint(false);
+    await this.#checkpoint();
     if (this.#status.freeBytes === 0) await this.#truncateWal();
     return true;
   }
@@ -502,63 +503,5 @@ class SnapshotChunks implements AsyncIterableIterator<Bytes> {
       await this.#worker.call({ type: "Unpin", snapshot: this.#snapshot });
     }
     return { done: true, value: undefined };
-  }
-}
-
-/**
- * Whether enough of the file is unused to justify moving pages: a quarter of it (at least 4 MiB), or 1/32 of the volume's
- * free space (at least 64 KiB).
- */
-function needsVacuum({ fileBytes, freeBytes, scratchBytes }: DatabaseStatus): boolean {
-  return freeBytes >= Math.min(Math.max(MIN_FREE_BYTES, fileBytes / 4), scratchBytes / 4);
-}
-
-interface VacuumParts {
-  readonly clock: Clock;
-  readonly status: () => DatabaseStatus;
-  readonly requestFlush: () => void;
-  /** Releases some free pages. Resolves with false if it has to be retried later. */
-  readonly step: () => Promise<boolean>;
-}
-
-/** Returns disk space to the file system after deletes, in small background steps. */
-class Vacuum {
-  readonly #parts: VacuumParts;
-  #cancelFlush: Cancel | null = null;
-  #cancelStep: Cancel | null = null;
-  #isStopped = false;
-
-  constructor(parts: VacuumParts) {
-    this.#parts = parts;
-  }
-
-  /** Call after a delete. In an idle store the tombstones would otherwise stay in the memtable indefinitely. */
-  deleted(): void {
-    if (this.#isStopped) return;
-    this.#cancelFlush ??= this.#parts.clock.after(DELAY_MS, () => {
-      this.#cancelFlush = null;
-      this.#parts.requestFlush();
-    });
-  }
-
-  /** Call after opening the database and after each flush. */
-  startIfNeeded(): void {
-    if (this.#cancelStep === null && needsVacuum(this.#parts.status())) this.#schedule(STEP_DELAY_MS);
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#cancelFlush?.();
-    this.#cancelStep?.();
-  }
-
-  #schedule(ms: number): void {
-    if (this.#isStopped) return;
-    const { clock, status, step } = this.#parts;
-    this.#cancelStep = clock.after(ms, async () => {
-      const progressed = await step().catch(() => false); // The store's next operation reports a failure.
-      this.#cancelStep = null;
-      if (status().freeBytes > 0) this.#schedule(progressed ? STEP_DELAY_MS : DELAY_MS);
-    });
   }
 }

@@ -1,6 +1,6 @@
 // Fake sockets and listeners.
 import type { Bytes } from "../../../core/entry.ts";
-import type { AcceptedSocket, Listener } from "../../../effects/kv/redis/server.ts";
+import type { AcceptedSocket, Listener } from "../../../effects/kv/redis/listener.ts";
 import { bytes, characters } from "./test_client.ts";
 
 /** The server's end of a connection. A test supplies its input and inspects its output. */

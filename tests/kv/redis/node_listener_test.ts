@@ -1,6 +1,7 @@
 // The listener for TLS, and for Node and Bun, run on Deno's `node:net`.
 import { assertEquals, assertLess, assertRejects, assertStringIncludes } from "@std/assert";
-import { Acceptor, NodeListener, respServer } from "../../../effects/kv/redis/server.ts";
+import { NodeListener } from "../../../effects/kv/redis/listener.ts";
+import { Acceptor, respServer } from "../../../effects/kv/redis/server.ts";
 import { writeAll } from "../../../effects/kv/redis/socket.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

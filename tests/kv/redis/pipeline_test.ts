@@ -1,7 +1,8 @@
 // The ordering and concurrency limits of one connection's requests.
 import { assert, assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { Pipeline, ReplyOrder } from "../../../effects/kv/redis/request_handler.ts";
+import { Pipeline } from "../../../effects/kv/redis/pipeline.ts";
+import { ReplyOrder } from "../../../effects/kv/redis/reply_order.ts";
 import { ReplyWriter } from "../../../effects/kv/redis/reply_writer.ts";
 import { plainSet } from "../../../effects/kv/commands/strings.ts";
 import type { KvCommand } from "../../../effects/kv/machine/command.ts";

@@ -38,7 +38,7 @@ function checkpointsAfterSnapshot(seed: number): boolean {
     Array.from({ length: 1 + below(40 * seed) }, () => [`${below(500)}`, below(9_000) || null] as const);
   while (writer.status.hasPending ? writer.writePending() : commit(writer, rows()));
   fillVolume(`${folder}/log`);
-  writer.sync(false);
+  writer.sync({ complete: false });
   const { applied, durable } = writer.status;
   writer.close();
   return applied > 0 && durable === applied;
@@ -48,7 +48,7 @@ function checkpointsAfterSnapshot(seed: number): boolean {
 function writesAfterKill(): boolean {
   const before = new WritingConnection(path, CACHE_BYTES);
   commit(before, [["key", 9_000]]);
-  before.sync(true);
+  before.sync();
   before.close();
   Deno.writeFileSync(`${folder}/spare`, new Uint8Array(1 << 15)); // the index of the WAL, which a kill leaves behind
   fillVolume(path);

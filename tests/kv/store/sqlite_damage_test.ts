@@ -10,7 +10,8 @@ import { PairReader } from "../../../effects/kv/store/sqlite/pair_reader.ts";
 import { storeError } from "../../../effects/kv/store/sqlite/row_checksum.ts";
 import { PAGE_BYTES } from "../../../effects/kv/store/sqlite/schema.ts";
 import { WalContents } from "../../../effects/kv/store/sqlite/wal_file.ts";
-import { WalGuard, WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
+import { WalGuard } from "../../../effects/kv/store/sqlite/wal_guard.ts";
+import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { compareBytes, concatBytes } from "../../../effects/base/bytes.ts";
 import { StateCorruption } from "../../../effects/machine/state_machine.ts";
 import { bytes } from "../../support/bytes.ts";
@@ -47,7 +48,7 @@ function killed(folder: string, end: (writer: WritingConnection, path: string) =
   const path = `${folder}/live.db`;
   const writer = new WritingConnection(path, 1 << 20);
   commit(writer, 4);
-  writer.sync(true);
+  writer.sync();
   for (const index of [5, 6, 7]) commit(writer, index);
   end(writer, path);
   const files = filesOf(path);
@@ -97,7 +98,7 @@ function afterWalDamage(folder: string, files: Required<Files>): readonly unknow
 
 landingTest("a damaged WAL cannot hide part of a completed checkpoint", () =>
   inFolder((folder) => {
-    assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true))), [7]);
+    assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync())), [7]);
   }));
 
 landingTest("a damaged WAL loses only commits that were not durable", () =>
@@ -109,7 +110,7 @@ landingTest("a damaged WAL loses only commits that were not durable", () =>
 
 landingTest("a damaged WAL that held durable commits is corruption", () =>
   inFolder((folder) => {
-    assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync(true, true))), ["corrupt"]);
+    assertEquals(afterWalDamage(folder, killed(folder, (writer) => writer.sync({ isPinned: true }))), ["corrupt"]);
   }));
 
 /** The files after a kill at the very end of a checkpoint, and the database file before that checkpoint. */
@@ -119,7 +120,7 @@ function killedInCheckpoint(folder: string): readonly [files: Required<Files>, b
     const { endCheckpoint } = WalGuard.prototype;
     before = filesOf(path)[""];
     WalGuard.prototype.endCheckpoint = () => {};
-    writer.sync(false);
+    writer.sync({ complete: false });
     WalGuard.prototype.endCheckpoint = endCheckpoint;
   });
   return [files, before];
@@ -176,11 +177,11 @@ for (const last of ["nothing", "a commit", "a vacuum step", "its own ANALYZE"]) 
       const outside = new DatabaseSync(path);
       outside.exec("BEGIN; SELECT * FROM facts");
       commit(writer, 5);
-      writer.sync(true);
+      writer.sync();
       assertEquals([writer.status.durable, writer.status.checkpointObstacle], [5, "connection"]);
       if (last === "a commit") commit(writer, 6);
       if (last === "a vacuum step") {
-        writer.sync(false, true);
+        writer.sync({ complete: false, isPinned: true });
         assertEquals(writer.vacuum(), true);
       }
       writer.close();
@@ -200,7 +201,7 @@ test("a database whose pages another connection has moved after the last checkpo
     outside.exec("BEGIN; SELECT * FROM facts");
     commit(writer, 4);
     writer.commit(new Uint8Array(), { cleared: [0], index: 5, records: [] });
-    writer.sync(true);
+    writer.sync();
     writer.close();
     outside.exec("ROLLBACK");
     outside.prepare("PRAGMA incremental_vacuum").all();
@@ -268,7 +269,7 @@ test("a database that cannot be inspected does not count as deleted", () =>
       },
     });
     try {
-      writer.sync(true);
+      writer.sync();
     } finally {
       Object.assign(fs, { existsSync, statSync });
     }
@@ -278,7 +279,7 @@ test("a database that cannot be inspected does not count as deleted", () =>
 
 test("a missing or truncated database is corruption, and a damaged mark is harmless", () =>
   inFolder((folder) => {
-    const files = { ...killed(folder, (writer) => writer.sync(true)), "-wal": undefined };
+    const files = { ...killed(folder, (writer) => writer.sync()), "-wal": undefined };
     const database = files[""];
     for (const size of [0, 1, 50, PAGE_BYTES, database.length - PAGE_BYTES, database.length - 1]) {
       assertEquals(recover(folder, { ...files, "": database.slice(0, size) }), "corrupt", `${size} bytes`);
@@ -289,7 +290,7 @@ test("a missing or truncated database is corruption, and a damaged mark is harml
 
 landingTest("a flipped bit in the first page is harmless or corruption", () =>
   inFolder((folder) => {
-    const files = { ...killed(folder, (writer) => writer.sync(true)), "-wal": undefined };
+    const files = { ...killed(folder, (writer) => writer.sync()), "-wal": undefined };
     const failures = new Set<string>();
     for (let at = 0; at < PAGE_BYTES; at += at < 24 ? 1 : times(7, 61)) {
       if (at > 130 && files[""][at] === 0) continue;

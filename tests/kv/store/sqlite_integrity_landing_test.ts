@@ -125,7 +125,7 @@ describe("a SQLite store", { ignore: !isGranted("read", "write") }, () => {
       fs.fsyncSync = (file) => void synced.push(fs.fstatSync(file).size);
       try {
         writer.commit(new Uint8Array(), { cleared: [], index: 2, records: [] });
-        writer.sync(true, true);
+        writer.sync({ isPinned: true });
         assertEquals([writer.status.durable, synced[0]], [2, Deno.statSync(`${path}-wal`).size]);
       } finally {
         DatabaseSync.prototype.exec = exec;

@@ -1,4 +1,4 @@
-// The CLIENT command.
+// The `CLIENT` command, which inspects, names and closes the connections of this node.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
@@ -16,7 +16,7 @@ import {
   text,
   verbatim,
 } from "../../engine/reply.ts";
-import { type Action, answer } from "../action.ts";
+import { type Action, respond } from "../action.ts";
 import { type Client, isSubscribed } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
@@ -134,7 +134,7 @@ function listClients(request: RespRequest, context: CommandContext): RespReply {
   const [first, ...ids] = request.slice(2).map((word) => asLatin1(word));
   const found = first?.toLowerCase() === "id" && ids.length > 0
     ? ids.flatMap((id) => context.server.clients.get(Number(id)) ?? [])
-    : matching(request.slice(2), context, false);
+    : filterClients(request.slice(2), context, { skipsSelf: false });
   if ("type" in found) return found;
   const now = context.server.clock.now();
   return verbatim(found.map((client) => describe(client, now)).join(""));
@@ -143,17 +143,23 @@ function listClients(request: RespRequest, context: CommandContext): RespReply {
 /** The old form takes one address and replies with OK. A client that kills itself still gets the reply. */
 function kill(request: RespRequest, context: CommandContext): Action {
   const isOldForm = request.length === 3;
-  const found = matching(isOldForm ? [fromLatin1("addr"), request[2]] : request.slice(2), context, !isOldForm);
-  if ("type" in found) return answer(found);
+  const filters = isOldForm ? [fromLatin1("addr"), request[2]] : request.slice(2);
+  const found = filterClients(filters, context, { skipsSelf: !isOldForm });
+  if ("type" in found) return respond(found);
   for (const other of found) if (other !== context.client) other.disconnect();
   const reply = !isOldForm ? integer(found.length) : found.length > 0 ? OK : error("ERR No such client");
   return found.includes(context.client) && !context.isInTransaction
     ? { type: "Close", reply: O.some(reply) }
-    : answer(reply);
+    : respond(reply);
 }
 
 /** The clients that pass every pair of a filter name and a value. */
-function matching(words: RespRequest, { client, server }: CommandContext, skipsSelf: boolean): Client[] | ErrorReply {
+function filterClients(
+  words: RespRequest,
+  { client, server }: CommandContext,
+  defaults: { skipsSelf: boolean },
+): Client[] | ErrorReply {
+  let { skipsSelf } = defaults;
   let found = [...server.clients.values()];
   if (words.length % 2 !== 0) return SYNTAX_ERROR;
   for (let i = 0; i < words.length; i += 2) {
@@ -165,14 +171,14 @@ function matching(words: RespRequest, { client, server }: CommandContext, skipsS
       found = found.filter(({ id }) => id === Number(value));
     } else if (name === "type") {
       if (!/^(normal|pubsub|master|replica|slave)$/.test(lower)) return error(`ERR Unknown client type '${value}'`);
-      found = found.filter((one) => (isSubscribed(one) ? "pubsub" : "normal") === lower);
+      found = found.filter((other) => (isSubscribed(other) ? "pubsub" : "normal") === lower);
     } else if (name === "user") {
       if (value !== "default") return error(`ERR No such user '${value}'`);
     } else if (name === "addr") found = found.filter(({ address }) => address === value);
     else if (name === "skipme" && (lower === "yes" || lower === "no")) skipsSelf = lower === "yes";
     else return SYNTAX_ERROR;
   }
-  return found.filter((one) => !skipsSelf || one !== client);
+  return found.filter((other) => !skipsSelf || other !== client);
 }
 
 function unblock([, , word, reason, extra]: RespRequest, { server }: CommandContext): RespReply {
@@ -248,6 +254,6 @@ function subcommand(
     group: "connection",
     complexity: "O(1)",
     arguments: args,
-    interpret: (request, context): Action => answer(reply(request, context)),
+    interpret: (request, context): Action => respond(reply(request, context)),
   };
 }

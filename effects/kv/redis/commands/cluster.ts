@@ -14,9 +14,9 @@ import { hasLostMajority } from "../../../runtime/node/contract/leaderless.ts";
 import type { MemberStatus, Status } from "../../../runtime/node/contract/raft_node.ts";
 import type { HostAndPort } from "../../../runtime/transport/address.ts";
 import { NOT_AN_INTEGER } from "../../engine/errors.ts";
-import { error, integer, list, map, type RespReply, text, verbatim } from "../../engine/reply.ts";
+import { error, integer, list, mapOf, type RespReply, text, verbatim } from "../../engine/reply.ts";
 import { parseSafe } from "../../engine/words.ts";
-import { type Action, answer } from "../action.ts";
+import { type Action, respond } from "../action.ts";
 import { type CommandSpec, type ServerContext, splitAddress } from "../context.ts";
 import { container } from "./container.ts";
 
@@ -34,16 +34,8 @@ const SLOTS = 16_384;
 export const CLUSTER: CommandSpec = container(
   { name: "cluster", summary: "Describes the nodes to Redis Cluster clients", since: "3.0.0", group: "cluster" },
   [
-    subcommand("slots", "Returns one slot range with all nodes", (nodes) =>
-      list([list([
-        ...[integer(0), integer(SLOTS - 1)],
-        ...nodes.map(({ hostname, name, port }) => list([text(hostname), integer(port), text(name), list([])])),
-      ])])),
-    subcommand("shards", "Returns one shard with all nodes", (nodes, { commit }) =>
-      list([map([
-        ...[text("slots"), list([integer(0), integer(SLOTS - 1)])],
-        ...[text("nodes"), list(nodes.map((node) => shardNode(node, commit)))],
-      ])])),
+    subcommand("slots", "Returns one slot range with all nodes", slotsReply),
+    subcommand("shards", "Returns one shard with all nodes", shardsReply),
     subcommand("info", "Returns the cluster state", (nodes) =>
       verbatim(
         `cluster_state:ok\r\ncluster_slots_assigned:${SLOTS}\r\ncluster_slots_ok:${SLOTS}\r\n` +
@@ -80,21 +72,31 @@ function nameOf(id: NodeId, { cluster }: Status): string {
   return `${cluster}${id.toString(16).padStart(24, "0")}`;
 }
 
+function slotsReply(nodes: readonly ClusterNode[]): RespReply {
+  const endpoints = nodes.map(({ hostname, name, port }) =>
+    list([text(hostname), integer(port), text(name), list([])])
+  );
+  return list([list([integer(0), integer(SLOTS - 1), ...endpoints])]);
+}
+
+function shardsReply(nodes: readonly ClusterNode[], { commit }: Status): RespReply {
+  const shard = mapOf({
+    slots: list([integer(0), integer(SLOTS - 1)]),
+    nodes: list(nodes.map((node) => shardNode(node, commit))),
+  });
+  return list([shard]);
+}
+
 function shardNode({ hostname, isConnected, isMaster, name, port }: ClusterNode, offset: number): RespReply {
-  return map([
-    ...[
-      text("id"),
-      text(name),
-      text("port"),
-      integer(port),
-      text("ip"),
-      text(hostname),
-      text("endpoint"),
-      text(hostname),
-    ],
-    ...[text("role"), text(isMaster ? "master" : "replica"), text("replication-offset"), integer(offset)],
-    ...[text("health"), text(isConnected ? "online" : "fail")],
-  ]);
+  return mapOf({
+    id: text(name),
+    port: integer(port),
+    ip: text(hostname),
+    endpoint: text(hostname),
+    role: text(isMaster ? "master" : "replica"),
+    "replication-offset": integer(offset),
+    health: text(isConnected ? "online" : "fail"),
+  });
 }
 
 function subcommand(
@@ -113,8 +115,8 @@ function subcommand(
     interpret(_, { client, server }): Action {
       client.isClusterClient = true;
       const status = server.node.status();
-      if (name !== "info" && hasLostMajority(status)) return answer(CLUSTER_DOWN);
-      return answer(reply(nodesOf(server, status), status));
+      if (name !== "info" && hasLostMajority(status)) return respond(CLUSTER_DOWN);
+      return respond(reply(nodesOf(server, status), status));
     },
   };
 }
@@ -128,7 +130,7 @@ export const ROLE: CommandSpec = {
   since: "2.8.12",
   group: "server",
   complexity: "O(N)",
-  interpret: (_, { server }) => answer(role(server)),
+  interpret: (_, { server }) => respond(role(server)),
 };
 
 /** A node's client address. The peer address is no substitute: a Redis client would hang on it. */
@@ -176,11 +178,11 @@ export const WAIT: CommandSpec = {
   interpret([, replicas, timeout], { isInTransaction, server }) {
     const wanted = parseSafe(replicas, 0, replicas.length);
     const ms = parseSafe(timeout, 0, timeout.length);
-    if (Number.isNaN(wanted)) return answer(NOT_AN_INTEGER);
-    if (!(ms >= 0)) return answer(Number.isNaN(ms) ? NO_TIMEOUT : NEGATIVE_TIMEOUT);
+    if (Number.isNaN(wanted)) return respond(NOT_AN_INTEGER);
+    if (!(ms >= 0)) return respond(Number.isNaN(ms) ? NO_TIMEOUT : NEGATIVE_TIMEOUT);
     if (isInTransaction) {
       const status = server.node.status();
-      return answer(integer(replicasWith(status.commit, status)));
+      return respond(integer(replicasWith(status.commit, status)));
     }
     return { type: "RunAlone", run: () => waitFor(wanted, ms === 0 ? MAX_WAIT_MS : Math.min(ms, MAX_WAIT_MS), server) };
   },

@@ -1,9 +1,10 @@
-// The COMMAND command.
+// The `COMMAND` command, which describes the other commands in Redis' format. Cluster clients use it to find the keys
+// of a request, and `redis-cli` for its hints.
 import * as O from "fp-ts/lib/Option.js";
 import { type Argument, type CommandTable, fitsArity, type FoundCommand, keysIn } from "../../engine/command_table.ts";
-import { bulk, error, integer, line, list, map, NIL, type RespReply, set, text } from "../../engine/reply.ts";
+import { bulk, error, integer, line, list, map, mapOf, NIL, type RespReply, set, text } from "../../engine/reply.ts";
 import { asLatin1 } from "../../engine/words.ts";
-import { answer } from "../action.ts";
+import { respond } from "../action.ts";
 import type { CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container } from "./container.ts";
@@ -23,20 +24,20 @@ export function commandCommand(table: () => CommandTable<CommandSpec>): CommandS
       summary: "Describes commands",
       since: "2.8.13",
       group: "server",
-      interpret: () => answer(everyInfo()),
+      interpret: () => respond(everyInfo()),
     },
     [
       subcommand("count", 2, "Returns the number of commands", [], () => integer(table().all.length)),
       subcommand("list", 2, "Returns the names of commands", [], () => list(table().all.map(({ name }) => text(name)))),
       subcommand("info", -2, "Returns arities, flags and key positions", [NAMES], (request) => {
         if (request.length === 2) return everyInfo();
-        return list(named(table(), request).map((found) => O.isSome(found) ? info(found.value) : NIL));
+        return list(findNamed(table(), request).map((found) => O.isSome(found) ? info(found.value) : NIL));
       }),
       subcommand("docs", -2, "Returns summaries and arguments", [NAMES], (request) => {
         const all = table().all.map((spec): FoundCommand<CommandSpec> => ({ spec, fullName: spec.name }));
         const found = request.length === 2
           ? all
-          : named(table(), request).flatMap((found) => O.isSome(found) ? [found.value] : []);
+          : findNamed(table(), request).flatMap((found) => O.isSome(found) ? [found.value] : []);
         return map(found.flatMap(({ spec, fullName }) => [text(fullName), docs(spec, fullName)]));
       }),
       subcommand("getkeys", -4, "Returns the keys of a request", [
@@ -47,29 +48,39 @@ export function commandCommand(table: () => CommandTable<CommandSpec>): CommandS
   );
 }
 
-function named(table: CommandTable<CommandSpec>, request: RespRequest): readonly O.Option<FoundCommand<CommandSpec>>[] {
+function findNamed(
+  table: CommandTable<CommandSpec>,
+  request: RespRequest,
+): readonly O.Option<FoundCommand<CommandSpec>>[] {
   return request.slice(2).map((name) => table.findFull(asLatin1(name)));
 }
 
 function info({ spec, fullName }: FoundCommand<CommandSpec>): RespReply {
   const { arity, flags, keys = [0, 0, 0], subcommands = [] } = spec;
   return list([
-    ...[text(fullName), integer(arity), set(flags.map(line)), ...keys.map(integer)],
+    text(fullName),
+    integer(arity),
+    set(flags.map(line)),
+    ...keys.map(integer),
     set(categories(spec).map(line)),
-    ...[set([]), set([])], // tips, key specifications
+    set([]), // tips
+    set([]), // key specifications
     set(subcommands.map((sub) => info({ spec: sub, fullName: `${fullName}|${sub.name}` }))),
   ]);
 }
 
+/** The groups that have an ACL category of the same name, without the hyphen. */
+const CATEGORY_GROUPS = ["string", "bitmap", "hash", "list", "set", "sorted-set", "stream", "connection"];
+
+/** The command's ACL categories, such as `@read`. */
 function categories({ flags, group }: CommandSpec): readonly string[] {
-  const all = ["readonly", "write", "admin", "fast"].filter((flag) => flags.includes(flag));
-  const kinds = all.map((flag) => flag === "readonly" ? "read" : flag);
-  const subject = group === "generic"
-    ? ["keyspace"]
-    : ["string", "bitmap", "hash", "list", "set", "sorted-set", "stream", "connection"].includes(group)
-    ? [group.replace("-", "")]
-    : [];
-  return [...kinds, ...subject, ...(flags.includes("fast") ? [] : ["slow"])].map((name) => `@${name}`);
+  const names = ["readonly", "write", "admin", "fast"]
+    .filter((flag) => flags.includes(flag))
+    .map((flag) => flag === "readonly" ? "read" : flag);
+  if (group === "generic") names.push("keyspace");
+  if (CATEGORY_GROUPS.includes(group)) names.push(group.replace("-", ""));
+  if (!flags.includes("fast")) names.push("slow");
+  return names.map((name) => `@${name}`);
 }
 
 function docs(spec: CommandSpec, fullName: string): RespReply {
@@ -78,23 +89,28 @@ function docs(spec: CommandSpec, fullName: string): RespReply {
     const name = `${fullName}|${sub.name}`;
     return [text(name), docs(sub, name)];
   });
-  return map([
-    ...[text("summary"), text(summary), text("since"), text(since), text("group"), text(group)],
-    ...[text("complexity"), text(complexity)],
-    ...(args.length === 0 ? [] : [text("arguments"), list(args.map(argument))]),
-    ...(subDocs.length === 0 ? [] : [text("subcommands"), map(subDocs)]),
-  ]);
+  return mapOf({
+    summary: text(summary),
+    since: text(since),
+    group: text(group),
+    complexity: text(complexity),
+    arguments: args.length > 0 ? list(args.map(argumentDocs)) : undefined,
+    subcommands: subDocs.length > 0 ? map(subDocs) : undefined,
+  });
 }
 
-function argument({ name, type, token, optional, multiple, arguments: parts }: Argument): RespReply {
-  const flags = [...(optional ? ["optional"] : []), ...(multiple ? ["multiple"] : [])];
-  return map([
-    ...[text("name"), text(name), text("type"), text(type)],
-    ...(type === "key" ? [text("key_spec_index"), integer(0)] : []),
-    ...(token === undefined ? [] : [text("token"), text(token)]),
-    ...(flags.length === 0 ? [] : [text("flags"), set(flags.map(line))]),
-    ...(parts === undefined ? [] : [text("arguments"), list(parts.map(argument))]),
-  ]);
+function argumentDocs({ name, type, token, optional, multiple, arguments: parts }: Argument): RespReply {
+  const flags: string[] = [];
+  if (optional) flags.push("optional");
+  if (multiple) flags.push("multiple");
+  return mapOf({
+    name: text(name),
+    type: text(type),
+    key_spec_index: type === "key" ? integer(0) : undefined,
+    token: token === undefined ? undefined : text(token),
+    flags: flags.length > 0 ? set(flags.map(line)) : undefined,
+    arguments: parts && list(parts.map(argumentDocs)),
+  });
 }
 
 function keysOf(table: CommandTable<CommandSpec>, request: RespRequest): RespReply {
@@ -122,6 +138,6 @@ function subcommand(
     group: "server",
     complexity: "O(N)",
     arguments: args,
-    interpret: (request) => answer(reply(request)),
+    interpret: (request) => respond(reply(request)),
   };
 }

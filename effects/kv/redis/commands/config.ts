@@ -9,7 +9,7 @@ import { asLatin1, toLower } from "../../engine/words.ts";
 import { DEFAULT_INSTRUCTIONS } from "../../machine/cluster_limits.ts";
 import type { ClusterLimits } from "../../machine/query.ts";
 import { storedLimits } from "../../share_budget.ts";
-import { alone } from "../action.ts";
+import { runAlone } from "../action.ts";
 import type { CommandSpec, ServerContext } from "../context.ts";
 import { container } from "./container.ts";
 
@@ -27,7 +27,7 @@ export const CONFIG: CommandSpec = container(
     complexity: "O(N)",
     arguments: [{ name: "parameter", type: "pattern", multiple: true }],
     interpret: (request, { server }) =>
-      alone(async () => {
+      runAlone(async () => {
         const patterns = request.slice(2).map((pattern) => pattern.map(toLower));
         const found = Object.entries(settings(server, await storedLimits(server.node))).filter(([name]) =>
           patterns.some((pattern) => matchesGlob(pattern, ASCII.encode(name)))
@@ -44,7 +44,7 @@ export const CONFIG: CommandSpec = container(
     complexity: "O(1)",
     arguments: [{ name: "parameter", type: "string" }, { name: "value", type: "string" }],
     interpret: ([name, action, parameter, value, ...more], { server: { backend } }) =>
-      alone(async () => {
+      runAlone(async () => {
         if (!MIN_SETTINGS.has(keyword(parameter))) return unsupportedSetting(parameter);
         if (more.length > 0) return wrongArity("config|set");
         const refusal = await backend.probe();
@@ -57,7 +57,9 @@ export const CONFIG: CommandSpec = container(
   }],
 );
 
-/** It has the form of the error in 0.2.0, which had no `CONFIG SET`, because clients that try a setting may expect that. */
+/**
+ * Begins like the error of 0.2.0, which had no `CONFIG SET`. Clients that probe for a setting may depend on that text.
+ */
 function unsupportedSetting(parameter: Bytes): ErrorReply {
   const settable = [...MIN_SETTINGS.keys()].join(" and ");
   const { text } = unknownSubcommand("config", ASCII.encode(`SET ${keyword(parameter)}`));
@@ -68,7 +70,8 @@ function unsupportedSetting(parameter: Bytes): ErrorReply {
 function withoutUnit(value: Bytes): Bytes {
   const [, digits, prefix, isBinary] = /^(\d{1,9})([kmg])(b?)$/i.exec(asLatin1(value, 32)) ?? [];
   if (digits === undefined) return value;
-  return ASCII.encode(`${Number(digits) * (isBinary ? 1_024 : 1_000) ** ("kmg".indexOf(prefix.toLowerCase()) + 1)}`);
+  const power = "kmg".indexOf(prefix.toLowerCase()) + 1;
+  return ASCII.encode(`${Number(digits) * (isBinary ? 1_024 : 1_000) ** power}`);
 }
 
 /** RaftKV's behavior, expressed as Redis settings: every write is fsynced and nothing is evicted. */

@@ -1,4 +1,5 @@
-// Commands that manage the connection.
+// The Redis commands that manage a connection, such as `AUTH`, `HELLO` and `SELECT`. This node answers them itself.
+// Every export of this file is added to the command table.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { rightsOf } from "../../../runtime/http/token.ts";
@@ -6,9 +7,9 @@ import { pong } from "../../commands/server.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { NO_SUCH_DATABASE, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from "../../engine/errors.ts";
 import { asLatin1, isWord, parseSafe } from "../../engine/words.ts";
-import { bulk, error, integer, line, list, map, OK, type RespReply, text } from "../../engine/reply.ts";
+import { bulk, error, integer, line, list, mapOf, OK, type RespReply, text } from "../../engine/reply.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";
-import { answer } from "../action.ts";
+import { respond } from "../action.ts";
 import { isSubscribed } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import { isPassword } from "../password.ts";
@@ -35,11 +36,11 @@ export const PING: CommandSpec = connectionCommand("ping", -1, "Replies with PON
   flags: ["fast"],
   arguments: [{ name: "message", type: "string", optional: true }],
   interpret(request, { client }) {
-    if (request.length > 2) return answer(wrongArity("ping"));
+    if (request.length > 2) return respond(wrongArity("ping"));
     if (client.protocol === 2 && isSubscribed(client)) {
-      return answer(list([text("pong"), bulk(request[1] ?? NO_BYTES)])); // RESP2 subscribers expect an array.
+      return respond(list([text("pong"), bulk(request[1] ?? NO_BYTES)])); // RESP2 subscribers expect an array.
     }
-    return answer(pong(request.slice(1)));
+    return respond(pong(request.slice(1)));
   },
 });
 
@@ -47,7 +48,7 @@ export const ECHO: CommandSpec = connectionCommand("echo", 2, "Returns the messa
   since: "1.0.0",
   flags: ["fast"],
   arguments: [{ name: "message", type: "string" }],
-  interpret: (request) => answer(bulk(request[1])),
+  interpret: (request) => respond(bulk(request[1])),
 });
 
 /** The only user is `default`. */
@@ -56,10 +57,10 @@ export const AUTH: CommandSpec = connectionCommand("auth", -2, "Authenticates th
   flags: BEFORE_AUTH,
   arguments: [{ ...USERNAME, optional: true }, PASSWORD],
   interpret(request, context) {
-    if (request.length > 3) return answer(SYNTAX_ERROR);
+    if (request.length > 3) return respond(SYNTAX_ERROR);
     const hasPassword = Object.values(context.server.passwords).some((read) => O.isSome(read?.() ?? O.none));
-    if (request.length === 2 && !hasPassword) return answer(NO_PASSWORD);
-    return answer(
+    if (request.length === 2 && !hasPassword) return respond(NO_PASSWORD);
+    return respond(
       authenticate(request.length === 3 ? O.some(request[1]) : O.none, request[request.length - 1], context),
     );
   },
@@ -73,7 +74,7 @@ export const HELLO: CommandSpec = connectionCommand("hello", -1, "Negotiates the
     { name: "auth", type: "block", token: "AUTH", optional: true, arguments: [USERNAME, PASSWORD] },
     { name: "clientname", type: "string", token: "SETNAME", optional: true },
   ],
-  interpret: (request, context) => answer(hello(request, context)),
+  interpret: (request, context) => respond(hello(request, context)),
 });
 
 /** The default number of databases in Redis. */
@@ -85,11 +86,11 @@ export const SELECT: CommandSpec = connectionCommand("select", 2, "Selects datab
   arguments: [{ name: "index", type: "integer" }],
   interpret([, word], { server, client }) {
     const index = parseSafe(word, 0, word.length);
-    if (Number.isNaN(index)) return answer(NOT_AN_INTEGER);
+    if (Number.isNaN(index)) return respond(NOT_AN_INTEGER);
     // Redis also rejects higher indexes and keeps the current database, so clients expect that.
     const isElsewhere = index > 0 && index < REDIS_DATABASES;
     if (index === 0 || isElsewhere) client.databaseRefusedAt = isElsewhere ? O.some(server.clock.now()) : O.none;
-    return answer(index === 0 ? OK : NO_SUCH_DATABASE);
+    return respond(index === 0 ? OK : NO_SUCH_DATABASE);
   },
 });
 
@@ -98,7 +99,7 @@ export const READONLY: CommandSpec = connectionCommand("readonly", 1, "Allows st
   flags: ["loading", "stale", "fast"],
   interpret(_, { client }) {
     client.readOnly = true;
-    return answer(OK);
+    return respond(OK);
   },
 });
 
@@ -107,7 +108,7 @@ export const READWRITE: CommandSpec = connectionCommand("readwrite", 1, "Makes r
   flags: ["loading", "stale", "fast"],
   interpret(_, { client }) {
     client.readOnly = false;
-    return answer(OK);
+    return respond(OK);
   },
 });
 
@@ -125,7 +126,7 @@ export const RESET: CommandSpec = connectionCommand("reset", 1, "Resets the conn
     client.name = "";
     client.protocol = 2;
     client.tracking = false;
-    return answer({ type: "Switch", reply: line("RESET"), protocol: 2, suppressed: 0 });
+    return respond({ type: "Switch", reply: line("RESET"), protocol: 2, suppressed: 0 });
   },
 });
 
@@ -144,6 +145,7 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
     if (version !== 2 && version !== 3) return NO_PROTOCOL;
     protocol = version;
   }
+
   let name: Bytes | undefined;
   let credentials: RespRequest | undefined;
   for (let i = 2; i < request.length; i++) {
@@ -156,17 +158,21 @@ function hello(request: RespRequest, context: CommandContext): RespReply {
       if (!isClientName(name)) return WRONG_NAME;
     } else return error(`ERR Syntax error in HELLO option '${asLatin1(request[i])}'`);
   }
+
   const reply = credentials === undefined ? OK : authenticate(O.some(credentials[0]), credentials[1], context);
   if (reply !== OK) return reply;
   if (client.rights === "none") return HELLO_NEEDS_AUTH;
   if (name !== undefined) client.name = asLatin1(name);
   client.protocol = protocol;
-  const facts = map([
-    ...[text("server"), text("redis"), text("version"), text(REDIS_VERSION), text("proto"), integer(protocol)],
-    ...[text("id"), integer(client.id), text("mode"), text("standalone")],
-    ...[text("role"), text(server.node.status().role === "leader" ? "master" : "replica")],
-    ...[text("modules"), list([])],
-  ]);
+  const facts = mapOf({
+    server: text("redis"),
+    version: text(REDIS_VERSION),
+    proto: integer(protocol),
+    id: integer(client.id),
+    mode: text("standalone"),
+    role: text(server.node.status().role === "leader" ? "master" : "replica"),
+    modules: list([]),
+  });
   return { type: "Switch", reply: facts, protocol };
 }
 

@@ -2,7 +2,7 @@
 import type { Argument } from "../../engine/command_table.ts";
 import { wrongArity } from "../../engine/errors.ts";
 import { line, list } from "../../engine/reply.ts";
-import { answer } from "../action.ts";
+import { respond } from "../action.ts";
 import type { CommandSpec } from "../context.ts";
 
 /** Defines a command with subcommands and adds a `HELP` subcommand. */
@@ -14,7 +14,7 @@ export function container(
     arity: -2,
     flags: [],
     complexity: "Depends on the subcommand.",
-    interpret: () => answer(wrongArity(spec.name)),
+    interpret: () => respond(wrongArity(spec.name)),
     ...spec,
     subcommands: [...subcommands, help(spec.name, spec.group, subcommands)],
   };
@@ -35,7 +35,7 @@ function help(name: string, group: CommandSpec["group"], subcommands: readonly C
     since: "5.0.0",
     group,
     complexity: "O(1)",
-    interpret: () => answer(reply),
+    interpret: () => respond(reply),
   };
 }
 

@@ -1,4 +1,5 @@
-// INFO, TIME and the other monitoring commands.
+// `INFO`, `TIME` and the other commands that monitoring tools send. `INFO` uses Redis' section and field names, and
+// presents the leader as the master, so that existing exporters work.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import process from "node:process";
@@ -8,9 +9,9 @@ import { list, map, OK, type RespReply, text, verbatim, ZERO } from "../../engin
 import { REDIS_VERSION } from "../../engine/version.ts";
 import { asLatin1 } from "../../engine/words.ts";
 import type { KvAnswer, KvQuery } from "../../machine/query.ts";
-import { alone, answer } from "../action.ts";
+import { respond, runAlone } from "../action.ts";
 import type { CommandSpec, InfoSections, ServerContext } from "../context.ts";
-import { clusterTime } from "../backend.ts";
+import { clusterTime } from "../node_access.ts";
 import { clientAddressOf, leaderAddress, replicas } from "./cluster.ts";
 import { container } from "./container.ts";
 
@@ -28,17 +29,17 @@ export const INFO: CommandSpec = {
   arguments: [{ name: "section", type: "string", optional: true, multiple: true }],
   interpret(request, { server }) {
     const named = request.slice(1).map((name) => asLatin1(name).toLowerCase());
-    const wants = (section: string): boolean =>
+    const isWanted = (section: string): boolean =>
       named.length === 0 || named.includes(section) || named.some((name) => ALL.includes(name));
-    if (![KEYSPACE, "memory", "stats"].some(wants)) return answer(render(sections(server), wants));
-    return alone(async () => {
+    if (![KEYSPACE, "memory", "stats"].some(isWanted)) return respond(render(sections(server), isWanted));
+    return runAlone(async () => {
       const all = sections(server);
       return render({
         ...all,
-        memory: wants("memory") ? await memory(server) : {},
-        stats: wants("stats") ? { ...all.stats, expired_keys: await expiredKeys(server) } : {},
-        [KEYSPACE]: wants(KEYSPACE) ? await keyspace(server) : {},
-      }, wants);
+        memory: isWanted("memory") ? await memory(server) : {},
+        stats: isWanted("stats") ? { ...all.stats, expired_keys: await expiredKeys(server) } : {},
+        [KEYSPACE]: isWanted(KEYSPACE) ? await keyspace(server) : {},
+      }, isWanted);
     });
   },
 };
@@ -51,11 +52,11 @@ export const TIME: CommandSpec = {
   since: "2.6.0",
   group: "server",
   complexity: "O(1)",
-  interpret: (_, { server }) => answer(timeReply(clusterTime(server))),
+  interpret: (_, { server }) => respond(timeReply(clusterTime(server))),
 };
 
-function render(sections: InfoSections, wants: (section: string) => boolean): RespReply {
-  const blocks = Object.entries(sections).filter(([name]) => wants(name.toLowerCase())).map(([name, fields]) => {
+function render(sections: InfoSections, isWanted: (section: string) => boolean): RespReply {
+  const blocks = Object.entries(sections).filter(([name]) => isWanted(name.toLowerCase())).map(([name, fields]) => {
     const lines = Object.entries(fields).map(([field, value]) => `${field}:${oneLine(String(value))}\r\n`);
     return `# ${name === "cpu" ? "CPU" : name.slice(0, 1).toUpperCase() + name.slice(1)}\r\n${lines.join("")}`;
   });
@@ -176,7 +177,7 @@ function clocksAhead({ members }: Status): string {
 }
 
 async function keyspace(server: ServerContext): Promise<Record<string, string>> {
-  const size = await ask(server, { type: "CountKeys", cf: "default", withTtls: true });
+  const size = await readStale(server, { type: "CountKeys", cf: "default", withTtls: true });
   if (size?.type !== "Size" || size.count === 0) return {};
   // Log time advances only with entries, so on an idle cluster it lags behind the clocks.
   const lag = Math.max(0, clusterTime(server) - (server.node.status().time ?? Infinity));
@@ -185,13 +186,13 @@ async function keyspace(server: ServerContext): Promise<Record<string, string>> 
 }
 
 async function expiredKeys(server: ServerContext): Promise<number> {
-  const found = await ask(server, { type: "GetExpired", cf: "default", after: Infinity });
+  const found = await readStale(server, { type: "GetExpired", cf: "default", after: Infinity });
   return found?.type === "Expired" ? found.count : 0;
 }
 
 /** The memory of the process. With the SQLite store, the data is on disk, so no limit applies to it. */
 async function memory(server: ServerContext): Promise<Record<string, string | number>> {
-  const found = await ask(server, { type: "Read", cf: "default", calls: [] });
+  const found = await readStale(server, { type: "Read", cf: "default", calls: [] });
   const sizes = Object.entries({ ...usedMemory(), maxmemory: 0 });
   return {
     ...Object.fromEntries(
@@ -217,7 +218,7 @@ function cpuSection(): Record<string, string> {
 }
 
 /** Uses a stale read, so that `INFO` works without a quorum. */
-async function ask({ node }: ServerContext, query: KvQuery): Promise<KvAnswer | undefined> {
+async function readStale({ node }: ServerContext, query: KvQuery): Promise<KvAnswer | undefined> {
   const found = await node.read(query, { consistency: "stale" });
   return E.isRight(found) ? found.right : undefined;
 }
@@ -264,7 +265,7 @@ function withReplies(
       name,
       arity,
       summary,
-      interpret: () => answer(reply),
+      interpret: () => respond(reply),
     })),
   );
 }

@@ -3,7 +3,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { matchesGlob } from "../../engine/glob.ts";
 import { bulk, error, integer, list, NIL, NOTHING, type RespReply, text } from "../../engine/reply.ts";
-import { answer } from "../action.ts";
+import { respond } from "../action.ts";
 import type { Client, TopicKind } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
@@ -79,7 +79,8 @@ function subscriptionCommand(
   run: (names: readonly Bytes[], context: CommandContext) => RespReply,
 ): CommandSpec {
   const isOptional = name.includes("unsubscribe");
-  const argument = { ...kind === "pattern" ? PATTERN : CHANNEL, multiple: true };
+  const topic = kind === "pattern" ? PATTERN : CHANNEL;
+  const argument = { ...topic, multiple: true };
   return {
     name,
     arity: isOptional ? -1 : -2,
@@ -117,7 +118,7 @@ function subcommand(name: string, summary: string, args: readonly Argument[], re
     since: name.startsWith("shard") ? "7.0.0" : "2.8.0",
     group: "pubsub",
     complexity: "O(N)",
-    arguments: args.map((argument) => ({ ...argument, optional: true, ...isList ? { multiple: true } : {} })),
-    interpret: (request, context) => answer(reply(request, context)),
+    arguments: args.map((argument) => ({ ...argument, optional: true, multiple: isList })),
+    interpret: (request, context) => respond(reply(request, context)),
   };
 }

@@ -1,4 +1,5 @@
-// The RAFT command, for cluster administration.
+// The `RAFT` command, with which a Redis client can inspect and administer the cluster: status, leadership transfer,
+// membership changes, repair and snapshots.
 import { Problem } from "../../../base/problem.ts";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -8,8 +9,8 @@ import type { Address } from "../../../runtime/storage/storage.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { unknownSubcommand, wrongArity } from "../../engine/errors.ts";
 import { asText, isWord, parseSafe } from "../../engine/words.ts";
-import { error, integer, list, map, NIL, OK, type RespReply, text } from "../../engine/reply.ts";
-import { type Action, answer } from "../action.ts";
+import { error, integer, list, map, mapOf, NIL, OK, type RespReply, text } from "../../engine/reply.ts";
+import { type Action, respond } from "../action.ts";
 import { type CommandContext, type CommandSpec, splitAddress } from "../context.ts";
 import { proposeError } from "../error_replies.ts";
 import type { RespRequest } from "../request_parser.ts";
@@ -28,7 +29,7 @@ export const RAFT: CommandSpec = container(
       2,
       "Returns this node's status",
       [],
-      (_, { server }) => answer(status(server.node.status())),
+      (_, { server }) => respond(status(server.node.status())),
     ),
     subcommand(
       "transfer",
@@ -62,71 +63,76 @@ export const RAFT: CommandSpec = container(
 );
 
 function status(status: Status): RespReply {
-  const { cluster, id, incarnation, address, role, term, first, last, stable, commit, applied, snapshot } = status;
   const { voters, votersOutgoing, learners } = status.configuration;
-  return map([
-    ...[text("cluster"), text(cluster), text("id"), integer(id), text("incarnation"), text(incarnation)],
-    ...[text("address"), text(address), text("role"), text(role), text("term"), integer(term)],
-    ...[text("leader"), idOrNil(status.lead), text("vote"), idOrNil(status.vote)],
-    ...[text("first"), integer(first), text("last"), integer(last), text("stable"), integer(stable)],
-    ...[text("commit"), integer(commit), text("applied"), integer(applied), text("snapshot"), integer(snapshot)],
-    ...[text("voters"), ids(voters), text("voters_outgoing"), ids(votersOutgoing), text("learners"), ids(learners)],
-    ...[text("members"), list(status.members.map(memberStatus)), text("waiting"), integer(status.waiting)],
-  ]);
+  return mapOf({
+    cluster: text(status.cluster),
+    id: integer(status.id),
+    incarnation: text(status.incarnation),
+    address: text(status.address),
+    role: text(status.role),
+    term: integer(status.term),
+    leader: idOrNil(status.lead),
+    vote: idOrNil(status.vote),
+    first: integer(status.first),
+    last: integer(status.last),
+    stable: integer(status.stable),
+    commit: integer(status.commit),
+    applied: integer(status.applied),
+    snapshot: integer(status.snapshot),
+    voters: ids(voters),
+    voters_outgoing: ids(votersOutgoing),
+    learners: ids(learners),
+    members: list(status.members.map(memberStatus)),
+    waiting: integer(status.waiting),
+  });
 }
 
-function memberStatus(
-  { id, address, part, match, connected, clients, clockAheadMs, promised }: MemberStatus,
-): RespReply {
-  return map([
-    ...[text("id"), integer(id), text("address"), O.isSome(address) ? text(address.value) : NIL],
-    ...[text("part"), text(part), text("match"), O.isSome(match) ? integer(match.value) : NIL],
-    ...[text("connected"), integer(connected ? 1 : 0)],
-    ...[
-      text("promised"),
-      integer(promised ? 1 : 0),
-      text("clients"),
-      map(Object.entries(clients ?? {}).flat().map(text)),
-    ],
-    ...[text("clock_ahead_ms"), clockAheadMs === undefined ? NIL : integer(clockAheadMs)],
-  ]);
+function memberStatus(member: MemberStatus): RespReply {
+  const { address, clockAheadMs, match } = member;
+  return mapOf({
+    id: integer(member.id),
+    address: O.isSome(address) ? text(address.value) : NIL,
+    part: text(member.part),
+    match: O.isSome(match) ? integer(match.value) : NIL,
+    connected: integer(member.connected ? 1 : 0),
+    promised: integer(member.promised ? 1 : 0),
+    clients: map(Object.entries(member.clients ?? {}).flat().map(text)),
+    clock_ahead_ms: clockAheadMs === undefined ? NIL : integer(clockAheadMs),
+  });
 }
 
 function transfer(request: RespRequest, context: CommandContext): Action {
-  if (request.length > 3) return answer(wrongArity("raft|transfer"));
-  const to = request.length === 3 ? nodeId(request[2]) : undefined;
-  if (to !== undefined && Number.isNaN(to)) return answer(NOT_A_NODE);
-  return work(context, (node) => node.transferLeadership(to), integer);
+  if (request.length > 3) return respond(wrongArity("raft|transfer"));
+  const to = request.length === 3 ? parseNodeId(request[2]) : undefined;
+  if (to !== undefined && Number.isNaN(to)) return respond(NOT_A_NODE);
+  return adminAction(context, (node) => node.transferLeadership(to), integer);
 }
 
 function repair(request: RespRequest, context: CommandContext): Action {
-  const donor = nodeId(request[2]);
+  const donor = parseNodeId(request[2]);
   const repairFrom = context.server.node.repairFrom?.bind(context.server.node);
-  if (Number.isNaN(donor)) return answer(NOT_A_NODE);
-  if (repairFrom === undefined) return answer(error("ERR this node has no repairFrom method"));
-  return work(context, () => repairFrom(donor), () => OK);
+  if (Number.isNaN(donor)) return respond(NOT_A_NODE);
+  if (repairFrom === undefined) return respond(error("ERR this node has no repairFrom method"));
+  return adminAction(context, () => repairFrom(donor), () => OK);
 }
 
 function member(request: RespRequest, context: CommandContext): Action {
   const verb = request[2];
   const takesAddress = isWord(verb, "add") || isWord(verb, "learner");
   if (!takesAddress && !isWord(verb, "promote") && !isWord(verb, "remove")) {
-    return answer(unknownSubcommand("raft", verb));
+    return respond(unknownSubcommand("raft", verb));
   }
   const force = request.length > 4 && isWord(request[request.length - 1], "force");
-  if (request.length !== (takesAddress ? 5 : 4) + (force ? 1 : 0)) return answer(wrongArity("raft|member"));
-  const id = nodeId(request[3]);
-  if (Number.isNaN(id)) return answer(NOT_A_NODE);
+  if (request.length !== (takesAddress ? 5 : 4) + (force ? 1 : 0)) return respond(wrongArity("raft|member"));
+  const id = parseNodeId(request[3]);
+  if (Number.isNaN(id)) return respond(NOT_A_NODE);
   const address = takesAddress ? asText(request[4]) : "";
-  if (takesAddress && !isAddress(address)) return answer(NOT_AN_ADDRESS);
-  return work(
+  if (takesAddress && !isAddress(address)) return respond(NOT_AN_ADDRESS);
+  const changes = memberChanges(verb, id, address);
+  return adminAction(
     context,
-    (node) => node.changeMembers({ ...memberChanges(verb, id, address), ...force ? { force } : {} }),
-    (configuration) =>
-      map([
-        ...[text("voters"), ids(configuration.voters)],
-        ...[text("learners"), ids(configuration.learners)],
-      ]),
+    (node) => node.changeMembers(force ? { ...changes, force } : changes),
+    ({ voters, learners }) => mapOf({ voters: ids(voters), learners: ids(learners) }),
   );
 }
 
@@ -136,21 +142,22 @@ function memberChanges(verb: Bytes, id: NodeId, address: Address): MemberChanges
   return isWord(verb, "promote") ? { promote: [id] } : { remove: [id] };
 }
 
-function work<A>(
+function adminAction<A>(
   { server }: CommandContext,
-  ask: (node: CommandContext["server"]["node"]) => Promise<E.Either<ProposeError, A>>,
+  request: (node: CommandContext["server"]["node"]) => Promise<E.Either<ProposeError, A>>,
   reply: (value: A) => RespReply,
 ): Action {
   return {
     type: "RunAlone",
     async run() {
-      const outcome = await ask(server.node);
-      return E.isRight(outcome) ? reply(outcome.right) : proposeError(outcome.left, true, server.clientAddress);
+      const outcome = await request(server.node);
+      return E.isRight(outcome) ? reply(outcome.right) : proposeError(outcome.left, "write", server.clientAddress);
     },
   };
 }
 
-function nodeId(word: Bytes): number {
+/** Returns NaN unless the word is a positive integer. */
+function parseNodeId(word: Bytes): number {
   const id = parseSafe(word, 0, word.length);
   return id >= 1 ? id : NaN;
 }

@@ -1,4 +1,5 @@
-// MULTI, EXEC, DISCARD, WATCH and UNWATCH.
+// Redis transactions: `MULTI`, `EXEC`, `DISCARD`, `WATCH` and `UNWATCH`. Requests are queued on this node, and `EXEC`
+// submits them to the state machine as one atomic call.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../../../core/entry.ts";
 import type { Call } from "../../engine/call.ts";
@@ -7,11 +8,11 @@ import { fail, replyOfError } from "../../engine/errors.ts";
 import { error, list, OK, type RespReply } from "../../engine/reply.ts";
 import { isWord } from "../../engine/words.ts";
 import type { Expectation } from "../../machine/command.ts";
-import { type Action, alone, answer } from "../action.ts";
+import { type Action, respond, runAlone } from "../action.ts";
 import { type Client, QueuedTransaction } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import { INTERNAL_READ_ERROR } from "../error_replies.ts";
-import { observe } from "../backend.ts";
+import { observeKeys } from "../fallback.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { receivers } from "./data.ts";
 
@@ -22,46 +23,33 @@ const MAX_WATCHED_BYTES = 1 << 20;
 export function transactionCommands(table: () => CommandTable<CommandSpec>): readonly CommandSpec[] {
   return [
     transactionCommand("multi", "Starts a transaction", (_, { client }) => {
-      if (O.isSome(client.transaction)) return answer(error("ERR MULTI calls can not be nested"));
+      if (O.isSome(client.transaction)) return respond(error("ERR MULTI calls can not be nested"));
       client.transaction = O.some(new QueuedTransaction());
-      return answer(OK);
+      return respond(OK);
     }),
     transactionCommand("exec", "Executes a transaction atomically", (_, context) => {
       const { transaction, watched } = context.client;
-      if (O.isNone(transaction)) return answer(error("ERR EXEC without MULTI"));
-      end(context.client);
+      if (O.isNone(transaction)) return respond(error("ERR EXEC without MULTI"));
+      endTransaction(context.client);
       const { isAborted, requests } = transaction.value;
-      if (isAborted) return answer(error("EXECABORT Transaction discarded because of previous errors."));
+      if (isAborted) return respond(error("EXECABORT Transaction discarded because of previous errors."));
       const found = requests.map((request) => table().commandOf(request)).filter(O.isSome).map(({ value }) => value);
       return exec(requests, found, watched, context);
     }),
     transactionCommand("discard", "Discards a transaction", (_, { client }) => {
-      if (O.isNone(client.transaction)) return answer(error("ERR DISCARD without MULTI"));
-      end(client);
-      return answer(OK);
+      if (O.isNone(client.transaction)) return respond(error("ERR DISCARD without MULTI"));
+      endTransaction(client);
+      return respond(OK);
     }),
     {
-      ...transactionCommand(
-        "watch",
-        "Aborts the next EXEC if one of the keys changes",
-        (request, context) =>
-          O.isSome(context.client.transaction)
-            ? answer(error("ERR WATCH inside MULTI is not allowed"))
-            : alone(() =>
-              watch(request, context).catch((cause) => {
-                // A pipelined EXEC must not run unguarded. No token is 0, so this one never matches.
-                context.client.watched = [{ key: NO_BYTES, token: 0 }];
-                return replyOfError(cause);
-              })
-            ),
-      ),
+      ...transactionCommand("watch", "Aborts the next EXEC if one of the keys changes", watchAction),
       arity: -2,
       keys: [1, -1, 1],
       arguments: [{ name: "key", type: "key", multiple: true }],
     },
     transactionCommand("unwatch", "Forgets all watched keys", (_, { client }) => {
       client.watched = [];
-      return answer(OK);
+      return respond(OK);
     }),
   ];
 }
@@ -75,51 +63,69 @@ function exec(
 ): Action {
   const { client, server } = context;
   const { backend } = server;
-  const refused = found.find(({ fullName }) =>
-    /^(raft\|(?!status|help)|hello|client\|reply|.*subscribe)/.test(fullName)
-  );
-  if (refused !== undefined) {
-    return answer(
-      error(
-        `EXECABORT Transaction discarded: ` +
-          `${refused.fullName.replace("|", " ").toUpperCase()} is not allowed in a transaction`,
-      ),
-    );
-  }
-  if (requests.some((request, i) => found[i].fullName === "select" && !isWord(request[1], "0"))) {
-    return answer(error("EXECABORT Transaction discarded: DB index is out of range"));
-  }
+  const reason = whyDiscarded(requests, found);
+  if (reason !== null) return respond(error(`EXECABORT Transaction discarded: ${reason}`));
+
   const commands = found.flatMap(({ spec }) => spec.data ?? []);
-  const tokens = watched.filter((one) => "token" in one);
-  const expected = watched.filter((one) => !("token" in one));
-  const call: Call = {
-    ...backend.callOf(requests.filter((_, i) => found[i].spec.data !== undefined), client),
-    multi: true,
-    ...tokens.length > 0 ? { watched: tokens } : {},
-  };
+  const tokens = watched.filter((key) => "token" in key);
+  const expected = watched.filter((key) => !("token" in key));
+  const dataRequests = requests.filter((_, i) => found[i].spec.data !== undefined);
+  const unwatched: Call = { ...backend.callOf(dataRequests, client), multi: true };
+  const call = tokens.length > 0 ? { ...unwatched, watched: tokens } : unwatched;
   const storesScripts = !(call.isGuest && backend.hasEngine) && commands.some(({ group }) => group === "scripting");
   const usesLog = expected.length > 0 || storesScripts || commands.some(({ isWrite }) => isWrite);
   if (watched.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
     return usesLog ? backend.callAction(call) : { type: "Read", call, stale: false };
   }
-  return alone(async () => {
+  return runAlone(async () => {
     if (watched.length > 0) await server.blocked.served();
     const [result] = usesLog ? [await backend.run(call, expected)] : await backend.read([call], false);
-    if (result.type !== "List") return result;
-    const replies: RespReply[] = [];
-    let next = 0;
-    for (const [i, { spec }] of found.entries()) {
-      if (spec.data !== undefined) {
-        const reply = result.items[next++];
-        replies.push(spec.group === "pubsub" ? receivers(requests[i], server) : reply);
-        continue;
-      }
-      const action = spec.interpret(requests[i], { client, server, isInTransaction: true });
-      if (action.type === "RunAlone") replies.push(await action.run());
-      else replies.push(action.type === "Respond" ? action.reply : INTERNAL_READ_ERROR);
-    }
-    return list(replies);
+    return result.type === "List" ? await addLocalReplies(result.items, requests, found, context) : result;
   });
+}
+
+const NOT_IN_TRANSACTION = /^(raft\|(?!status|help)|hello|client\|reply|.*subscribe)/;
+
+function whyDiscarded(requests: readonly RespRequest[], found: readonly FoundCommand<CommandSpec>[]): string | null {
+  const refused = found.find(({ fullName }) => NOT_IN_TRANSACTION.test(fullName));
+  if (refused !== undefined) {
+    return `${refused.fullName.replace("|", " ").toUpperCase()} is not allowed in a transaction`;
+  }
+  const selectsOther = requests.some((request, i) => found[i].fullName === "select" && !isWord(request[1], "0"));
+  return selectsOther ? "DB index is out of range" : null;
+}
+
+/** Runs a transaction's local commands, and puts their replies between those of its data commands. */
+async function addLocalReplies(
+  dataReplies: readonly RespReply[],
+  requests: readonly RespRequest[],
+  found: readonly FoundCommand<CommandSpec>[],
+  { client, server }: CommandContext,
+): Promise<RespReply> {
+  const replies: RespReply[] = [];
+  let next = 0;
+  for (const [i, { spec }] of found.entries()) {
+    if (spec.data !== undefined) {
+      const reply = dataReplies[next++];
+      replies.push(spec.group === "pubsub" ? receivers(requests[i], server) : reply);
+      continue;
+    }
+    const action = spec.interpret(requests[i], { client, server, isInTransaction: true });
+    if (action.type === "RunAlone") replies.push(await action.run());
+    else replies.push(action.type === "Respond" ? action.reply : INTERNAL_READ_ERROR);
+  }
+  return list(replies);
+}
+
+function watchAction(request: RespRequest, context: CommandContext): Action {
+  if (O.isSome(context.client.transaction)) return respond(error("ERR WATCH inside MULTI is not allowed"));
+  return runAlone(() =>
+    watch(request, context).catch((cause) => {
+      // A pipelined EXEC must not run unguarded. No token is 0, so this one never matches.
+      context.client.watched = [{ key: NO_BYTES, token: 0 }];
+      return replyOfError(cause);
+    })
+  );
 }
 
 async function watch(request: RespRequest, { client, server }: CommandContext): Promise<RespReply> {
@@ -135,16 +141,16 @@ async function watch(request: RespRequest, { client, server }: CommandContext): 
     watched.push(
       ...reply.items.map((item, i) => ({ key: keys[i], token: item.type === "Integer" ? Number(item.value) : 0 })),
     );
-  } else watched.push(...await observe(server, keys));
+  } else watched.push(...await observeKeys(server, keys));
   const sizeOf = ({ key, value = O.none }: Expectation): number => key.length + (O.toUndefined(value)?.length ?? 0);
-  if (watched.reduce((sum, one) => sum + sizeOf(one), 0) > MAX_WATCHED_BYTES) {
+  if (watched.reduce((sum, key) => sum + sizeOf(key), 0) > MAX_WATCHED_BYTES) {
     fail(`the watched keys must total at most ${MAX_WATCHED_BYTES} bytes`);
   }
   client.watched = watched;
   return OK;
 }
 
-function end(client: Client): void {
+function endTransaction(client: Client): void {
   client.transaction = O.none;
   client.watched = [];
 }

@@ -5,8 +5,8 @@
 // interrupted is a mixture of two states. Every row still has a valid checksum, but the applied index no longer matches
 // the rows, and writes would be applied twice.
 //
-// So the store announces each checkpoint in a small file beside the database, the mark. The mark alone cannot say what
-// became of a checkpoint, because SQLite also checkpoints without the store: for any other connection that asks, and
+// So the store announces each checkpoint in a small file beside the database, the mark. The mark alone cannot show whether
+// a checkpoint finished, because SQLite also checkpoints without the store: for any other connection that asks, and
 // when the last one closes. It then deletes or overwrites the WAL. The mark therefore describes the checkpoint's result,
 // and recovery looks for that in the database file:
 //
@@ -53,6 +53,10 @@ interface CheckpointResult {
 
 /** Earlier releases read and overwrite only this part. The result follows it, under a checksum that covers both. */
 const HEAD_BYTES = 32;
+const SALT_AT = 4;
+const WAL_BYTES_AT = 12;
+const DURABLE_AT = 20;
+const IS_COMPLETE_AT = 28;
 const RESULT_GENERATION_AT = HEAD_BYTES;
 const RESULT_PAGES_AT = HEAD_BYTES + 4;
 /** One sector, so that a power failure cannot tear the mark. */
@@ -81,10 +85,10 @@ export function resultOf(wal: WalContents, generation: number): CheckpointResult
 export function writeMark(database: string, mark: Mark): void {
   const bytes = new Uint8Array(MARK_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setBigUint64(4, mark.salt);
-  view.setFloat64(12, mark.bytes);
-  view.setFloat64(20, mark.durable);
-  view.setUint32(28, Number(mark.isComplete));
+  view.setBigUint64(SALT_AT, mark.salt);
+  view.setFloat64(WAL_BYTES_AT, mark.bytes);
+  view.setFloat64(DURABLE_AT, mark.durable);
+  view.setUint32(IS_COMPLETE_AT, Number(mark.isComplete));
   view.setUint32(0, checksum(bytes, 4, HEAD_BYTES));
   if (mark.result !== undefined) {
     view.setInt32(RESULT_GENERATION_AT, mark.result.generation);
@@ -101,10 +105,10 @@ export function readMark(database: string): Mark | null {
   const bytes = new Uint8Array(view.buffer);
   if (view.getUint32(0) !== checksum(bytes, 4, HEAD_BYTES)) return null;
   const head = {
-    salt: view.getBigUint64(4),
-    bytes: view.getFloat64(12),
-    durable: view.getFloat64(20),
-    isComplete: view.getUint32(28) === 1,
+    salt: view.getBigUint64(SALT_AT),
+    bytes: view.getFloat64(WAL_BYTES_AT),
+    durable: view.getFloat64(DURABLE_AT),
+    isComplete: view.getUint32(IS_COMPLETE_AT) === 1,
   };
   if (bytes.length < MARK_BYTES || view.getUint32(RESULT_CHECKSUM_AT) !== checksum(bytes, 4, RESULT_CHECKSUM_AT)) {
     return head;
@@ -133,7 +137,8 @@ export function recoverFiles(path: string): Recovered {
   if (!usesWal && !mark.isComplete) checkResult(path, header, mark, damage);
   if (header !== null) checkSize(path, header, usesWal ? wal : null);
   if (damage === null) return { mark, wal, notice: null };
-  const kept = firstUnused((n) => `${dirname(path)}/corrupt-${mark.durable}${n > 1 ? `-${n}` : ""}.wal`, fs.existsSync);
+  const numberedPath = (n: number): string => `${dirname(path)}/corrupt-${mark.durable}${n > 1 ? `-${n}` : ""}.wal`;
+  const kept = firstUnused(numberedPath, fs.existsSync);
   renameFile(wal.path, kept);
   return {
     mark,

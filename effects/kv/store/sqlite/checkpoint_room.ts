@@ -1,10 +1,11 @@
-// Makes sure that whatever a nearly full volume has taken into the WAL can also be checkpointed.
+// Reserves disk space for checkpoints, so that a nearly full volume cannot deadlock the database.
 //
-// A commit writes only to the WAL, and the database file grows at the next checkpoint. If the WAL has taken the room for
-// that, it can never be emptied, and not even a delete can commit. So the file is extended before the commit.
+// A commit writes only to the write-ahead log (WAL), and the database file grows at the next checkpoint. If the WAL has
+// used up the space for that growth, it can never be emptied, and not even a delete can commit. So on a tight volume,
+// the file is extended with zeros before the commit.
 //
-// Another connection may checkpoint meanwhile. So the zeros are appended, which overwrites nothing, and the file is never
-// truncated below the size of the committed database.
+// Another connection may checkpoint at any time. The zeros are therefore appended, which overwrites nothing, and the
+// file is never truncated below the size of the committed database.
 import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
@@ -13,7 +14,7 @@ import { spaceLimitOf, withSpaceCause } from "../../../base/input/no_space.ts";
 import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { PAGE_BYTES } from "./schema.ts";
 
-/** SQLite never writes this page, and on Windows its locks there forbid it. */
+/** The offset of SQLite's lock page. SQLite never writes it, and on Windows, its locks forbid writing there. */
 export const LOCK_PAGE_AT = 1 << 30;
 
 /** SQLite can exceed the size of a small cache. */
@@ -27,7 +28,7 @@ export class CheckpointRoom {
   readonly #database: DatabaseSync;
   /** The most that a commit adds to the WAL. SQLite has already written the pages that did not fit into its cache. */
   readonly #maxCommitBytes: number;
-  /** They stay open, because closing any descriptor of a file releases all POSIX locks that SQLite holds on it. */
+  /** Descriptors of the database file. They stay open, because closing one would release SQLite's POSIX locks on it. */
   readonly #descriptors = new Map<OpenMode, number>();
   #committedBytes = 0;
 
@@ -47,7 +48,8 @@ export class CheckpointRoom {
     const size = this.#fileBytes();
     const needed = this.#databaseBytes();
     const freeBytes = needed > size ? volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity : Infinity;
-    if (freeBytes >= needed - size + this.#maxCommitBytes) return this.#database.exec("COMMIT");
+    const hasAmpleRoom = freeBytes >= needed - size + this.#maxCommitBytes;
+    if (hasAmpleRoom) return this.#database.exec("COMMIT");
     try {
       this.#extend(needed);
       this.#database.exec("COMMIT");
@@ -58,16 +60,16 @@ export class CheckpointRoom {
     }
   }
 
-  /** Takes the room for the earlier commits. Call when the store has to wait for space, because the log keeps growing. */
+  /** Extends the file for the commits so far. Call before waiting for space, because the Raft log would take it. */
   reserve(): void {
     try {
       this.#extend(this.#databaseBytes());
     } catch (error) {
-      if (spaceLimitOf(error, { directory: dirname(this.#path) }) === null) throw error; // Another program has taken it.
+      if (spaceLimitOf(error, { directory: dirname(this.#path) }) === null) throw error; // A lack of space is ignored.
     }
   }
 
-  /** Frees what a killed process took for a transaction that it did not commit. The WAL must be checkpointed. */
+  /** Releases the space that a killed process reserved for an uncommitted transaction. The WAL must be checkpointed. */
   trim(): void {
     this.#shrink(this.#databaseBytes());
   }

@@ -64,40 +64,40 @@ export function readOwnNumbers(folder: string): OwnNumbers | null {
 /** The databases of a locked directory, from the start of a store until it closes. */
 export class DatabaseFiles {
   readonly #folder: string;
-  #own: OwnNumbers;
+  #numbers: OwnNumbers;
   /** Whether the record on disk is up to date, and no replaced database is left. */
   #isSettled = false;
 
   constructor(folder: string, own: OwnNumbers) {
     this.#folder = folder;
-    this.#own = own;
+    this.#numbers = own;
   }
 
   get path(): string {
-    return databasePath(this.#folder, this.#own.current);
+    return databasePath(this.#folder, this.#numbers.current);
   }
 
   get isDiscarded(): boolean {
-    return isDiscarded(this.#folder, this.#own.current);
+    return isDiscarded(this.#folder, this.#numbers.current);
   }
 
   /** Chooses the number of a new database, and returns the path at which to build it. */
   beginNext(): string {
     this.abandonNext();
-    this.#record({ ...this.#own, next: freeNumber(this.#folder, this.#own.current + 1) });
-    return partPath(this.#folder, this.#own.next);
+    this.#record({ ...this.#numbers, next: freeNumber(this.#folder, this.#numbers.current + 1) });
+    return partPath(this.#folder, this.#numbers.next);
   }
 
-  /** Commits the new database by renaming it. `marksDiscarded` is for the replacement of a deleted state. */
-  completeNext(marksDiscarded: boolean): void {
-    const part = partPath(this.#folder, this.#own.next);
+  /** Commits the new database by renaming it. `isDiscarded` marks it as the replacement of a deleted state. */
+  completeNext({ isDiscarded }: { readonly isDiscarded: boolean }): void {
+    const part = partPath(this.#folder, this.#numbers.next);
     fsyncFile(part);
     // Another program may have taken the name meanwhile.
-    if (isTaken(this.#folder, this.#own.next)) {
-      this.#record({ ...this.#own, next: freeNumber(this.#folder, this.#own.next) });
+    if (isTaken(this.#folder, this.#numbers.next)) {
+      this.#record({ ...this.#numbers, next: freeNumber(this.#folder, this.#numbers.next) });
     }
-    const path = databasePath(this.#folder, this.#own.next);
-    if (marksDiscarded) {
+    const path = databasePath(this.#folder, this.#numbers.next);
+    if (isDiscarded) {
       withSpareFiles(() => createFile(path + DISCARDED));
       fsyncDirectory(this.#folder);
     }
@@ -107,18 +107,18 @@ export class DatabaseFiles {
 
   /** Deletes what is left of a restore that was not committed. */
   abandonNext(): void {
-    const { next } = this.#own;
+    const { next } = this.#numbers;
     const part = partPath(this.#folder, next);
     if (next > 0 && isPartialRestore(part)) {
       for (const path of [databasePath(this.#folder, next) + DISCARDED, part]) remove(path);
     }
-    this.#own = { ...this.#own, next: 0 };
+    this.#numbers = { ...this.#numbers, next: 0 };
     this.#isSettled = false;
   }
 
   /** Makes the completed database the current one, or else a new one. Call before opening it. */
   advance(): void {
-    const { current, next, replaced } = this.#own;
+    const { current, next, replaced } = this.#numbers;
     const number = next || freeNumber(this.#folder, current + 1);
     this.#record({ current: number, next: 0, replaced: [...replaced, current] });
   }
@@ -134,8 +134,8 @@ export class DatabaseFiles {
   }
 
   /**
-   * Records the current database, and deletes the replaced ones. Call only once the current one has proved usable. What
-   * fails here is tried again by the next call, because the store works without it.
+   * Records the current database, and deletes the replaced ones. Call only once the current one has proved usable. A
+   * failure is ignored, because the store works without this cleanup, and the next call tries again.
    */
   settle(): void {
     if (!this.#isSettled) this.#removeReplaced(() => true);
@@ -147,17 +147,17 @@ export class DatabaseFiles {
   }
 
   #removeReplaced(mayRemove: (number: number) => boolean): void {
-    const replaced = this.#own.replaced.filter((number) =>
+    const replaced = this.#numbers.replaced.filter((number) =>
       !(mayRemove(number) && removeDatabase(this.#folder, number))
     );
-    this.#own = { ...this.#own, replaced };
-    this.#isSettled = O.isSome(O.tryCatch(() => this.#record(this.#own))) && replaced.length === 0;
+    this.#numbers = { ...this.#numbers, replaced };
+    this.#isSettled = O.isSome(O.tryCatch(() => this.#record(this.#numbers))) && replaced.length === 0;
   }
 
   #record(own: OwnNumbers): void {
     const text = [own.current, own.next, ...own.replaced].slice(0, MAX_RECORDED_NUMBERS).join(" ");
     overwrite(`${this.#folder}/${RECORD}`, new TextEncoder().encode(`${text.padEnd(RECORD_BYTES - 1)}\n`));
-    this.#own = own;
+    this.#numbers = own;
     this.#isSettled = false;
   }
 }

@@ -1,7 +1,8 @@
 // Finds a store's own database among the files in its directory, without changing any of them.
 //
-// The store's record names it. Releases up to 0.10.0 kept no record, so the files themselves must then show it. A higher
-// number proves nothing, because a copy may have any name. The first of these rules that applies decides:
+// Databases are named `pairs-N.db`, and the store normally records which number is its own (`database_files.ts`). Without
+// that record, as in releases up to 0.10.0, an operator's copy could be mistaken for the database. A higher number proves
+// nothing, because a copy may have any name. So the first of these rules that applies decides:
 //
 // 1. A restore that was committed but never opened wins over the database that it replaces.
 // 2. A database with a checkpoint mark wins over one without, because a copy by SQLite has none. The exception is the
@@ -48,20 +49,23 @@ export function findDatabase(folder: string): FoundDatabase {
     const exists = hasContent(databasePath(folder, recorded.current));
     if (isRestored || exists) return { ...recorded, isRestored, isOnlyOne: false, unused: [] };
   }
+
   const numbers = candidatesIn(folder);
   const found = { replaced: [], isRestored: false, isOnlyOne: recorded === null && numbers.length <= 1, unused: [] };
   const replaced = numbers.findLast((number) => isUnopenedRestore(folder, number + 1));
   if (replaced !== undefined) return { ...found, current: replaced, next: replaced + 1, isRestored: true };
-  const rivals = numbers.length <= 1 ? numbers : rivalsAmong(folder, numbers, recorded?.current);
-  const current = rivals.length <= 1 ? rivals.at(0) ?? firstNumber(folder) : mostAdvanced(folder, rivals);
-  const unused = rivals.filter((number) => number !== current).map((number) => databasePath(folder, number));
+
+  const contenders = numbers.length <= 1 ? numbers : contendersAmong(folder, numbers, recorded?.current);
+  const current = contenders.length <= 1 ? contenders.at(0) ?? firstNumber(folder) : mostAdvanced(folder, contenders);
+  const unused = contenders.filter((number) => number !== current).map((number) => databasePath(folder, number));
   // Earlier releases always restored to the next number.
   return { ...found, current, next: recorded?.next ?? current + 1, unused: unused.filter(hasContent) };
 }
 
 /** The numbers in ascending order, without the blank files that a SQLite client creates for a mistyped name. */
 function candidatesIn(folder: string): readonly number[] {
-  const numbers = new Set(fs.readdirSync(folder).flatMap((name) => Number(NAME.exec(name)?.[1] ?? 0) || []));
+  const matches = fs.readdirSync(folder).map((name) => NAME.exec(name));
+  const numbers = new Set(matches.filter((match) => match !== null).map(([, digits]) => Number(digits)));
   const isCandidate = (path: string): boolean => hasContent(`${path}-mark`) || (hasContent(path) && !isBlank(path));
   return [...numbers].filter((number) => isCandidate(databasePath(folder, number))).sort((a, b) => a - b);
 }
@@ -73,19 +77,19 @@ function firstNumber(folder: string): number {
 }
 
 /** Applies rule 2. `recorded` is the number of a database that the record names, and that is missing. */
-function rivalsAmong(folder: string, numbers: readonly number[], recorded: number | undefined): readonly number[] {
+function contendersAmong(folder: string, numbers: readonly number[], recorded: number | undefined): readonly number[] {
   const isMarked = (number: number): boolean => hasMarkedDatabase(folder, number);
   if (!numbers.some(isMarked)) return numbers;
   return numbers.filter((number) => isMarked(number) || isMarked(number - 1) || number === recorded);
 }
 
 /** Applies rule 3. */
-function mostAdvanced(folder: string, rivals: readonly number[]): number {
+function mostAdvanced(folder: string, contenders: readonly number[]): number {
   // The empty database that replaces a discarded state is behind on purpose.
   const isReplaced = (number: number): boolean =>
-    rivals.includes(number + 1) && isDiscarded(folder, number + 1) && !isDiscarded(folder, number) &&
+    contenders.includes(number + 1) && isDiscarded(folder, number + 1) && !isDiscarded(folder, number) &&
     hasContent(databasePath(folder, number + 1));
-  const [best, second] = rivals.filter((number) => !isReplaced(number))
+  const [best, second] = contenders.filter((number) => !isReplaced(number))
     .map((number) => ({ number, progress: progressOf(folder, number), evidence: evidenceFor(folder, number) }))
     .sort((a, b) => b.progress - a.progress || b.evidence - a.evidence);
   if (second?.progress !== best.progress || second.evidence !== best.evidence) return best.number;
@@ -102,6 +106,7 @@ function progressOf(folder: string, number: number): number {
   return Math.max(hasContent(path) ? appliedIn(path) : -1, readMark(path)?.durable ?? -1);
 }
 
+/** Breaks a tie: an existing file ranks above a missing one, and a file with a mark above both. */
 function evidenceFor(folder: string, number: number): number {
   return Number(hasContent(databasePath(folder, number))) + Number(hasMarkedDatabase(folder, number));
 }

@@ -10,7 +10,15 @@ import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../machine/state_machine.ts";
 import { Slab } from "../../../wire/slab.ts";
 import { OrderedMap } from "../ordered_map.ts";
-import { RECORD_HEADER, REMOVED, sortedKeys, SUPERSEDED } from "./sorted_records.ts";
+import {
+  KEY_LENGTH,
+  RECORD_HEADER,
+  REMOVED,
+  sortedKeys,
+  SUPERSEDED,
+  VALUE_LENGTH,
+  VALUE_ROOM,
+} from "./sorted_records.ts";
 import { free } from "./blob.ts";
 
 /** The default block size in bytes. A larger record gets a block of its own. */
@@ -22,13 +30,15 @@ const MIN_SLOTS = 1024;
 
 /** Integers per hash table slot: key hash, block number (from 1; 0 is an empty slot) and offset in the block. */
 const SLOT_STRIDE = 3;
+const SLOT_BLOCK = 1;
+const SLOT_OFFSET = 2;
 
 /** Backs the copies that `get` returns. Records can be overwritten in place, so views would be unsafe. */
-const read = new Slab();
+const VALUE_SLAB = new Slab();
 
 interface Block {
   readonly bytes: Uint8Array<ArrayBuffer>;
-  readonly words: DataView<ArrayBuffer>;
+  readonly view: DataView<ArrayBuffer>;
   used: number;
 }
 
@@ -38,7 +48,7 @@ interface KeyOrder {
   readonly added: OrderedMap<true>;
 }
 
-/** A hash table from keys to the records in its blocks. */
+/** An open-addressing hash table from keys to the records in its blocks. */
 export class Memtable {
   /** The log index of the last batch in this memtable. */
   index = 0;
@@ -50,12 +60,12 @@ export class Memtable {
   readonly #orders: (KeyOrder | undefined)[] = [];
   #table: Int32Array<ArrayBuffer>;
   #mask: number;
-  #entries = 0;
-  #total = 0;
+  #keyCount = 0;
+  #recordBytes = 0;
 
   /** Creates an empty memtable, presized for as many keys as `like` holds. */
   constructor(like?: Memtable) {
-    const keys = like === undefined ? 0 : like.#entries;
+    const keys = like === undefined ? 0 : like.#keyCount;
     this.#mask = MIN_SLOTS - 1;
     while (this.#mask >> 1 < keys) this.#mask = 2 * this.#mask + 1;
     this.#table = new Int32Array(SLOT_STRIDE * (this.#mask + 1));
@@ -63,11 +73,11 @@ export class Memtable {
 
   /** The total size of the records in bytes. */
   get size(): number {
-    return this.#total;
+    return this.#recordBytes;
   }
 
   get keyCount(): number {
-    return this.#entries;
+    return this.#keyCount;
   }
 
   /** True until the first batch is committed. */
@@ -79,22 +89,22 @@ export class Memtable {
   get(family: number, key: Bytes, hash: number): Bytes | null | undefined {
     const entry = this.#find(family, key, hash);
     const table = this.#table;
-    const block = table[entry + 1];
+    const block = table[entry + SLOT_BLOCK];
     if (block === 0) return this.#cleared.includes(family) ? null : undefined;
-    const { bytes, words } = this.#blocks[block - 1];
-    const at = table[entry + 2];
-    const length = words.getUint32(at + 9, true);
+    const { bytes, view } = this.#blocks[block - 1];
+    const at = table[entry + SLOT_OFFSET];
+    const length = view.getUint32(at + VALUE_LENGTH, true);
     if (length === REMOVED) return null;
     const from = at + RECORD_HEADER + key.length;
-    return read.copy(bytes, from, from + length);
+    return VALUE_SLAB.copy(bytes, from, from + length);
   }
 
   /** Like `get`, but returns only the value's length. */
   lengthOf(family: number, key: Bytes, hash: number): number | null | undefined {
     const entry = this.#find(family, key, hash);
-    const block = this.#table[entry + 1];
+    const block = this.#table[entry + SLOT_BLOCK];
     if (block === 0) return this.#cleared.includes(family) ? null : undefined;
-    const length = this.#blocks[block - 1].words.getUint32(this.#table[entry + 2] + 9, true);
+    const length = this.#blocks[block - 1].view.getUint32(this.#table[entry + SLOT_OFFSET] + VALUE_LENGTH, true);
     return length === REMOVED ? null : length;
   }
 
@@ -102,14 +112,16 @@ export class Memtable {
   set(family: number, key: Bytes, hash: number, value: Bytes | null): void {
     const entry = this.#find(family, key, hash);
     const table = this.#table;
-    const known = table[entry + 1];
-    if (known !== 0 && this.#overwrite(this.#blocks[known - 1], table[entry + 2], key.length, value)) return;
+    const blockNumber = table[entry + SLOT_BLOCK];
+    if (
+      blockNumber !== 0 && this.#overwrite(this.#blocks[blockNumber - 1], table[entry + SLOT_OFFSET], key.length, value)
+    ) return;
     const at = this.#append(family, key, value);
     table[entry] = hash;
-    table[entry + 1] = this.#blocks.length;
-    table[entry + 2] = at;
-    if (known !== 0) return;
-    if (++this.#entries > this.#mask >> 1) this.#grow();
+    table[entry + SLOT_BLOCK] = this.#blocks.length;
+    table[entry + SLOT_OFFSET] = at;
+    if (blockNumber !== 0) return;
+    if (++this.#keyCount > this.#mask >> 1) this.#grow();
     const { bytes } = this.#blocks[this.#blocks.length - 1];
     this.#orders[family]?.added.set(bytes.subarray(at + RECORD_HEADER, at + RECORD_HEADER + key.length), true);
   }
@@ -136,16 +148,18 @@ export class Memtable {
     rest.#cleared = [...this.#cleared.filter((other) => other !== family), family];
     const table = this.#table;
     for (let entry = 0; entry < table.length; entry += SLOT_STRIDE) {
-      if (table[entry + 1] !== 0) rest.#copyRecord(this.#blocks[table[entry + 1] - 1], table[entry + 2], table[entry]);
+      if (table[entry + SLOT_BLOCK] !== 0) {
+        rest.#copyRecord(this.#blocks[table[entry + SLOT_BLOCK] - 1], table[entry + SLOT_OFFSET], table[entry]);
+      }
     }
     return rest;
   }
 
-  #copyRecord({ bytes, words }: Block, at: number, hash: number): void {
+  #copyRecord({ bytes, view }: Block, at: number, hash: number): void {
     const family = bytes[at];
     if (this.#cleared.at(-1) === family) return;
-    const from = at + RECORD_HEADER + words.getUint32(at + 1, true);
-    const length = words.getUint32(at + 9, true);
+    const from = at + RECORD_HEADER + view.getUint32(at + KEY_LENGTH, true);
+    const length = view.getUint32(at + VALUE_LENGTH, true);
     const value = length === REMOVED ? null : bytes.subarray(from, from + length);
     this.set(family, bytes.subarray(at + RECORD_HEADER, from), hash, value);
   }
@@ -165,16 +179,16 @@ export class Memtable {
   }
 
   /** Overwrites the record in place if the value fits. Otherwise marks it superseded and returns false. */
-  #overwrite({ bytes, words }: Block, at: number, keyLength: number, value: Bytes | null): boolean {
+  #overwrite({ bytes, view }: Block, at: number, keyLength: number, value: Bytes | null): boolean {
     if (value === null) {
-      words.setUint32(at + 9, REMOVED, true);
+      view.setUint32(at + VALUE_LENGTH, REMOVED, true);
       return true;
     }
-    if (value.length > words.getUint32(at + 5, true)) {
+    if (value.length > view.getUint32(at + VALUE_ROOM, true)) {
       bytes[at] = SUPERSEDED;
       return false;
     }
-    words.setUint32(at + 9, value.length, true);
+    view.setUint32(at + VALUE_LENGTH, value.length, true);
     bytes.set(value, at + RECORD_HEADER + keyLength);
     return true;
   }
@@ -183,15 +197,15 @@ export class Memtable {
     const room = value === null ? 0 : value.length;
     const length = RECORD_HEADER + key.length + room;
     const block = this.#blockFor(length);
-    const { bytes, words, used } = block;
+    const { bytes, view, used } = block;
     bytes[used] = family;
-    words.setUint32(used + 1, key.length, true);
-    words.setUint32(used + 5, room, true);
-    words.setUint32(used + 9, value === null ? REMOVED : room, true);
+    view.setUint32(used + KEY_LENGTH, key.length, true);
+    view.setUint32(used + VALUE_ROOM, room, true);
+    view.setUint32(used + VALUE_LENGTH, value === null ? REMOVED : room, true);
     bytes.set(key, used + RECORD_HEADER);
     if (value !== null) bytes.set(value, used + RECORD_HEADER + key.length);
     block.used += length;
-    this.#total += length;
+    this.#recordBytes += length;
     return used;
   }
 
@@ -200,7 +214,7 @@ export class Memtable {
     if (last !== undefined && last.used + length <= last.bytes.length) return last;
     if (this.#blocks.length === MAX_BLOCKS) throw new RangeError("The batch is too large for the memtable.");
     const bytes = new Uint8Array(Math.max(length, this.#blocks.length === 0 ? BLOCK >> 4 : BLOCK));
-    const block: Block = { bytes, words: new DataView(bytes.buffer), used: 0 };
+    const block: Block = { bytes, view: new DataView(bytes.buffer), used: 0 };
     this.#blocks.push(block);
     return block;
   }
@@ -212,9 +226,9 @@ export class Memtable {
     const blocks = this.#blocks;
     for (let slot = hash & mask;; slot = (slot + 1) & mask) {
       const entry = SLOT_STRIDE * slot;
-      const block = table[entry + 1];
+      const block = table[entry + SLOT_BLOCK];
       if (block === 0) return entry;
-      if (table[entry] === hash && hasKey(blocks[block - 1], table[entry + 2], family, key)) return entry;
+      if (table[entry] === hash && hasKey(blocks[block - 1], table[entry + SLOT_OFFSET], family, key)) return entry;
     }
   }
 
@@ -225,18 +239,18 @@ export class Memtable {
     const grown = new Int32Array(SLOT_STRIDE * (mask + 1));
     this.#table = grown;
     for (let from = 0; from < table.length; from += SLOT_STRIDE) {
-      if (table[from + 1] === 0) continue;
+      if (table[from + SLOT_BLOCK] === 0) continue;
       let slot = table[from] & mask;
-      while (grown[SLOT_STRIDE * slot + 1] !== 0) slot = (slot + 1) & mask;
+      while (grown[SLOT_STRIDE * slot + SLOT_BLOCK] !== 0) slot = (slot + 1) & mask;
       grown[SLOT_STRIDE * slot] = table[from];
-      grown[SLOT_STRIDE * slot + 1] = table[from + 1];
-      grown[SLOT_STRIDE * slot + 2] = table[from + 2];
+      grown[SLOT_STRIDE * slot + SLOT_BLOCK] = table[from + SLOT_BLOCK];
+      grown[SLOT_STRIDE * slot + SLOT_OFFSET] = table[from + SLOT_OFFSET];
     }
   }
 }
 
-function hasKey({ bytes, words }: Block, at: number, family: number, key: Bytes): boolean {
-  if (bytes[at] !== family || words.getUint32(at + 1, true) !== key.length) return false;
+function hasKey({ bytes, view }: Block, at: number, family: number, key: Bytes): boolean {
+  if (bytes[at] !== family || view.getUint32(at + KEY_LENGTH, true) !== key.length) return false;
   const from = at + RECORD_HEADER;
   for (let i = 0; i < key.length; i++) if (bytes[from + i] !== key[i]) return false;
   return true;

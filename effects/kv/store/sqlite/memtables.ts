@@ -1,5 +1,6 @@
-// The active memtable, the frozen ones that are being flushed, and the last flushed one, which is kept as a read cache
-// because recent writes are likely to be read.
+// The memtables of a SQLite store, read as one. A memtable buffers writes until they are flushed to the database. There
+// is the active one, the frozen ones that are being flushed, and the last flushed one, which is kept as a cache because
+// recent writes are likely to be read. A tombstone is a memtable's record of a deleted key.
 import type { Bytes } from "../../../../core/entry.ts";
 import type { SystemRecord } from "../../../machine/state_machine.ts";
 import { hashKey, Memtable } from "./memtable.ts";
@@ -54,20 +55,21 @@ export class Memtables {
     const gap = this.#gaps[family];
     const from = gap !== undefined && contains(gap, start) ? gap.end : start;
     if (from === null) return;
-    let skipped = false;
+    let hasSkippedTombstone = false;
     let isFirst = true;
     for (const { key, value } of this.#merge(family, from, stored)) {
       if (value === null) {
-        skipped = true;
+        hasSkippedTombstone = true;
         continue;
       }
-      if (isFirst && skipped) this.#gaps[family] = { start: new Uint8Array(start), end: key };
+      if (isFirst && hasSkippedTombstone) this.#gaps[family] = { start: new Uint8Array(start), end: key };
       isFirst = false;
       yield { key, value };
     }
-    if (isFirst && skipped) this.#gaps[family] = { start: new Uint8Array(start), end: null };
+    if (isFirst && hasSkippedTombstone) this.#gaps[family] = { start: new Uint8Array(start), end: null };
   }
 
+  /** Merges the memtables' sorted keys with the database's rows. A memtable's value or tombstone replaces the row. */
   *#merge(
     family: number,
     start: Bytes,
@@ -78,10 +80,15 @@ export class Memtables {
     const runs = tables.slice(Math.max(cleared, 0)).flatMap((table) => table.keysFrom(family, start));
     const heads = runs.map((run) => run.next().value);
     const rows = cleared < 0 ? stored(start) : null;
-    for (let row = rows?.next().value;;) {
+    let row = rows?.next().value;
+    for (;;) {
+      // The smallest key in any memtable. The rows before it come first.
       let key: Bytes | null = null;
       for (const head of heads) if (head && (key === null || compareBytes(head, key) < 0)) key = head;
-      for (; row && (key === null || compareBytes(row.key, key) < 0); row = rows?.next().value) yield row;
+      while (row && (key === null || compareBytes(row.key, key) < 0)) {
+        yield row;
+        row = rows?.next().value;
+      }
       if (key === null) return;
       yield { key: key.slice(), value: this.get(family, key) ?? null };
       if (row && compareBytes(row.key, key) === 0) row = rows?.next().value;

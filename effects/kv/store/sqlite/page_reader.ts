@@ -1,5 +1,5 @@
-// Reads and verifies a whole database, for snapshots. SQLite concatenates each page of rows, because a call and an
-// allocation per row would cost more than reading it.
+// Reads and verifies all pairs of a database, for snapshots. It reads them in pages of many rows, which SQLite
+// concatenates into one blob, because a call and an allocation per row would cost more than reading it.
 import type { DatabaseSync, SQLOutputValue, StatementSync } from "node:sqlite";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import { compareBytes } from "../../../base/bytes.ts";
@@ -35,23 +35,31 @@ export function* pagesOf(database: DatabaseSync, isSorted = isInOrder): Generato
   for (const [family, expected] of counts.entries()) {
     if (expected === 0) continue; // Older formats lack some tables.
     const statements = prepare(database, tableName(family), hasChecksums);
-    let start = blob(NO_BYTES);
     let count = 0;
-    for (let limit = MAX_PAIRS; count <= expected; limit = Math.min(2 * limit, MAX_PAIRS)) {
-      while (limit > 1 && Number(statements.size.get(start, limit)?.bytes ?? 0) > MAX_BYTES) limit >>= 1;
-      const row = statements.page.get(start, limit);
-      if (row === undefined || row.count === 0) break;
-      let page = parsePage(family, row);
-      if (!isSorted(page)) {
-        page = parsePage(family, statements.sortedPage.get(start, limit) ?? {});
-        if (!isInOrder(page)) throw corruptTable(family, "keys are out of order");
-      }
+    for (const page of pagesOfFamily(family, statements, isSorted)) {
       count += page.lengths.length / 2;
       yield page;
-      if (page.lengths.length < 2 * limit) break;
-      start = successor(page.last);
+      if (count > expected) break;
     }
     if (count !== expected) throw corruptTable(family, `expected ${expected} rows but found ${count}`);
+  }
+}
+
+function* pagesOfFamily(family: number, statements: Statements, isSorted: typeof isInOrder): Generator<Page, void> {
+  let start = blob(NO_BYTES);
+  // The number of rows per page shrinks for large values, and grows again after them.
+  for (let limit = MAX_PAIRS;; limit = Math.min(2 * limit, MAX_PAIRS)) {
+    while (limit > 1 && Number(statements.size.get(start, limit)?.bytes ?? 0) > MAX_BYTES) limit >>= 1;
+    const row = statements.page.get(start, limit);
+    if (row === undefined || row.count === 0) return;
+    let page = parsePage(family, row);
+    if (!isSorted(page)) {
+      page = parsePage(family, statements.sortedPage.get(start, limit) ?? {});
+      if (!isInOrder(page)) throw corruptTable(family, "keys are out of order");
+    }
+    yield page;
+    if (page.lengths.length / 2 < limit) return;
+    start = successor(page.last);
   }
 }
 
@@ -87,11 +95,10 @@ export function isInOrder({ bytes, lengths }: Page): boolean {
   return true;
 }
 
-function prepare(
-  database: DatabaseSync,
-  table: string,
-  hasChecksums: boolean,
-): Record<"size" | "page" | "sortedPage", StatementSync> {
+/** Each takes the first key and the number of rows. */
+type Statements = Record<"size" | "page" | "sortedPage", StatementSync>;
+
+function prepare(database: DatabaseSync, table: string, hasChecksums: boolean): Statements {
   const rest = `FROM ${table} WHERE key >= ? ORDER BY key LIMIT ?`;
   // SQLite concatenates only text, but converts a blob to text byte for byte, including zeros.
   const page = (order: string): StatementSync =>

@@ -1,4 +1,5 @@
-// Verified point reads and scans on one table.
+// Point reads and scans on one table of a SQLite store. Every row is verified against its checksum. A missing key is
+// verified too, by checking its two neighbors, because corruption could otherwise hide a row.
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, equalBytes } from "../../../base/bytes.ts";
@@ -18,7 +19,7 @@ export class PairReader {
   readonly #length: StatementSync;
   readonly #neighbors: StatementSync;
   readonly #page: StatementSync;
-  /** The neighbors of the last missing keys. Verifying a miss is costly, and misses tend to share a key prefix. */
+  /** Key ranges that are known to be empty. Verifying a miss is costly, and misses tend to be close together. */
   #gaps: readonly { readonly after?: Bytes; readonly before?: Bytes }[] = [];
 
   constructor(database: DatabaseSync, table: number) {

@@ -3,7 +3,7 @@
 // Each changed row can add a page to the WAL, so deleting a few thousand scattered keys can need more space than a full
 // volume has. Such a flush uses small transactions instead, with checkpoints in between:
 //
-// 1. It stores a compressed copy of its rows, in parts. They mean nothing yet, and a start deletes them.
+// 1. It stores a compressed copy of its rows, in parts. A restart at this point deletes them.
 // 2. The transaction that stores the last part also commits the applied index. The rows are now pending.
 // 3. It writes the rows, and deletes each part together with its last row. Writing a row twice is harmless, so opening
 //    the database after a crash simply starts again with the first part that is left.
@@ -46,8 +46,12 @@ export function toParts(blocks: Uint8Array<ArrayBuffer>): readonly Bytes[] {
     bytes += record.length;
   };
   // A deleted key has rows in up to three families. Unsorted, they are adjacent, so the key takes its space only once.
-  forEachStored(blocks, (family, key, value) => value === null && add(encodeRecord(family, key, value)));
-  forEachSorted(blocks, (family, key, value) => value !== null && add(encodeRecord(family, key, value)));
+  forEachStored(blocks, (family, key, value) => {
+    if (value === null) add(encodeRecord(family, key, value));
+  });
+  forEachSorted(blocks, (family, key, value) => {
+    if (value !== null) add(encodeRecord(family, key, value));
+  });
   endPart();
   return parts;
 }

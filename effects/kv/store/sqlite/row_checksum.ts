@@ -1,4 +1,5 @@
-// Row checksums. SQLite has none of its own and returns a corrupt value without an error.
+// Detects and reports corruption in a SQLite store. SQLite has no checksums and returns a corrupt value without an error,
+// so every row stores one.
 //
 // A checksum has 52 bits, so that it fits a double. The low 32 cover the key and the value. The high 20 cover the
 // table, the key and the value's length, and can be verified without reading a large value.
@@ -36,12 +37,9 @@ export function verifiedValue(table: number, key: Bytes, value: unknown, stored:
 /** Returns the key of a row after verifying it and the value's length against the `stored` checksum. */
 export function verifiedKey(table: number, key: unknown, length: unknown, stored: unknown): Bytes {
   const expected = Math.floor(Number(stored) / LOW_BITS);
-  if (
-    isInstance(key, Uint8Array) && typeof length === "number" && highBits(table, checksum(key), length) === expected
-  ) {
-    return key;
-  }
-  throw corruptTable(table);
+  if (!isInstance(key, Uint8Array) || typeof length !== "number") throw corruptTable(table);
+  if (highBits(table, checksum(key), length) !== expected) throw corruptTable(table);
+  return key;
 }
 
 /** The message omits the key, which may be confidential. */

@@ -15,7 +15,7 @@ import { PairReader } from "./pair_reader.ts";
 import { corruptTable, RECORDS, rowChecksum, tableName } from "./row_checksum.ts";
 
 /** The row counts for which statements are prepared. */
-const ROWS = [256, 16, 1] as const;
+const ROWS_PER_STATEMENT = [256, 16, 1] as const;
 const COLUMNS = 3;
 
 const MAJOR = 2;
@@ -190,9 +190,10 @@ class TableWriter {
   set(key: Bytes, value: Bytes | null): void {
     if (value === null) {
       this.#removals.push(blob(key));
-      if (this.#removals.length >= ROWS[0]) this.#flushRemovals();
-    } else if (this.#puts.push(blob(key), rowChecksum(this.#table, key, value), blob(value)) >= COLUMNS * ROWS[0]) {
-      this.#flushPuts();
+      if (this.#removals.length >= ROWS_PER_STATEMENT[0]) this.#flushRemovals();
+    } else {
+      this.#puts.push(blob(key), rowChecksum(this.#table, key, value), blob(value));
+      if (this.#puts.length >= COLUMNS * ROWS_PER_STATEMENT[0]) this.#flushPuts();
     }
   }
 
@@ -253,7 +254,7 @@ class TableWriter {
 /** Splits `count` rows into ranges that match the prepared statements. */
 function* statementRanges(count: number): Generator<readonly [rows: number, offset: number]> {
   let at = 0;
-  for (const rows of ROWS) {
+  for (const rows of ROWS_PER_STATEMENT) {
     for (; count - at >= rows; at += rows) yield [rows, at];
   }
 }

@@ -16,9 +16,9 @@ export const REMOVED = 0xffff_ffff;
 export const RECORD_HEADER = 13;
 
 // The offsets of the header's words.
-const KEY_LENGTH = 1;
-const VALUE_ROOM = 5;
-const VALUE_LENGTH = 9;
+export const KEY_LENGTH = 1;
+export const VALUE_ROOM = 5;
+export const VALUE_LENGTH = 9;
 
 /** Receives views of a record's key and value. `value` is null for a tombstone. */
 export type RecordCallback = (family: number, key: Bytes, value: Bytes | null) => void;
@@ -42,11 +42,11 @@ export function forEachStored(bytes: Uint8Array<ArrayBuffer>, visit: RecordCallb
 /** Encodes one record, without spare room for its value. */
 export function encodeRecord(family: number, key: Bytes, value: Bytes | null): Bytes {
   const record = new Uint8Array(RECORD_HEADER + key.length + (value?.length ?? 0));
-  const words = new DataView(record.buffer);
+  const view = new DataView(record.buffer);
   record[0] = family;
-  words.setUint32(KEY_LENGTH, key.length, true);
-  words.setUint32(VALUE_ROOM, value?.length ?? 0, true);
-  words.setUint32(VALUE_LENGTH, value?.length ?? REMOVED, true);
+  view.setUint32(KEY_LENGTH, key.length, true);
+  view.setUint32(VALUE_ROOM, value?.length ?? 0, true);
+  view.setUint32(VALUE_LENGTH, value?.length ?? REMOVED, true);
   record.set(key, RECORD_HEADER);
   record.set(value ?? [], RECORD_HEADER + key.length);
   return record;
@@ -82,11 +82,11 @@ interface Digit {
 /** Concatenated records, each identified by its offset. */
 class Records {
   readonly #bytes: Uint8Array<ArrayBuffer>;
-  readonly #words: DataView<ArrayBuffer>;
+  readonly #view: DataView<ArrayBuffer>;
 
   constructor(bytes: Uint8Array<ArrayBuffer>) {
     this.#bytes = bytes;
-    this.#words = new DataView(bytes.buffer, bytes.byteOffset);
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset);
   }
 
   key(at: number): Bytes {
@@ -95,13 +95,13 @@ class Records {
 
   value(at: number): Bytes | null {
     const from = at + RECORD_HEADER + this.#keyLength(at);
-    const length = this.#words.getUint32(at + VALUE_LENGTH, true);
+    const length = this.#view.getUint32(at + VALUE_LENGTH, true);
     return length === REMOVED ? null : this.#bytes.subarray(from, from + length);
   }
 
   /** The offset of the next record. */
   after(at: number): number {
-    return at + RECORD_HEADER + this.#keyLength(at) + this.#words.getUint32(at + VALUE_ROOM, true);
+    return at + RECORD_HEADER + this.#keyLength(at) + this.#view.getUint32(at + VALUE_ROOM, true);
   }
 
   /** Returns the offsets of a family's live records in key order. */
@@ -208,6 +208,6 @@ class Records {
   }
 
   #keyLength(at: number): number {
-    return this.#words.getUint32(at + KEY_LENGTH, true);
+    return this.#view.getUint32(at + KEY_LENGTH, true);
   }
 }

@@ -18,14 +18,12 @@ import { fsyncDirectory } from "../../../base/platform/fsync.ts";
 import { serveIfWorker, type WorkerModule } from "../../../base/platform/worker_port.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";
-import { SnapshotDecoder, SnapshotEncoder } from "../snapshot_format.ts";
 import { StoreFailure } from "../store.ts";
 import { free } from "./blob.ts";
 import { checkWritable, createFile, DatabaseFiles, LOCK, makeFolder, quarantinedPath } from "./database_files.ts";
 import { findDatabase } from "./find_database.ts";
-import { type Page, pagesOf } from "./page_reader.ts";
 import { storeError } from "./row_checksum.ts";
-import { connect, createTables, Tables } from "./schema.ts";
+import { chunksOf, PinnedSnapshot, SnapshotLoader } from "./snapshots.ts";
 import { SpooledSnapshot } from "./spooled_snapshot.ts";
 import type { Open, Opened, ResultOf, WorkerReply, WorkerRequest } from "./worker_messages.ts";
 import { WritingConnection } from "./writing_connection.ts";
@@ -66,13 +64,13 @@ class DatabaseWorker {
       case "Count":
         return this.#withStaged((blocks) => this.#writer.countWith(blocks, request.family, request.isCleared));
       case "Checkpoint":
-        this.#writer.sync(request.complete, this.#snapshots.size > 0);
+        this.#writer.sync({ complete: request.complete, isPinned: this.#snapshots.size > 0 });
         return this.#writer.status;
       case "Vacuum":
         // While a snapshot blocks checkpoints, vacuuming would only grow the WAL.
         return this.#snapshots.size === 0 && this.#writer.vacuum();
       case "TruncateWal":
-        this.#writer.truncateWal(this.#snapshots.size > 0);
+        this.#writer.truncateWal({ isPinned: this.#snapshots.size > 0 });
         return this.#writer.status;
       case "Pin":
         this.#snapshots.set(request.snapshot, this.#pin());
@@ -84,7 +82,7 @@ class DatabaseWorker {
       case "Load":
         return this.#loadUnlessFull((loader) => loader.load(request.chunk));
       case "EndLoad":
-        return this.#loadUnlessFull((loader) => loader.commit(request.at)) ? this.#endLoad(request.at.isRepair) : null;
+        return this.#loadUnlessFull((loader) => loader.commit(request.at)) ? this.#endLoad(request.at) : null;
       case "AbandonLoad":
         return this.#abandonLoad();
       case "MarkDiscarded":
@@ -96,7 +94,7 @@ class DatabaseWorker {
       case "RemoveReplaced":
         return this.#settleFiles();
       case "Close":
-        return this.#close(request.checkpoint);
+        return this.#close(request);
     }
   }
 
@@ -114,32 +112,41 @@ class DatabaseWorker {
     this.#lock = lockFolder(request.folder); // creates the directory
     this.#folder = withoutLinks(request.folder);
     try {
-      const { isOnlyOne, isRestored, unused, ...own } = findDatabase(this.#folder);
-      const files = new DatabaseFiles(this.#folder, own);
-      this.#files = files;
-      if (isRestored) files.advance();
-      else files.abandonNext();
-      const opened = this.#open();
-      if (isOnlyOne) files.settle(); // Only the record is left to write.
-      const usable = this.#writer.hasChecksums ? opened : this.#convert(opened);
-      const notices = unused.map((path) =>
-        `The store uses ${usable.path}. It does not need ${path}, and leaves it alone.`
-      );
-      return { ...usable, notices: [...usable.notices, ...notices] };
+      return this.#findAndOpen();
     } catch (error) {
-      if (!request.quarantine || this.#files === null || !(storeError(error) instanceof StateCorruption)) {
-        const limit = spaceLimitOf(error, { directory: this.#folder });
-        this.#close(false); // Terminating the worker would release the lock only much later.
-        throw limit === null ? error : new StoreFailure(`${NO_SPACE[limit]}.`);
-      }
-      this.#abandonLoad();
-      this.#closeDatabase();
-      const renaming = `${this.#path} was renamed to ${this.#files.quarantine()}.`;
-      this.#files.advance();
-      const opened = this.#open();
-      this.#files.forgetRenamed();
-      return { ...opened, notices: [`${storeError(error).message} ${renaming}`] };
+      const files = this.#files;
+      const isCorrupt = storeError(error) instanceof StateCorruption;
+      if (request.quarantine && files !== null && isCorrupt) return this.#replaceCorrupt(files, storeError(error));
+      const limit = spaceLimitOf(error, { directory: this.#folder });
+      this.#close({ checkpoint: false }); // Terminating the worker would release the lock only much later.
+      throw limit === null ? error : new StoreFailure(`${NO_SPACE[limit]}.`);
     }
+  }
+
+  #findAndOpen(): Opened {
+    const { isOnlyOne, isRestored, unused, ...own } = findDatabase(this.#folder);
+    const files = new DatabaseFiles(this.#folder, own);
+    this.#files = files;
+    if (isRestored) files.advance();
+    else files.abandonNext();
+    const opened = this.#open();
+    if (isOnlyOne) files.settle(); // Only the record is left to write.
+    const usable = this.#writer.hasChecksums ? opened : this.#convert(opened);
+    const notices = unused.map((path) =>
+      `The store uses ${usable.path}. It does not need ${path}, and leaves it alone.`
+    );
+    return { ...usable, notices: [...usable.notices, ...notices] };
+  }
+
+  /** Renames a corrupt database, and opens an empty one in its place. */
+  #replaceCorrupt(files: DatabaseFiles, corruption: Error): Opened {
+    this.#abandonLoad();
+    this.#closeDatabase();
+    const renaming = `${this.#path} was renamed to ${files.quarantine()}.`;
+    files.advance();
+    const opened = this.#open();
+    files.forgetRenamed();
+    return { ...opened, notices: [`${corruption.message} ${renaming}`] };
   }
 
   #open(): Opened {
@@ -208,7 +215,7 @@ class DatabaseWorker {
     }
   }
 
-  #endLoad(isRepair = false): Opened {
+  #endLoad({ isRepair }: Pick<Restored, "isRepair"> = {}): Opened {
     this.#activeLoader().complete();
     this.#loader = null;
     this.#closeDatabase();
@@ -231,11 +238,11 @@ class DatabaseWorker {
     this.#database = null;
   }
 
-  #close(checkpoint: boolean): void {
+  #close({ checkpoint }: { readonly checkpoint: boolean }): void {
     for (const snapshot of this.#snapshots.keys()) this.#unpin(snapshot);
     this.#abandonLoad();
     try {
-      if (checkpoint) this.#writer.sync(false);
+      if (checkpoint) this.#writer.sync({ complete: false });
     } finally {
       this.#closeDatabase();
       this.#lock?.close();
@@ -331,87 +338,6 @@ function causeOf(error: unknown, directory: string): string {
   const message = reasonOf(error);
   if (message.includes("is locked")) return "it is open already. Stop the node or the command that uses it";
   return message;
-}
-
-/** Holds a read transaction, which in WAL mode does not see later commits. */
-class PinnedSnapshot {
-  readonly path: string;
-  readonly #database: DatabaseSync;
-  readonly #chunks: Iterator<Uint8Array<ArrayBuffer>, void>;
-
-  constructor(path: string) {
-    this.path = path;
-    this.#database = connect(path, 2 << 10, (database) => {
-      database.exec("BEGIN");
-      database.prepare("SELECT count(*) FROM facts").all(); // The first read fixes the snapshot.
-    });
-    this.#chunks = chunksOf(pagesOf(this.#database));
-  }
-
-  /** Returns the next encoded chunk, or null at the end. */
-  next(): Uint8Array<ArrayBuffer> | null {
-    return this.#chunks.next().value ?? null;
-  }
-
-  close(): void {
-    this.#chunks.return?.();
-    this.#database.close();
-  }
-}
-
-function* chunksOf(pages: Iterable<Page>): Generator<Uint8Array<ArrayBuffer>, void> {
-  const encoder = new SnapshotEncoder();
-  for (const { family, bytes, lengths } of pages) {
-    encoder.addMany(family, bytes, lengths);
-    free(bytes);
-    yield* encoder.ready.splice(0);
-  }
-  encoder.end();
-  yield* encoder.ready;
-}
-
-/** Builds a new database from a snapshot under a temporary name, so a crash leaves the old one in place. */
-class SnapshotLoader {
-  /** Whether the new database replaces a state that is deleted to make room. */
-  isDiscarded = false;
-  readonly #files: DatabaseFiles;
-  readonly #database: DatabaseSync;
-  readonly #tables: Tables;
-  readonly #decoder = new SnapshotDecoder((family, key, value) => this.#tables.families[family].set(key, value));
-
-  constructor(files: DatabaseFiles) {
-    this.#files = files;
-    this.#database = connect(files.beginNext(), 2 << 10, (database) => {
-      // A partial database is never read, so one fsync at the end is enough.
-      database.exec("PRAGMA journal_mode = MEMORY; PRAGMA synchronous = OFF;");
-      createTables(database);
-      database.exec("BEGIN");
-    });
-    this.#tables = new Tables(this.#database);
-  }
-
-  load(chunk: Bytes): void {
-    this.#decoder.push(chunk);
-    for (const table of this.#tables.families) table.flush(); // Buffered rows are views into the chunk.
-    free(chunk);
-  }
-
-  /** Throws if the snapshot is truncated. */
-  commit({ index, records }: Restored): void {
-    this.#decoder.end();
-    this.#tables.commit(index, records);
-  }
-
-  /** Makes the committed database the current one. */
-  complete(): void {
-    this.#database.close();
-    this.#files.completeNext(this.isDiscarded);
-  }
-
-  abandon(): void {
-    this.#database.close();
-    this.#files.abandonNext();
-  }
 }
 
 serveIfWorker(STORE_WORKER);

@@ -12,6 +12,11 @@ export const DATABASE_HEADER_BYTES = 64;
 /** "SQLi" in ASCII. */
 const DATABASE_MAGIC = 0x53514c69;
 
+/** The offsets of the fields in the headers of the database, the WAL, and each of its frames. */
+const DATABASE_AT = { pageBytes: 16, writeVersion: 18, pageCount: 28, schemaVersion: 40, userVersion: 60 };
+const WAL_AT = { pageBytes: 8, salt: 16, checksum: 24 };
+const FRAME_AT = { page: 0, pageCount: 4, salt: 8, checksum: 16 };
+
 export interface DatabaseHeader {
   readonly pageBytes: number;
   readonly pageCount: number;
@@ -25,9 +30,9 @@ export interface DatabaseHeader {
 export function headerOf(path: string): DatabaseHeader | null {
   const view = withFile(path, (read) => read(0, DATABASE_HEADER_BYTES));
   if (view?.getUint32(0) !== DATABASE_MAGIC) return null;
-  const pageBytes = view.getUint16(16);
-  const writeVersion = view.getUint8(18);
-  const pageCount = view.getUint32(28);
+  const pageBytes = view.getUint16(DATABASE_AT.pageBytes);
+  const writeVersion = view.getUint8(DATABASE_AT.writeVersion);
+  const pageCount = view.getUint32(DATABASE_AT.pageCount);
   return { pageBytes, pageCount, generation: generationIn(view), writeVersion, isInWalMode: writeVersion === 2 };
 }
 
@@ -36,7 +41,7 @@ export function headerOf(path: string): DatabaseHeader | null {
  * its own in `user_version`, and SQLite counts the others that can move rows, such as `VACUUM`, in `schema_version`.
  */
 export function generationIn(view: DataView, at = 0): number {
-  return (view.getInt32(at + 60) + view.getInt32(at + 40)) | 0;
+  return (view.getInt32(at + DATABASE_AT.userVersion) + view.getInt32(at + DATABASE_AT.schemaVersion)) | 0;
 }
 
 /** Compares two generations, which wrap around. */
@@ -62,16 +67,16 @@ export class WalContents {
   /** Verifies every frame, as SQLite's recovery does. */
   constructor(path: string) {
     this.path = path;
-    this.#scan(true, null);
+    this.#scan("verify", null);
   }
 
   /**
-   * Adds the commits that were written since the last scan, without verifying them. It leaves out those after
-   * `generation`: a commit that fails or is killed after its last frame is in the file, although SQLite ignores it.
+   * Adds the commits that were written since the last scan, without verifying them. Commits after `generation` are left
+   * out: a commit that failed after writing its last frame is in the file, although SQLite ignores it.
    */
   update(generation: number | null = null): void {
     if (generation !== null && this.generation !== null && isLater(this.generation, generation)) this.#reset(0n);
-    this.#scan(false, generation);
+    this.#scan("trust", generation);
   }
 
   #reset(salt: bigint): void {
@@ -82,16 +87,17 @@ export class WalContents {
     this.pages.clear();
   }
 
-  #scan(verifies: boolean, maxGeneration: number | null): void {
+  #scan(checksums: "verify" | "trust", maxGeneration: number | null): void {
     const hasHeader = withFile(this.path, (read, size) => {
       const header = read(0, WAL_HEADER_BYTES);
       if (header === null) return false;
       const sum = new WalChecksum(header);
-      sum.add(header, 0, 24);
-      if (!sum.matches(header, 24)) return false;
-      if (header.getBigUint64(16) !== this.salt) this.#reset(header.getBigUint64(16));
-      this.pageBytes = header.getUint32(8);
-      this.#scanFrames(read, size, verifies ? sum : null, maxGeneration);
+      sum.add(header, 0, WAL_AT.checksum);
+      if (!sum.matches(header, WAL_AT.checksum)) return false;
+      const salt = header.getBigUint64(WAL_AT.salt);
+      if (salt !== this.salt) this.#reset(salt);
+      this.pageBytes = header.getUint32(WAL_AT.pageBytes);
+      this.#scanFrames(read, size, checksums === "verify" ? sum : null, maxGeneration);
       return true;
     });
     if (!hasHeader) this.#reset(0n);
@@ -103,12 +109,13 @@ export class WalContents {
     let { generation } = this;
     for (let at = Math.max(this.bytes, WAL_HEADER_BYTES); at + frameBytes <= size; at += frameBytes) {
       const frame = read(at, sum === null ? FRAME_HEADER_BYTES + DATABASE_HEADER_BYTES : frameBytes);
-      if (frame === null || frame.getBigUint64(8) !== this.salt) return;
-      sum?.add(frame, 0, 8);
+      if (frame === null || frame.getBigUint64(FRAME_AT.salt) !== this.salt) return;
+      sum?.add(frame, 0, FRAME_AT.salt);
       sum?.add(frame, FRAME_HEADER_BYTES, frameBytes);
-      if (sum?.matches(frame, 16) === false) return;
-      const page = frame.getUint32(0);
-      const pageCount = frame.getUint32(4);
+      if (sum?.matches(frame, FRAME_AT.checksum) === false) return;
+
+      const page = frame.getUint32(FRAME_AT.page);
+      const pageCount = frame.getUint32(FRAME_AT.pageCount);
       uncommitted.set(page, at + FRAME_HEADER_BYTES);
       if (page === 1) generation = generationIn(frame, FRAME_HEADER_BYTES);
       if (pageCount === 0) continue; // Only a commit frame holds the database's size.

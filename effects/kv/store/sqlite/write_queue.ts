@@ -1,9 +1,14 @@
-// Flushes memtables in order and runs jobs between the flushes.
+// Orders the work of a SQLite store. To flush the active memtable, the queue freezes it, so that new writes go to a new
+// one. It writes frozen memtables one at a time, and runs jobs such as syncs and snapshots between the flushes. If
+// flushing falls behind, `afterBatch` applies backpressure.
 import { StoreFailure } from "../store.ts";
 import type { Memtable } from "./memtable.ts";
 import type { Memtables } from "./memtables.ts";
 import { StateCorruption } from "../../../machine/state_machine.ts";
 import { storeError } from "./row_checksum.ts";
+
+/** During a flush, commits are blocked once the active memtable has reached this multiple of its limit. */
+const MAX_FULLNESS = 2;
 
 /** Work that runs after a particular memtable has been flushed. */
 interface Job {
@@ -93,7 +98,7 @@ export class SqliteWriteQueue {
   /** Call after each batch. Starts a flush if one is due, and returns a promise if the caller must wait for it. */
   afterBatch(): void | Promise<void> {
     if (this.#steps.length === 0) this.#freezeIfNeeded();
-    else if (this.#fullness() >= 2) return enqueue(this.#waiting, () => {});
+    else if (this.#fullness() >= MAX_FULLNESS) return enqueue(this.#waiting, () => {});
   }
 
   /** Rejects all pending jobs and stops flushing. */

@@ -2,21 +2,17 @@
 //
 // Each flush is one transaction, unless the disk is nearly full (`pending_rows.ts`). In WAL mode with
 // `synchronous = NORMAL`, a transaction is atomic at once but durable only after a checkpoint.
-import fs from "node:fs";
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { roomToFlush, roomToRewrite } from "../../../../core/disk/flush.ts";
 import type { Bytes } from "../../../../core/entry.ts";
-import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
-import { fsyncFile } from "../../../base/platform/fsync.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { spaceLimitOf } from "../../../base/input/no_space.ts";
 import { isMissing } from "../../../base/disk/unlinked.ts";
 import type { ObstacleCause } from "../../../runtime/node/contract/obstacle.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { StoreFailure } from "../store.ts";
-import { type Mark, recoverFiles, resultOf, writeMark } from "./checkpoint_mark.ts";
 import { CheckpointRoom } from "./checkpoint_room.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
@@ -33,7 +29,7 @@ import {
   Tables,
 } from "./schema.ts";
 import { forEachSorted } from "./sorted_records.ts";
-import { WAL_HEADER_BYTES, WalContents } from "./wal_file.ts";
+import { WalGuard } from "./wal_guard.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
 
 /** The size to which the WAL file is truncated when SQLite resets it. */
@@ -89,15 +85,10 @@ export class WritingConnection {
       this.#tables = new Tables(this.#database);
       wal.opened(this.#generation());
       if (wal.isCheckpointed) wal.endCheckpoint(this.#applied);
-      else this.sync(true); // A killed process may have left commits that are not synced yet.
+      else this.sync(); // A killed process may have left commits that are not synced yet.
       if (isFull && wal.isCheckpointed) this.#room.trim();
       this.truncateWal();
-      for (this.#pending = readPending(this.#database); this.#pending !== null; this.truncateWal()) {
-        if (!this.writePending()) {
-          throw new StoreFailure(`${describeObstacle(this.#commitObstacle, this.#neededBytes)}.`);
-        }
-        this.sync(true);
-      }
+      this.#finishPendingRows();
       if (countParts(this.#database) > 0) this.#deleteUnfinishedCopy();
     } catch (error) {
       this.close();
@@ -142,7 +133,9 @@ export class WritingConnection {
     const isEmpty = count === 0;
     this.#database.exec("BEGIN");
     forEachSorted(blocks, (other, key, value) => {
-      if (other === family) count += Number(value !== null) - Number(!isEmpty && stored.lengthOf(key) !== null);
+      if (other !== family) return;
+      if (value !== null) count++;
+      if (!isEmpty && stored.lengthOf(key) !== null) count--;
     });
     this.#database.exec("COMMIT");
     return count;
@@ -158,6 +151,11 @@ export class WritingConnection {
     const writeRows = (): void => forEachSorted(blocks, (family, key, value) => families[family].set(key, value));
     if (this.#commitWith(commit, writeRows)) return true;
     if (this.#commitObstacle === "connection") return false;
+    return this.#commitInSteps(blocks, commit);
+  }
+
+  /** Starts a commit that does not fit on the disk as one transaction (`pending_rows.ts`). */
+  #commitInSteps(blocks: Uint8Array<ArrayBuffer>, commit: Omit<Commit, "type">): boolean {
     const parts = toParts(blocks);
     const copyBytes = sizeOf(parts);
     const { growthBytes, stepBytes } = this.#measure(blocks, commit.cleared);
@@ -170,7 +168,7 @@ export class WritingConnection {
     if (neededBytes <= this.#freeBytes()) return this.#storeNextParts(copy);
     // An unfinished copy would only take the last space from the log, but one transaction can do no harm.
     if (copyBytes <= 2 * this.#scratchBytes() && this.#storeParts(copy, parts.length)) return true;
-    return this.#needs(neededBytes);
+    return this.#waitForSpace(neededBytes);
   }
 
   /** Takes the next step of the last commit. Returns false if not even the smallest one fits. */
@@ -178,15 +176,17 @@ export class WritingConnection {
     if (this.#copy !== null) return this.#storeNextParts(this.#copy);
     const pending = this.#pending ?? [];
     const maxRows = Math.min(pending.length + 1, Math.ceil(2 * this.#scratchBytes() / PAGE_BYTES));
-    return this.#halving(maxRows, (count) => this.#writeRows(pending, count)) ||
-      this.#needs(roomToRewrite(sizeOf(pending.flatMap(({ key, value }) => value === null ? [] : [key, value]))));
+    return this.#tryHalving(maxRows, (count) => this.#writeRows(pending, count)) ||
+      this.#waitForSpace(
+        roomToRewrite(sizeOf(pending.flatMap(({ key, value }) => value === null ? [] : [key, value]))),
+      );
   }
 
   /**
    * Checkpoints, unless a snapshot `isPinned`: it would stop the checkpoint halfway, and the database file would then
    * be inconsistent without its WAL. With `complete`, all commits become durable in any case.
    */
-  sync(complete: boolean, isPinned = false): void {
+  sync({ complete = true, isPinned = false } = {}): void {
     this.#checkpointObstacle = null;
     // Nothing is durable in a deleted directory, and a failure would stop the node before a backup can save the state.
     if (isMissing(this.#path)) return;
@@ -206,7 +206,7 @@ export class WritingConnection {
   }
 
   /** Empties the WAL file if it is checkpointed and no reader is using it. */
-  truncateWal(isPinned = false): void {
+  truncateWal({ isPinned = false } = {}): void {
     if (!this.#wal.isCheckpointed) return;
     const row = this.#withBusyTimeout(0, () => this.#database.prepare("PRAGMA wal_checkpoint(TRUNCATE)").get());
     this.#wal.changed();
@@ -216,6 +216,16 @@ export class WritingConnection {
   close(): void {
     this.#database.close();
     this.#room.close();
+  }
+
+  /** Writes the rows that a crash has left pending. Throws if the disk has no room for them. */
+  #finishPendingRows(): void {
+    this.#pending = readPending(this.#database);
+    while (this.#pending !== null) {
+      if (!this.writePending()) throw new StoreFailure(`${describeObstacle(this.#commitObstacle, this.#neededBytes)}.`);
+      this.sync();
+      this.truncateWal();
+    }
   }
 
   #commitWith({ cleared, index, records }: Omit<Commit, "type">, writeRows: () => void): boolean {
@@ -252,7 +262,7 @@ export class WritingConnection {
       bytes += length;
       return bytes <= scratchBytes || i === 0;
     }).length;
-    return this.#halving(maxCount, (count) => this.#storeParts(copy, count)) || this.#needs(copy.roomBytes);
+    return this.#tryHalving(maxCount, (count) => this.#storeParts(copy, count)) || this.#waitForSpace(copy.roomBytes);
   }
 
   #storeParts(copy: RowCopy, count: number): boolean {
@@ -282,7 +292,7 @@ export class WritingConnection {
   /** If there is no room even for this, the next copy replaces the unfinished one. */
   #deleteUnfinishedCopy(): void {
     if (!this.#writeWith(() => keepParts(this.#database, 0))) return;
-    this.sync(true);
+    this.sync();
     this.truncateWal();
   }
 
@@ -292,7 +302,7 @@ export class WritingConnection {
   }
 
   /** Tries ever smaller steps until one succeeds. */
-  #halving(maxCount: number, step: (count: number) => boolean): boolean {
+  #tryHalving(maxCount: number, step: (count: number) => boolean): boolean {
     for (let count = maxCount; count > 0; count = Math.floor(count / 2)) {
       if (step(count)) return true;
       if (this.#commitObstacle === "connection") break;
@@ -300,8 +310,8 @@ export class WritingConnection {
     return false;
   }
 
-  /** Records that a commit waits for free space. The failed attempt has shown that it needs more than there is. */
-  #needs(bytes: number): false {
+  /** Records how much free space a commit is waiting for, and returns false. It must be more than there is now. */
+  #waitForSpace(bytes: number): false {
     const isVolumeFull = this.#commitObstacle === "volume" && this.#freeBytes() < Infinity;
     this.#neededBytes = isVolumeFull ? Math.max(bytes, this.#freeBytes()) + PAGE_BYTES : 0;
     return false;
@@ -409,97 +419,4 @@ function prepareToWrite(database: DatabaseSync, durable: number): void {
 
 function isLocked(error: unknown): boolean {
   return reasonOf(error).startsWith("database is locked");
-}
-
-/** Follows the WAL of an open database, and keeps its mark (`checkpoint_mark.ts`) up to date. */
-export class WalGuard {
-  /** Describes the damage that recovery has worked around, or null. */
-  readonly notice: string | null;
-  readonly #path: string;
-  #wal: WalContents;
-  #mark: Mark;
-
-  /** Checks the files of the database at `path` before SQLite opens them. Throws `StateCorruption`. */
-  constructor(path: string) {
-    this.#path = path;
-    ({ mark: this.#mark, notice: this.notice, wal: this.#wal } = recoverFiles(path));
-  }
-
-  get durable(): number {
-    return this.#mark.durable;
-  }
-
-  /** The size of the committed part of the WAL. */
-  get bytes(): number {
-    return this.#wal.bytes;
-  }
-
-  /** Whether the database file is known to have everything that the WAL has. */
-  get isCheckpointed(): boolean {
-    return this.#mark.isComplete && (this.#wal.bytes === 0 || this.#isMarked);
-  }
-
-  get #isMarked(): boolean {
-    return this.#mark.salt === this.#wal.salt && this.#mark.bytes === this.#wal.bytes;
-  }
-
-  /**
-   * Call when SQLite has opened the database. It removes the frames that SQLite ignores, which later scans could take for
-   * commits. If another connection has outlasted a killed process, those can include a whole commit.
-   */
-  opened(generation: number): void {
-    if (this.#wal.bytes === 0) this.#wal = new WalContents(this.#wal.path); // The tables may just have been created.
-    this.trimAsScanned();
-    this.trim(generation);
-  }
-
-  /** Call after each commit, and whenever the WAL may have been truncated. */
-  changed(): void {
-    this.#wal.update();
-  }
-
-  /** Frees the space after the commit of `generation`. A transaction that has filled the disk would otherwise keep it. */
-  trim(generation: number): void {
-    this.#wal.update(generation);
-    this.trimAsScanned();
-  }
-
-  /** Like `trim`, right after the start. The scan of the constructor has verified checksums, and later ones do not. */
-  trimAsScanned(): void {
-    const { path } = this.#wal;
-    const size = Math.max(this.#wal.bytes, WAL_HEADER_BYTES);
-    const fileBytes = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-    if (fileBytes > size) withSpareFiles(() => fs.truncateSync(path, size));
-  }
-
-  /** Call before a checkpoint. The WAL is synced first, so that a power failure cannot leave it behind the mark. */
-  beginCheckpoint(generation: number): void {
-    this.changed();
-    const { bytes, path, salt } = this.#wal;
-    if (bytes === 0 || (this.#isMarked && this.#mark.result !== undefined)) return;
-    fsyncFile(path);
-    this.#write({ salt, bytes, isComplete: false, durable: this.durable, result: resultOf(this.#wal, generation) });
-  }
-
-  /** Call when the database file durably holds the state at `applied`. */
-  endCheckpoint(applied: number): void {
-    const { bytes, salt } = this.#wal;
-    this.#write({ salt, bytes, isComplete: true, durable: applied });
-  }
-
-  /** Makes the state at `applied` durable without a checkpoint. */
-  syncWal(applied: number): void {
-    fsyncFile(this.#wal.path);
-    try {
-      this.#write({ ...this.#mark, durable: applied });
-    } catch (error) {
-      // A copy-on-write file system needs space even for this. The durable index then advances later.
-      if (spaceLimitOf(error) === null) throw error;
-    }
-  }
-
-  #write(mark: Mark): void {
-    writeMark(this.#path, mark);
-    this.#mark = mark;
-  }
 }
