@@ -1,4 +1,5 @@
-// Reads backups. A backup is a node's snapshot file.
+// Opens and verifies backups. A backup has the format of a node's snapshot file: the system records, followed by the
+// state machine's chunks. `restore.ts` starts a new cluster from one.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
@@ -72,7 +73,9 @@ export function openBackupFile(disk: Disk, path: string, clock: Clock, name: str
 
 /** Reads the whole backup, which verifies its checksums. Throws a `StorageFailure` on corruption. */
 export async function verifyBackup(backup: Pick<Backup, "chunks">): Promise<void> {
-  for await (const _chunk of backup.chunks());
+  for await (const _chunk of backup.chunks()) {
+    // Reading a chunk verifies it.
+  }
 }
 
 /** Whether the state in a backup is RaftKV's, and not that of a program. */
@@ -83,7 +86,7 @@ export async function isRaftKvBackup(backup: Backup): Promise<boolean> {
   return !done && RAFTKV_MAGIC.every((byte, i) => value[i] === byte);
 }
 
-/** Explains a file that does not even begin like a backup. Null for one that does, which is therefore damaged. */
+/** Explains why a file is not a backup at all. Returns null if it begins like one, and so is a damaged backup. */
 function whyNoBackup(file: DiskFile, name: string): string | null {
   if (file.size() === 0) return `Cannot open ${name}: it is empty, or not a regular file.`;
   const head = new Uint8Array(Math.min(HEAD_BYTES, file.size()));

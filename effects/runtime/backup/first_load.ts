@@ -1,6 +1,9 @@
-// Loads the snapshot at a node's start. Its file may be the last copy of the data, so it normally stays beside the loaded
-// state. A restored node has a second copy for as long as its backup exists, and then does not need room for both.
-// If it is killed after it has deleted the file, its next start writes the file again from that backup.
+// Loads a node's snapshot into its state machine at startup.
+//
+// A state machine on disk needs room for both the snapshot file and the loaded state, because the file may be the last
+// copy of the data. A node that was just restored is an exception, as long as its backup still exists. If space is
+// short, it deletes the snapshot file while loading it. If it is killed meanwhile, its next start writes the file again
+// from the backup.
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import { basename, dirname } from "node:path";
@@ -38,13 +41,13 @@ export function loadAtStart<Command, Reply, Query, Answer>(
   return mayUseBackup ? loadRestored(parts, snapshot, backupPath) : loadSnapshot(parts, snapshot);
 }
 
-/** For a node without a snapshot and a state: whether it was restored, and has stored no entry since. */
+/** Whether a node that has neither a snapshot nor a state was restored from a backup, and has stored no entry since. */
 export function hasLostRestoredSnapshot({ storage: { found } }: { readonly storage: OpenStorage }): boolean {
   const { backupPath, lineage } = loadMetadata(found);
   return backupPath !== undefined && found.log.last.term < lineage.epoch;
 }
 
-/** Writes the snapshot of such a node again from its backup. */
+/** Writes the lost snapshot of a restored node again from its backup. Throws if the backup is unusable. */
 export async function rewriteSnapshot(
   { clock, storage }: { readonly clock: Clock; readonly storage: OpenStorage },
 ): Promise<Snapshot> {
@@ -64,7 +67,9 @@ export async function rewriteSnapshot(
   );
 }
 
-/** A load that keeps the file survives a crash, so it is tried first, unless it is hopeless. */
+/**
+ * Tries a normal load first, because that survives a crash. Without room for that, it relies on the backup at `path`.
+ */
 async function loadRestored<Command, Reply, Query, Answer>(
   parts: Parts<Command, Reply, Query, Answer>,
   snapshot: Snapshot,
@@ -72,12 +77,16 @@ async function loadRestored<Command, Reply, Query, Answer>(
 ): Promise<LoadResult> {
   const { clock, logger, machine, storage } = parts;
   const size = storedBytes(storage, snapshot);
-  const first = missingRoom(diskOf(storage, size), size, 0, true) > 0 ? null : await loadSnapshot(parts, snapshot);
+  const mayFit = missingRoom(diskOf(storage, size), size, 0, true) <= 0;
+  const firstAttempt = mayFit ? await loadSnapshot(parts, snapshot) : null;
   // A user's state machine may rely on never being called again after it has thrown.
-  if (first !== null && (first.type !== "NoRoom" || discardOf(machine.durability) === undefined)) return first;
+  if (firstAttempt !== null && (firstAttempt.type !== "NoRoom" || discardOf(machine.durability) === undefined)) {
+    return firstAttempt;
+  }
+
   const backup = await openOrigin(path, storage, snapshot, clock);
   if (backup === null) {
-    const kept = first ?? await loadSnapshot(parts, snapshot);
+    const kept = firstAttempt ?? await loadSnapshot(parts, snapshot);
     const hint = `It needs less if it can open its backup ${path}, ${UNUSABLE}.`;
     return kept.type === "NoRoom" ? { ...kept, message: `${kept.message} ${hint}` } : kept;
   }
@@ -92,14 +101,26 @@ async function loadRestored<Command, Reply, Query, Answer>(
     if (result.type === "Loaded") await machine.durability?.sync(); // the operator may delete the backup after the start
     return result;
   } finally {
-    if (result?.type !== "Loaded" && O.isSome(storage.found.identity)) {
-      await writeSnapshot(storage, backup, storage.found.identity.value.members, snapshot.index).catch((error) =>
-        logger.log("error", `The snapshot cannot be written back. The next start needs ${path}`, {
-          error: reasonOf(error),
-        })
-      );
-    }
+    if (result?.type !== "Loaded") await writeSnapshotBack(parts, backup, snapshot.index, path);
     backup.close();
+  }
+}
+
+/** After a failed load, restores the deleted snapshot file, so that the next start does not depend on the backup. */
+async function writeSnapshotBack(
+  { logger, storage }: { readonly logger: Logger; readonly storage: OpenStorage },
+  backup: Backup,
+  index: number,
+  path: string,
+): Promise<void> {
+  const { identity } = storage.found;
+  if (O.isNone(identity)) return;
+  try {
+    await writeSnapshot(storage, backup, identity.value.members, index);
+  } catch (error) {
+    logger.log("error", `The snapshot cannot be written back. The next start needs ${path}`, {
+      error: reasonOf(error),
+    });
   }
 }
 
@@ -123,10 +144,8 @@ async function openOrigin(
   snapshot: EntryId,
   clock: Clock,
 ): Promise<Backup | null> {
-  const isFile = mayRead(path) && mayWrite(path) && O.toNullable(O.tryCatch(() => fs.statSync(path).isFile()));
-  const backup = isFile
-    ? O.toNullable(O.fromEither(openBackup(systemDisk(dirname(path)), basename(path), clock)))
-    : null;
+  if (!isAccessibleFile(path)) return null;
+  const backup = O.toNullable(O.fromEither(openBackup(systemDisk(dirname(path)), basename(path), clock)));
   if (backup === null) return null;
   // Every later snapshot has a term of the new epoch.
   const isOrigin = backup.snapshot.term === snapshot.term &&
@@ -134,4 +153,12 @@ async function openOrigin(
   if (isOrigin) return backup;
   backup.close();
   return null;
+}
+
+function isAccessibleFile(path: string): boolean {
+  try {
+    return mayRead(path) && mayWrite(path) && fs.statSync(path).isFile();
+  } catch {
+    return false;
+  }
 }

@@ -1,13 +1,15 @@
 // Starts a new cluster from a backup. Every initial member restores the same backup into an empty data directory.
 //
-// Programs use log indexes as ids, so the new log must begin past every index that was ever given out: by the old cluster
-// after the backup, and by the clusters of earlier restores. Only the date tells how far that can be. But members restore
-// at different times, and must agree on the index. So only the member with the lowest id takes it from its clock. The
-// others keep the backup's index, and regard that member as the only voter, so they can vote but cannot lead. Once it
-// is elected, its snapshot gives them the new index and the real configuration.
+// Programs use log indexes as ids, so the new log must begin above every index that was ever used, both by the old
+// cluster after the backup and by the clusters of earlier restores. The new index is therefore derived from the current
+// date.
 //
-// RaftKV gives out an index only together with its epoch, and its state can be large. All its members add a fixed gap
-// instead, which needs no transfer.
+// Members restore at different times, but must agree on that index. So only the member with the lowest id takes it from
+// its clock. The others keep the backup's index, and regard that member as the only voter, so they can vote but cannot
+// lead. Once it is elected, its snapshot gives them the new index and the real configuration.
+//
+// RaftKV exposes an index only together with its epoch, and its state can be large. All its members add a fixed gap to
+// the index instead, which needs no snapshot transfer.
 import { createHash } from "node:crypto";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -92,7 +94,7 @@ export async function restoreInto(storage: Storage, backup: Backup, options: Res
   return await writeMember(opened.right, backup, options).finally(() => opened.right.close());
 }
 
-/** The indexes that a restored log skips if it does not go by the date. */
+/** The number of indexes that a restored log skips if its index is not derived from the date. */
 const INDEX_GAP = 1e9;
 
 /** No cluster appends entries at this rate, so the date stays ahead of every log. It lasts until the year 2160. */

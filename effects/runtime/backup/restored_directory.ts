@@ -1,5 +1,6 @@
-// `raftfold restore` always writes the log into `raft` below its `--data`, as RaftKV expects. The `dataDir` of
-// `replicate` and `runOnLeader` is normally the log itself, so for a program's backup a note points them there.
+// Finds a program's log after `raftfold restore`. That command always writes the log into the subdirectory `raft`, as
+// RaftKV expects, whereas `replicate` and `runOnLeader` normally keep it directly in their `dataDir`. So the command
+// leaves a note file, which redirects them to the subdirectory.
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { systemDisk } from "../../base/disk/system_disk.ts";
 

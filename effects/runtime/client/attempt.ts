@@ -1,5 +1,5 @@
 // Sends one request to one node and classifies the outcome: whether it may have taken effect, and whether to retry.
-// As with a node's `propose` and `read`, the type of a client error says whether the request may have taken effect.
+// As with a node's `propose` and `readResponse`, the type of a client error says whether the request may have taken effect.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -126,21 +126,26 @@ export function attempt(url: string, request: NodeRequest, parts: AttemptParts):
       signal: controller.signal,
       redirect: "manual", // following a redirect could leak the token
     };
-    const send = async (): Promise<Attempt> => read(url, await fetch(`${url}/${path}?${query}`, init), request);
+    const send = async (): Promise<Attempt> => readResponse(url, await fetch(`${url}/${path}?${query}`, init), request);
     send().then(settle, (error) => settle(failed(networkFailure(url, error))));
   });
 }
 
+interface StreamRequest {
+  readonly fetch: Fetch;
+  readonly headers: Headers;
+  readonly path: string;
+  readonly signal: AbortSignal;
+}
+
+interface EventStream {
+  readonly body: ReadableStream<Bytes>;
+  readonly hints: RoutingHints;
+}
+
 /** Opens a streaming `GET` response. */
-export async function openEventStream(
-  url: string,
-  { fetch, headers, path, signal }: {
-    readonly fetch: Fetch;
-    readonly headers: Headers;
-    readonly path: string;
-    readonly signal: AbortSignal;
-  },
-): Promise<Either<Failure, { readonly body: ReadableStream<Bytes>; readonly hints: RoutingHints }>> {
+export async function openEventStream(url: string, request: StreamRequest): Promise<Either<Failure, EventStream>> {
+  const { fetch, headers, path, signal } = request;
   try {
     // A custom `fetch` may ignore the signal.
     const response = await new Promise<Response>((resolve, reject) => {
@@ -170,20 +175,19 @@ function networkFailure(url: string, error: unknown): Failure {
   const cause = isInstance(error, Error) ? error.cause ?? error : error; // the outer message is just "fetch failed"
   const code = String(Object(cause).code ?? "");
   const why = reasonOf(cause) || code;
-  return CONNECT_ERROR_PATTERN.test(`${code} ${why}`)
-    ? { reason: "Unreachable", message: `Cannot connect to ${url}: ${why}`, executed: "no", retry: "elsewhere" }
-    : {
-      reason: "Unreachable",
-      message: `Lost the connection to ${url}: ${why}`,
-      executed: "perhaps",
-      retry: "elsewhere",
-    };
+  const neverConnected = CONNECT_ERROR_PATTERN.test(`${code} ${why}`);
+  const message = neverConnected ? `Cannot connect to ${url}: ${why}` : `Lost the connection to ${url}: ${why}`;
+  return { reason: "Unreachable", message, executed: neverConnected ? "no" : "perhaps", retry: "elsewhere" };
 }
 
 /** Matches the connect errors of Node, Deno and Bun. */
 const CONNECT_ERROR_PATTERN = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|client error \(Connect\)|ConnectionRefused/;
 
-async function read(url: string, response: Response, { isComplete, parameters }: NodeRequest): Promise<Attempt> {
+async function readResponse(
+  url: string,
+  response: Response,
+  { isComplete, parameters }: NodeRequest,
+): Promise<Attempt> {
   const { headers } = response;
   const body = await bodyOf(response);
   if (O.isNone(body)) {
@@ -195,6 +199,7 @@ async function read(url: string, response: Response, { isComplete, parameters }:
     return { result: E.left({ reason: "NotServed", message, executed: "perhaps", retry: "elsewhere" }), headers };
   }
   if (response.ok) return { result: E.right(body.value), headers };
+
   const failure = failureOf(url, response.status, body.value);
   // A node of 0.16.0 refuses the unknown parameter. One that gets batches or sessions has announced what it accepts.
   const mayLackTimes = response.status === 400 && !headers.get(ACCEPTS_HEADER)?.includes("times");
@@ -222,19 +227,8 @@ async function bodyOf(response: Response): Promise<Option<Bytes>> {
 export function failureOf(url: string, status: number, body: Bytes): Failure {
   const error = parseError(body);
   const { code, executed, message, reason, type } = error;
-  const retry = status === 429 ? "later" : RETRYABLE_STATUSES.has(status) ? "elsewhere" : "never";
-  if (typeof message !== "string") {
-    const [reason, what] = STATUS_MEANINGS.get(status) ?? ["NotServed"];
-    return {
-      reason,
-      message: what === undefined
-        ? `Unexpected response from ${url} (HTTP ${status}). Check that this URL serves \`clientHandler\`.`
-        : `${url} ${what} (HTTP ${status}).`,
-      // A node also answers 429 after applying a command, if it has no memory for the reply.
-      executed: status >= 500 || status === 429 ? "perhaps" : "no",
-      retry,
-    };
-  }
+  if (typeof message !== "string") return failureOfStatus(url, status);
+  const retry = retryOf(status);
   return {
     reason: typeof reason === "string" ? reason as WhyNotServed : REJECTION_REASONS.get(String(type)) ?? "NotServed",
     message: `${url}: ${message}${failureLocation(error)}`,
@@ -244,6 +238,22 @@ export function failureOf(url: string, status: number, body: Bytes): Failure {
     retry,
     nodeTime: type === "Untimely" ? Date.parse(String(error.at)) : undefined,
   };
+}
+
+/** Classifies a response that lacks a node's error body. */
+function failureOfStatus(url: string, status: number): Failure {
+  const [reason, meaning] = STATUS_MEANINGS.get(status) ?? ["NotServed"];
+  const message = meaning === undefined
+    ? `Unexpected response from ${url} (HTTP ${status}). Check that this URL serves \`clientHandler\`.`
+    : `${url} ${meaning} (HTTP ${status}).`;
+  // A node also answers 429 after applying a command, if it has no memory for the reply.
+  const executed = status >= 500 || status === 429 ? "perhaps" : "no";
+  return { reason, message, executed, retry: retryOf(status) };
+}
+
+function retryOf(status: number): Failure["retry"] {
+  if (status === 429) return "later";
+  return RETRYABLE_STATUSES.has(status) ? "elsewhere" : "never";
 }
 
 /** Formats the node, time and log index of a server-side failure, if the response has them. */

@@ -98,10 +98,10 @@ export class Batcher {
   #queue: Call[] = [];
   #inFlight = 0;
   /** One for each call that waits for a request to end. Aborting it resumes the call. */
-  readonly #turns = new Set<AbortController>();
+  readonly #waitingCalls = new Set<AbortController>();
   #isFlushScheduled = false;
   #cancelLinger: Cancel | null = null;
-  #commands = 0;
+  #commandCount = 0;
   readonly #idleSessions: Session[] = [];
 
   constructor(kind: RequestKind, parts: BatcherParts) {
@@ -117,12 +117,12 @@ export class Batcher {
     signal?: AbortSignal,
   ): Promise<Either<ClientError, Bytes>> {
     const { sender } = this.#parts;
-    const othersBefore = this.#inFlight + this.#turns.size;
+    const othersBefore = this.#inFlight + this.#waitingCalls.size;
     const result = await this.#enqueue(body, headers, timeoutMs, signal);
     if (E.isRight(result) || signal?.aborted || sender.closed.aborted || sender.accepts("batches")) return result;
     const error = result.left;
     const isTimeout = error.type === "Timeout" || (error.type === "Rejected" && error.reason === "Aborted");
-    const isBurst = Math.max(othersBefore, this.#inFlight + this.#turns.size) >= MIN_BURST;
+    const isBurst = Math.max(othersBefore, this.#inFlight + this.#waitingCalls.size) >= MIN_BURST;
     return isTimeout && isBurst ? E.left({ ...error, message: `${error.message} ${BATCHES_HINT}` }) : result;
   }
 
@@ -135,11 +135,11 @@ export class Batcher {
     const { clock, sender } = this.#parts;
     const deadline = clock.now() + timeoutMs;
     const hasOwnKey = headers["idempotency-key"] !== undefined;
-    if (!hasOwnKey && (this.#inFlight >= MAX_REQUESTS || this.#turns.size > 0)) {
-      const turn = new AbortController();
-      this.#turns.add(turn);
-      await withAnySignal([turn.signal, signal], (stop) => wait(timeoutMs, clock, stop));
-      this.#turns.delete(turn);
+    if (!hasOwnKey && (this.#inFlight >= MAX_REQUESTS || this.#waitingCalls.size > 0)) {
+      const resume = new AbortController();
+      this.#waitingCalls.add(resume);
+      await withAnySignal([resume.signal, signal], (stop) => wait(timeoutMs, clock, stop));
+      this.#waitingCalls.delete(resume);
     }
     return await new Promise((settle) => {
       const call: Call = { body, headers, deadline, signal, settle };
@@ -185,8 +185,8 @@ export class Batcher {
 
   async #submit(calls: readonly Call[]): Promise<void> {
     const isWrite = this.#kind.path === "propose";
-    if (isWrite) this.#commands += calls.length;
-    const keepsWriting = isWrite && this.#commands > COMMANDS_BEFORE_SESSION;
+    if (isWrite) this.#commandCount += calls.length;
+    const keepsWriting = isWrite && this.#commandCount > COMMANDS_BEFORE_SESSION;
     const session = keepsWriting && this.#parts.sender.accepts("sessions")
       ? this.#idleSessions.pop() ?? "new"
       : undefined;
@@ -199,10 +199,14 @@ export class Batcher {
       this.#keepSession(session.name, session.acknowledged + calls.length);
     }
     if (this.#queue.length > 0) this.#scheduleFlush();
-    for (const turn of this.#turns) {
+    this.#resumeWaitingCalls();
+  }
+
+  #resumeWaitingCalls(): void {
+    for (const resume of this.#waitingCalls) {
       if (this.#inFlight >= MAX_REQUESTS) return;
-      this.#turns.delete(turn);
-      turn.abort();
+      this.#waitingCalls.delete(resume);
+      resume.abort();
       if (!this.#parts.sender.accepts("batches")) return; // in batches, all waiting calls fit
     }
   }
@@ -279,12 +283,12 @@ export class Batcher {
       // A copy, because a codec may keep its input, which must not pin or expose the other results.
       if (tag === 200) {
         call.settle(E.right(bytes.slice()));
-        return;
+        return false;
       }
       const failure = tag === DEFERRED ? NOT_IN_RESPONSE : failureOf(url, tag, bytes);
       if (failure.retry === "never" && failure.reason !== "SessionExpired") {
         call.settle(E.left(errorOf(recordFailure(before, failure, this.#kind, startedAt), "Unknown")));
-        return;
+        return false;
       }
       history = recordFailure(history, failure, this.#kind, startedAt);
       return true;

@@ -64,6 +64,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   options: ClientHandlerOptions<Command, Reply, Query, Answer>,
 ): ClientHandler {
   options = decodeOrThrow(options, OPTION_TABLE);
+
   const { batches = false, clock = systemClock, codec } = options;
   const logger = watchedBy(node, options.logger ?? defaultLogger);
   const limits: RequestLimits = { ...REQUEST_LIMITS, ...options.limits };
@@ -74,6 +75,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   const streams = new EventStreams(node, clock, limits.maxWatchers, access, () => MEMBERS_FIELD + hints().members);
   const replies = new LargeReplies(limits, clock);
   const service = { node, codec, batches, clock, limits, admission, replies, streams };
+
   const endpoints = clientEndpoints<Command, Reply, Query, Answer>();
   const handle = frontEnd({
     service,
@@ -88,6 +90,7 @@ export function clientHandler<Command, Reply, Query, Answer>(
   });
   return async (request, connection) => {
     const response = await handle(request, connection);
+    // Routing hints reveal the members' addresses, so only authorized clients get them.
     if (response.status === 401 || response.status === 403 || request.method === "OPTIONS") return response;
     const { leader, members } = hints();
     response.headers.set(ACCEPTS_HEADER, batches ? "sessions, times, batches" : "sessions, times");
@@ -108,9 +111,6 @@ const OPTION_TABLE: OptionTable<ClientHandlerOptions<never, never>> = {
   logger: LOGGER,
   clock: CLOCK,
 };
-
-// ---- Access ----
-// The access options of `clientHandler`.
 
 export type { TokenSource };
 

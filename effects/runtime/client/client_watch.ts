@@ -1,16 +1,16 @@
 // A client's watch. If a connection breaks or goes silent, it resumes on another node after the last event received.
 import * as E from "fp-ts/lib/Either.js";
-import type { Bytes } from "../../../core/entry.ts";
 import { formatEventId } from "../http/event_id.ts";
-import type { ServerEvent } from "../http/event_stream.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { WatchEvent, WatchOptions } from "../node/contract/raft_node.ts";
 import { abortable, follow } from "../../base/abortable.ts";
 import { type ClientRejected, openEventStream } from "./attempt.ts";
-import { type ClientCodec, positionOf, WatchDecoder } from "./client_codec.ts";
-import { backOff, NodeSelector, type NodeUrls, type SenderParts } from "./retrying_sender.ts";
-import { MEMBERS_FIELD } from "./routing_hints.ts";
+import type { ClientCodec } from "./client_codec.ts";
+import { NodeSelector, type NodeUrls } from "./node_selector.ts";
+import { readEvents } from "./read_events.ts";
+import { backOff, type SenderParts } from "./retrying_sender.ts";
 import { acceptedBy, SNAPSHOT_TYPE } from "./value_encoding.ts";
+import { positionOf, WatchDecoder } from "./watch_events.ts";
 
 /** An event from a client's `watch`. `Rejected` reports an error and ends the watch. */
 export type ClientWatchEvent<Command, Reply> = WatchEvent<Command, Reply> | ClientRejected;
@@ -68,7 +68,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
     this.started = after === undefined ? this.#findStart() : Promise.resolve();
   }
 
-  /** Notes that a request could not wait for `started`, so the watch has to report a gap. */
+  /** Call if a request was sent before `started`. The watch may then miss that command, and begins with `Missed`. */
   markLate(): void {
     this.#isLate = true;
   }
@@ -121,10 +121,12 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
       } catch {
         // The connection broke. Resume on the next node.
       }
+
       this.#hasFailed = true;
       this.#selector.markFailed(url);
       outage ??= { since: clock.now(), attempts: 0, isLogged: false };
-      const isStalled = ++outage.attempts >= urls.all.length && clock.now() - outage.since >= STALL_MS;
+      outage.attempts++;
+      const isStalled = outage.attempts >= urls.all.length && clock.now() - outage.since >= STALL_MS;
       if (isStalled && !outage.isLogged && !signal.aborted) {
         const message = `A watch is stalled: no node has served it for ${STALL_MS / 1_000} seconds. ` +
           "Check that the nodes are reachable and have a quorum.";
@@ -132,7 +134,9 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
         logger.log("error", message);
         outage.isLogged = true;
       }
-      if (++failures % urls.all.length === 0) await backOff(this.#parts, round, signal);
+      failures++;
+      const hasTriedAllNodes = failures % urls.all.length === 0;
+      if (hasTriedAllNodes) await backOff(this.#parts, round, signal);
     }
   }
 
@@ -154,6 +158,7 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
     headers.right.set("accept", `text/event-stream, ${SNAPSHOT_TYPE}, ${acceptedBy(codec.command, codec.reply)}`);
     if (lastId !== undefined) headers.right.set("last-event-id", lastId);
     const path = `watch?snapshot=${snapshot}${after === undefined ? "" : `&after=${after}`}`;
+
     const timeout = new AbortController();
     const { signal } = timeout;
     const release = follow(timeout, [stop]);
@@ -184,49 +189,4 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
 function decodeError(why: string): ClientRejected {
   const message = `Cannot decode a watch event: ${why}. The client and the nodes must use the same codec.`;
   return { type: "Rejected", reason: "NotServed", message };
-}
-
-// ---- Read events ----
-// Parses server-sent events in the form that nodes write.
-
-type ReceivedEvent = ServerEvent<string> & { readonly members?: string };
-
-/** Yields the events in `body` until `signal` aborts. A keep-alive comment yields an event without data. */
-export async function* readEvents(
-  body: ReadableStream<Bytes>,
-  signal: AbortSignal,
-): AsyncGenerator<ReceivedEvent, void, void> {
-  const reader = body.getReader();
-  const cancel = (): void => void reader.cancel().catch(() => {}); // the stream may already have failed
-  signal.addEventListener("abort", cancel);
-  if (signal.aborted) cancel();
-  const decoder = new TextDecoder();
-  let text = "";
-  try {
-    for (let next = await reader.read(); !next.done; next = await reader.read()) {
-      const searched = Math.max(0, text.length - 1);
-      text += decoder.decode(next.value, { stream: true });
-      let begin = 0;
-      for (let end = text.indexOf("\n\n", searched); end >= 0; end = text.indexOf("\n\n", begin)) {
-        yield parseEvent(text.slice(begin, end));
-        begin = end + 2;
-      }
-      text = text.slice(begin);
-    }
-  } finally {
-    signal.removeEventListener("abort", cancel);
-    cancel();
-  }
-}
-
-function parseEvent(block: string): ReceivedEvent {
-  let id: string | undefined;
-  let members: string | undefined;
-  const data: string[] = [];
-  for (const line of block.split("\n")) {
-    if (line.startsWith("id: ")) id = line.slice(4);
-    else if (line.startsWith(MEMBERS_FIELD)) members = line.slice(MEMBERS_FIELD.length);
-    else if (line.startsWith("data: ")) data.push(line.slice(6));
-  }
-  return { id, members, data: data.length === 0 ? undefined : data.join("\n") };
 }

@@ -24,7 +24,8 @@ import type { ClientRejected } from "./attempt.ts";
 import { Batcher, type CallHeaders, type RequestKind } from "./batcher.ts";
 import { CLIENT_CODEC, type ClientCodec, decodeWith } from "./client_codec.ts";
 import { ClientWatch, type ClientWatchEvent } from "./client_watch.ts";
-import { NodeUrls, RetryingSender, type SenderParts } from "./retrying_sender.ts";
+import { NodeUrls } from "./node_selector.ts";
+import { RetryingSender, type SenderParts } from "./retrying_sender.ts";
 import { acceptedBy, mediaTypeOf } from "./value_encoding.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
@@ -90,6 +91,9 @@ const OPTION_TABLE: OptionTable<ClientOptions<never, never>> = {
 
 const CLIENT_REQUEST_OPTIONS: OptionTable = { ...REQUEST_OPTIONS, timeoutMs: DURATION };
 
+const DEFAULT_TIMEOUT_MS = 10_000;
+
+/** How long a request waits for an earlier `watch` call to find its start position. */
 const MAX_WATCH_WAIT_MS = 4_000;
 
 const SYSTEM_CLOCK = { after, now, date: () => Date.now() };
@@ -136,7 +140,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
 
   watch(options: WatchOptions = {}): AsyncIterable<ClientWatchEvent<Command, Reply>> {
     const decoded = E.tryCatch(() => requestOptions(options, CLIENT_REQUEST_OPTIONS), invalidRequest);
-    if (E.isLeft(decoded)) return only(decoded.left);
+    if (E.isLeft(decoded)) return singleEvent(decoded.left);
     const { codec, logger = defaultLogger } = this.#options;
     const parts = {
       ...this.#parts,
@@ -167,16 +171,7 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     options: RequestOptions,
     exchange: () => Exchange<Input, Output>,
   ): Promise<Either<ClientError, Output>> {
-    const prepared = E.tryCatch(() => {
-      const { signal, timeoutMs = this.#options.timeoutMs ?? 10_000 } = requestOptions(options, CLIENT_REQUEST_OPTIONS);
-      const request = exchange();
-      const body = request.requestCodec.encode(request.input);
-      if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
-      // The token is fetched now, because it may depend on the caller's async context.
-      const headers = this.#callHeaders(mediaTypeOf(request.requestCodec, body), request);
-      // A copy, because the call may wait in a queue while the codec reuses its buffer.
-      return { request, body: this.#bodies.copy(body), headers, signal, timeoutMs };
-    }, invalidRequest);
+    const prepared = E.tryCatch(() => this.#encode(options, exchange), invalidRequest);
     if (E.isLeft(prepared)) return prepared;
     const { body, headers, request, signal, timeoutMs } = prepared.right;
     const waitedMs = this.#startingWatches.size === 0 ? 0 : await this.#awaitWatches(timeoutMs / 2, signal);
@@ -190,6 +185,22 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
           `Cannot decode the response to "${request.path}" (${why}). The client and the nodes must use the same codec.`,
       })),
     );
+  }
+
+  /** Throws if the options, the input or the token are invalid. */
+  #encode<Input, Output>(
+    options: RequestOptions,
+    exchange: () => Exchange<Input, Output>,
+  ): EncodedCall & { readonly request: Exchange<Input, Output> } {
+    const defaultTimeoutMs = this.#options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    const { signal, timeoutMs = defaultTimeoutMs } = requestOptions(options, CLIENT_REQUEST_OPTIONS);
+    const request = exchange();
+    const body = request.requestCodec.encode(request.input);
+    if (!isInstance(body, Uint8Array)) throw new TypeError("The codec's `encode` must return a Uint8Array.");
+    // The token is fetched now, because it may depend on the caller's async context.
+    const headers = this.#callHeaders(mediaTypeOf(request.requestCodec, body), request);
+    // A copy, because the call may wait in a queue while the codec reuses its buffer.
+    return { request, body: this.#bodies.copy(body), headers, signal, timeoutMs };
   }
 
   #batcherFor<Input, Output>({ consistency, path }: Exchange<Input, Output>): Batcher {
@@ -221,11 +232,11 @@ class HttpClient<Command, Reply, Query, Answer> implements Client<Command, Reply
     const token = this.#token();
     let last = this.#lastHeaders;
     if (last?.headers["content-type"] !== mediaType || last.headers.accept !== accept || last.token !== token) {
-      const headers = checked({ "content-type": mediaType, accept, ...authorization(token) });
+      const headers = validatedHeaders({ "content-type": mediaType, accept, ...authorization(token) });
       this.#lastHeaders = { token, headers };
       last = this.#lastHeaders;
     }
-    return key === undefined ? last.headers : checked({ ...last.headers, "idempotency-key": key });
+    return key === undefined ? last.headers : validatedHeaders({ ...last.headers, "idempotency-key": key });
   }
 
   #token(): string | undefined {
@@ -239,12 +250,12 @@ function authorization(token: string | undefined): { authorization?: string } {
 }
 
 /** Throws if a value cannot be sent. */
-function checked(headers: CallHeaders): CallHeaders {
+function validatedHeaders(headers: CallHeaders): CallHeaders {
   new Headers({ ...headers });
   return headers;
 }
 
-async function* only<A>(event: A): AsyncIterable<A> {
+async function* singleEvent<A>(event: A): AsyncIterable<A> {
   yield event;
 }
 

@@ -35,10 +35,11 @@ import type { Codec } from "../../machine/state_machine.ts";
 import { IN_SESSION, type SessionRequestOptions } from "../node/requests/write_queue.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
-import { type ClientCodec, decodeWith, encodeWatchEvents } from "./client_codec.ts";
+import { type ClientCodec, decodeWith } from "./client_codec.ts";
 import { FIRST_SENT_PARAMETER, isTimely } from "./first_attempt.ts";
 import { SESSION_HEADER } from "./routing_hints.ts";
 import { accepts, codecFor, mediaTypeOf, SNAPSHOT_TYPE } from "./value_encoding.ts";
+import { encodeWatchEvents } from "./watch_events.ts";
 
 /** The methods of a node that `clientHandler` uses. */
 export type ServedNode<Command, Reply, Query, Answer> =
@@ -75,17 +76,10 @@ function propose<Command, Reply, Query, Answer>(
   const { codec, node } = call.service;
   const parameters = parseQuery(call.query, PROPOSE_PARAMETERS);
   if (E.isLeft(parameters)) return TE.left(parameters.left);
-  const parsed = both(writeOptions(call, parameters.right), isBatch(call.service, parameters.right));
+  const parsed = parseProposal(call, parameters.right);
   if (E.isLeft(parsed)) return TE.left(parsed.left);
-  const [options, batch] = parsed.right;
-  const place = both(
-    sessionOf(node, parameters.right),
-    positiveIntParameter(parameters.right, "number", MAX_BATCH_ITEMS),
-  );
-  if (E.isLeft(place)) return TE.left(place.left);
-  const [session, singleNumber = 1] = place.right;
-  const firstSentAt = timeParameter(parameters.right, FIRST_SENT_PARAMETER);
-  if (E.isLeft(firstSentAt)) return TE.left(firstSentAt.left);
+  const { batch, firstSentAt, options, session, singleNumber } = parsed.right;
+
   const send = (command: Command, number = singleNumber): Promise<Either<ProposeError, Reply>> => {
     const { idempotencyKey: key, timeoutMs } = options;
     const identified: SessionRequestOptions = {
@@ -102,11 +96,37 @@ function propose<Command, Reply, Query, Answer>(
     requestCodec: codec.command,
     responseCodec: codec.reply,
     isUntimely: () =>
-      firstSentAt.right !== undefined &&
-      !isTimely(dateOf(call.service.clock) - firstSentAt.right, options.timeoutMs ?? 0),
+      firstSentAt !== undefined && !isTimely(dateOf(call.service.clock) - firstSentAt, options.timeoutMs ?? 0),
   } as const;
   const open = parameters.right.get("session") === "new" ? () => openSession(node, options) : undefined;
   return (batch ? callNodeWithBatch : callNode)(call, codecs, send, open);
+}
+
+interface Proposal {
+  readonly options: RequestOptions;
+  readonly batch: boolean;
+  readonly session: { readonly id: number; readonly acknowledged: number } | undefined;
+  /** The number of a command in a session that is sent alone. */
+  readonly singleNumber: number;
+  readonly firstSentAt: number | undefined;
+}
+
+function parseProposal<Command, Reply, Query, Answer>(
+  call: Call<Command, Reply, Query, Answer>,
+  parameters: Parameters,
+): Either<HttpProblem, Proposal> {
+  const request = both(writeOptions(call, parameters), isBatch(call.service, parameters));
+  if (E.isLeft(request)) return request;
+  const position = both(
+    sessionOf(call.service.node, parameters),
+    positiveIntParameter(parameters, "number", MAX_BATCH_ITEMS),
+  );
+  if (E.isLeft(position)) return position;
+  const firstSentAt = timeParameter(parameters, FIRST_SENT_PARAMETER);
+  if (E.isLeft(firstSentAt)) return firstSentAt;
+  const [options, batch] = request.right;
+  const [session, singleNumber = 1] = position.right;
+  return E.right({ options, batch, session, singleNumber, firstSentAt: firstSentAt.right });
 }
 
 function read<Command, Reply, Query, Answer>(
@@ -272,17 +292,7 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
       if (problems.length === results.length) {
         return E.left(problems.find(({ error }) => error.executed === "perhaps") ?? problems[0]);
       }
-      const codec = codecFor(request, responseCodec);
-      let size = 0;
-      const answers = results.map((result): BatchItem => {
-        if (E.isRight(result) && size > MAX_BATCH_RESPONSE_BYTES) return { tag: DEFERRED, bytes: NO_BYTES };
-        const bytes = E.isLeft(result) ? result : encoded(codec, result.right);
-        if (E.isLeft(bytes)) {
-          return { tag: bytes.left.status, bytes: ENCODER.encode(JSON.stringify({ error: bytes.left.error })) };
-        }
-        size += bytes.right.length;
-        return { tag: 200, bytes: REPLIES.copy(bytes.right) }; // a copy, because a codec may reuse its buffer
-      });
+      const answers = encodeResults(results, codecFor(request, responseCodec));
       if (session !== null) answers.push({ tag: 200, bytes: ENCODER.encode(session) });
       const executed = kind === "write" ? "perhaps" : "no";
       return pipe(
@@ -290,6 +300,19 @@ function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
         E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
       );
     });
+  });
+}
+
+function encodeResults<Output>(results: readonly Either<HttpProblem, Output>[], codec: Codec<Output>): BatchItem[] {
+  let size = 0;
+  return results.map((result) => {
+    if (E.isRight(result) && size > MAX_BATCH_RESPONSE_BYTES) return { tag: DEFERRED, bytes: NO_BYTES };
+    const bytes = E.isLeft(result) ? result : encoded(codec, result.right);
+    if (E.isLeft(bytes)) {
+      return { tag: bytes.left.status, bytes: ENCODER.encode(JSON.stringify({ error: bytes.left.error })) };
+    }
+    size += bytes.right.length;
+    return { tag: 200, bytes: REPLIES.copy(bytes.right) }; // a copy, because a codec may reuse its buffer
   });
 }
 
@@ -336,10 +359,10 @@ function sessionOf<Command, Reply, Query, Answer>(
   if (id === undefined || !/^\d{1,15}$/.test(count)) {
     return E.left(badRequest("session must be a name that a node returned, and acknowledged a non-negative integer."));
   }
-  const own = historyOf(node);
+  const ownHistory = historyOf(node);
   // A node that has not yet applied the cluster's first entries cannot tell, so the client should try another.
-  if (history !== own) {
-    const reason = own === null ? "NoLeader" : "SessionExpired";
+  if (history !== ownHistory) {
+    const reason = ownHistory === null ? "NoLeader" : "SessionExpired";
     return E.left(sessionProblem({ type: "Rejected", reason, leader: O.none }, "write"));
   }
   return E.right({ id: Number(id), acknowledged: Number(count) });

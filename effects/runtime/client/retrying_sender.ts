@@ -4,22 +4,11 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { withAnySignal } from "../../base/abortable.ts";
 import { type Clock, dateOf, wait } from "../../base/clock/clock.ts";
-import { BadInput } from "../../base/input/bad_input.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Attempt, attempt, type ClientError, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
 import { FIRST_SENT_PARAMETER, RETRY_WINDOW_MS } from "./first_attempt.ts";
+import { AVOID_FEATURES_MS, NodeSelector, type NodeUrls } from "./node_selector.ts";
 import { ACCEPTS_HEADER, type Feature, readHints, SESSION_HEADER } from "./routing_hints.ts";
-
-/** Hints to a leader are ignored for this long after it failed. It may be reachable only by its peers, which forward. */
-const AVOID_FAILED_LEADER_MS = 30_000;
-
-/** A node that has not answered counts as failed only after this long, however soon its callers give up. */
-const MIN_SILENCE_MS = 250;
-
-/** After a refusal, a node gets only plain requests for this long. A proxy may refuse what the node announces. */
-const AVOID_FEATURES_MS = 60_000;
-
-const MAX_DISCOVERED_URLS = 64;
 
 /** After this many refusals, a command is sent without its time. Nodes behind one URL may have very different clocks. */
 const MAX_TIME_REFUSALS = 3;
@@ -81,17 +70,19 @@ export class RetryingSender {
     let timeRefusals = 0;
     for (let tries = 0; !stop.aborted; tries++) {
       const now = clock.now();
-      const left = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
-      if (left <= (isDefinitelyRejected(history) ? MIN_RETRY_MS : 0)) break;
+      const leftMs = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
+      if (leftMs <= (isDefinitelyRejected(history) ? MIN_RETRY_MS : 0)) break;
+
       const url = this.#selector.current;
       const refused = (): Sent => ({ result: E.left(errorOf(history, "Unknown")), history, isRefused: true });
       if ("batch" in request.parameters && !this.accepts("batches")) return refused();
       const firstSentAt = Math.min(history.uncertainSince, now);
       const timed = timeRefusals < MAX_TIME_REFUSALS ? this.#withTime(request, url, firstSentAt) : request;
-      const { headers, result } = await this.#attempt(url, timed, left, stop);
+      const { headers, result } = await this.#attempt(url, timed, leftMs, stop);
       if (E.isRight(result)) {
         return { result: E.right({ body: result.right, url, session: headers?.get(SESSION_HEADER) ?? "" }), history };
       }
+
       const { nodeTime, refusesFeature, retry } = result.left;
       if (nodeTime !== undefined && timed !== request) {
         timeRefusals++;
@@ -135,9 +126,9 @@ export class RetryingSender {
     return { ...request, parameters: { ...request.parameters, [FIRST_SENT_PARAMETER]: date } };
   }
 
-  async #attempt(url: string, request: NodeRequest, left: number, signal: AbortSignal): Promise<Attempt> {
+  async #attempt(url: string, request: NodeRequest, leftMs: number, signal: AbortSignal): Promise<Attempt> {
     const { clock, fetch } = this.#parts;
-    const timeoutMs = Math.min(MAX_ATTEMPT_MS, left, Math.max(left / 2, MIN_ATTEMPT_MS));
+    const timeoutMs = Math.min(MAX_ATTEMPT_MS, leftMs, Math.max(leftMs / 2, MIN_ATTEMPT_MS));
     const startedAt = clock.now();
     const { headers, result } = await attempt(url, request, { clock, fetch, signal, timeoutMs });
     if (headers !== undefined) {
@@ -158,10 +149,10 @@ export async function backOff(
   { clock, random }: Pick<SenderParts, "clock" | "random">,
   round: number,
   signal: AbortSignal,
-  left = Infinity,
+  leftMs = Infinity,
 ): Promise<void> {
   const maxMs = Math.min(BACKOFF_MS.first * 2 ** round, BACKOFF_MS.max);
-  await wait(Math.min(left, maxMs * (0.5 + random.next() / 2)), clock, signal);
+  await wait(Math.min(leftMs, maxMs * (0.5 + random.next() / 2)), clock, signal);
 }
 
 const NOT_SENT: Failure = {
@@ -214,118 +205,4 @@ export function errorOf(history: AttemptHistory, uncertainType: "Unknown" | "Tim
   const { code, message, reason } = history.last;
   if (isUncertain(history)) return { type: uncertainType, message };
   return { type: "Rejected", reason, message, ...code !== undefined && { code } };
-}
-
-/** The configured URLs, followed by the members that a node last reported. Shared by a client's requests and watches. */
-export class NodeUrls {
-  readonly configured: readonly string[];
-  #all: readonly string[];
-  #lastHint = "";
-
-  /** Throws if the list is empty or a URL is invalid. */
-  constructor(configured: readonly string[]) {
-    if (configured.length === 0) {
-      throw new BadInput("Cannot connect: `nodes` must be an array of at least one URL.");
-    }
-    this.configured = configured.map(normalizeUrl);
-    this.#all = this.configured;
-  }
-
-  get all(): readonly string[] {
-    return this.#all;
-  }
-
-  /** Replaces the discovered URLs with the comma-separated `members` that the node at `source` reported. */
-  learn(source: string, members: string): void {
-    if (members === "" || members === this.#lastHint) return;
-    this.#lastHint = members;
-    const discovered = members.split(",", MAX_DISCOVERED_URLS).map((host) => withHost(source, host));
-    this.#all = [...new Set([...this.configured, ...discovered])];
-  }
-}
-
-/** Sticks to one node, moves to the leader on a hint, and rotates through the others on failure. */
-export class NodeSelector {
-  readonly #urls: NodeUrls;
-  readonly #clock: Pick<Clock, "now">;
-  readonly #failedAt = new Map<string, number>();
-  /** By URL, the start of the first attempt that was abandoned since the node's last response. */
-  readonly #silentSince = new Map<string, number>();
-  /** By URL, the features that the node's last response announced, and when it last refused one. */
-  readonly #features = new Map<string, { readonly announced: string; readonly refusedAt: number }>();
-  #position: number;
-  #current: string;
-
-  /** Starts at a random configured node, to spread clients out. */
-  constructor(urls: NodeUrls, clock: Pick<Clock, "now">, random: Pick<Random, "next">) {
-    this.#urls = urls;
-    this.#clock = clock;
-    this.#position = Math.floor(random.next() * urls.configured.length);
-    this.#current = urls.configured[this.#position];
-  }
-
-  get current(): string {
-    return this.#current;
-  }
-
-  /** Whether a request to the current node may use the feature. */
-  accepts(feature: Feature): boolean {
-    const { announced = "", refusedAt = -Infinity } = this.#features.get(this.#current) ?? {};
-    return announced.includes(feature) && this.#clock.now() - refusedAt > AVOID_FEATURES_MS;
-  }
-
-  /** Whether the current node has announced its features, and this is not among them. */
-  lacks(feature: Feature): boolean {
-    const announced = this.#features.get(this.#current)?.announced ?? "";
-    return announced !== "" && !announced.includes(feature);
-  }
-
-  markRefused(url: string): void {
-    this.#features.set(url, { announced: "", refusedAt: this.#clock.now() });
-  }
-
-  /** Records a response from `source`, and switches to the `leader` that it reported, unless that failed recently. */
-  follow(source: string, leader: string, announced: string): void {
-    if (this.#features.size > MAX_DISCOVERED_URLS + this.#urls.all.length) this.#features.clear(); // drops former members
-    this.#features.set(source, { announced, refusedAt: this.#features.get(source)?.refusedAt ?? -Infinity });
-    this.#silentSince.delete(source);
-    if (leader === "") return;
-    const url = withHost(source, leader);
-    if (this.#clock.now() - (this.#failedAt.get(url) ?? -Infinity) > AVOID_FAILED_LEADER_MS) this.#current = url;
-  }
-
-  /**
-   * Records an attempt that the client gave up on. One caller's abort or short timeout says little about the node, and
-   * must not send all other callers to a node that may be frozen.
-   */
-  markAbandoned(url: string, startedAt: number): void {
-    const since = Math.min(startedAt, this.#silentSince.get(url) ?? Infinity);
-    if (this.#clock.now() - since >= MIN_SILENCE_MS) this.markFailed(url);
-    else this.#silentSince.set(url, since);
-  }
-
-  markFailed(url: string): void {
-    this.#silentSince.delete(url);
-    const { all } = this.#urls;
-    if (this.#failedAt.size > all.length * 2) this.#failedAt.clear(); // drops former members
-    this.#failedAt.set(url, this.#clock.now());
-    if (url !== this.#current) return; // a concurrent request has already moved on
-    this.#position = (this.#position + 1) % all.length;
-    if (all[this.#position] === url) this.#position = (this.#position + 1) % all.length;
-    this.#current = all[this.#position];
-  }
-}
-
-/** Keeps the scheme and path, so that a hint cannot downgrade HTTPS. */
-function withHost(source: string, host: string): string {
-  const url = new URL(source);
-  url.host = host;
-  return normalizeUrl(url.href);
-}
-
-function normalizeUrl(node: string): string {
-  if (!/^https?:\/\/[^?#]+$/.test(node) || !URL.canParse(node)) {
-    throw new BadInput(`Cannot connect: each node must be a URL such as http://127.0.0.1:8001, got "${node}".`);
-  }
-  return node.replace(/\/+$/, "");
 }

@@ -1,7 +1,8 @@
-// How clients and nodes agree on the encoding that keeps values exactly (`machine/values/format.ts`).
+// Content negotiation between clients and nodes. Plain JSON loses values such as a `Date` or a `Map`, so the library
+// also has an exact encoding that keeps them (`machine/values/format.ts`).
 //
-// A node writes it only for a client that lists its media type in `Accept`, so `curl` gets plain JSON. A client writes it
-// whenever JSON would change a value.
+// A node writes the exact encoding only for a client that lists its media type in `Accept`, so `curl` gets plain JSON.
+// A client writes it whenever JSON would change a value.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import { NotPlainJson, plainJsonOf } from "../../machine/values/codecs.ts";
@@ -9,7 +10,9 @@ import { isTagged } from "../../machine/values/format.ts";
 
 export const VALUES_TYPE = "application/vnd.raftfold.values";
 
-/** A watch asks for snapshots in that encoding by this type, because the machine reads them, and not the client's codec. */
+/**
+ * A watch accepts snapshots in the exact encoding by this separate type, because they do not pass through its codec.
+ */
 export const SNAPSHOT_TYPE = "application/vnd.raftfold.snapshot";
 
 export function accepts({ headers }: Request, mediaType: string): boolean {

@@ -1,12 +1,19 @@
-// The diagnosis behind `doctor`, `status` and `explain`. It attributes a symptom to a fault only if the fault coincides
-// with it and could have caused it. Any other symptom is reported on its own, with an unknown cause.
+// The diagnosis behind `doctor`, `status` and `explain`. It turns the evidence, a list of timed facts, into findings.
+//
+// A fact is either a symptom, which clients notice, or a fault. The diagnosis has four steps:
+// 1. It merges related facts into incidents (`incidents.ts`).
+// 2. It drops the faults that are side effects of others, such as the silent links of a crashed node. The rest are the
+// roots.
+// 3. It attributes each election and each symptom to a root that coincides with it and could have caused it.
+// 4. It reports each significant root with its effects. Any other symptom is reported on its own, with an unknown
+// cause.
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesOf } from "../findings/affected_nodes.ts";
 import type { Cause, Consequence, Finding } from "../findings/finding.ts";
 import { groupBy } from "../../base/group_by.ts";
 import type { Election, Evidence, TimedCause } from "./evidence.ts";
-import { mergeLinks, sorted, splitLinks } from "./links.ts";
-import { coveredMs, enclosingSpan, groupNearby, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
+import { type Incident, longestDelayMs, mergeFacts, MIN_SERIES, MIN_WORKING_MS, outagesOf } from "./incidents.ts";
+import { coveredMs, lengthOf, maxOf, overlaps, type Span, spanFrom } from "./span.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
 import { INDEPENDENT_REASONS, isPlannedMove } from "../findings/move_reasons.ts";
 
@@ -44,10 +51,6 @@ const SIDE_EFFECTS: Partial<Record<Cause["type"], CauseTypes>> = {
 const SLOW_LINK_DETECTION_MS = 20_000;
 /** A starved process shows only its longer stalls. The shorter ones, up to this much earlier or later, delay it too. */
 const STARVED_MARGIN_MS = 10_000;
-/** Nodes notice one outage on different ticks, so a shorter gap does not show that the links worked. */
-const MIN_WORKING_MS = 300;
-/** Fewer short faults are a coincidence, not a series. */
-const MIN_SERIES = 3;
 const MAX_LISTED_ELECTIONS = 5;
 
 /** Returns the findings: ongoing ones first, then by their impact. */
@@ -60,53 +63,76 @@ export function diagnose(collected: Evidence): readonly Finding[] {
     .map((root) => isStillStarved(root, faults, evidence) ? { ...root, to: Infinity } : root);
 
   const causes = new Map(
-    evidence.elections.map((one) => [one, causeOfElection(one, roots, evidence) ?? decisionOn(one)]),
+    evidence.elections.map((
+      election,
+    ) => [election, causeOfElection(election, roots, evidence) ?? decisionOn(election)]),
   );
   const electionsOf = groupBy(evidence.elections, (election) => causes.get(election));
   const symptomsOf = groupBy(symptoms, (symptom) => {
     const move = evidence.elections.find((election) => isCostOfMove(symptom, election, evidence));
     return causeOfSymptom(symptom, roots, evidence) ?? (move && causes.get(move));
   });
-  const findings: Finding[] = [];
+
   const unexplained = symptomsOf.get(undefined) ?? [];
-  // A cluster that has no leader now gets a finding of its own, even if the cause is known.
-  for (const symptom of symptoms) {
-    if (symptom.cause.type !== "NoLeader" || symptom.to < Infinity || unexplained.includes(symptom)) continue;
-    findings.push(toFinding({ ...symptom, cause: { type: "NoLeader", isExplained: true } }, []));
-  }
+  const findings = explainedLeaderlessFindings(symptoms, unexplained);
   const losses = new Map<Finding, QuorumLoss>();
   for (const root of new Set([...roots, ...causes.values()])) {
     if (root === undefined) continue;
-    const own = symptomsOf.get(root) ?? [];
+    const rootSymptoms = symptomsOf.get(root) ?? [];
     const elections = electionsOf.get(root) ?? [];
-    if (isSignificant(root, evidence) || elections.length > 0) {
-      const loss = quorumLossesDuring(root, own, faults, evidence).at(0);
-      const finding = toFinding(withExplanation(root, roots), [
-        ...root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections),
-        ...summarizeSymptoms(own, loss, evidence),
-      ]);
-      findings.push(finding);
-      if (loss !== undefined) losses.set(finding, loss);
-    } else unexplained.push(...own);
+    if (!isSignificant(root, evidence) && elections.length === 0) {
+      unexplained.push(...rootSymptoms);
+      continue;
+    }
+    const loss = quorumLossesDuring(root, rootSymptoms, faults, evidence).at(0);
+    const electionEffects = root.cause.type === "LeaderChanged" ? [] : summarizeElections(elections);
+    const effects = [...electionEffects, ...summarizeSymptoms(rootSymptoms, loss, evidence)];
+    const finding = toFinding(withExplanation(root, roots), effects);
+    findings.push(finding);
+    if (loss !== undefined) losses.set(finding, loss);
   }
-  for (const symptom of mergeFacts(unexplained, evidence)) {
-    if (isSignificant(symptom, evidence)) findings.push(toFinding(symptom, []));
-  }
-  for (const { at, before, isTimeUnknown, node, term } of electionsOf.get(undefined) ?? []) {
-    const cause: Cause = { type: "LeaderChanged", node, term };
-    if (before !== null) findings.push(toFinding({ cause, from: at, to: at, isTimeUnknown }, []));
-  }
-  const impact = ({ effects, from, to }: Finding): number =>
-    effects.reduce((sum, effect) => sum + ("ms" in effect ? effect.ms : evidence.timeoutMs), 0) +
-    ((to ?? evidence.end) - from) / 10;
-  findings.sort((a, b) =>
-    Number(b.to === null) - Number(a.to === null) || Number(isPlannedMove(a)) - Number(isPlannedMove(b)) ||
-    impact(b) - impact(a)
-  );
-  return withEachLossOnce(findings, losses);
+
+  findings.push(...unexplainedFindings(unexplained, electionsOf.get(undefined) ?? [], evidence));
+  return withEachLossOnce(findings.sort(byImportance(evidence)), losses);
 }
 
-/** The faults of several nodes lose one quorum together. Only the first of their findings says so, which a summary keeps. */
+/** A cluster that has no leader now gets a finding of its own, even if the cause is known. */
+function explainedLeaderlessFindings(symptoms: readonly TimedCause[], unexplained: readonly TimedCause[]): Finding[] {
+  return symptoms
+    .filter((symptom) => symptom.cause.type === "NoLeader" && symptom.to === Infinity && !unexplained.includes(symptom))
+    .map((symptom) => toFinding({ ...symptom, cause: { type: "NoLeader", isExplained: true } }, []));
+}
+
+/** The findings for the symptoms and elections without a known cause. The cluster's first election needs none. */
+function unexplainedFindings(
+  symptoms: readonly TimedCause[],
+  elections: readonly Election[],
+  evidence: Evidence,
+): readonly Finding[] {
+  const significant = mergeFacts(symptoms, evidence).filter((symptom) => isSignificant(symptom, evidence));
+  const leaderChanges = elections
+    .filter(({ before }) => before !== null)
+    .map(({ at, isTimeUnknown, node, term }): TimedCause => ({
+      cause: { type: "LeaderChanged", node, term },
+      from: at,
+      to: at,
+      isTimeUnknown,
+    }));
+  return [...significant, ...leaderChanges].map((fact) => toFinding(fact, []));
+}
+
+/** Sorts ongoing findings first and planned moves last, and otherwise by the delays that they caused and their length. */
+function byImportance({ end, timeoutMs }: Evidence): (a: Finding, b: Finding) => number {
+  const impact = ({ effects, from, to }: Finding): number => {
+    const delayMs = effects.reduce((sum, effect) => sum + ("ms" in effect ? effect.ms : timeoutMs), 0);
+    return delayMs + ((to ?? end) - from) / 10;
+  };
+  return (a, b) =>
+    Number(b.to === null) - Number(a.to === null) || Number(isPlannedMove(a)) - Number(isPlannedMove(b)) ||
+    impact(b) - impact(a);
+}
+
+/** If the faults of several nodes cause one loss of the quorum, only the first of their findings reports that loss. */
 function withEachLossOnce(findings: readonly Finding[], losses: ReadonlyMap<Finding, QuorumLoss>): readonly Finding[] {
   const reported: QuorumLoss[] = [];
   return findings.map((finding) => {
@@ -143,9 +169,9 @@ function isCostOfMove({ from, to }: TimedCause, { at, moveReason }: Election, { 
 function withoutInterimLeaders(evidence: Evidence): Evidence {
   const { elections, facts, timeoutMs } = evidence;
   const transferTo = (election: Election): TimedCause | undefined =>
-    facts.find((one) =>
-      one.cause.type === "HandedOver" && one.cause.from === election.before && one.cause.to === election.node &&
-      overlaps(one, { from: election.at, to: election.at }, timeoutMs)
+    facts.find((item) =>
+      item.cause.type === "HandedOver" && item.cause.from === election.before && item.cause.to === election.node &&
+      overlaps(item, { from: election.at, to: election.at }, timeoutMs)
     );
   const interim = new Map(elections.flatMap((election, i) => {
     const won = elections[i - 1];
@@ -156,8 +182,8 @@ function withoutInterimLeaders(evidence: Evidence): Evidence {
   const transfers = new Set(Array.from(interim.values(), ({ transfer }) => transfer));
   return {
     ...evidence,
-    facts: facts.filter((one) => !transfers.has(one)),
-    elections: elections.map((one) => ({ ...one, before: (interim.get(one)?.won ?? one).before })),
+    facts: facts.filter((item) => !transfers.has(item)),
+    elections: elections.map((item) => ({ ...item, before: (interim.get(item)?.won ?? item).before })),
   };
 }
 
@@ -196,6 +222,7 @@ function isSignificant({ activeMs, cause, from, parts, to }: Incident, { end, ti
     (longestMs >= THRESHOLDS.longDelayMs || activeMs >= THRESHOLDS.delayShare * (Math.min(to, end) - from));
 }
 
+/** Whether one of the `candidates` explains `fault`, by `SIDE_EFFECTS`, on the same nodes and at the same time. */
 function isSideEffect(fault: TimedCause, candidates: readonly Incident[], evidence: Evidence): boolean {
   const nodes = impairedNodes(fault.cause);
   // A fault that explains the replacement of a leader also explains the complaint that led to it.
@@ -214,18 +241,21 @@ function isSideEffect(fault: TimedCause, candidates: readonly Incident[], eviden
     cause.type === "Alert" ? cause.code === "DiskFull" && type === "Behind" : SIDE_EFFECTS[cause.type]?.includes(type);
   const sources = candidates.filter(({ cause }) => explains(cause))
     .flatMap((source) =>
-      isStarved(source) && isDelay(type) ? source.episodes.map((one) => widen(one, STARVED_MARGIN_MS)) : source.episodes
+      isStarved(source) && isDelay(type)
+        ? source.episodes.map((item) => widen(item, STARVED_MARGIN_MS))
+        : source.episodes
     )
     .filter((part) => !isTransferee(part) || overlaps(part, fault, evidence.timeoutMs / 2))
     .filter(isAffected);
   return accountFor(sources, fault, evidence);
 }
 
+/** Whether a process has stalled again and again, which suggests that it is short of CPU. */
 function isStarved({ cause }: Incident): boolean {
   return cause.type === "StoodStill" && (cause.times ?? 1) >= 3;
 }
 
-/** A stall is recorded when it is over, so only the lasting delays that a series of them explains show that it continues. */
+/** Whether a series of stalls continues. A stall is recorded only when it ends, so ongoing delays are the evidence. */
 function isStillStarved(root: Incident, faults: readonly TimedCause[], evidence: Evidence): boolean {
   return isStarved(root) && evidence.end - root.to < evidence.timeoutMs &&
     faults.some((fault) => fault.to === Infinity && isDelay(fault.cause.type) && isSideEffect(fault, [root], evidence));
@@ -239,7 +269,10 @@ function widen({ cause, from, to }: TimedCause, ms: number): TimedCause {
   return { cause, from: from - ms, to: to + ms };
 }
 
-/** Whether the faults last about as long as `effect`. A fault that has ended never accounts for a lasting problem. */
+/**
+ * Whether the faults, with the time to detect them and to recover, cover more than two thirds of `effect`. A fault that
+ * has ended never accounts for an ongoing problem.
+ */
 function accountFor(faults: readonly TimedCause[], effect: Span, { end, timeoutMs }: Evidence): boolean {
   const recoveryMs = THRESHOLDS.recoveryTimeouts * timeoutMs;
   const reach = faults.map(({ cause, from, to }) => ({
@@ -328,7 +361,7 @@ function summarizeElections(elections: readonly Election[]): readonly Consequenc
   });
   return elections.length > MAX_LISTED_ELECTIONS
     ? [{ type: "ElectedOften", count: elections.length, node: last.node, ...detailsOf(last) }]
-    : elections.map((one) => ({ type: "Elected", node: one.node, term: one.term, ...detailsOf(one) }));
+    : elections.map((item) => ({ type: "Elected", node: item.node, term: item.term, ...detailsOf(item) }));
 }
 
 /** A time in which a majority of the voters was unavailable. */
@@ -336,8 +369,8 @@ interface QuorumLoss extends Span {
   readonly unavailable: readonly NodeId[];
 }
 
-function isSameLoss(one: QuorumLoss, other: QuorumLoss): boolean {
-  return overlaps(one, other) && one.unavailable.join() === other.unavailable.join();
+function isSameLoss(item: QuorumLoss, other: QuorumLoss): boolean {
+  return overlaps(item, other) && item.unavailable.join() === other.unavailable.join();
 }
 
 /** The losses of the quorum that coincide with an incident or with its symptoms. */
@@ -347,10 +380,12 @@ function quorumLossesDuring(
   faults: readonly TimedCause[],
   evidence: Evidence,
 ): readonly QuorumLoss[] {
-  const outages = faults.filter((one) => OUTAGES.includes(one.cause.type) && longestDelayMs(one) >= evidence.timeoutMs);
+  const outages = faults.filter((item) =>
+    OUTAGES.includes(item.cause.type) && longestDelayMs(item) >= evidence.timeoutMs
+  );
   // A stalled or crashed majority records no symptom, and the other nodes may have had no request to lose.
   const silences = root.cause.type === "StoodStill" || root.cause.type === "Crashed" ? root.parts : [];
-  return [...symptoms, ...silences].filter((one) => lengthOf(one) >= evidence.timeoutMs).flatMap(({ from, to }) => {
+  return [...symptoms, ...silences].filter((item) => lengthOf(item) >= evidence.timeoutMs).flatMap(({ from, to }) => {
     const at = to === Infinity ? evidence.end : (from + to) / 2;
     const present = outages.filter((outage) => overlaps(outage, { from: at, to: at }));
     const voters = votersAt(at, evidence);
@@ -366,7 +401,7 @@ function summarizeSymptoms(
 ): readonly Consequence[] {
   const ms = maxOf(symptoms.filter(({ cause }) => cause.type === "WritesWaited"), longestDelayMs);
   const failures = symptoms.map(({ cause }) => cause).filter((cause) => cause.type === "FailedRequests");
-  const total = (field: "refused" | "undecided"): number => failures.reduce((sum, one) => sum + one[field], 0);
+  const total = (field: "refused" | "undecided"): number => failures.reduce((sum, item) => sum + item[field], 0);
 
   const effects: Consequence[] = [];
   if (loss !== undefined) effects.push({ type: "NoQuorum", unavailable: loss.unavailable });
@@ -376,227 +411,4 @@ function summarizeSymptoms(
     effects.push({ type: "RequestsFailed", refused: total("refused"), undecided: total("undecided") });
   }
   return effects;
-}
-
-/** Merged facts. The fault was present during `parts`, but not necessarily between them. */
-interface Incident extends TimedCause {
-  readonly activeMs: number;
-  readonly parts: readonly TimedCause[];
-  /** The periods in which the fault can explain other problems. */
-  readonly episodes: readonly TimedCause[];
-}
-
-/** The facts about one node or one pair of nodes that lie close together. */
-type Group = TimedCause & Pick<Incident, "parts">;
-
-function mergeFacts(facts: readonly TimedCause[], { crashPrecisionMs, timeoutMs, end }: Evidence): readonly Incident[] {
-  const isNear = (a: number, b: number, withinMs = THRESHOLDS.recoveryTimeouts * timeoutMs): boolean =>
-    a === b || Math.abs(a - b) <= withinMs;
-  // Nodes that crash together, as in a power failure, are one subject. A crash of one of them alone is another.
-  const crashes = facts.filter(({ cause }) => cause.type === "Crashed");
-  const together = groupBy(
-    crashes,
-    (a) => crashes.find((b) => isNear(a.from, b.from, crashPrecisionMs) && isNear(a.to, b.to, crashPrecisionMs)),
-  );
-  const crashSubjects = new Map([...together.values()].flatMap((parts) => {
-    const nodes = sorted(parts.flatMap(({ cause }) => nodesOf(cause)));
-    return parts.map((part) => [part, `Crashed ${nodes}`] as const);
-  }));
-  const bySubject = [...groupBy(facts, (one) => crashSubjects.get(one) ?? subjectOf(one.cause)).values()]
-    .flatMap((same) => joinSeries(groupNearby(same, maxGapMs(same[0].cause, timeoutMs)), timeoutMs));
-  const groups = joinInterleavedCrashes(bySubject);
-  // Faults of several links are one incident only if they coincide, as in a partition.
-  const spans = groups.map((parts) => ({ ...extentOf(parts), cause: parts[0].cause, parts }));
-  // A link that failed after another, or recovered long before it, had an outage of its own.
-  const worksDuring = (a: Group, b: Group): boolean =>
-    hasWorked(a.parts, { from: b.from + MIN_WORKING_MS, to: a.from + MIN_WORKING_MS }) ||
-    hasWorked(a.parts, { from: a.to, to: b.to - timeoutMs });
-  const coincide = (a: Group, b: Group): boolean =>
-    isNear(a.from, b.from) && !worksDuring(a, b) && !worksDuring(b, a) &&
-    (Number.isFinite(a.to) === Number.isFinite(b.to) || (a.to < b.to ? a : b).isEndUnknown === true);
-  const simultaneous = groupBy(groups.keys(), (i) => {
-    const { cause } = spans[i];
-    if (!("senders" in cause)) return i;
-    return spans.findIndex((other) => other.cause.type === cause.type && coincide(other, spans[i]));
-  });
-  return [...simultaneous.values()].flatMap((indexes) => byLinks(indexes.flatMap((i) => groups[i]))).map((parts) => {
-    const active = parts.map(({ from, to, activeMs }) => ({ from, to: activeMs === undefined ? to : from + activeMs }));
-    const span = extentOf(parts);
-    const cause = mergeCauses(parts, end);
-    const episodes = episodesOf({ ...span, cause }, parts, timeoutMs);
-    return { ...span, cause, activeMs: coveredMs({ ...span, to: end }, active), episodes, parts };
-  });
-}
-
-/** A series of crashes includes every other crash of its nodes within its time, or its count would be too low. */
-function joinInterleavedCrashes(groups: readonly (readonly TimedCause[])[]): readonly (readonly TimedCause[])[] {
-  const includes = (series: readonly TimedCause[], others: readonly TimedCause[]): boolean => {
-    const { from, to } = enclosingSpan(series);
-    const nodes = series.flatMap(({ cause }) => nodesOf(cause));
-    return others.some((one) => one.to > from && one.from < to && nodesOf(one.cause).some((id) => nodes.includes(id)));
-  };
-  const joined: (readonly TimedCause[])[] = [];
-  const add = (group: readonly TimedCause[]): void => {
-    const i = group[0].cause.type !== "Crashed"
-      ? -1
-      : joined.findIndex((other) =>
-        other[0].cause.type === "Crashed" && (includes(group, other) || includes(other, group))
-      );
-    if (i < 0) joined.push(group);
-    else add([...joined.splice(i, 1)[0], ...group].sort((a, b) => a.from - b.from));
-  };
-  groups.forEach(add);
-  return joined;
-}
-
-/** Joins short outages of one link or process that keep recurring. On their own, most would be too small to report. */
-function joinSeries(groups: readonly (readonly TimedCause[])[], timeoutMs: number): readonly (readonly TimedCause[])[] {
-  const isShort = (parts: readonly TimedCause[]): boolean =>
-    parts.every((part) => mayRecur(part.cause) && !part.isEndUnknown && lengthOf(part) < timeoutMs) &&
-    parts.some((part) => part.cause.type === "Cut" || longestDelayMs(part) >= THRESHOLDS.longDelayMs);
-  const short = groups.filter(isShort).map((parts) => ({ ...enclosingSpan(parts), parts }));
-  const series = groupNearby(short, THRESHOLDS.restartGapMs).filter(({ length }) => length >= MIN_SERIES).map(
-    enclosingSpan,
-  );
-  // A series includes the longer outages within its time, or its count would be too low.
-  const joined = groupBy(groups, (parts) => series.find((span) => overlaps(span, parts[0])) ?? parts);
-  return Array.from(joined.values(), (near) => near.flat());
-}
-
-function mayRecur({ type }: Cause): boolean {
-  return type === "Cut" || type === "StoodStill";
-}
-
-/** Restarts, silences and the faults of a series can be far apart. Other incidents are continuous. */
-function episodesOf(whole: TimedCause, parts: readonly TimedCause[], timeoutMs: number): readonly TimedCause[] {
-  const { cause } = whole;
-  if (["Crashed", "Restarted", "Unheard"].includes(cause.type)) return parts;
-  if (!mayRecur(cause)) return [whole];
-  // The journals merge the symptoms of faults that are this close.
-  return groupNearby(parts, Math.max(THRESHOLDS.lagMs, maxGapMs(cause, timeoutMs))).map((near) => ({
-    ...extentOf(near),
-    cause,
-  }));
-}
-
-/** The outages of some links, between which all of them are known to have worked. */
-function outagesOf(parts: readonly TimedCause[]): readonly Span[] {
-  const outages: Omit<TimedCause, "cause">[] = [];
-  for (const next of groupNearby(parts, MIN_WORKING_MS).map(extentOf)) {
-    const last = outages.at(-1);
-    const unfinished = last?.isEndUnknown && !hasWorked(parts, { from: last.to, to: next.from })
-      ? outages.pop()
-      : undefined;
-    outages.push({ ...next, from: (unfinished ?? next).from });
-  }
-  return outages;
-}
-
-/** Whether a link of these cuts is known to have carried a message during `span`. */
-function hasWorked(cuts: readonly TimedCause[], span: Span): boolean {
-  return cuts.some(({ betweenArrivals: gap }) =>
-    gap !== undefined && [gap.from, gap.to].some((at) => at >= span.from && at < span.to)
-  );
-}
-
-function byLinks(parts: readonly TimedCause[]): readonly (readonly TimedCause[])[] {
-  const links = parts.flatMap((part) => "senders" in part.cause ? [{ ...part, cause: part.cause }] : []);
-  return links.length === 0 ? [parts] : splitLinks(links, ({ cause }) => cause);
-}
-
-/** The span of all parts. Its end is known if the end of the last part is. */
-function extentOf(parts: readonly TimedCause[]): Omit<TimedCause, "cause"> {
-  const isTimeUnknown = parts.every((part) => part.isTimeUnknown);
-  const span = { ...enclosingSpan(parts), ...isTimeUnknown && { isTimeUnknown } };
-  return parts.some(({ isEndUnknown, to }) => to === span.to && !isEndUnknown) ? span : { ...span, isEndUnknown: true };
-}
-
-function subjectOf(cause: Cause): string {
-  if (cause.type === "Restarted") return cause.type;
-  // Every node reports the same difference, each at the index at which it has noticed it.
-  if (cause.type === "Alert" && cause.code === "ReplicasDiffer") return cause.code;
-  const nodes = "node" in cause ? [cause.node] : sorted(nodesOf(cause));
-  return `${cause.type} ${nodes} ${"what" in cause ? cause.what : ""}`;
-}
-
-function maxGapMs({ type }: Cause, timeoutMs: number): number {
-  if (type === "Crashed" || type === "Restarted") return THRESHOLDS.restartGapMs;
-  if (type === "WritesWaited" || type === "Unheard") return THRESHOLDS.lagMs;
-  if (type === "HandedOver" || type === "Down" || type === "NoLeader") return 0;
-  return type === "StoodStill" ? timeoutMs : THRESHOLDS.recoveryTimeouts * timeoutMs;
-}
-
-function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
-  const [{ cause }] = parts;
-  const all = <C extends Cause>(like: C): readonly C[] =>
-    parts.map((part) => part.cause).filter((other): other is C => other.type === like.type);
-  const sum = <C extends Cause>(like: C, value: (cause: C) => number): number =>
-    all(like).reduce((total, one) => total + value(one), 0);
-  switch (cause.type) {
-    case "StoodStill": {
-      const times = sum(cause, ({ times = 1 }) => times);
-      return times === 1 ? cause : { ...cause, times };
-    }
-    case "Unheard": {
-      const times = groupNearby(parts, MIN_WORKING_MS).length;
-      const removal = all(cause).some(({ isRemoved }) => isRemoved) && { isRemoved: true };
-      return { ...cause, ...removal, by: sorted(all(cause).flatMap(({ by }) => by)), ...times > 1 && { times } };
-    }
-    case "Crashed": {
-      const byNode = groupBy(all(cause), ({ node }) => node);
-      const main = [...byNode.values()].find(([{ leader }]) => leader)?.[0] ?? cause;
-      const others = sorted(byNode.keys()).filter((id) => id !== main.node);
-      return {
-        ...main,
-        times: maxOf([...byNode.values()], ({ length }) => length),
-        ...others.length > 0 && { others },
-      };
-    }
-    case "Alert": // The latest report of a difference names the nodes that differ now.
-      return parts.reduce((latest, part) => part.to > latest.to ? part : latest).cause;
-    case "Empty":
-      return all(cause).find(({ isInSecondCluster }) => isInSecondCluster) ?? cause;
-    case "Restarted": {
-      const byNode = groupBy(all(cause).flatMap(({ nodes }) => nodes), (id) => id);
-      const times = maxOf([...byNode.values()], ({ length }) => length);
-      return { ...cause, nodes: sorted(byNode.keys()), ...times > 1 && { times } };
-    }
-    case "SlowDisk":
-      return { ...cause, slowestMs: maxOf(all(cause), ({ slowestMs }) => slowestMs) };
-    case "WritesWaited":
-      return { ...cause, slowestMs: maxOf(parts, longestDelayMs) };
-    case "Behind":
-      return { ...cause, entries: maxOf(all(cause), ({ entries }) => entries) };
-    case "Overload":
-      return { ...cause, refused: sum(cause, ({ refused }) => refused) };
-    case "FailedRequests":
-      return { ...cause, refused: sum(cause, (one) => one.refused), undecided: sum(cause, (one) => one.undecided) };
-    case "Cut": {
-      // An outage of a rarely used link can cover a time in which another link of the same incident worked.
-      const byLink = groupBy(parts, ({ cause }) => "senders" in cause ? `${cause.senders} ${cause.receivers}` : "");
-      const recorded = [...byLink.values()].filter(([first]) => first.betweenArrivals !== undefined);
-      const [outages] = [parts, ...recorded].map(outagesOf).sort((a, b) => b.length - a.length);
-      const longestMs = maxOf(outages, ({ from, to }) => Math.min(to, end) - from);
-      return { ...cause, ...mergeLinks(all(cause)), ...outages.length > 1 && { times: outages.length, longestMs } };
-    }
-    case "LockedOut":
-      return { ...cause, ...mergeLinks(all(cause)) };
-    case "SlowMessages":
-      return { ...cause, ...mergeLinks(all(cause)), slowestMs: maxOf(all(cause), ({ slowestMs }) => slowestMs) };
-    case "LostMessages":
-      return {
-        ...cause,
-        ...mergeLinks(all(cause)),
-        lost: sum(cause, (one) => one.lost),
-        of: sum(cause, (one) => one.of),
-      };
-    default:
-      return cause;
-  }
-}
-
-/** The longest single delay that a fact stands for. */
-function longestDelayMs({ cause, activeMs, ...span }: TimedCause): number {
-  if ("slowestMs" in cause && typeof cause.slowestMs === "number") return cause.slowestMs;
-  return (activeMs ?? lengthOf(span)) / ("times" in cause ? cause.times ?? 1 : 1);
 }

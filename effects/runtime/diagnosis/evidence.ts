@@ -1,4 +1,5 @@
-// The input of the diagnosis. `report_evidence.ts` collects it from running nodes, `debugger/findings` from recordings.
+// The input of the diagnosis: timed facts about faults and symptoms, and the history of leaders. `report_evidence.ts`
+// collects it from running nodes, and `debugger/findings` from recordings. All times are in milliseconds on one clock.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause } from "../findings/finding.ts";
 import { type Span, spanFrom } from "./span.ts";
@@ -46,6 +47,7 @@ export interface Evidence {
   readonly end: number;
 }
 
+/** Creates a fact from any value that has a span. It copies only the fields of `TimedCause`. */
 export function fact(cause: Cause, span: Omit<TimedCause, "cause">): TimedCause {
   const { activeMs, isEndUnknown, isTimeUnknown, to } = span;
   return {

@@ -1,4 +1,5 @@
-// Fetches the reports of the given nodes and of every member they list.
+// Collects the input for `doctor` and `status`: it fetches the reports of the given nodes and of every member that they
+// list, and records why an address returned none.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -57,10 +58,7 @@ export async function fetchReports(addresses: readonly Address[], parts: ReportT
   const unanswered: MissingReport[] = [];
   const foreign: { readonly address: Address; readonly report: NodeReport }[] = [];
   const asked = new Set<Address>();
-  let next: readonly { readonly address: Address; readonly id: NodeId | null }[] = addresses.map((address) => ({
-    address,
-    id: null,
-  }));
+  let next: readonly Target[] = addresses.map((address) => ({ address, id: null }));
   while (next.length > 0) {
     for (const { address } of next) asked.add(address);
     const answers = await Promise.all(next.map(({ address, id }) => fetchReport(address, id, parts)));
@@ -70,13 +68,7 @@ export async function fetchReports(addresses: readonly Address[], parts: ReportT
         reports.set(answer.right.id, answer.right);
       } else foreign.push({ address: next[i].address, report: answer.right });
     }
-    const removed = removedIn([...reports.values()]);
-    const members = new Map(
-      [...reports.values()].flatMap(({ members }) => members).flatMap(({ http, id }) =>
-        http === undefined || reports.has(id) || removed.includes(id) || asked.has(http) ? [] : [[http, id] as const]
-      ),
-    );
-    next = [...members].map(([address, id]) => ({ address, id }));
+    next = membersToAsk([...reports.values()], asked);
   }
   return {
     reports: [...reports.values()].sort((a, b) => a.id - b.id),
@@ -85,10 +77,26 @@ export async function fetchReports(addresses: readonly Address[], parts: ReportT
   };
 }
 
+/** An address to ask, and the member that is expected there. */
+interface Target {
+  readonly address: Address;
+  readonly id: NodeId | null;
+}
+
+/** The current members that `reports` list with an address, and that have neither answered nor been asked. */
+function membersToAsk(reports: readonly NodeReport[], asked: ReadonlySet<Address>): readonly Target[] {
+  const skipped = new Set([...reports.map(({ id }) => id), ...removedIn(reports)]);
+  const idByAddress = new Map<Address, NodeId>();
+  for (const { http, id } of reports.flatMap(({ members }) => members)) {
+    if (http !== undefined && !skipped.has(id) && !asked.has(http)) idByAddress.set(http, id);
+  }
+  return Array.from(idByAddress, ([address, id]) => ({ address, id }));
+}
+
 /** Fills in the ids of nodes that were given only by address. */
 function withIds(unanswered: readonly MissingReport[], reports: readonly NodeReport[]): readonly MissingReport[] {
   const ids = new Map(reports.flatMap(({ members }) => members).map(({ http, id }) => [http, id]));
-  return unanswered.map((one) => ({ ...one, id: one.id ?? ids.get(one.address) ?? null }));
+  return unanswered.map((missing) => ({ ...missing, id: missing.id ?? ids.get(missing.address) ?? null }));
 }
 
 async function fetchReport(
@@ -96,9 +104,9 @@ async function fetchReport(
   id: NodeId | null,
   { ask, listens, timeout }: ReportTransport,
 ): Promise<Either<MissingReport, NodeReport>> {
-  const because = (why: string): MissingReport => ({ address, id, why, silence: null, isRefused: false });
+  const missingBecause = (why: string): MissingReport => ({ address, id, why, silence: null, isRefused: false });
   const failed = (why: string, more: Partial<MissingReport> = {}): Either<MissingReport, never> =>
-    E.left({ ...because(why), ...more });
+    E.left({ ...missingBecause(why), ...more });
   const signal = timeout(TIMEOUT_MS);
   try {
     const response = await ask(`http://${address}/diagnosis`, signal);
@@ -108,7 +116,7 @@ async function fetchReport(
     if (waiting !== null) return failed(waiting, { isDiscovering: true, silence: "empty" });
     if (response.status === 404) return failed("no /diagnosis route: an old version, or not a node");
     if (response.status !== 200 || O.isNone(body)) return failed(`HTTP status ${response.status}`);
-    return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft(because));
+    return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft(missingBecause));
   } catch (error) {
     if (isInstance(error, SyntaxError)) return failed("the response is not JSON");
     const why = reasonOf(isInstance(error, Error) ? error.cause ?? error : error);
@@ -124,25 +132,27 @@ async function fetchReport(
 
 /** The explanation in the body of a 503 response, if it comes from a node that waits in discovery. */
 export function discoveryMessageIn(body: O.Option<Uint8Array>): string | null {
-  const parsed = E.tryCatch((): unknown => JSON.parse(new TextDecoder().decode(O.toUndefined(body))), reasonOf);
-  const { discovering, message } = Object(Object(E.isRight(parsed) ? parsed.right : null).error);
-  return discovering === true && typeof message === "string" ? message : null;
+  try {
+    const { discovering, message } = JSON.parse(new TextDecoder().decode(O.toUndefined(body))).error;
+    return discovering === true && typeof message === "string" ? message : null;
+  } catch {
+    return null; // The body is not a node's error.
+  }
 }
 
 /** Diagnoses the cluster from its members' answers. */
 export function diagnoseCollected({ reports, unanswered }: CollectedReports): readonly Finding[] {
-  return diagnoseReports(
-    reports,
-    new Map(unanswered.flatMap(({ id, silence }) => id === null || silence === null ? [] : [[id, silence]])),
-  );
+  const silent = new Map<NodeId, NoReportReason>();
+  for (const { id, silence } of unanswered) if (id !== null && silence !== null) silent.set(id, silence);
+  return diagnoseReports(reports, silent);
 }
 
 /** One sentence for each node that answered for another cluster. */
-export function describeForeign({ foreign = [], reports: [own] }: CollectedReports): readonly string[] {
+export function describeForeign({ foreign = [], reports: [firstReport] }: CollectedReports): readonly string[] {
   const nameOf = ({ cluster, clusterId }: NodeReport): string => clusterId ?? cluster;
   return foreign.map(({ address, report }) =>
     `There are two different clusters: node ${report.id} at ${address} belongs to cluster ${nameOf(report)}, and ` +
-    `node ${own.id} to cluster ${nameOf(own)}. They share no data.`
+    `node ${firstReport.id} to cluster ${nameOf(firstReport)}. They share no data.`
   );
 }
 
@@ -154,20 +164,19 @@ export function adviseCollected(
   const voters = votersIn(reports);
   const hasLeader = reports.some(({ id, lead }) => lead !== null && voters.includes(id));
   const protocols = reports.flatMap(({ protocols = [] }) => protocols);
-  const ephemeral = new Map(
-    reports.flatMap(({ members }) => members).flatMap(({ ephemeralExpect: expect, id }) =>
-      expect ? [[id, expect]] : []
-    ),
-  );
+  const ephemeral = new Map<NodeId, number>();
+  for (const { ephemeralExpect, id } of reports.flatMap(({ members }) => members)) {
+    if (ephemeralExpect) ephemeral.set(id, ephemeralExpect);
+  }
   const situation = { voters, hasLeader, ephemeral, protocols, hasRival: foreign.length > 0 };
   // An ephemeral member that was removed rejoins or leaves without an operator.
   const needsOperator = ({ cause }: Finding): boolean =>
     cause.type !== "Removed" || !reports.some(({ forming, id }) => id === cause.node && forming !== undefined);
   // A node without a leader cannot know that the others serve, and that its remedy would destroy their data.
-  const trimmed = (waitsFor: string): string =>
+  const withoutRemedy = (waitsFor: string): string =>
     hasLeader ? waitsFor.split(`. ${LOST_MAJORITY.split(".", 1)[0]}`, 1)[0] : waitsFor;
   return [
     ...nextSteps(findings.filter(needsOperator), situation),
-    ...reports.flatMap(({ forming, id }) => forming ? `Node ${id} waits for ${trimmed(forming.waitsFor)}.` : []),
+    ...reports.flatMap(({ forming, id }) => forming ? `Node ${id} waits for ${withoutRemedy(forming.waitsFor)}.` : []),
   ];
 }

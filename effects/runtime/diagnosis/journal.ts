@@ -1,7 +1,9 @@
-// A bounded history of a node's observations. A repeating observation is one entry, and so one line in the node's log.
+// A node's journal: a bounded history of what it has observed about its process, its disk and its peers. `GET
+// /diagnosis` returns it, and `doctor` compares the journals of all nodes.
 //
-// Entries have monotonic times, so that a step of the wall clock neither prolongs nor ends them. They are converted to
-// dates when they are read.
+// A condition that keeps being observed is one entry, and so one line in the node's log. The entry stays open until the
+// observations stop. Entries have monotonic times, so that a step of the wall clock neither prolongs nor ends them.
+// They are converted to dates when they are read.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Clock, dateOf } from "../../base/clock/clock.ts";
 import { DateJumps } from "../../base/clock/date_jumps.ts";
@@ -90,7 +92,7 @@ export class Journal {
     this.#logger = logger;
     this.#counter = new EventCounter(parts.clock);
     this.#counters = new Set([this.#counter]);
-    this.#since = this.#time();
+    this.#since = this.#monotonicNow();
     this.#offset = this.now - this.#since;
   }
 
@@ -106,7 +108,7 @@ export class Journal {
 
   /** Records an event that has just ended after `ms` milliseconds. */
   add(noticed: Noticed, ms = 0): void {
-    const to = this.#time();
+    const to = this.#monotonicNow();
     this.#close({ ...noticed, from: to - Math.round(ms), to });
   }
 
@@ -116,32 +118,21 @@ export class Journal {
    */
   recordOngoing(noticed: Noticed, ms = 0, delayMs = 0): void {
     const subject = subjectOf(noticed);
-    const last = this.#time();
+    const last = this.#monotonicNow();
     const open = this.#open.get(subject);
     if (open?.isOver) {
       this.#end(subject, open);
       return this.recordOngoing(noticed, Math.max(0, Math.min(ms, last - open.last)), delayMs);
-    } else if (open !== undefined && POLLED_CONDITIONS.includes(noticed.type) && last - ms - open.last > ONGOING_MS) {
+    }
+    const hasGap = open !== undefined && last - ms - open.last > ONGOING_MS;
+    if (hasGap && POLLED_CONDITIONS.includes(noticed.type)) {
       this.#end(subject, open);
     } else if (open?.refusedAt !== undefined && last - open.refusedAt > LOCKOUT_END_MS && !("refusal" in noticed)) {
+      // The peer is still unreachable, but no longer because of a refused handshake.
       this.#end(subject, { ...open, last: open.refusedAt });
       return this.recordOngoing(noticed);
     }
-    const before = this.#open.get(subject);
-    const refusedAt = "refusal" in noticed ? last : before?.refusedAt;
-    this.#open.set(
-      subject,
-      before === undefined
-        ? { noticed, from: last - Math.round(ms), last, delayMs, activeMs: ms, isLogged: false, refusedAt }
-        : {
-          ...before,
-          noticed: mergeObservations(before.noticed, noticed),
-          last,
-          delayMs,
-          refusedAt,
-          activeMs: before.activeMs + Math.min(ms, last - before.last),
-        },
-    );
+    this.#open.set(subject, extended(this.#open.get(subject), noticed, { at: last, ms, delayMs }));
   }
 
   /** Records that a condition is over, so that its entry does not count as ongoing for a while longer. */
@@ -155,7 +146,7 @@ export class Journal {
   /** Records an ongoing alarm, and reports it at once if it is new. */
   raise(alarm: Alarm): void {
     const subject = subjectOf(alarm);
-    const now = this.#time();
+    const now = this.#monotonicNow();
     const open = this.#open.get(subject);
     const from = open?.from ?? now;
     this.#open.set(subject, { noticed: alarm, from, last: now, delayMs: 0, activeMs: 0, isLogged: true });
@@ -205,7 +196,7 @@ export class Journal {
 
   /** Ends the entries that no longer repeat. Call on every tick. */
   tick(): void {
-    const now = this.#time();
+    const now = this.#monotonicNow();
     this.#recordDateJump(now);
     for (const check of this.#checks) {
       const alarm = check();
@@ -229,13 +220,15 @@ export class Journal {
 
   /** All entries, the oldest first. */
   observations(): readonly Observation[] {
-    const now = this.#time();
-    const open = [...this.#open.values()].map((entry): Observation => ({
-      ...endedObservation(entry),
-      ...!entry.isOver && now - entry.last < ONGOING_MS && { to: null },
-    }));
+    const now = this.#monotonicNow();
+    const open = [...this.#open.values()].map((entry): Observation => {
+      const isOngoing = !entry.isOver && now - entry.last < ONGOING_MS;
+      return isOngoing ? { ...endedObservation(entry), to: null } : endedObservation(entry);
+    });
     const offset = this.#dateOffset();
-    return [...this.#closed, ...open].map((one) => shifted(one, offset)).sort((a, b) => a.from - b.from);
+    return [...this.#closed, ...open].map((observation) => shifted(observation, offset)).sort((a, b) =>
+      a.from - b.from
+    );
   }
 
   /** The times at which the date jumped ahead by `ms`, the oldest first. Each may have been a suspend. */
@@ -253,13 +246,13 @@ export class Journal {
     this.#tickAt = now;
   }
 
-  #time(): number {
+  #monotonicNow(): number {
     return Math.floor(this.#parts.clock.now());
   }
 
   /** The date minus the monotonic time. It ignores jitter, so that an entry has the same dates in every report. */
   #dateOffset(): number {
-    const offset = this.now - this.#time();
+    const offset = this.now - this.#monotonicNow();
     if (Math.abs(offset - this.#offset) > JITTER_MS) this.#offset = offset;
     return this.#offset;
   }
@@ -276,18 +269,37 @@ export class Journal {
   #close(observation: Observation): void {
     this.#log(observation);
     this.#closed.push(observation);
-    const oldest = this.#time() - RETENTION_MS;
-    const alike = this.#closed.filter(({ type }) => type === observation.type);
-    const tooMany = alike.length > MAX_ENTRIES_PER_TYPE ? alike[0] : null;
-    if (tooMany !== null) this.#since = Math.max(this.#since, tooMany.to ?? 0);
+    this.#prune(observation.type);
+  }
+
+  /** Drops the entries that are too old, and the oldest one of this type if there are too many. */
+  #prune(type: Observation["type"]): void {
+    const oldest = this.#monotonicNow() - RETENTION_MS;
+    const alike = this.#closed.filter((entry) => entry.type === type);
+    const evicted = alike.length > MAX_ENTRIES_PER_TYPE ? alike[0] : null;
+    if (evicted !== null) this.#since = Math.max(this.#since, evicted.to ?? 0);
     this.#since = Math.max(this.#since, oldest);
-    this.#closed = this.#closed.filter((kept) => kept !== tooMany && (kept.to ?? 0) >= oldest);
+    this.#closed = this.#closed.filter((kept) => kept !== evicted && (kept.to ?? 0) >= oldest);
   }
 }
 
 /** For servers, to which a program may pass its own wrapper of a node, without the journal. */
 export function watchedBy(node: object, logger: Logger): Logger {
   return "journal" in node && node.journal instanceof Journal ? node.journal.watch(logger) : logger;
+}
+
+/** Adds an observation that was made at `at` to an open entry, or starts an entry with it. */
+function extended(
+  entry: OpenEntry | undefined,
+  noticed: Noticed,
+  { at, ms, delayMs }: { readonly at: number; readonly ms: number; readonly delayMs: number },
+): OpenEntry {
+  const refusedAt = "refusal" in noticed ? at : entry?.refusedAt;
+  if (entry === undefined) {
+    return { noticed, from: at - Math.round(ms), last: at, delayMs, activeMs: ms, isLogged: false, refusedAt };
+  }
+  const activeMs = entry.activeMs + Math.min(ms, at - entry.last);
+  return { ...entry, noticed: mergeObservations(entry.noticed, noticed), last: at, delayMs, refusedAt, activeMs };
 }
 
 function endedObservation({ activeMs, delayMs, from, last, noticed }: OpenEntry): Observation {

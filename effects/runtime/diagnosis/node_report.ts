@@ -80,26 +80,32 @@ export function reportOf(node: ReportSource): NodeReport {
     timing: node.journal.timing,
     lead: O.toNullable(lead),
     protocols: Object.keys(members.find((member) => member.id === id)?.clients ?? {}),
-    members: (knowsMembers ? members : []).map((
-      { clients, clockAheadMs, connected, ephemeralExpect, id, part, tieBreaker },
-    ) => ({
-      ...part === "learner" && { isLearner: true },
-      ...tieBreaker && { tieBreaker },
-      ...ephemeralExpect && { ephemeralExpect },
-      id,
-      connected,
-      ...clockAheadMs === undefined ? {} : { clockAheadMs },
-      ...monitorAddressOf(clients) === undefined ? {} : { http: monitorAddressOf(clients) },
-    })),
+    members: knowsMembers ? members.map(reportedMember) : [],
     observations: node.journal.observations(),
     ...remarks.length > 0 && { remarks },
     ...dateJumps.length > 0 && { dateJumps },
   };
 }
 
+/** Optional fields are omitted unless they have a value, to keep the report small. */
+function reportedMember(member: ReturnType<ReportSource["status"]>["members"][number]): ReportedMember {
+  const { clockAheadMs, connected, ephemeralExpect, id, part, tieBreaker } = member;
+  const http = monitorAddressOf(member.clients);
+  return {
+    ...part === "learner" && { isLearner: true },
+    ...tieBreaker && { tieBreaker },
+    ...ephemeralExpect && { ephemeralExpect },
+    id,
+    connected,
+    ...clockAheadMs !== undefined && { clockAheadMs },
+    ...http !== undefined && { http },
+  };
+}
+
 /** Whether two nodes can belong to one cluster. A node that has not caught up may not know the id yet. */
 export function isSameCluster(a: NodeReport, b: NodeReport): boolean {
-  return a.cluster === b.cluster && (a.clusterId ?? b.clusterId) === (b.clusterId ?? a.clusterId);
+  if (a.cluster !== b.cluster) return false;
+  return a.clusterId === undefined || b.clusterId === undefined || a.clusterId === b.clusterId;
 }
 
 /** The former members that `reports` reveal. A node that the leader lists as a member was added again. */
@@ -108,13 +114,11 @@ export function removedIn(reports: readonly NodeReport[]): readonly NodeId[] {
   const named = reports.flatMap(({ removed = [] }) => removed);
   if (leader !== undefined) return named.filter((id) => !isListed(id, leader));
   // No report names a former ephemeral member, but the newest one no longer lists it.
-  const [newest, ...older] = reports.filter(({ applied, members }) => applied && members.length > 0).sort((a, b) =>
-    b.applied! - a.applied!
-  );
-  return [
-    ...named,
-    ...older.flatMap(({ members }) => members.map(({ id }) => id)).filter((id) => !isListed(id, newest)),
-  ];
+  const [newest, ...older] = reports
+    .filter(({ applied, members }) => applied && members.length > 0)
+    .sort((a, b) => (b.applied ?? 0) - (a.applied ?? 0));
+  const formerlyListed = older.flatMap(({ members }) => members.map(({ id }) => id));
+  return [...named, ...formerlyListed.filter((id) => !isListed(id, newest))];
 }
 
 function isListed(id: NodeId, { members }: NodeReport): boolean {
@@ -123,7 +127,9 @@ function isListed(id: NodeId, { members }: NodeReport): boolean {
 
 /** The members that any of `reports` knows to be tie-breakers. */
 export function tieBreakersIn(reports: readonly NodeReport[]): readonly NodeId[] {
-  return [...new Set(reports.flatMap(({ members }) => members.filter((one) => one.tieBreaker).map(({ id }) => id)))];
+  return [
+    ...new Set(reports.flatMap(({ members }) => members.filter((member) => member.tieBreaker).map(({ id }) => id))),
+  ];
 }
 
 const Member: t.Type<ReportedMember> = t.intersection([

@@ -1,4 +1,6 @@
-// Collects evidence from the reports of running nodes.
+// Turns the reports of running nodes into evidence for `diagnose.ts`. A node observes only its own side of a problem:
+// it knows that a peer is silent, but not whether the peer or the network has failed. This file puts all observations
+// on one clock, and compares them to decide which fact each one shows.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Cause, Finding } from "../findings/finding.ts";
 import { groupBy } from "../../base/group_by.ts";
@@ -45,20 +47,19 @@ export function diagnoseReports(
   const removed = removedIn(all);
   const outsiders = all.filter(({ id }) => removed.includes(id));
   const reports = all.filter((report) => !outsiders.includes(report));
-  return [
-    ...outsiders.map(({ at, id: node, observations }): Finding => {
-      const from = observations.findLast(({ type }) => type === "Removed")?.from ?? at;
-      return { cause: { type: "Removed", node }, from, to: null, effects: [] };
-    }),
-    ...reports.length === 0 ? [] : diagnoseMembers(reports, silent, [...removed, ...departedFrom(reports)]),
-  ].sort((a, b) => a.from - b.from);
+  const removals = outsiders.map(({ at, id: node, observations }): Finding => {
+    const from = observations.findLast(({ type }) => type === "Removed")?.from ?? at;
+    return { cause: { type: "Removed", node }, from, to: null, effects: [] };
+  });
+  const findings = reports.length === 0 ? [] : diagnoseMembers(reports, silent, [...removed, ...departedFrom(reports)]);
+  return [...removals, ...findings].sort((a, b) => a.from - b.from);
 }
 
 /** The peers that were once missed and are no members now. Reports do not list former ephemeral members as removed. */
 function departedFrom(reports: readonly NodeReport[]): readonly NodeId[] {
   const members = new Set(reports.flatMap(({ members }) => members.map(({ id }) => id)));
-  return reports.flatMap(({ observations }) => observations).flatMap((one) =>
-    one.type === "Unreachable" && !members.has(one.peer) ? one.peer : []
+  return reports.flatMap(({ observations }) => observations).flatMap((other) =>
+    other.type === "Unreachable" && !members.has(other.peer) ? other.peer : []
   );
 }
 
@@ -79,14 +80,15 @@ function diagnoseMembers(
   const timeoutMs = maxOf(received, ({ timing }) => timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
   const reports = withSuspends(received, offsetOf, timeoutMs);
   const entries = reports.flatMap((report) => {
-    const { at, id, observations } = report;
-    return [...observations, ...missingSinceStart(report, reports)].map((one): NodeObservation => ({
-      ...one,
-      by: id,
-      from: one.from - offsetOf(id),
-      to: (one.to ?? ("peer" in one && removed.includes(one.peer) ? at : Infinity)) - offsetOf(id),
-    }));
+    const offset = offsetOf(report.id);
+    return [...report.observations, ...missingSinceStart(report, reports)].map((observation): NodeObservation => {
+      // A problem with a removed peer never ends by itself, but is no longer ongoing.
+      const isAboutRemoved = "peer" in observation && removed.includes(observation.peer);
+      const to = observation.to ?? (isAboutRemoved ? report.at : Infinity);
+      return { ...observation, by: report.id, from: observation.from - offset, to: to - offset };
+    });
   }).sort((a, b) => a.from - b.from);
+
   const elections = electionsIn(entries);
   const leaderAt = (at: number): NodeId | null =>
     elections.findLast((election) => election.at < at)?.node ?? elections[0]?.before ??
@@ -109,9 +111,9 @@ function electionsIn(entries: readonly NodeObservation[]): readonly Election[] {
   const byTerm = groupBy(select(entries, "Elected"), ({ term }) => term);
   return Array.from(byTerm.values(), (observations) => {
     const [{ from: at, leader: node, term }] = observations;
-    const before = observations.find((one) => one.before !== null)?.before ?? null;
-    const moveReason = observations.find((one) => one.moveReason !== undefined)?.moveReason;
-    const isTimeUnknown = observations.every((one) => isLearnedLate(one, entries));
+    const before = observations.find((other) => other.before !== null)?.before ?? null;
+    const moveReason = observations.find((other) => other.moveReason !== undefined)?.moveReason;
+    const isTimeUnknown = observations.every((other) => isLearnedLate(other, entries));
     return { node, term, at, before, moveReason, ...isTimeUnknown && { isTimeUnknown } };
   });
 }
@@ -123,8 +125,8 @@ function electionsIn(entries: readonly NodeObservation[]): readonly Election[] {
 function isLearnedLate(election: NodeObservation<"Elected">, entries: readonly NodeObservation[]): boolean {
   const { by, leader } = election;
   if (by === leader) return false;
-  const silences = select(entries, "Unreachable").filter((one) => one.by === by && one.peer === leader);
-  return followsStall(election, entries) || silences.some((one) => overlaps(one, election, DEFAULT_TIMEOUT_MS));
+  const silences = select(entries, "Unreachable").filter((other) => other.by === by && other.peer === leader);
+  return followsStall(election, entries) || silences.some((other) => overlaps(other, election, DEFAULT_TIMEOUT_MS));
 }
 
 /** Whether a node made an observation just as it resumed, so that the event may have happened during its stall. */
@@ -146,7 +148,7 @@ function missingSinceStart(
   const isStartUnknown = observations.some(({ type }) => type === "Started");
   return members
     .filter(({ connected, id }) => id !== self && !connected && !reports.some((report) => report.id === id))
-    .filter(({ id }) => !observations.some((one) => one.type === "Unreachable" && one.peer === id))
+    .filter(({ id }) => !observations.some((other) => other.type === "Unreachable" && other.peer === id))
     .map(({ id: peer }) => ({ type: "Unreachable", peer, connected: false, from: since, to: null, isStartUnknown }));
 }
 
@@ -168,7 +170,9 @@ function clockOffsets({ id, members }: NodeReport): (node: NodeId) => number {
   };
 }
 
-function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }: Context): readonly TimedCause[] {
+/** The fact that one observation shows, if any. Restarts, clocks and missing leaders need several observations. */
+function factsOf(entry: NodeObservation, context: Context): readonly TimedCause[] {
+  const { entries, leaderAt } = context;
   const { by } = entry;
   const report = (cause: Cause | null, to = entry.to): readonly TimedCause[] =>
     cause === null ? [] : [fact(cause, { ...entry, to })];
@@ -191,20 +195,8 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
         Infinity,
       );
     }
-    case "Elected": {
-      if (entry.before === null) return [];
-      if (entry.handedOver === null && isPassedOn(entry, entries, reports)) {
-        return report({ type: "HandedOver", from: entry.before, to: entry.leader });
-      }
-      if (!entry.handedOver) return [];
-      // A leader that loses its quorum nominates a voter that it no longer hears, and that is no transfer.
-      const isNomination = select(entries, "Unreachable").some((one) =>
-        one.by === entry.before && one.peer === by && one.from < entry.from && overlaps(one, entry, NOMINATION_MS)
-      );
-      const doubt = entry.moveReason === undefined && !reports.some(({ id }) => id === entry.before) &&
-        { mayBeNomination: true };
-      return report(isNomination ? null : { type: "HandedOver", from: entry.before, to: by, ...doubt });
-    }
+    case "Elected":
+      return report(transferIn(entry, context));
     case "Behind":
       return report({ type: "Behind", node: entry.peer, entries: entry.entries });
     case "SlowPeer":
@@ -213,51 +205,77 @@ function factsOf(entry: NodeObservation, { entries, leaderAt, removed, reports }
       return report({ type: "Empty", node: entry.peer });
     case "OldData": {
       // A refused node retries only occasionally, so the fault lasts for as long as it stays unreachable.
-      const missed = select(entries, "Unreachable").filter((one) =>
-        one.peer === entry.peer && overlaps(one, entry, RECONNECT_MS)
+      const missed = select(entries, "Unreachable").filter((other) =>
+        other.peer === entry.peer && overlaps(other, entry, RECONNECT_MS)
       );
       return report({ type: "LostData", node: entry.peer, entries: 0 }, enclosingSpan([entry, ...missed]).to);
     }
-    case "Unreachable": {
-      const { connected, peer, refusal } = entry;
-      // A joiner starts from the founders, which may have left long ago.
-      if (entry.isJoining && removed.includes(peer)) return [];
-      const [own, other] = [by, peer].map((node) => reports.find(({ id }) => id === node));
-      // Followers only reply, so a leader cannot know which direction failed.
-      const link = { senders: [peer], receivers: [by], bothWays: !connected || leaderAt(entry.from) === by };
-      // An empty node is no fault of the network, and has an observation of its own.
-      const { code, message = refusal, node = peer } = decodeRefusal(refusal) ?? {};
-      const empty = code === "LostData" ? node : code === "Discovering" ? peer : null;
-      if (empty === by) return [];
-      if (message !== undefined && empty === null) return report({ type: "LockedOut", ...link, reason: message });
-      // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
-      if (
-        other === undefined || empty !== null || mayBeStall(entry, own, entries) ||
-        (entry.from <= other.since && entry.to < other.since + RECONNECT_MS)
-      ) {
-        const isLast = !select(entries, "Unreachable").some((later) => later.peer === peer && later.from > entry.to);
-        return report({
-          type: "Unheard",
-          node: peer,
-          leader: leaderAt(entry.from) === peer,
-          by: [by],
-          isRecorded: true,
-          ...isLast && removed.includes(peer) && { isRemoved: true },
-        });
-      }
-      const electionMs = own?.timing?.electionMs ?? Infinity;
-      const heartbeatMs = other.timing?.heartbeatMs ?? 0;
-      if (connected && electionMs <= heartbeatMs) {
-        const what =
-          `its election timeout (${electionMs} ms) must exceed the heartbeat interval of node ${peer} (${heartbeatMs} ms)`;
-        return report({ type: "Alert", node: by, what });
-      }
-      const slow = select(entries, "SlowPeer").find((one) => !one.probes && explainsSilence(one, entry));
-      return report(slow === undefined ? { type: "Cut", ...link } : slowLink(slow));
-    }
+    case "Unreachable":
+      return report(causeOfSilence(entry, context));
     default:
       return report(localCause(by, entry));
   }
+}
+
+/** The leadership transfer that an observed election shows, or null. */
+function transferIn(election: NodeObservation<"Elected">, { entries, reports }: Context): Cause | null {
+  const { before, by, handedOver } = election;
+  if (before === null) return null;
+  if (handedOver === null && isPassedOn(election, entries, reports)) {
+    return { type: "HandedOver", from: before, to: election.leader };
+  }
+  if (!handedOver) return null;
+
+  // A leader that loses its quorum nominates a voter that it no longer hears, and that is no transfer.
+  const isNomination = select(entries, "Unreachable").some((silence) =>
+    silence.by === before && silence.peer === by && silence.from < election.from &&
+    overlaps(silence, election, NOMINATION_MS)
+  );
+  if (isNomination) return null;
+  const transfer = { type: "HandedOver", from: before, to: by } as const;
+  const mayBeNomination = election.moveReason === undefined && !reports.some(({ id }) => id === before);
+  return mayBeNomination ? { ...transfer, mayBeNomination } : transfer;
+}
+
+/** Decides why a node could not reach a peer: a refused handshake, a fault of the network, or an unknown reason. */
+function causeOfSilence(silence: NodeObservation<"Unreachable">, context: Context): Cause | null {
+  const { entries, leaderAt, removed, reports } = context;
+  const { by, connected, from, peer, refusal, to } = silence;
+  // A joiner starts from the founders, which may have left long ago.
+  if (silence.isJoining && removed.includes(peer)) return null;
+  // Followers only reply, so a leader cannot know which direction failed.
+  const link = { senders: [peer], receivers: [by], bothWays: !connected || leaderAt(from) === by };
+
+  // An empty node is no fault of the network, and has an observation of its own.
+  const { code, message = refusal, node = peer } = decodeRefusal(refusal) ?? {};
+  const emptyNode = code === "LostData" ? node : code === "Discovering" ? peer : null;
+  if (emptyNode === by) return null;
+  if (emptyNode !== null) return unheardPeer(silence, context);
+  if (message !== undefined) return { type: "LockedOut", ...link, reason: message };
+
+  // Unless the peer's own report covers this time, a network fault cannot be distinguished from a dead process.
+  const ownReport = reports.find(({ id }) => id === by);
+  const peerReport = reports.find(({ id }) => id === peer);
+  if (peerReport === undefined) return unheardPeer(silence, context);
+  const precedesPeerStart = from <= peerReport.since && to < peerReport.since + RECONNECT_MS;
+  if (precedesPeerStart || mayBeStall(silence, ownReport, entries)) return unheardPeer(silence, context);
+
+  const electionMs = ownReport?.timing?.electionMs ?? Infinity;
+  const heartbeatMs = peerReport.timing?.heartbeatMs ?? 0;
+  if (connected && electionMs <= heartbeatMs) {
+    const what =
+      `its election timeout (${electionMs} ms) must exceed the heartbeat interval of node ${peer} (${heartbeatMs} ms)`;
+    return { type: "Alert", node: by, what };
+  }
+  const slow = select(entries, "SlowPeer").find((slow) => !slow.probes && explainsSilence(slow, silence));
+  return slow === undefined ? { type: "Cut", ...link } : slowLink(slow);
+}
+
+function unheardPeer({ by, from, peer, to }: NodeObservation<"Unreachable">, context: Context): Cause {
+  const { entries, leaderAt, removed } = context;
+  const cause = { type: "Unheard", node: peer, leader: leaderAt(from) === peer, by: [by], isRecorded: true } as const;
+  const isLast = !select(entries, "Unreachable").some((later) => later.peer === peer && later.from > to);
+  return isLast && removed.includes(peer) ? { ...cause, isRemoved: true } : cause;
 }
 
 /**
@@ -282,11 +300,11 @@ function isPassedOn(
  */
 function mayBeStall(
   silence: NodeObservation<"Unreachable">,
-  own: NodeReport | undefined,
+  ownReport: NodeReport | undefined,
   entries: readonly NodeObservation[],
 ): boolean {
   const { by, connected, from, peer, to } = silence;
-  const maxMs = THRESHOLDS.recoveryTimeouts * (own?.timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
+  const maxMs = THRESHOLDS.recoveryTimeouts * (ownReport?.timing?.electionMs ?? DEFAULT_TIMEOUT_MS);
   if (!connected || (to === Infinity ? silence.activeMs ?? Infinity : to - from) >= maxMs) return false;
   const stalls = [...select(entries, "StoodStill"), ...select(entries, "Starved")];
   return to === Infinity || stalls.some((stall) => (stall.by === by || stall.by === peer) && overlaps(stall, silence));
@@ -311,14 +329,13 @@ function explainsSilence(slow: NodeObservation<"SlowPeer">, silence: NodeObserva
 
 /** A node knows whether it crashed. Only a peer that kept running knows since when it was gone. */
 function restartFacts({ entries, leaderAt, removed }: Context): readonly TimedCause[] {
-  const own = select(entries, "Started");
-  const starts = [...own.map((one) => ({ ...one, peer: one.by })), ...select(entries, "PeerStarted")].filter((
-    { peer },
-  ) => !removed.includes(peer));
+  const ownStarts = select(entries, "Started");
+  const starts = [...ownStarts.map((start) => ({ ...start, peer: start.by })), ...select(entries, "PeerStarted")]
+    .filter(({ peer }) => !removed.includes(peer));
   return Array.from(groupBy(starts, ({ peer, start }) => `${peer} ${start}`).values(), ([started]) => {
     const { peer: node, start, to } = started;
-    const missed = select(entries, "Unreachable").filter((one) =>
-      one.peer === node && one.from < to && one.to > to - DEFAULT_TIMEOUT_MS
+    const missed = select(entries, "Unreachable").filter((other) =>
+      other.peer === node && other.from < to && other.to > to - DEFAULT_TIMEOUT_MS
     );
     const downtime = spanFrom(
       started.from < to ? started : enclosingSpan([{ ...started, isStartUnknown: true }, ...missed]),
@@ -327,7 +344,7 @@ function restartFacts({ entries, leaderAt, removed }: Context): readonly TimedCa
     const isTimeUnknown = started.by !== node && missed.length === 0 && followsStall(started, entries);
     const span = { ...downtime, isTimeUnknown };
     const leader = leaderAt(span.from) === node;
-    const crashed = own.find(({ by }) => by === node)?.crashes.includes(start);
+    const crashed = ownStarts.find(({ by }) => by === node)?.crashes.includes(start);
     if (crashed === undefined) return fact({ type: "Down", node, leader }, span);
     return fact(crashed ? { type: "Crashed", node, leader, times: 1 } : { type: "Restarted", nodes: [node] }, span);
   });

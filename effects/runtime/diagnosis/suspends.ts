@@ -1,5 +1,6 @@
-// Recognizes that a machine was suspended. Its monotonic clock stops, so its node sees only a jump of the date, as it
-// does when the clock is set. The difference is that the peers missed the node meanwhile, and it did not miss them.
+// Recognizes that a machine was suspended, as a laptop or a paused VM is. The monotonic clock stops during a suspend,
+// so the node sees only a jump of the date, just as when its clock is set. A jump counts as a suspend if a peer missed
+// the node for most of the skipped time, while the node did not miss that peer.
 import type { NodeId } from "../../../core/entry.ts";
 import { THRESHOLDS } from "../findings/thresholds.ts";
 import type { NodeReport } from "./node_report.ts";
@@ -12,14 +13,17 @@ export function withSuspends(
   offsetOf: (node: NodeId) => number,
   timeoutMs: number,
 ): readonly NodeReport[] {
-  const isConfirmed = (own: NodeReport, gap: Span): boolean =>
+  const isConfirmed = (suspect: NodeReport, gap: Span): boolean =>
     reports.some((peer) => {
-      const missed = silencesOf(own.id, peer, offsetOf(own.id) - offsetOf(peer.id))
+      const missedByPeer = silencesOf(suspect.id, peer, offsetOf(suspect.id) - offsetOf(peer.id))
         .filter(({ from }) => from >= gap.from - THRESHOLDS.recoveryTimeouts * timeoutMs);
-      return coveredMs(gap, missed) - coveredMs(gap, silencesOf(peer.id, own, 0)) > lengthOf(gap) / 2;
+      const missedBySuspect = silencesOf(peer.id, suspect, 0);
+      return coveredMs(gap, missedByPeer) - coveredMs(gap, missedBySuspect) > lengthOf(gap) / 2;
     });
+
   return reports.map((original) => {
     let report = original;
+    // Each suspend shifts all earlier dates, so the jumps are examined from the newest to the oldest.
     let laterSuspendsMs = 0;
     for (const { at, ms } of (original.dateJumps ?? []).toReversed()) {
       const gap = { from: at - laterSuspendsMs - ms, to: at - laterSuspendsMs };
@@ -31,22 +35,23 @@ export function withSuspends(
   });
 }
 
+/** The times in which the reporting node could not reach `node`, shifted by `shiftMs`. */
 function silencesOf(node: NodeId, { observations }: NodeReport, shiftMs: number): readonly Span[] {
-  return observations.filter((one) => one.type === "Unreachable" && one.peer === node)
+  return observations.filter((observation) => observation.type === "Unreachable" && observation.peer === node)
     .map(({ from, to }) => ({ from: from + shiftMs, to: (to ?? Infinity) + shiftMs }));
 }
 
 /** A journal derives its dates from the monotonic clock, so everything before a suspend is dated too late. */
 function withSuspend(report: NodeReport, gap: Span): NodeReport {
   const corrected = (at: number): number => at <= gap.to ? at - lengthOf(gap) : at;
-  const elections = report.observations.filter((one) => one.type === "Elected");
+  const elections = report.observations.filter((observation) => observation.type === "Elected");
   // The journal may no longer have the election of a leader of long standing.
   const leader = elections.findLast(({ from }) => from <= gap.to)?.leader ?? elections.at(0)?.before ?? report.lead;
   const observations: readonly Observation[] = [
-    ...report.observations.map((one) => ({
-      ...one,
-      from: corrected(one.from),
-      to: one.to === null ? null : corrected(one.to),
+    ...report.observations.map((observation) => ({
+      ...observation,
+      from: corrected(observation.from),
+      to: observation.to === null ? null : corrected(observation.to),
     })),
     { type: "StoodStill", leader: leader === report.id, ...gap },
   ];

@@ -1,4 +1,5 @@
-// The location that a client error carries for `explain --client-error`: node, time and log index.
+// A clue says where and when a request failed: the node, the time and the log index. Nodes put it into the errors that
+// clients see, and `explain --client-error` reads it back to find that moment in a recording.
 import type { NodeId } from "../../../core/entry.ts";
 
 export interface Clue {
@@ -29,13 +30,13 @@ export function clueInWords({ at, index, node }: Clue): string {
 /** Extracts a clue from an error message or a JSON error body. */
 export function clueIn(error: string): Partial<Clue> {
   // The preceding sentence may also mention nodes.
-  const last = (pattern: RegExp): string | undefined => [...error.matchAll(pattern)].at(-1)?.[1];
-  const node = last(/\bnode"?[ :]+(\d+)/g);
-  const index = last(/\bindex"?[ :]+(\d+)/g);
-  const time = last(/(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/g);
-  return {
-    ...node === undefined ? {} : { node: Number(node) },
-    ...index === undefined ? {} : { index: Number(index) },
-    ...time === undefined ? {} : { at: Date.parse(time) },
-  };
+  const lastMatch = (pattern: RegExp): string | undefined => [...error.matchAll(pattern)].at(-1)?.[1];
+  const node = lastMatch(/\bnode"?[ :]+(\d+)/g);
+  const index = lastMatch(/\bindex"?[ :]+(\d+)/g);
+  const time = lastMatch(/(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z)/g);
+  const clue: { node?: NodeId; index?: number; at?: number } = {};
+  if (node !== undefined) clue.node = Number(node);
+  if (index !== undefined) clue.index = Number(index);
+  if (time !== undefined) clue.at = Date.parse(time);
+  return clue;
 }

@@ -1,4 +1,4 @@
-// Formats findings: the symptom first, then the cause.
+// Formats the findings of a diagnosis as English sentences, for `doctor`, `status`, `explain` and a node's log.
 import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
 import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
@@ -26,19 +26,14 @@ export function describeFinding(finding: Finding): string {
     const reason = `for the recorded reason ${quoteReason(election.moveReason)}.`;
     return [...symptoms, describeFault(finding).replace(/\.$/, ""), reason].join(" ");
   }
-  return [
-    ...symptoms,
-    describeFault(finding),
-    ...causeOfSymptom(cause),
-    ...sentence(effects.filter(isElection)),
-    ...new Set(
-      [cause, ...effects].flatMap((part) =>
-        "moveReason" in part && part.moveReason ? describeMove(part.node, part.moveReason) : []
-      ),
-    ),
-  ].join(" ");
+  const moves = [cause, ...effects].flatMap((part) =>
+    "moveReason" in part && part.moveReason ? describeMove(part.node, part.moveReason) : []
+  );
+  const elections = sentence(effects.filter(isElection));
+  return [...symptoms, describeFault(finding), ...causeOfSymptom(cause), ...elections, ...new Set(moves)].join(" ");
 }
 
+/** For a finding that is only a symptom, a sentence on its cause, which is usually unknown. */
 function causeOfSymptom(cause: Cause): readonly string[] {
   if ("moveReason" in cause) return [];
   if (!SYMPTOM_TYPES.includes(cause.type) || "isExplained" in cause || "isRemoved" in cause) return [];
@@ -241,18 +236,20 @@ function detailsOf(cause: Cause): string {
   }
 }
 
-function describeFailures(
-  { refused, undecided, why = null, index = null }: {
-    refused: number;
-    undecided: number;
-    why?: string | null;
-    index?: number | null;
-  },
-): string {
-  return [
-    ...refused === 0 ? [] : [`${refused} rejected${why === null ? "" : ` (${why})`}`],
-    ...undecided === 0 ? [] : [`${undecided} with unknown outcome${index === null ? "" : ` (last at index ${index})`}`],
-  ].join(", ");
+interface FailureCounts {
+  readonly refused: number;
+  readonly undecided: number;
+  readonly why?: string | null;
+  readonly index?: number | null;
+}
+
+function describeFailures({ refused, undecided, why = null, index = null }: FailureCounts): string {
+  const parts: string[] = [];
+  if (refused !== 0) parts.push(`${refused} rejected${why === null ? "" : ` (${why})`}`);
+  if (undecided !== 0) {
+    parts.push(`${undecided} with unknown outcome${index === null ? "" : ` (last at index ${index})`}`);
+  }
+  return parts.join(", ");
 }
 
 function describeConsequence(effect: Consequence): string {

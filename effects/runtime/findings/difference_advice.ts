@@ -1,6 +1,8 @@
-// What to do about states that differ. A node's alarm and the next steps of `status` and `doctor` give the same advice.
+// The advice for an operator whose replicas have diverged. It is shared, so that a node's alarm and the next steps of
+// `status` and `doctor` say the same.
 import { RUNBOOK } from "../../machine/marks/describe_refusal.ts";
 
+/** Explains how to reproduce a divergence in a test. */
 export const FAILING_TEST: string = "To get a failing test of a machine of `stateMachineOf`, first copy the data " +
   "directory, and call `checkMachine(machine, { history: await readHistory(copy), withTime })`. Omit `withTime` if the " +
   "machine has none, and pass the old machine as `previous` if it has changed.";

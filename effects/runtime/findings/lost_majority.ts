@@ -1,6 +1,7 @@
-// Advice that both a waiting process and the diagnosis know.
+// The advice for a cluster of ephemeral members that has lost its majority. A waiting process logs it, and the
+// diagnosis recognizes it in that process's report.
 
-/** The remedy for ephemeral members without a leader. */
+/** It has no final period, because callers embed it in their own sentences. */
 export const LOST_MAJORITY =
   "If no other process has a leader either, start a majority of the voters with their data. " +
   "If their release keeps crashing, change the image of the existing pods; do not delete them. " +

@@ -1,4 +1,5 @@
-// The reasons for a move of leadership, in words.
+// Describes and classifies the reasons for which a node moves leadership to another. A planned move, such as the
+// transfer before a shutdown, is no problem unless clients have noticed it.
 import type { NodeId } from "../../../core/entry.ts";
 import type { MoveReason, PlannedReason } from "../../../core/leadership/reasons.ts";
 import { THRESHOLDS } from "./thresholds.ts";
@@ -14,7 +15,7 @@ const WHY_PLANNED: Readonly<Record<PlannedReason, string>> = {
   TieBreaker: "it is a tie-breaker",
 };
 
-/** "It" is the leader that is replaced. */
+/** The wording of each reason. "It" is the leader that is replaced. */
 export const WHY_MOVED: Readonly<Record<MoveReason, string>> = {
   ...WHY_PLANNED,
   SlowToMajority: "its round trips to a majority are slow",
@@ -49,7 +50,7 @@ export function describeMove(node: NodeId, reason: string): string {
 
 const JOB_REASONS: readonly MoveReason[] = ["JobFailed", "JobStuck"];
 
-/** The reasons that a stall or a network fault does not lead to. */
+/** The reasons that cannot result from a stall or a network fault, so the diagnosis does not blame one for the move. */
 export const INDEPENDENT_REASONS: readonly MoveReason[] = [
   ...JOB_REASONS,
   "Deploy",

@@ -1,4 +1,5 @@
-// Advises the operator on the problems that are still ongoing.
+// Advises the operator on the problems that are still ongoing. `troubleIn` sorts the affected nodes by their kind of
+// problem, and each rule in `RULES` returns a sentence if its problem is present.
 import type { NodeId } from "../../../core/entry.ts";
 import { newestExpect } from "../../../core/forming/wanted_voters.ts";
 import { nodesInWords } from "../../base/words.ts";
@@ -75,18 +76,18 @@ export function nextSteps(findings: readonly Finding[], situation: Situation): S
 
 function troubleIn(findings: readonly Finding[], situation: Situation): Trouble {
   const { ephemeral, hasLeader, protocols = [] } = situation;
-  const rivals = having(findings, (cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
-  const lost = without(having(findings, ({ type }) => type === "Empty" || type === "LostData"), rivals);
-  const failed = without(having(findings, (cause) => cause.type === "Refused" && cause.stopped), lost);
-  const stopped = without(having(findings, ({ type }) => type === "Down"), lost, rivals, failed);
-  const missing = ascending([...alerted(findings, "DeadVoter"), ...stopped]);
+  const rivals = nodesWith(findings, (cause) => cause.type === "Empty" && cause.isInSecondCluster === true);
+  const lost = without(nodesWith(findings, ({ type }) => type === "Empty" || type === "LostData"), rivals);
+  const failed = without(nodesWith(findings, (cause) => cause.type === "Refused" && cause.stopped), lost);
+  const stopped = without(nodesWith(findings, ({ type }) => type === "Down"), lost, rivals, failed);
+  const missing = ascending([...nodesWithAlert(findings, "DeadVoter"), ...stopped]);
   const replaceable = missing.filter((id) => hasLeader && ephemeral?.has(id));
   return { ...situation, findings, protocols, lost, rivals, failed, stopped, missing, replaceable };
 }
 
 function saveDeletedData({ findings }: Trouble): Steps {
-  return step(
-    alerted(findings, "DirectoryDeleted"),
+  return stepFor(
+    nodesWithAlert(findings, "DirectoryDeleted"),
     (nodes) =>
       `Keep ${nodes} running, and pause the writes, which would soon cause a stop. Save the data with ` +
       "`raftfold backup FILE --http ADDRESS` (in a program, `node.backup()`). Then, if a majority of the voters still " +
@@ -95,7 +96,7 @@ function saveDeletedData({ findings }: Trouble): Steps {
 }
 
 function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {
-  if (!hasRival && rivals.length + alerted(findings, "OtherCluster").length === 0) return [];
+  if (!hasRival && rivals.length + nodesWithAlert(findings, "OtherCluster").length === 0) return [];
   return [
     "If both clusters were meant to be one, keep the one with the right data. Stop the nodes of the other, move " +
     "their data directories aside, and add them as new nodes. Otherwise give each cluster its own addresses, " +
@@ -104,15 +105,18 @@ function keepOneCluster({ findings, hasRival, rivals }: Trouble): Steps {
 }
 
 function resolveDifference({ findings, protocols }: Trouble): Steps {
-  return alerted(findings, "ReplicasDiffer").length > 0 ? [replicaAdvice(protocols)] : [];
+  return nodesWithAlert(findings, "ReplicasDiffer").length > 0 ? [replicaAdvice(protocols)] : [];
 }
 
 function restoreDeadVoters({ ephemeral, findings, protocols, replaceable }: Trouble): Steps {
-  const dead = without(alerted(findings, "DeadVoter"), replaceable);
-  return step(dead, (nodes) =>
-    `Before you stop or replace another node, bring ${nodes} back or, if gone for good, ` +
-    `${removals(dead, protocols)}.` +
-    (ephemeral ? "" : " An ephemeral member needs no removal, only a process in its place."));
+  const dead = without(nodesWithAlert(findings, "DeadVoter"), replaceable);
+  return stepFor(
+    dead,
+    (nodes) =>
+      `Before you stop or replace another node, bring ${nodes} back or, if gone for good, ` +
+      `${removalAdvice(dead, protocols)}.` +
+      (ephemeral ? "" : " An ephemeral member needs no removal, only a process in its place."),
+  );
 }
 
 /** Dead ephemeral voters are removed down to `expect`, as in `core/forming/wanted_voters.ts`. */
@@ -121,7 +125,7 @@ function replaceEphemeralMembers({ ephemeral, replaceable, voters }: Trouble): S
     newestExpect(ids.map((id) => ({ id, ephemeralExpect: ephemeral?.get(id) ?? 0 })));
   const remaining = without(voters, replaceable);
   const isSurplus = remaining.length >= Math.min(voters.length, expectOf(voters), expectOf(remaining));
-  return step(
+  return stepFor(
     replaceable,
     (nodes) =>
       isSurplus
@@ -134,45 +138,48 @@ function replaceEphemeralMembers({ ephemeral, replaceable, voters }: Trouble): S
 function replaceLostData(trouble: Trouble): Steps {
   const { lost, protocols, voters } = trouble;
   const survivors = without(voters, lost);
-  return step(
+  return stepFor(
     lost,
     (nodes) =>
       needsRecovery(trouble, survivors)
         ? `No quorum can form without the data of ${nodes}. Attach the original volumes if they exist. If they are ` +
-          `gone for good, ${recover(survivors)}. Empty nodes that use discovery then join by themselves.`
-        : `If the current data of ${nodes} is gone for good, ${removals(lost, protocols)}, and add an empty ` +
+          `gone for good, ${recoveryAdvice(survivors)}. Empty nodes that use discovery then join by themselves.`
+        : `If the current data of ${nodes} is gone for good, ${removalAdvice(lost, protocols)}, and add an empty ` +
           "node under a new id; with discovery it joins by itself. Otherwise start the node with its own volume.",
   );
 }
 
 function renewCertificates({ findings }: Trouble): Steps {
-  const expiring = alerted(findings, "CertificateExpiry");
-  return step(expiring, (nodes) => `Replace the certificate files of ${nodes}. A node reloads them without a restart.`);
+  const expiring = nodesWithAlert(findings, "CertificateExpiry");
+  return stepFor(
+    expiring,
+    (nodes) => `Replace the certificate files of ${nodes}. A node reloads them without a restart.`,
+  );
 }
 
 function runCompatibleRelease({ findings }: Trouble): Steps {
-  const unreadable = alerted(findings, "UnreadableState");
-  return step(unreadable, (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`);
+  const unreadable = nodesWithAlert(findings, "UnreadableState");
+  return stepFor(unreadable, (nodes) => `Run a release that can read the state on ${nodes}. ${KEEP_DATA}`);
 }
 
 function raiseHeapLimit({ findings }: Trouble): Steps {
-  return step(
-    alerted(findings, "HeapFull"),
+  return stepFor(
+    nodesWithAlert(findings, "HeapFull"),
     (nodes) => `Restart ${nodes} with a larger heap, with --max-old-space-size, one node at a time. Or delete data.`,
   );
 }
 
 function fixMigration({ findings }: Trouble): Steps {
-  return step(
-    alerted(findings, "MigrationFailed"),
+  return stepFor(
+    nodesWithAlert(findings, "MigrationFailed"),
     (nodes) =>
       `Roll the release back on ${nodes}, or deploy a fix with the same version. The old version serves meanwhile.`,
   );
 }
 
 function closeOutsideConnections({ findings }: Trouble): Steps {
-  return step(
-    alerted(findings, "DatabaseInUse"),
+  return stepFor(
+    nodesWithAlert(findings, "DatabaseInUse"),
     (nodes) =>
       `Close the program that has the database of ${nodes} open, such as \`sqlite3\` or a backup tool. The node then ` +
       "continues by itself. Never delete the WAL.",
@@ -180,8 +187,8 @@ function closeOutsideConnections({ findings }: Trouble): Steps {
 }
 
 function makeRoomToApply({ findings }: Trouble): Steps {
-  return step(
-    alerted(findings, "NoRoomToApply"),
+  return stepFor(
+    nodesWithAlert(findings, "NoRoomToApply"),
     (nodes) =>
       `Enlarge the volume of ${nodes}, or move other files off it. The node then continues by itself. Until then, ` +
       "deleting keys frees no space there.",
@@ -189,17 +196,17 @@ function makeRoomToApply({ findings }: Trouble): Steps {
 }
 
 function freeSpace({ findings, stopped }: Trouble): Steps {
-  const full = without(having(findings, isFullDisk), stopped, alerted(findings, "NoRoomToApply"));
-  return step(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`);
+  const full = without(nodesWith(findings, isFullDisk), stopped, nodesWithAlert(findings, "NoRoomToApply"));
+  return stepFor(full, (nodes) => `Free some space on ${nodes}: delete data or enlarge the volume.`);
 }
 
 function restartFailedNodes({ failed }: Trouble): Steps {
-  return step(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`);
+  return stepFor(failed, (nodes) => `Remove the cause named in the message of ${nodes}, then restart the process.`);
 }
 
 function freeSpaceBeforeStart({ findings, stopped }: Trouble): Steps {
   const full = stopped.filter((id) => wasFullWhenStopped(id, findings));
-  return step(full, (nodes) => `Free some space on ${nodes} first: a node cannot start on a full disk.`);
+  return stepFor(full, (nodes) => `Free some space on ${nodes} first: a node cannot start on a full disk.`);
 }
 
 function startStoppedNodes(trouble: Trouble): Steps {
@@ -209,32 +216,32 @@ function startStoppedNodes(trouble: Trouble): Steps {
   const running = without(survivors, down);
   const caution = !hasLeader && down.some((id) => ephemeral?.has(id)) ? `${KEEP_DATA} ` : "";
   const lastResort = needsRecovery(trouble, running) && !needsRecovery(trouble, survivors)
-    ? `Only if a majority of the volumes is gone for good, ${recover(running)}.`
-    : `If a node is gone for good, ${removals(down.length === 1 ? down : ["ID"], protocols)}.`;
-  return step(down, (nodes) => `Start ${nodes}. ${caution}${lastResort} If a node stops again, its log says why.`);
+    ? `Only if a majority of the volumes is gone for good, ${recoveryAdvice(running)}.`
+    : `If a node is gone for good, ${removalAdvice(down.length === 1 ? down : ["ID"], protocols)}.`;
+  return stepFor(down, (nodes) => `Start ${nodes}. ${caution}${lastResort} If a node stops again, its log says why.`);
 }
 
 /** A recording also ends if the next process waits before it starts its node. */
 function askWaitingProcesses({ findings, replaceable, stopped }: Trouble): Steps {
-  const unrecorded = having(findings, (cause) => cause.type === "Down" && cause.recordingEnd !== undefined);
-  return step(
+  const unrecorded = nodesWith(findings, (cause) => cause.type === "Down" && cause.recordingEnd !== undefined);
+  return stepFor(
     without(stopped, replaceable).filter((id) => unrecorded.includes(id)),
     (nodes) => `If the process of ${nodes} is running already, \`raftfold doctor\` says what it waits for.`,
   );
 }
 
 function checkSilentNodes({ failed, findings, lost, missing, rivals }: Trouble): Steps {
-  const silent = without(having(findings, ({ type }) => type === "Unheard"), lost, rivals, failed, missing);
-  return step(silent, (nodes) => `Check the process and the network of ${nodes}, and ask there too if you can.`);
+  const silent = without(nodesWith(findings, ({ type }) => type === "Unheard"), lost, rivals, failed, missing);
+  return stepFor(silent, (nodes) => `Check the process and the network of ${nodes}, and ask there too if you can.`);
 }
 
 function checkNetwork({ findings }: Trouble): Steps {
-  return step(having(findings, ({ type }) => type === "Cut"), (nodes) => `Check the network between ${nodes}.`);
+  return stepFor(nodesWith(findings, ({ type }) => type === "Cut"), (nodes) => `Check the network between ${nodes}.`);
 }
 
 function stopRemovedNodes({ findings }: Trouble): Steps {
-  const removed = having(findings, ({ type }) => type === "Removed");
-  return step(
+  const removed = nodesWith(findings, ({ type }) => type === "Removed");
+  return stepFor(
     removed,
     (nodes) =>
       `Stop ${nodes}, and ask a current member about the cluster. A removed node can rejoin only with an empty data ` +
@@ -243,32 +250,33 @@ function stopRemovedNodes({ findings }: Trouble): Steps {
 }
 
 /**
- * `recover` can lose writes, so it is named only if a majority of the voters is known to be empty or stopped. A voter
+ * `recoveryAdvice` can lose writes, so it is named only if a majority of the voters is known to be empty or stopped. A voter
  * that is merely silent may be part of a quorum elsewhere, and so counts as `remaining`.
  */
 function needsRecovery({ hasLeader, rivals, voters }: Trouble, remaining: Nodes): boolean {
   return !hasLeader && rivals.length === 0 && voters.length > 0 && 2 * remaining.length <= voters.length;
 }
 
-function recover(candidates: Nodes): string {
+function recoveryAdvice(candidates: Nodes): string {
   if (candidates.length === 0) return "restore a backup";
   const which = candidates.length === 1 ? "it" : "the one with the longest log";
   return `stop ${nodesInWords(candidates)}, run \`raftfold recover --force-new-cluster\` on ${which}, ` +
     "and start it again";
 }
 
-function step(ids: Nodes, text: (nodes: string) => string): Steps {
+/** One step about the given nodes, or none if there are no nodes. */
+function stepFor(ids: Nodes, text: (nodes: string) => string): Steps {
   return ids.length === 0 ? [] : [text(nodesInWords(ids))];
 }
 
 /** The nodes of the ongoing findings that match. */
-function having(findings: readonly Finding[], isMatch: (cause: Cause) => boolean): Nodes {
+function nodesWith(findings: readonly Finding[], isMatch: (cause: Cause) => boolean): Nodes {
   const ongoing = findings.filter(({ cause, to }) => to === null && isMatch(cause));
   return ascending(ongoing.flatMap(({ cause }) => "node" in cause ? cause.node : nodesOf(cause)));
 }
 
-function alerted(findings: readonly Finding[], code: AlertCode): Nodes {
-  return having(findings, (cause) => "code" in cause && cause.code === code);
+function nodesWithAlert(findings: readonly Finding[], code: AlertCode): Nodes {
+  return nodesWith(findings, (cause) => "code" in cause && cause.code === code);
 }
 
 function without(ids: Nodes, ...excluded: readonly Nodes[]): Nodes {
@@ -279,7 +287,7 @@ function ascending(ids: Nodes): Nodes {
   return [...new Set(ids)].sort((a, b) => a - b);
 }
 
-function removals(ids: readonly (NodeId | "ID")[], protocols: readonly string[]): string {
+function removalAdvice(ids: readonly (NodeId | "ID")[], protocols: readonly string[]): string {
   const each = (prefix: string): string => ids.map((id) => `\`${prefix}${id}\``).join(" and ");
   const command = each("RAFT MEMBER REMOVE ");
   const call = `changeMembers({ remove: [${ids.join(", ")}] })`;
@@ -291,9 +299,9 @@ function removals(ids: readonly (NodeId | "ID")[], protocols: readonly string[])
 
 /** The alert about a node's disk ends soon after the node stops, although the disk is still full. */
 function wasFullWhenStopped(node: NodeId, findings: readonly Finding[]): boolean {
-  const own = findings.filter(({ cause }) => "node" in cause && cause.node === node);
-  const stoppedAt = own.find(({ cause, to }) => cause.type === "Down" && to === null)?.from ?? Infinity;
-  return own.some(({ cause, to }) => isFullDisk(cause) && (to ?? Infinity) >= stoppedAt);
+  const aboutNode = findings.filter(({ cause }) => "node" in cause && cause.node === node);
+  const stoppedAt = aboutNode.find(({ cause, to }) => cause.type === "Down" && to === null)?.from ?? Infinity;
+  return aboutNode.some(({ cause, to }) => isFullDisk(cause) && (to ?? Infinity) >= stoppedAt);
 }
 
 /** Older releases and recordings have only the sentence. */

@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { type ClientWatchEvent, connect, type Fetch } from "../../../effects/runtime/client/mod.ts";
-import { readEvents } from "../../../effects/runtime/client/client_watch.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import { wait } from "../../../effects/base/clock/clock.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { planRecovery, runRecovery } from "../../../effects/kv/operations/recover.ts";
+import { readEvents } from "../../../effects/runtime/client/read_events.ts";
 import { Counter } from "../node/counter.ts";
 import { left, right } from "../../support/either.ts";
 import { codec, ServedCluster } from "./served.ts";
