@@ -44,7 +44,7 @@ import "../runtime/diagnosis/suspends_test.ts";
 import "../runtime/errors_test.ts";
 import "../runtime/findings/describe_finding_test.ts";
 import "../runtime/http/access_policy_test.ts";
-import "../runtime/http/body_line_test.ts";
+import "../runtime/http/body_queue_test.ts";
 import "../runtime/http/closing_test.ts";
 import "../runtime/http/conformance_test.ts";
 import "../runtime/http/deadlines_test.ts";

@@ -1,9 +1,10 @@
 // Serves a state machine's clients as a `Request` to `Response` function, for `Deno.serve`, `Bun.serve` or hono.
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import type { AccessRules } from "../http/access_policy.ts";
-import { Admission, LargeReplies } from "../http/admission.ts";
+import { Admission } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { frontEnd } from "../http/front_end.ts";
+import { LargeReplies } from "../http/large_replies.ts";
 import { REQUEST_LIMITS, type RequestLimits } from "../http/limits.ts";
 import { loadToken } from "../http/token.ts";
 import type { TokenSource } from "../node/contract/monitor_options.ts";
@@ -72,7 +73,11 @@ export function clientHandler<Command, Reply, Query, Answer>(
   const admission = new Admission(limits, clock);
   void node.stopped.then(() => admission.close());
   const hints = routingHints(node, clock);
-  const streams = new EventStreams(node, clock, limits.maxWatchers, access, () => MEMBERS_FIELD + hints().members);
+  const streams = new EventStreams(node, clock, {
+    maxStreams: limits.maxWatchers,
+    tokens: access,
+    keepAliveLine: () => MEMBERS_FIELD + hints().members,
+  });
   const replies = new LargeReplies(limits, clock);
   const service = { node, codec, batches, clock, limits, admission, replies, streams };
 

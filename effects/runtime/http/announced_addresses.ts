@@ -1,8 +1,9 @@
-// The addresses at which other members and clients reach a node's servers.
+// Computes the client addresses that a node announces to its peers, such as those of its HTTP and Redis servers. A
+// server's bound address often cannot be used as it is: it may be a wildcard, a loopback address, or an IP address
+// where the user configured a name.
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import { pipe } from "fp-ts/lib/function.js";
 import type { ClientAddresses } from "../node/contract/raft_node.ts";
 import type { Address } from "../storage/storage.ts";
 import { formatAddress, isLoopback, isWildcard, parseAddress, splitAddress } from "../transport/address.ts";
@@ -18,12 +19,10 @@ export interface ClientServerAddress {
  * Combines the host in `listen` with the bound port, because a DNS name outlives the IP address that it resolves to.
  */
 export function withConfiguredHost(listen: Address | undefined, bound: Option<Address>): Option<Address> {
-  const named = pipe(O.fromNullable(listen), O.flatMap(splitAddress));
-  return pipe(
-    bound,
-    O.flatMap(splitAddress),
-    O.flatMap(({ port }) => pipe(named, O.map(({ hostname }) => formatAddress({ hostname, port })))),
-  );
+  const configured = listen === undefined ? O.none : splitAddress(listen);
+  const actual = O.flatMap(bound, splitAddress);
+  if (O.isNone(configured) || O.isNone(actual)) return O.none;
+  return O.some(formatAddress({ hostname: configured.value.hostname, port: actual.value.port }));
 }
 
 /** The address to announce for each server. `peer` is this node's peer address. */
@@ -31,10 +30,10 @@ export function announcedAddresses(
   servers: Readonly<Record<string, ClientServerAddress>>,
   peer: Address | undefined,
 ): ClientAddresses {
-  const host = pipe(O.fromNullable(peer), O.flatMap(splitAddress), O.map(({ hostname }) => hostname));
+  const peerHost = peer === undefined ? undefined : O.toUndefined(splitAddress(peer))?.hostname;
   return Object.fromEntries(
     Object.entries(servers).flatMap(([name, { advertised, bound }]) => {
-      const address = advertised ?? pipe(bound, O.flatMap((bound) => reachable(bound, host)), O.toUndefined);
+      const address = advertised ?? (O.isSome(bound) ? reachable(bound.value, peerHost) : undefined);
       return address === undefined ? [] : [[name, address]];
     }),
   );
@@ -44,14 +43,13 @@ export function announcedAddresses(
  * Replaces a wildcard host with the peer host. A loopback address is announced only in a loopback cluster, because
  * remote clients would otherwise connect to themselves.
  */
-function reachable(bound: Address, host: Option<string>): Option<Address> {
-  return pipe(
-    splitAddress(bound),
-    O.flatMap(({ hostname, port }) => {
-      if (isWildcard(hostname)) return pipe(host, O.map((hostname) => formatAddress({ hostname, port })));
-      return isLoopback(hostname) && !pipe(host, O.exists(isLoopback)) ? O.none : O.some(bound);
-    }),
-  );
+function reachable(bound: Address, peerHost: string | undefined): Address | undefined {
+  const parsed = splitAddress(bound);
+  if (O.isNone(parsed)) return undefined;
+  const { hostname, port } = parsed.value;
+  if (isWildcard(hostname)) return peerHost === undefined ? undefined : formatAddress({ hostname: peerHost, port });
+  const isLoopbackCluster = peerHost !== undefined && isLoopback(peerHost);
+  return isLoopback(hostname) && !isLoopbackCluster ? undefined : bound;
 }
 
 /** A loopback server checks the Host header, so its advertised name must be allowed too. */

@@ -15,7 +15,7 @@ import type { ServerCertificate } from "./server_certificate.ts";
 import type { TokenSource } from "../node/contract/monitor_options.ts";
 import { loadToken, type Tokens } from "./token.ts";
 
-/** As for peer certificates. */
+/** How often the certificate's files are checked for changes. */
 const RELOAD_MS = 10_000;
 
 const MUST_DIFFER = "The token, the read-only token and the admin token must differ.";
@@ -42,30 +42,33 @@ export function loadSecurity(
   clock: Clock,
   logger: Logger,
 ): Either<Problem, ClientSecurity> {
-  return pipe(
-    E.Do,
-    E.apSW("token", loadToken(secrets.token, clock, logger)),
-    E.apSW("readToken", loadToken(secrets.readToken, clock, logger, "readToken")),
-    E.apSW("adminToken", loadToken(secrets.adminToken, clock, logger, "adminToken")),
-    E.apSW("source", certificateSource(secrets.tls, clock, logger)),
-    E.bindW(
-      "tokens",
-      ({ adminToken, readToken, token }) => distinctTokens([token, readToken, adminToken], clock, logger),
-    ),
-    E.map(({ source, tokens }): ClientSecurity => ({
-      ...tokens,
-      tls: source && (() => ({ certificate: source.current.cert, key: source.current.key, ca: source.current.ca })),
-      validity: () => source?.current.validity,
-      watch(changed) {
-        const reload = (): void => {
-          if (source?.refresh()) changed();
-          cancel = clock.after(RELOAD_MS, reload);
-        };
-        let cancel: Cancel = source === undefined ? () => {} : clock.after(RELOAD_MS, reload);
-        return { close: () => cancel() };
-      },
-    })),
-  );
+  const token = loadToken(secrets.token, clock, logger);
+  const readToken = loadToken(secrets.readToken, clock, logger, "readToken");
+  const adminToken = loadToken(secrets.adminToken, clock, logger, "adminToken");
+  const certificate = certificateSource(secrets.tls, clock, logger);
+  if (E.isLeft(token)) return token;
+  if (E.isLeft(readToken)) return readToken;
+  if (E.isLeft(adminToken)) return adminToken;
+  if (E.isLeft(certificate)) return certificate;
+  const tokens = distinctTokens([token.right, readToken.right, adminToken.right], clock, logger);
+  if (E.isLeft(tokens)) return tokens;
+
+  const source = certificate.right;
+  return E.right({
+    ...tokens.right,
+    tls: source && (() => ({ certificate: source.current.cert, key: source.current.key, ca: source.current.ca })),
+    validity: () => source?.current.validity,
+    watch: (changed) => source === undefined ? { close() {} } : watchCertificate(source, clock, changed),
+  });
+}
+
+function watchCertificate(source: CredentialSource, clock: Clock, changed: () => void): { close(): void } {
+  const reload = (): void => {
+    if (source.refresh()) changed();
+    cancel = clock.after(RELOAD_MS, reload);
+  };
+  let cancel: Cancel = clock.after(RELOAD_MS, reload);
+  return { close: () => cancel() };
 }
 
 /**
@@ -83,11 +86,13 @@ function distinctTokens(
     const secrets = tokens.flatMap((token) => O.toUndefined(token) ?? []);
     return new Set(secrets).size === secrets.length;
   };
+
   let current = load();
   if (!areDistinct(current)) return E.left(new BadInput(MUST_DIFFER));
   const getter = (i: number) => (): Option<string> => {
     const loaded = load();
-    if (loaded.every((token, j) => O.toUndefined(token) === O.toUndefined(current[j]))) return current[i];
+    const isUnchanged = loaded.every((token, j) => O.toUndefined(token) === O.toUndefined(current[j]));
+    if (isUnchanged) return current[i];
     if (areDistinct(loaded)) current = loaded;
     else log.log("warn", `${MUST_DIFFER} Keeping the previous tokens.`);
     return current[i];

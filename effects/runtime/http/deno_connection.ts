@@ -16,7 +16,10 @@ type ServeConnection = (
   onListen: () => void,
 ) => Deno.HttpServer;
 
-/** A function that has served a request is trusted from then on, so that no client can cause the fallback. */
+/**
+ * Whether Deno's undocumented function still works as this module expects. Once it has served a request, it is trusted,
+ * so that no client can cause the fallback to `node:http`.
+ */
 const VERDICTS: WeakMap<ServeConnection, "works" | "fails"> = new WeakMap();
 
 /** How Linux, macOS and Windows report a client that reset its connection before it was accepted. */
@@ -47,15 +50,23 @@ export interface ConnectionOptions {
  */
 const BUSY_MS = { reply: 1_000, download: 5_000 };
 
+/** One accepted connection. It counts the requests in flight, so that it can be closed as soon as it is idle. */
 export class DenoConnection {
   /** Resolves when the connection is closed. */
   readonly closed: Promise<void>;
-  readonly #idleMs: number | undefined;
+  readonly #serve: ServeConnection;
+  readonly #connection: Deno.Conn;
+  readonly #handler: RequestHandler;
+  readonly #options: ConnectionOptions;
+  readonly #onFailure: (failure: NativeServerFailure) => void;
+  /** The second argument of the handler. */
+  readonly #peer: { readonly remoteAddr: Deno.Addr };
   #abort: () => void = () => {};
-  #requests = 0;
+  #requestsInFlight = 0;
   #busyUntil = 0;
   /** When the connection was accepted, or had its last reply. */
   #activeAt = now();
+  /** Undefined until the first request. */
   #isHttp2: boolean | undefined;
   #state: "open" | "draining" | "closed" = "open";
   #timer: ReturnType<typeof setTimeout> | undefined;
@@ -64,71 +75,17 @@ export class DenoConnection {
     serve: ServeConnection,
     connection: Deno.Conn,
     handler: RequestHandler,
-    { idleMs, isClosed, onError }: ConnectionOptions,
+    options: ConnectionOptions,
     onFailure: (failure: NativeServerFailure) => void,
   ) {
-    const peer = { remoteAddr: connection.remoteAddr };
-    this.#idleMs = idleMs;
-    if (idleMs !== undefined) this.#closeIfIdleAfter(idleMs);
-    const fail = (error: unknown): void => {
-      VERDICTS.set(serve, "fails");
-      onFailure(new NativeServerFailure(String(error)));
-      closeQuietly(connection);
-    };
-    const suspect = (error: unknown): void => {
-      if (VERDICTS.get(serve) !== "works" && !isConnectionError(error)) fail(error);
-    };
-    const answer = async (request: Request, info: Deno.ServeHandlerInfo): Promise<Response> => {
-      if (isClosed?.()) return problemReply(CLOSING);
-      if (this.#isHttp2 === undefined) {
-        if (typeof request?.headers?.get !== "function" || !("completed" in Object(info))) {
-          fail("the handler received unexpected arguments");
-          return problemReply(CLOSING);
-        }
-        if (!VERDICTS.has(serve)) VERDICTS.set(serve, "works");
-        this.#isHttp2 = request.headers.get("host") === null; // HTTP/2 has `:authority` instead
-      }
-      this.#requests++;
-      let response: Response;
-      try {
-        response = await handler(request, peer);
-      } catch (error) {
-        response = onError(error);
-      }
-      if (this.#isHttp2 && request.method === "HEAD") response = await withoutBody(response);
-      const isLast = this.#state !== "open" && !this.#isHttp2;
-      if (isLast) response.headers.set("connection", "close");
-      if (isStreamed(response)) {
-        const busyMs = response.headers.has("content-length") ? BUSY_MS.download : BUSY_MS.reply;
-        void info.completed.catch(() => {}).then(() => this.#answered(this.#isHttp2 ? busyMs : 0));
-      } else {
-        // After the last reply, the client normally closes the connection first.
-        this.#answered(this.#isHttp2 || isLast ? BUSY_MS.reply : 0);
-      }
-      return response;
-    };
-    // With a real signal, an error in Deno's listener could not be caught.
-    const signal = {
-      addEventListener: (_: string, abort: () => void) => {
-        this.#abort = abort;
-      },
-    };
-    let finished: Promise<void> = Promise.resolve();
-    try {
-      const server = serve(connection, signal, answer, (error) => {
-        suspect(error);
-        return onError(error);
-      }, () => {});
-      if (isInstance(server, Promise)) server.catch(() => {}); // it has no `finished`, so the next line throws
-      finished = server.finished.catch((error) => {
-        suspect(error);
-        return server.shutdown(); // after a protocol error, nothing else frees the server
-      });
-    } catch (error) {
-      if (CLIENT_GONE.has(Object(error).code)) closeQuietly(connection);
-      else fail(error);
-    }
-    this.closed = finished.catch(() => {}).then(() => {
+    this.#serve = serve;
+    this.#connection = connection;
+    this.#handler = handler;
+    this.#options = options;
+    this.#onFailure = onFailure;
+    this.#peer = { remoteAddr: connection.remoteAddr };
+    if (options.idleMs !== undefined) this.#closeIfIdleAfter(options.idleMs);
+    this.closed = this.#start().catch(() => {}).then(() => {
       this.#state = "closed";
       clearTimeout(this.#timer);
     });
@@ -143,10 +100,11 @@ export class DenoConnection {
   }
 
   /** Like `drain`, but a client that was just active may send one more request, whose reply announces the close. */
-  giveWay(): void {
+  drainAfterNextRequest(): void {
     if (this.#state !== "open") return;
     this.#state = "draining";
-    this.#closeIfIdleAfter(Math.max(0, Math.max(this.#busyUntil, this.#activeAt + BUSY_MS.reply) - now()));
+    const closeAt = Math.max(this.#busyUntil, this.#activeAt + BUSY_MS.reply);
+    this.#closeIfIdleAfter(Math.max(0, closeAt - now()));
   }
 
   destroy(): void {
@@ -157,17 +115,90 @@ export class DenoConnection {
     }
   }
 
-  #answered(busyMs: number): void {
-    this.#requests--;
+  /** Hands the connection to Deno. The promise settles when Deno is done with it. */
+  #start(): Promise<void> {
+    // With a real signal, an error in Deno's listener could not be caught.
+    const signal = {
+      addEventListener: (_: string, abort: () => void) => {
+        this.#abort = abort;
+      },
+    };
+    const onError = (error: unknown): Response => {
+      this.#failIfUnexpected(error);
+      return this.#options.onError(error);
+    };
+    const serve = this.#serve;
+    try {
+      const server = serve(this.#connection, signal, (request, info) => this.#answer(request, info), onError, () => {});
+      if (isInstance(server, Promise)) server.catch(() => {}); // it has no `finished`, so the next line throws
+      return server.finished.catch((error) => {
+        this.#failIfUnexpected(error);
+        return server.shutdown(); // after a protocol error, nothing else frees the server
+      });
+    } catch (error) {
+      if (CLIENT_GONE.has(Object(error).code)) closeQuietly(this.#connection);
+      else this.#fail(error);
+      return Promise.resolve();
+    }
+  }
+
+  async #answer(request: Request, info: Deno.ServeHandlerInfo): Promise<Response> {
+    if (this.#options.isClosed?.()) return problemReply(CLOSING);
+    if (this.#isHttp2 === undefined) {
+      if (typeof request?.headers?.get !== "function" || !("completed" in Object(info))) {
+        this.#fail("the handler received unexpected arguments");
+        return problemReply(CLOSING);
+      }
+      if (!VERDICTS.has(this.#serve)) VERDICTS.set(this.#serve, "works");
+      this.#isHttp2 = request.headers.get("host") === null; // HTTP/2 has `:authority` instead
+    }
+
+    this.#requestsInFlight++;
+    let response: Response;
+    try {
+      response = await this.#handler(request, this.#peer);
+    } catch (error) {
+      response = this.#options.onError(error);
+    }
+    if (this.#isHttp2 && request.method === "HEAD") response = await withoutBody(response);
+
+    const isLast = this.#state !== "open" && !this.#isHttp2;
+    if (isLast) response.headers.set("connection", "close");
+    if (isStreamed(response)) {
+      const busyMs = response.headers.has("content-length") ? BUSY_MS.download : BUSY_MS.reply;
+      void info.completed.catch(() => {}).then(() => this.#onAnswered(this.#isHttp2 ? busyMs : 0));
+    } else {
+      // After the last reply, the client normally closes the connection first.
+      this.#onAnswered(this.#isHttp2 || isLast ? BUSY_MS.reply : 0);
+    }
+    return response;
+  }
+
+  #onAnswered(busyMs: number): void {
+    const { idleMs } = this.#options;
+    this.#requestsInFlight--;
     this.#activeAt = now();
     if (busyMs > 0) this.#busyUntil = Math.max(this.#busyUntil, this.#activeAt + busyMs);
     if (this.#state === "draining") this.drain();
-    else if (this.#state === "open" && this.#idleMs !== undefined) this.#closeIfIdleAfter(this.#idleMs);
+    else if (this.#state === "open" && idleMs !== undefined) this.#closeIfIdleAfter(idleMs);
+  }
+
+  #failIfUnexpected(error: unknown): void {
+    if (VERDICTS.get(this.#serve) !== "works" && !isConnectionError(error)) this.#fail(error);
+  }
+
+  /** Gives up on Deno's function for the whole process. */
+  #fail(error: unknown): void {
+    VERDICTS.set(this.#serve, "fails");
+    this.#onFailure(new NativeServerFailure(String(error)));
+    closeQuietly(this.#connection);
   }
 
   #closeIfIdleAfter(ms: number): void {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#requests === 0 && this.destroy(), ms);
+    this.#timer = setTimeout(() => {
+      if (this.#requestsInFlight === 0) this.destroy();
+    }, ms);
   }
 }
 

@@ -1,4 +1,5 @@
-// Server-sent event streams with backpressure and keep-alives.
+// Server-sent event streams with backpressure and keep-alives. `EventStreams` holds the open streams of one server and
+// enforces their limits. Each `EventStream` queues the events of one watch until its client reads them.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -28,6 +29,18 @@ const POSITION_EVENT = 'event: position\ndata:{"type":"position"}\n';
 /** `x-accel-buffering` stops nginx from buffering the stream. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
 
+export interface EventStreamOptions {
+  readonly maxStreams: number;
+  /** The limit on the memory held by events that clients have yet to read. Default: none. */
+  readonly maxHeldBytes?: number;
+  /** Checked again before each chunk is sent. Default: no token. */
+  readonly tokens?: Tokens;
+  /** Returns the comment line that a keep-alive starts with. */
+  readonly keepAliveLine?: () => string;
+  /** Whether a new stream may be opened. Default: always. */
+  readonly hasRoom?: () => boolean;
+}
+
 /**
  * The open streams of a server. They end if the node falls out of the cluster, so that clients fail over,
  * and when their token is replaced. While the events that wait for clients exceed `maxHeldBytes`, the streams whose
@@ -47,22 +60,14 @@ export class EventStreams {
   /** All streams share one timer: resetting a timer per event would cost more than the event. */
   #cancelTimer: Cancel | null = null;
 
-  constructor(
-    node: ProbedNode,
-    clock: Clock,
-    maxStreams: number,
-    tokens: Tokens = { token: () => O.none },
-    keepAliveLine = (): string => ": nothing new",
-    hasRoom = (): boolean => true,
-    maxHeldBytes = Infinity,
-  ) {
+  constructor(node: ProbedNode, clock: Clock, options: EventStreamOptions) {
     this.#node = node;
     this.#clock = clock;
-    this.#maxStreams = maxStreams;
-    this.#tokens = tokens;
-    this.#keepAliveLine = keepAliveLine;
-    this.#hasRoom = hasRoom;
-    this.#maxHeldBytes = maxHeldBytes;
+    this.#maxStreams = options.maxStreams;
+    this.#maxHeldBytes = options.maxHeldBytes ?? Infinity;
+    this.#tokens = options.tokens ?? { token: () => O.none };
+    this.#keepAliveLine = options.keepAliveLine ?? (() => ": nothing new");
+    this.#hasRoom = options.hasRoom ?? (() => true);
   }
 
   get size(): number {
@@ -119,14 +124,16 @@ class EventStream {
   readonly #bytes: EventBytes;
   #output: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>> | undefined;
   #lastId: string;
-  /** The events that wait, oldest first, after those that the server is sending. */
+  /** The events that the HTTP server has not asked for yet, oldest first. */
   #queue: Bytes[] = [];
+  /** The events of the chunk that the HTTP server is sending. */
   #sending: readonly Bytes[] = [];
-  /** The size of both. */
+  /** The bytes in `#queue` and `#sending`. */
   #size = 0;
   #hasReadSinceKeepAlive = true;
-  /** Wake the client, which waits for an event, and the event source, which waits for room. */
+  /** Resumes `#pull`, which waits for an event. */
   #wakeClient: () => void = () => {};
+  /** Resumes `pump`, which waits for room in the queue. */
   #wakeSource: () => void = () => {};
 
   constructor(startId: string, bytes: EventBytes, readonly isAllowed: () => boolean) {
@@ -152,7 +159,7 @@ class EventStream {
     return !this.#hasReadSinceKeepAlive && this.#size > MAX_BUFFERED;
   }
 
-  /** Ends the stream after the events that wait. They no longer count, because nothing could release them. */
+  /** Ends the stream after its queued events. They stop counting as held now, because the client may never read them. */
   end(): void {
     if (this.signal.aborted) return;
     for (const event of [...this.#sending, ...this.#queue]) this.#bytes.release(event);
@@ -161,7 +168,7 @@ class EventStream {
     this.#wakeSource();
   }
 
-  /** Ends the stream without the events that wait. */
+  /** Ends the stream and drops its queued events. */
   abort(): void {
     this.#discard();
     this.#output?.error(new Error("Aborted a watch that the client stopped reading."));
@@ -172,6 +179,7 @@ class EventStream {
     if (this.#size <= MAX_BUFFERED) this.#add(encodeText(`${line}\nid: ${this.#lastId}\n\n`));
   }
 
+  /** Queues `events` until they or the stream end, and pauses while the queue is full. */
   async pump(events: AsyncIterable<ServerEvent>): Promise<void> {
     try {
       for await (const { id, data } of events) {
@@ -218,8 +226,8 @@ class EventStream {
     if (!this.isAllowed()) this.#discard();
     if (this.#queue.length === 0) return output.close();
     // Small events are joined. A large one is sent as it is, so that no stream has its own copy.
-    const large = this.#queue.findIndex(({ length }) => length > MAX_SMALL_EVENT_BYTES);
-    this.#sending = this.#queue.splice(0, large < 0 ? Infinity : Math.max(large, 1));
+    const firstLarge = this.#queue.findIndex(({ length }) => length > MAX_SMALL_EVENT_BYTES);
+    this.#sending = this.#queue.splice(0, firstLarge < 0 ? Infinity : Math.max(firstLarge, 1));
     const chunk = this.#sending.length === 1 ? this.#sending[0] : concatBytes(this.#sending);
     output.enqueue(chunk as Uint8Array<ArrayBuffer>);
   }

@@ -1,4 +1,6 @@
-// The HTTP front end of both `clientHandler` and RaftKV: access checks, request options, dispatch, error responses, tracing and logging.
+// The HTTP front end of both `clientHandler` and RaftKV. For each request, `frontEnd` finds the endpoint, checks
+// access, calls the endpoint's handler, turns an error into a response, and then records the request in metrics, traces
+// and the log.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -12,9 +14,10 @@ import type { ReadOptions, RequestOptions } from "../node/contract/raft_node.ts"
 import { isInstance } from "../../base/realm.ts";
 import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
-import type { Admission, LargeReplies } from "./admission.ts";
+import type { Admission } from "./admission.ts";
 import type { EventStreams } from "./event_stream.ts";
 import { badRequest, type HttpProblem, INTERNAL_ERROR, problem, quote, withFailureLocation } from "./http_problem.ts";
+import type { LargeReplies } from "./large_replies.ts";
 import type { RequestLimits } from "./limits.ts";
 import type { RequestHandler } from "./request_handler.ts";
 import { both, enumParameter, type Parameters, positiveIntParameter, splitOnce } from "./query_string.ts";
@@ -98,11 +101,10 @@ export function frontEnd<Service extends HttpService>(
     const route = endpoint?.route ?? "other";
     const method = KNOWN_METHODS.has(request.method) ? request.method : "OTHER";
     const span = service.tracer?.request(`${method} ${route}`, request.headers.get("traceparent") ?? undefined);
+
     let result: Either<HttpProblem, Response>;
     try {
-      const needed = endpoint?.isPublic || isPreflight(request)
-        ? "none"
-        : endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
+      const needed = rightsNeeded(request, query, endpoint);
       const isConfidential = endpoint?.isConfidential === true && !isPreflight(request);
       const denied = policy.check({ request, authority, connection, needed, isConfidential });
       result = O.isSome(denied)
@@ -123,16 +125,30 @@ export function frontEnd<Service extends HttpService>(
     const completed = { method, route, status, ms, problem: E.isLeft(result) ? result.left : undefined };
     onCompleted?.(completed);
     if (span !== undefined) endSpan(span, completed);
-    // A browser's first request for the page cannot have the token.
-    if (status === 401 && (endpoint?.signInPage === undefined || request.headers.has("authorization"))) {
-      denials.log("warn", "Denied an HTTP request: missing or wrong token.", { route, status });
-    }
-    if (status === 403) {
-      denials.log("warn", "Denied an HTTP request: client, token, Host or Origin not allowed.", { route, status });
-    }
+    if (status === 401 || status === 403) logDenial(denials, request, endpoint, completed);
     logger.log("debug", "Served an HTTP request.", { method, route, status, ms });
     return response;
   };
+}
+
+function rightsNeeded<Service>(request: Request, query: string, endpoint: Endpoint<Service> | undefined): Rights {
+  if (endpoint?.isPublic || isPreflight(request)) return "none";
+  return endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
+}
+
+function logDenial<Service>(
+  logger: Logger,
+  request: Request,
+  endpoint: Endpoint<Service> | undefined,
+  { route, status }: CompletedRequest,
+): void {
+  if (status === 403) {
+    logger.log("warn", "Denied an HTTP request: client, token, Host or Origin not allowed.", { route, status });
+    return;
+  }
+  // A browser's first request for the page cannot have the token.
+  const isSigningIn = endpoint?.signInPage !== undefined && !request.headers.has("authorization");
+  if (!isSigningIn) logger.log("warn", "Denied an HTTP request: missing or wrong token.", { route, status });
 }
 
 export function isReading(method: string): boolean {

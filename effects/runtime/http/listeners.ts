@@ -1,4 +1,5 @@
-// The two implementations of a listening port, for Deno and on `node:http`. Both own their connections.
+// Binds a port and owns its connections. Deno uses its native HTTP server (`deno_connection.ts`). Node and Bun use
+// `node:http` (`node_request.ts`), and so does Deno if its native server is unavailable.
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createSecureServer } from "node:https";
@@ -26,7 +27,7 @@ export interface ListenOptions extends HostAndPort, ConnectionOptions {
   /** Certificate and private key as PEM, for HTTPS. */
   readonly cert?: string;
   readonly key?: string;
-  /** In Deno's own server, further connections wait, and the open ones give way. Default: no limit. */
+  /** At this limit, new connections wait while the open ones are drained. Only in Deno's own server. Default: none. */
   readonly maxConnections?: number | undefined;
 }
 
@@ -46,6 +47,7 @@ export function listenHttp(options: ListenOptions, handler: RequestHandler): Htt
   const failure = Promise.withResolvers<never>();
   let isListening = true;
   let resumeAccepting = (): void => {};
+
   const accept = async (): Promise<void> => {
     while (isListening) {
       const accepted = await listener.accept().catch((error) =>
@@ -53,7 +55,7 @@ export function listenHttp(options: ListenOptions, handler: RequestHandler): Htt
       );
       if (accepted === null) continue;
       if (isListening && connections.size >= maxConnections) {
-        for (const connection of connections) connection.giveWay();
+        for (const connection of connections) connection.drainAfterNextRequest();
         await new Promise<void>((resolve) => resumeAccepting = resolve);
       }
       const connection = new DenoConnection(serve, accepted, handler, options, failure.reject);
@@ -64,6 +66,7 @@ export function listenHttp(options: ListenOptions, handler: RequestHandler): Htt
       });
     }
   };
+
   const finished = accept().catch((error) => isListening ? Promise.reject(error) : undefined);
   return {
     addr: listener.addr,
@@ -80,31 +83,40 @@ export function listenHttp(options: ListenOptions, handler: RequestHandler): Htt
   };
 }
 
-/** The listener for every runtime. */
+/** Binds a port with `node:http`, which works in every runtime. */
 export function serveInNode(
   { hostname, port, cert, key, onError }: ListenOptions,
   handler: RequestHandler,
 ): HttpListener & Required<Pick<HttpListener, "listening">> {
   const lastAnswers = new WeakMap<Socket, Promise<void>>();
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
-    response.once("close", () => server.listening || server.closeIdleConnections());
+    response.once("close", () => {
+      if (!server.listening) server.closeIdleConnections();
+    });
     // `node:http` reports pipelined requests at once, but each must see the effects of the earlier ones.
     const previous = lastAnswers.get(request.socket) ?? Promise.resolve();
     lastAnswers.set(request.socket, new Promise((resolve) => response.once("close", resolve)));
     const connection = { incoming: request };
     answerNodeRequest(request, response, (parsed) => previous.then(() => handler(parsed, connection)).catch(onError));
   };
+
   const options = { cert, key, maxHeaderSize: MAX_HEADER_BYTES };
   const server = cert === undefined ? createServer(options, answerTo) : createSecureServer(options, answerTo);
-  // `closeAllConnections` misses those that are still in their TLS handshake.
+
+  // `closeAllConnections` would miss the sockets that are still in their TLS handshake.
   const sockets = new Set<Socket>();
-  server.on("connection", (socket: Socket) => sockets.add(socket.once("close", () => sockets.delete(socket))));
+  server.on("connection", (socket: Socket) => {
+    sockets.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+  });
+
   const listening = once(server, "listening").then(() => {});
   listening.catch(() => {}); // `finished` rejects with the same error
   const finished = once(server, "close").then(() => {});
   server.listen(port, hostname);
   const stopAccepting = keepAccepting(server);
   finished.then(stopAccepting, stopAccepting);
+
   return {
     get addr() {
       const bound = server.address();

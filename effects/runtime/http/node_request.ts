@@ -1,4 +1,5 @@
-// Passes a request of `node:http` to a function from `Request` to `Response`.
+// Adapts `node:http` to the Fetch API: converts an `IncomingMessage` to a `Request`, and writes the handler's
+// `Response` to the `ServerResponse`. Bodies are streamed in both directions.
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { isStreamed } from "./reply.ts";
@@ -17,6 +18,11 @@ export function answerNodeRequest(incoming: IncomingMessage, outgoing: ServerRes
 }
 
 async function handleRequest(incoming: IncomingMessage, outgoing: ServerResponse, handler: Handler): Promise<void> {
+  const response = await handler(toRequest(incoming, outgoing));
+  await writeResponse(response, outgoing);
+}
+
+function toRequest(incoming: IncomingMessage, outgoing: ServerResponse): Request {
   const { method = "GET", url = "/", headers } = incoming;
   const disconnected = new AbortController();
   outgoing.once("close", () => disconnected.abort());
@@ -28,17 +34,22 @@ async function handleRequest(incoming: IncomingMessage, outgoing: ServerResponse
     ...method === "GET" || method === "HEAD" ? {} : { body: bodyOf(incoming), duplex: "half" },
   });
   Object.defineProperty(request, "url", { value: target }); // `Request` would normalize dots in keys
-  const response = await handler(request);
-  const own = Object.fromEntries(response.headers);
+  return request;
+}
+
+async function writeResponse(response: Response, outgoing: ServerResponse): Promise<void> {
+  const headers = Object.fromEntries(response.headers);
   const body = response.body;
   if (body === null) {
-    outgoing.writeHead(response.status, own).end();
+    outgoing.writeHead(response.status, headers).end();
     return;
   }
-  if (isStreamed(response)) return await pipeline(chunksOf(body, outgoing), outgoing.writeHead(response.status, own));
+  if (isStreamed(response)) {
+    return await pipeline(chunksOf(body, outgoing), outgoing.writeHead(response.status, headers));
+  }
   // Like Deno's native server, send a whole body in one piece, with its length.
   const bytes = new Uint8Array(await response.arrayBuffer());
-  outgoing.writeHead(response.status, { "content-length": bytes.length, ...own }).end(bytes);
+  outgoing.writeHead(response.status, { "content-length": bytes.length, ...headers }).end(bytes);
 }
 
 /** Unlike `Readable.toWeb`, this reads nothing before the handler does, so a request that waits takes little memory. */
@@ -46,7 +57,8 @@ function bodyOf(incoming: IncomingMessage): ReadableStream<Uint8Array> {
   let chunks: AsyncIterator<Uint8Array> | undefined;
   return new ReadableStream({
     async pull(body): Promise<void> {
-      const { done, value } = await (chunks ??= incoming.iterator({ destroyOnReturn: false })).next();
+      chunks ??= incoming.iterator({ destroyOnReturn: false });
+      const { done, value } = await chunks.next();
       if (done) body.close();
       else body.enqueue(value);
     },

@@ -1,4 +1,5 @@
-// Checks whether a node is caught up and in contact with a quorum.
+// Checks whether a node is caught up and in contact with a quorum. The `/ready` probe reports that to load balancers,
+// and watches end when it no longer holds.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
@@ -24,8 +25,8 @@ export async function isCaughtUp(node: ProbedNode, timeoutMs: number): Promise<b
 const READY_TIMEOUT_MS = 800;
 
 /**
- * Creates the check behind `/ready`. All nodes switch their machine's version at the same time, and reads wait for that. A
- * node that was ready stays so meanwhile, or a load balancer would have none left.
+ * Creates the check behind `/ready`. All nodes switch their machine's version at the same time, and reads wait for the
+ * switch. A node that was ready therefore stays ready during it, or a load balancer would have no node left.
  */
 export function readinessCheck(node: ProbedNode, clock: Clock, electionMs = 0): () => Promise<boolean> {
   const canRead = readCheck(node, clock, electionMs);
@@ -33,7 +34,8 @@ export function readinessCheck(node: ProbedNode, clock: Clock, electionMs = 0): 
   return async () => {
     const wasSwitching = isSwitching(node);
     const result = await canRead();
-    isReady = result || (isReady && (wasSwitching || isSwitching(node)) && isConnectedToMajority(node));
+    if (result) isReady = true;
+    else isReady &&= (wasSwitching || isSwitching(node)) && isConnectedToMajority(node);
     return isReady;
   };
 }
@@ -43,30 +45,33 @@ function isSwitching(node: ProbedNode): boolean {
 }
 
 /**
- * Checks whether the node could serve a read. With a long `electionMs`, a read may wait for a blocked process. The previous result
- * stands meanwhile, or a blocked leader would make every node unready.
+ * Creates a check of whether the node could serve a read. With a long `electionMs`, a read may wait for a blocked
+ * process for longer than a probe can. The read then continues in the background, and probes get the previous result.
+ * Otherwise, a blocked leader would make every node unready.
  */
 function readCheck(node: ProbedNode, clock: Clock, electionMs: number): () => Promise<boolean> {
   const { toleratedMs } = waitsOf(electionMs);
   if (toleratedMs === 0) return () => isCaughtUp(node, READY_TIMEOUT_MS);
+
   let wasReady = false;
-  let checked = AbortSignal.abort();
-  const check = async (): Promise<void> => {
+  /** Aborted while no read is in flight. */
+  let readEnded = AbortSignal.abort();
+  const startRead = async (): Promise<void> => {
     const done = new AbortController();
-    checked = done.signal;
+    readEnded = done.signal;
     wasReady = await isCaughtUp(node, toleratedMs).catch(() => false);
     done.abort();
   };
   return async () => {
-    if (checked.aborted) void check();
-    await wait(READY_TIMEOUT_MS, clock, checked);
-    return wasReady && (checked.aborted || isConnectedToMajority(node));
+    if (readEnded.aborted) void startRead();
+    await wait(READY_TIMEOUT_MS, clock, readEnded);
+    return wasReady && (readEnded.aborted || isConnectedToMajority(node));
   };
 }
 
 /** A blocked process keeps its connections, unlike one that has ended. */
 function isConnectedToMajority(node: ProbedNode): boolean {
   const { configuration: { voters }, id: self, members } = node.status();
-  return 2 * members.filter(({ connected, id }) => voters.includes(id) && (connected || id === self)).length >
-    voters.length;
+  const connectedVoters = members.filter(({ connected, id }) => voters.includes(id) && (connected || id === self));
+  return 2 * connectedVoters.length > voters.length;
 }

@@ -1,4 +1,5 @@
-// Binds a `Request` to `Response` function to a port, in Deno, Node and Bun.
+// Serves a request handler on a port, in Deno, Node and Bun. On top of a listener from `listeners.ts`, this adds a
+// graceful shutdown, and replaces the listener when it fails or when the certificate changes.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
@@ -51,11 +52,11 @@ export function serveHttp(
   };
   const serve: Serve = (port, isClosed) => {
     const secure = tls && currentOf(tls);
-    const options = { ...at, port, isClosed, onError, ...secure && { cert: secure.certificate, key: secure.key } };
+    const credentials = secure && { cert: secure.certificate, key: secure.key };
     if ("Deno" in globalThis && findServeConnection() === undefined) {
       logFallback(logger, "it is missing or has changed");
     }
-    return listenHttp({ ...options, idleMs, maxConnections }, handler);
+    return listenHttp({ ...at, ...credentials, port, isClosed, onError, idleMs, maxConnections }, handler);
   };
   try {
     return E.right(
@@ -90,8 +91,10 @@ interface RunningParts extends Pick<ListenOptions, "idleMs" | "maxConnections"> 
 class RunningServer implements HttpServer {
   readonly #serve: (port: number) => HttpListener;
   readonly #parts: RunningParts;
-  #server: HttpListener | null;
-  #last: HttpListener;
+  /** The listener that accepts connections. Null during a restart and after `close`. */
+  #listener: HttpListener | null;
+  /** Like `#listener`, but never null, so that `address` is always known. */
+  #lastListener: HttpListener;
   /** Previous listeners that are still draining their requests. */
   readonly #draining = new Map<HttpListener, Promise<void>>();
   #isClosed = false;
@@ -102,26 +105,26 @@ class RunningServer implements HttpServer {
   constructor(serve: Serve, port: number, parts: RunningParts) {
     this.#serve = (port) => serve(port, () => this.#isClosed);
     this.#parts = parts;
-    const server = this.#serve(port);
-    this.#last = server;
-    this.#server = server;
-    // Registered before `#watch`, so that a failed first bind is not retried. Wrapping the promise would delay it if it
+    const listener = this.#serve(port);
+    this.#lastListener = listener;
+    this.#listener = listener;
+    // Registered before `#restartOnFailure`, so that a failed first bind is not retried. Wrapping the promise would delay it if it
     // comes from another realm.
-    this.listening = (server.listening ?? Promise.resolve()).then(() => E.right(this.address), (error) => {
+    this.listening = (listener.listening ?? Promise.resolve()).then(() => E.right(this.address), (error) => {
       this.#isClosed = true;
       return cannotListen(parts.listen, error, parts.logger);
     });
-    this.#watch(server);
+    this.#restartOnFailure(listener);
   }
 
   get address(): Address {
-    return formatAddress(this.#last.addr);
+    return formatAddress(this.#lastListener.addr);
   }
 
   close({ graceMs = GRACE_MS } = {}): Promise<void> {
     this.#isClosed = true;
     this.#cancelRebind?.();
-    this.#end();
+    this.#retireListener();
     const { clock, service } = this.#parts;
     service?.streams.close();
     return new Promise((resolve) => {
@@ -138,53 +141,54 @@ class RunningServer implements HttpServer {
   }
 
   closeIdle(): void {
-    if (this.#server === null) return; // a restart is already in progress
-    const { port } = this.#server.addr;
-    this.#end();
+    if (this.#listener === null) return; // a restart is already in progress
+    const { port } = this.#listener.addr;
+    this.#retireListener();
     this.#rebind(port);
   }
 
+  /** Closes the connections that are still open after `LINGER_MS`. */
   #destroyLater(): void {
     // An ordinary timer would outlive `close`, which fails a program's tests in Deno as a leak.
     const timeout = AbortSignal.timeout(LINGER_MS);
     const destroy = (): void => {
       if (this.#parts.service?.admission.requests) return this.#destroyLater(); // the node is slow, not the client
-      for (const server of this.#draining.keys()) server.destroy();
+      for (const listener of this.#draining.keys()) listener.destroy();
     };
     timeout.addEventListener("abort", destroy);
     void Promise.all(this.#draining.values()).then(() => timeout.removeEventListener("abort", destroy));
   }
 
-  /** Restarts the listener if `server` fails. */
-  #watch(server: HttpListener): void {
-    server.finished.catch((error) => { // accept failed, for example with EMFILE
+  #restartOnFailure(listener: HttpListener): void {
+    listener.finished.catch((error) => { // accept failed, for example with EMFILE
       if (this.#isClosed) return;
       const { logger } = this.#parts;
       if (error instanceof NativeServerFailure) logFallback(logger, error.message);
       else logger.log("error", "The HTTP server failed and is restarting.", { error: String(error) });
-      if (this.#server !== server) return;
-      const { port } = server.addr;
-      this.#end();
+      if (this.#listener !== listener) return;
+      const { port } = listener.addr;
+      this.#retireListener();
       this.#cancelRebind = this.#parts.clock.after(BIND_RETRY_MS, () => this.#rebind(port));
     });
   }
 
-  #end(): void {
-    const server = this.#server;
-    if (server === null) return;
-    const ending = server.shutdown();
-    this.#server = null;
-    this.#draining.set(server, ending);
-    void ending.then(() => this.#draining.delete(server));
+  /** Frees the port, and lets the current listener finish its requests in the background. */
+  #retireListener(): void {
+    const listener = this.#listener;
+    if (listener === null) return;
+    const ending = listener.shutdown();
+    this.#listener = null;
+    this.#draining.set(listener, ending);
+    void ending.then(() => this.#draining.delete(listener));
   }
 
   /** Retries until the bind succeeds: the OS takes a moment to release the port. */
   #rebind(port: number): void {
     const { clock, logger } = this.#parts;
     try {
-      this.#last = this.#serve(port);
-      this.#server = this.#last;
-      this.#watch(this.#server);
+      this.#lastListener = this.#serve(port);
+      this.#listener = this.#lastListener;
+      this.#restartOnFailure(this.#listener);
     } catch (error) {
       if (!(isInstance(error, Error) && "code" in error && error.code === "EADDRINUSE")) {
         logger.log("error", "The HTTP server cannot bind its port; retrying.", { error: String(error) });

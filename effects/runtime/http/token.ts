@@ -1,9 +1,9 @@
-// Verifies bearer tokens (RFC 6750), and reloads a token's file when it changes.
+// Bearer tokens (RFC 6750): checks a request's token, derives the client's rights from it, and loads tokens from a
+// string, an environment variable or a file. A file is reloaded when it changes, so that tokens can be rotated.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { timingSafeEqual } from "node:crypto";
 import { statSync } from "node:fs";
 import process from "node:process";
@@ -68,10 +68,10 @@ export function rightsOf({ adminToken, readToken, token }: Tokens, presents: (to
   const admin = adminToken?.() ?? O.none;
   const isPresented = O.exists(presents);
   if (isPresented(admin)) return "admin";
-  const ordinary = O.isSome(admin) ? "write" : "admin";
-  if (isPresented(main)) return ordinary;
+  const mainRights = O.isSome(admin) ? "write" : "admin";
+  if (isPresented(main)) return mainRights;
   if (isPresented(readToken?.() ?? O.none)) return "read";
-  return O.isNone(main) ? ordinary : "none";
+  return O.isNone(main) ? mainRights : "none";
 }
 
 export function allows(rights: Rights, needed: Rights): boolean {
@@ -100,29 +100,32 @@ const UNAUTHORIZED = problem(401, "Unauthorized", "Missing or wrong token. Send 
  * becomes unreadable or empty, the previous token stays in effect.
  */
 export function tokenFile(path: string, clock: Clock, logger: Logger): Either<Problem, () => Option<string>> {
-  return pipe(
-    readToken(path),
-    E.map((first) => {
-      let last = first;
-      let checkedAt = clock.now();
-      return () => {
-        if (clock.now() - checkedAt < POLL_MS) return O.some(last.secret);
-        checkedAt = clock.now();
-        // An unchanged file is not read again, because it may be a pipe.
-        const now = pipe(
-          modificationTime(path),
-          E.flatMap((time) => time === last.time ? E.right(last) : readToken(path)),
-        );
-        if (E.isLeft(now)) {
-          logger.log("warn", "Cannot reload the token file; keeping the previous token", { error: now.left.message });
-        } else if (now.right !== last) {
-          last = now.right;
-          logger.log("info", "Reloaded the token file");
-        }
-        return O.some(last.secret);
-      };
-    }),
-  );
+  const first = readToken(path);
+  if (E.isLeft(first)) return first;
+  let current = first.right;
+  let checkedAt = clock.now();
+
+  const reload = (): void => {
+    // An unchanged file is not read again, because it may be a pipe.
+    const latest = E.flatMap(
+      modificationTime(path),
+      (time) => time === current.time ? E.right(current) : readToken(path),
+    );
+    if (E.isLeft(latest)) {
+      logger.log("warn", "Cannot reload the token file; keeping the previous token", { error: latest.left.message });
+    } else if (latest.right !== current) {
+      current = latest.right;
+      logger.log("info", "Reloaded the token file");
+    }
+  };
+
+  return E.right(() => {
+    if (clock.now() - checkedAt >= POLL_MS) {
+      checkedAt = clock.now();
+      reload();
+    }
+    return O.some(current.secret);
+  });
 }
 
 interface Token {
@@ -132,18 +135,12 @@ interface Token {
 }
 
 function readToken(path: string): Either<BadInput, Token> {
-  return pipe(
-    readText(path),
-    E.bimap(
-      (why) => new BadInput(why.replace("Cannot read ", "Cannot read the token file ")),
-      (text) => text.split("\n")[0].trim(),
-    ),
-    E.filterOrElse(
-      (secret) => secret !== "",
-      () => new BadInput(`Cannot use the token file ${path}: its first line is empty.`),
-    ),
-    E.flatMap((secret) => pipe(modificationTime(path), E.map((time) => ({ secret, time })))),
-  );
+  const text = readText(path);
+  if (E.isLeft(text)) return E.left(new BadInput(text.left.replace("Cannot read ", "Cannot read the token file ")));
+  const secret = text.right.split("\n")[0].trim();
+  if (secret === "") return E.left(new BadInput(`Cannot use the token file ${path}: its first line is empty.`));
+  const time = modificationTime(path);
+  return E.isLeft(time) ? time : E.right({ secret, time: time.right });
 }
 
 function modificationTime(path: string): Either<BadInput, number> {

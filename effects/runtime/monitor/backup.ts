@@ -4,7 +4,6 @@
 // leader, not the snapshot or the transfer.
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import { readOptions } from "../http/front_end.ts";
 import type { HttpProblem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
@@ -17,19 +16,14 @@ const CHUNK_BYTES = 262_144;
 const STREAMED = { [MAY_STREAM]: true };
 
 export function getBackup(call: NodeCall): TE.TaskEither<HttpProblem, Response> {
-  return pipe(
-    parseQuery(call.query, ["timeoutMs"]),
-    E.flatMap((parameters) => readOptions(call, parameters)),
-    E.match(TE.left, ({ timeoutMs }) =>
-      call.request.method === "HEAD" // skip the snapshot, so HEAD has no Content-Length
-        ? TE.right(streamReply(new ReadableStream({ start: (controller) => controller.close() }), {}))
-        : callNode(
-          call,
-          "read",
-          (node) => node.backup({ timeoutMs, ...STREAMED }),
-          (file) => E.right(fileReply(file)),
-        )),
-  );
+  const options = E.flatMap(parseQuery(call.query, ["timeoutMs"]), (parameters) => readOptions(call, parameters));
+  if (E.isLeft(options)) return TE.left(options.left);
+  // HEAD takes no snapshot, so its response has no Content-Length.
+  if (call.request.method === "HEAD") {
+    return TE.right(streamReply(new ReadableStream({ start: (controller) => controller.close() }), {}));
+  }
+  const { timeoutMs } = options.right;
+  return callNode(call, "read", (node) => node.backup({ timeoutMs, ...STREAMED }), (file) => E.right(fileReply(file)));
 }
 
 function fileReply(file: SnapshotFile): Response {

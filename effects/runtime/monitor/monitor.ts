@@ -59,6 +59,7 @@ export class Monitor {
     const logger = countingLogger(given.logger ?? defaultLogger, clock);
     const options: MonitorOptions = typeof monitor === "string" ? { listen: monitor } : monitor ?? { listen: "" };
     this.#options = options;
+
     const mistake = findMistake(options);
     const { readToken, tls, token } = options;
     const security = mistake === null
@@ -67,6 +68,7 @@ export class Monitor {
     if (E.isLeft(security)) {
       throw new StartFailure({ type: "Settings", message: `Cannot start the monitor: ${security.left.message}` });
     }
+
     this.#clock = clock;
     this.#logger = logger;
     this.#security = security.right;
@@ -77,7 +79,8 @@ export class Monitor {
       logger,
       security: security.right,
     });
-    const all = [this.#histograms, meters];
+
+    const allMeters = [this.#histograms, meters];
     this.settings = {
       // The name `http` is taken: `connect` sends its requests there.
       clients: (peer) => ({
@@ -85,8 +88,8 @@ export class Monitor {
         ...announcedAddresses({ monitor: { bound: this.#bound, advertised: options.advertise } }, peer),
       }),
       meters: {
-        sync: (ms) => all.forEach((one) => one?.sync(ms)),
-        apply: (ms) => all.forEach((one) => one?.apply(ms)),
+        sync: (ms) => allMeters.forEach((meter) => meter?.sync(ms)),
+        apply: (ms) => allMeters.forEach((meter) => meter?.apply(ms)),
       },
     };
   }

@@ -11,7 +11,7 @@ import { Histogram, type Metric, type Sample } from "../telemetry/metric.ts";
 export function nodeMetrics(status: Status, running: boolean, observed: readonly Observation[]): readonly Metric[] {
   const { cluster, id, incarnation, role, members } = status;
   const alarm = (code: AlertCode): readonly Sample[] => [
-    { value: Number(observed.some((one) => one.type === "Alert" && one.code === code && one.to === null)) },
+    { value: Number(observed.some((alert) => alert.type === "Alert" && alert.code === code && alert.to === null)) },
   ];
   return [
     gauge("raftfold_info", "Always 1. The labels identify the node.", [
@@ -157,20 +157,20 @@ function jobGauges({ id, job }: Status): readonly Metric[] {
 }
 
 function positionGauges(status: Status): readonly Metric[] {
-  const one = (name: string, help: string, value: number): Metric => gauge(name, help, [{ value }]);
+  const single = (name: string, help: string, value: number): Metric => gauge(name, help, [{ value }]);
   return [
-    one(
+    single(
       "raftfold_leader_id",
       "The leader's id, or 0 if unknown.",
       O.isSome(status.lead) ? status.lead.value : 0,
     ),
-    one("raftfold_term", "The current term.", status.term),
-    one("raftfold_log_first_index", "The first index that has not been compacted.", status.first),
-    one("raftfold_log_last_index", "The last log index.", status.last),
-    one("raftfold_log_stable_index", "The last index synced to disk.", status.stable),
-    one("raftfold_commit_index", "The commit index.", status.commit),
-    one("raftfold_applied_index", "The applied index.", status.applied),
-    one("raftfold_snapshot_index", "The index of the latest snapshot, or 0.", status.snapshot),
+    single("raftfold_term", "The current term.", status.term),
+    single("raftfold_log_first_index", "The first index that has not been compacted.", status.first),
+    single("raftfold_log_last_index", "The last log index.", status.last),
+    single("raftfold_log_stable_index", "The last index synced to disk.", status.stable),
+    single("raftfold_commit_index", "The commit index.", status.commit),
+    single("raftfold_applied_index", "The applied index.", status.applied),
+    single("raftfold_snapshot_index", "The index of the latest snapshot, or 0.", status.snapshot),
   ];
 }
 

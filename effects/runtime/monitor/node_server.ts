@@ -5,9 +5,10 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Clock } from "../../base/clock/clock.ts";
 import { watchedBy } from "../diagnosis/journal.ts";
 import type { AccessRules } from "../http/access_policy.ts";
-import { Admission, LargeReplies } from "../http/admission.ts";
+import { Admission } from "../http/admission.ts";
 import { EventStreams } from "../http/event_stream.ts";
 import { type Endpoint, frontEnd, type RouteMatch } from "../http/front_end.ts";
+import { LargeReplies } from "../http/large_replies.ts";
 import type { RequestLimits } from "../http/limits.ts";
 import { readinessCheck } from "../http/readiness.ts";
 import type { RequestHandler } from "../http/request_handler.ts";
@@ -20,8 +21,8 @@ import { Histogram, type Metric } from "../telemetry/metric.ts";
 import { noTracer, type Tracer } from "../telemetry/tracer.ts";
 import { isLoopback, parseAddress } from "../transport/address.ts";
 import { nodeMetrics } from "./node_metrics.ts";
+import { collectOverview } from "./overview.ts";
 import type { MonitoredNode, NodeService } from "./service.ts";
-import { collectOverview } from "./status.ts";
 
 /** RaftKV's `HttpServerOptions` documents these fields. */
 export interface NodeServerOptions<Node, Limits> extends Partial<Omit<AccessRules, "hasTls" | "isLoopbackOnly">> {
@@ -36,7 +37,7 @@ export interface NodeServerOptions<Node, Limits> extends Partial<Omit<AccessRule
   readonly tls?: ServerCertificate | (() => ServerCertificate);
   /** Whether a new watch may be opened. Default: always. */
   readonly hasRoom?: () => boolean;
-  /** Large request bodies wait while those that are being handled have this size. Default: none waits. */
+  /** Large request bodies are queued while those being handled total this size. Default: no limit. */
   readonly maxActiveBodyBytes?: number;
   /** The election timeout, if the members run a program that may block. RaftKV runs none, so its `/ready` stays strict. */
   readonly blockingElectionMs?: number | undefined;
@@ -57,7 +58,7 @@ export function nodeHandler<Node extends MonitoredNode, Limits extends RequestLi
   const at = parseAddress(listen);
   const isLoopbackOnly = E.isRight(at) && isLoopback(at.right.hostname);
   const metrics = new HttpMetrics();
-  const service = serviceOf(options, metrics);
+  const service = createService(options, metrics);
   const handle = frontEnd({
     service,
     access: { token, readToken, adminToken, hosts, origins, insecure, isLoopbackOnly, hasTls: tls !== undefined },
@@ -80,7 +81,7 @@ export function nodeHandler<Node extends MonitoredNode, Limits extends RequestLi
   return { handle, service };
 }
 
-function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
+function createService<Node extends MonitoredNode, Limits extends RequestLimits>(
   options: NodeServerOptions<Node, Limits>,
   httpMetrics: HttpMetrics,
 ): NodeService<Node, Limits> {
@@ -88,11 +89,18 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
   const admission = new Admission(limits, clock, options.maxActiveBodyBytes);
   const replies = new LargeReplies(limits, clock);
   const tokens = { ...options, token: token ?? (() => O.none) };
-  const streams = new EventStreams(node, clock, limits.maxWatchers, tokens, undefined, hasRoom, limits.maxUnreadSize);
-  let reason: StopReason | undefined;
-  node.stopped.then((stopped) => {
-    reason = stopped;
+  const streams = new EventStreams(node, clock, {
+    maxStreams: limits.maxWatchers,
+    maxHeldBytes: limits.maxUnreadSize,
+    tokens,
+    hasRoom,
   });
+
+  let stopReason: StopReason | undefined;
+  node.stopped.then((reason) => {
+    stopReason = reason;
+  });
+
   const service: NodeService<Node, Limits> = {
     node,
     dataDir,
@@ -103,9 +111,9 @@ function serviceOf<Node extends MonitoredNode, Limits extends RequestLimits>(
     replies,
     streams,
     tracer: tracer === noTracer ? undefined : tracer,
-    stopped: () => reason,
+    stopped: () => stopReason,
     metrics: () => [
-      ...nodeMetrics(node.status(), reason === undefined, node.journal.observations()),
+      ...nodeMetrics(node.status(), stopReason === undefined, node.journal.observations()),
       ...httpMetrics.metrics({ admission, replies, streams }),
       ...(metrics?.() ?? []),
     ],

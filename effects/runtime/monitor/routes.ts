@@ -3,18 +3,9 @@ import { withPreconditions } from "../http/conditions.ts";
 import type { Endpoint, HttpHandler } from "../http/front_end.ts";
 import { signInPage } from "../status/page.ts";
 import { getBackup } from "./backup.ts";
+import { getCluster, getStatusPage } from "./overview.ts";
 import type { NodeService } from "./service.ts";
-import {
-  getCluster,
-  getDiagnosis,
-  getHealth,
-  getLeader,
-  getLive,
-  getMetrics,
-  getReady,
-  getStatus,
-  getStatusPage,
-} from "./status.ts";
+import { getDiagnosis, getHealth, getLeader, getLive, getMetrics, getReady, getStatus } from "./status.ts";
 
 type EndpointOptions = Omit<Endpoint<never>, "handlers" | "route">;
 

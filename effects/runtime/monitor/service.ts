@@ -32,9 +32,9 @@ export interface NodeService<Node = MonitoredNode, Limits extends RequestLimits 
 export type NodeCall<Node = MonitoredNode> = HttpCall<NodeService<Node>>;
 
 /** Calls the node inside the request's span, so that the node's spans become its children. */
-function withinSpan<Node, A>({ service, span }: NodeCall<Node>, ask: (node: Node) => A): A {
+function withinSpan<Node, A>({ service, span }: NodeCall<Node>, invoke: (node: Node) => A): A {
   const { node, tracer } = service;
-  return span === undefined || tracer === undefined ? ask(node) : tracer.within(span, () => ask(node));
+  return span === undefined || tracer === undefined ? invoke(node) : tracer.within(span, () => invoke(node));
 }
 
 /**
@@ -44,11 +44,11 @@ function withinSpan<Node, A>({ service, span }: NodeCall<Node>, ask: (node: Node
 export function callNode<Node, A, B>(
   call: NodeCall<Node>,
   kind: RequestKind,
-  ask: (node: Node) => Promise<Either<ProposeError, A>>,
-  use: (answer: A) => Awaitable<Either<HttpProblem, B>>,
+  invoke: (node: Node) => Promise<Either<ProposeError, A>>,
+  use: (result: A) => Awaitable<Either<HttpProblem, B>>,
 ): TaskEither<HttpProblem, B> {
   return call.service.admission.admit(async () => {
-    const answer = await withinSpan(call, ask);
-    return E.isLeft(answer) ? E.left(nodeProblem(answer.left, kind)) : use(answer.right);
+    const result = await withinSpan(call, invoke);
+    return E.isLeft(result) ? E.left(nodeProblem(result.left, kind)) : use(result.right);
   });
 }

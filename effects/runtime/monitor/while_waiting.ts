@@ -46,6 +46,7 @@ interface MetCluster {
   readonly leader?: Address;
 }
 
+/** Looks for a cluster, and calls `onWait` each time that it has to wait. */
 type Discover<A> = (onWait: (reason: string, state?: string, met?: MetCluster) => void) => Promise<A>;
 
 /** Runs `discover`, which reports each reason for waiting, and frees the port before returning. */
@@ -69,13 +70,15 @@ export class ProcessPort {
   /** Runs `discover`, and meanwhile answers every request but `/live` with what it waits for. */
   whileWaiting<A>(discover: Discover<A>): Promise<A> {
     const { clock, listen = "", logger } = this.#parts;
-    const hasFixedPort = E.exists(({ port }: { readonly port: number }) => port > 0)(parseAddress(listen));
-    const began = clock.now();
+    const address = parseAddress(listen);
+    const hasFixedPort = E.isRight(address) && address.right.port > 0;
+    const startedAt = clock.now();
     return discover((reason, state = "", met) => {
-      const details = `It waits because ${reason}.${state && ` Its state is ${state}.`}${met ? describeMet(met) : ""}`;
+      const details = describeWait(reason, state, met);
       this.#handler = (request, connection) =>
         Promise.resolve(waitingReply(request, this.#maySeeDetails(request, connection) ? details : null));
-      if (this.#opening !== undefined || !hasFixedPort || clock.now() - began < DELAY_MS) return;
+
+      if (this.#opening !== undefined || !hasFixedPort || clock.now() - startedAt < DELAY_MS) return;
       this.#opening = this.#open();
       void this.#opening.then(E.mapLeft(({ message }) => {
         logger.log("warn", "Cannot answer HTTP requests during discovery.", { listen, reason: message });
@@ -86,6 +89,7 @@ export class ProcessPort {
   /** Answers with `handler` from now on. Opens the port unless it is open. */
   serve(handler: RequestHandler): Promise<Either<Problem, HttpServer>> {
     this.#handler = handler;
+    // If the port could not be opened while the process waited, try again.
     this.#opening = this.#opening?.then((opened) => E.isRight(opened) ? opened : this.#open()) ?? this.#open();
     return this.#opening;
   }
@@ -115,9 +119,16 @@ export class ProcessPort {
   }
 }
 
+function describeWait(reason: string, state: string, met: MetCluster | undefined): string {
+  const sentences = [`It waits because ${reason}.`];
+  if (state) sentences.push(`Its state is ${state}.`);
+  if (met) sentences.push(describeMet(met));
+  return sentences.join(" ");
+}
+
 function describeMet({ address, clusterId, leader }: MetCluster): string {
   const name = clusterId === undefined ? "a cluster" : `cluster ${clusterId}`;
-  return ` It has met ${name} at ${address}${leader === undefined ? "" : `, whose leader is at ${leader}`}.`;
+  return `It has met ${name} at ${address}${leader === undefined ? "" : `, whose leader is at ${leader}`}.`;
 }
 
 /** `details` is null for a client that may not see them. */

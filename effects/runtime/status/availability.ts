@@ -3,16 +3,19 @@ import { MARKS, roomAbove } from "../../../core/disk/reserve.ts";
 import type { CollectedReports } from "../diagnosis/fetch_reports.ts";
 import { nodesInWords } from "../../base/words.ts";
 import type { MemberOverview } from "./cluster_status.ts";
-import { hears, memberIn, type NodeView } from "./node_view.ts";
+import { isInContact, memberIn, type NodeView } from "./node_view.ts";
 import { spareAmong, toleratedFailures } from "./tolerance.ts";
 
+/** The members' reports, reduced to what decides availability. */
 export interface ClusterView {
   readonly answers: CollectedReports;
   /** The views of the nodes that are still members. */
   readonly current: readonly NodeView[];
+  /** The node from which contact is measured: the leader, if it has answered. */
   readonly observer: NodeView;
   readonly members: readonly MemberOverview[];
   readonly leader: number | null;
+  /** A member that has been silent for longer counts as unreachable. */
   readonly maxSilenceMs: number;
 }
 
@@ -38,14 +41,15 @@ export function isQuorumUp(cluster: ClusterView): boolean {
   return spareAmong(cluster.observer.configuration, votersIn(cluster, "up")) >= 0;
 }
 
-/** Null if the quorum is already lost. */
+/** How many more voters can fail before writes stop. Null if the quorum is already lost. */
 export function failureTolerance(cluster: ClusterView): number | null {
   if (!isQuorumUp(cluster)) return null;
   const { answers, current, maxSilenceMs, observer } = cluster;
-  const misses = (from: number, to: number): boolean =>
-    current.some((view) => view.id === from && !hears(view, memberIn(view, to), maxSilenceMs));
+  const hasLostContact = (from: number, to: number): boolean =>
+    current.some((view) => view.id === from && !isInContact(view, memberIn(view, to), maxSilenceMs));
+  const areLinked = (a: number, b: number): boolean => !hasLostContact(a, b) && !hasLostContact(b, a);
   const voters = keepingUp(appendingVoters(cluster), observer, current, answers);
-  return toleratedFailures(observer.configuration, voters, (a, b) => !misses(a, b) && !misses(b, a));
+  return toleratedFailures(observer.configuration, voters, areLinked);
 }
 
 /** The voters that are up, but store no new entries. */
@@ -60,9 +64,8 @@ function appendingVoters(cluster: ClusterView): readonly number[] {
 }
 
 function votersIn({ members, observer }: ClusterView, ...states: readonly string[]): readonly number[] {
-  return members.filter(({ id, state }) => votersOf(observer).includes(id) && states.includes(state)).map(({ id }) =>
-    id
-  );
+  const voters = votersOf(observer);
+  return members.filter(({ id, state }) => voters.includes(id) && states.includes(state)).map(({ id }) => id);
 }
 
 function votersOf({ configuration }: NodeView): readonly number[] {
@@ -77,16 +80,18 @@ function keepingUp(
   { reports }: CollectedReports,
 ): readonly number[] {
   const ongoing = reports.flatMap(({ observations }) => observations).filter(({ to }) => to === null);
-  const current = ids.filter((id) =>
-    (memberIn(observer, id)?.match ?? 0) >= observer.commit ||
-    !ongoing.some((one) => one.type === "Behind" && one.peer === id)
-  );
-  const withRoom = current.filter((id) => {
+  const isBehind = (id: number): boolean =>
+    (memberIn(observer, id)?.match ?? 0) < observer.commit &&
+    ongoing.some((observation) => observation.type === "Behind" && observation.peer === id);
+  const hasDiskSpace = (id: number): boolean => {
     // The reserve follows from the replicated state, so the observer's stands in for that of a voter without a report.
     const freeBytes = memberIn(observer, id)?.diskFreeBytes ?? Infinity;
     const disk = views.find((view) => view.id === id)?.disk ?? (observer.disk && { ...observer.disk, freeBytes });
     return roomAbove(MARKS.resume, disk) >= 0;
-  });
-  // A minority with full disks falls behind. If the others are no majority, writes are limited so that all keep up.
-  return spareAmong(observer.configuration, withRoom) < 0 ? current : withRoom;
+  };
+
+  const caughtUp = ids.filter((id) => !isBehind(id));
+  const withSpace = caughtUp.filter(hasDiskSpace);
+  // A minority with full disks falls behind. Without a majority that has space, writes are limited so that all keep up.
+  return spareAmong(observer.configuration, withSpace) < 0 ? caughtUp : withSpace;
 }

@@ -30,25 +30,31 @@ export function describeJob(job: JobStatus | undefined): readonly string[] {
   if (job === undefined) return [];
   const { aborts, failures, lastAbort, lastFailure, local, reason, run, stuck } = job;
   const subject = local === undefined ? "job" : `local job "${local.name}"`;
-  return [
-    run === undefined
-      ? `No run of the ${subject}${local ? ` in process ${local.pid}` : ""} is known: ${reason}.`
-      : `The ${subject} has been running ${placeOf(job, [run.node])} since ${dateInWords(run.since)}.`,
+  const inProcess = local ? ` in process ${local.pid}` : "";
+  const whereItRuns = run === undefined
+    ? `No run of the ${subject}${inProcess} is known: ${reason}.`
+    : `The ${subject} has been running ${placeOf(job, [run.node])} since ${dateInWords(run.since)}.`;
+  const lines = [
+    whereItRuns,
     ...describeSetbacks(job, "failed", failures, lastFailure),
     ...describeSetbacks(job, "was aborted", aborts, lastAbort),
-    ...stuck === undefined ? [] : [`An aborted run has not returned ${placeOf(job, stuck)}.`],
   ];
+  if (stuck !== undefined) lines.push(`An aborted run has not returned ${placeOf(job, stuck)}.`);
+  return lines;
 }
 
+/** What the operator can do about the job's trouble. */
 export function adviseOnJob(job: JobStatus | undefined): readonly string[] {
   if (job === undefined) return [];
-  return [
-    ...job.state === "failing" ? [adviseOnFailure(job)] : [],
-    ...job.state === "restarting" ? [adviseOnRestarts(job)] : [],
-    ...job.stuck === undefined
-      ? []
-      : [`Restart ${hostOf(job, job.stuck)}, and pass \`signal\` or a timeout to everything that the job awaits.`],
-  ];
+  const steps: string[] = [];
+  if (job.state === "failing") steps.push(adviseOnFailure(job));
+  if (job.state === "restarting") steps.push(adviseOnRestarts(job));
+  if (job.stuck !== undefined) {
+    steps.push(
+      `Restart ${hostOf(job, job.stuck)}, and pass \`signal\` or a timeout to everything that the job awaits.`,
+    );
+  }
+  return steps;
 }
 
 /** A local job's user knows its workers as processes, and has never seen a node id. */

@@ -1,4 +1,5 @@
-// One node's view of the cluster, as its report carries it.
+// One node's view of the cluster: the part of a report's `status` that the overview needs. Reports come from other
+// processes, which may run another release, so they are validated here.
 import * as t from "io-ts";
 import { JobStatusCodec } from "../node/contract/job_status.ts";
 import { NumberOrNull, StringOrNull } from "./cluster_status.ts";
@@ -48,7 +49,8 @@ export function memberIn({ members }: NodeView, id: number): MemberView | undefi
   return members.find((member) => member.id === id);
 }
 
-export function hears(view: NodeView, member: MemberView | undefined, maxSilenceMs: number): boolean {
+/** Whether the node of `view` is connected to `member` and has heard from it recently. */
+export function isInContact(view: NodeView, member: MemberView | undefined, maxSilenceMs: number): boolean {
   if (member === undefined) return false;
   const { connected, id, lastContactMs = 0 } = member;
   return id === view.id || (connected && lastContactMs <= maxSilenceMs);

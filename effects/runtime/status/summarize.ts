@@ -1,4 +1,6 @@
-// Combines the members' own views into one cluster overview.
+// Combines the members' own views into one cluster overview. `factsOf` first picks the observer, whose view counts, and
+// works out each member's state. Each rule then turns those facts into sentences, which are listed as problems,
+// warnings or footnotes.
 import { SYMPTOMS } from "../diagnosis/diagnose.ts";
 import {
   adviseCollected,
@@ -14,7 +16,7 @@ import { nodesInWords } from "../../base/words.ts";
 import { blockedVoters, type ClusterView, failureTolerance, isQuorumUp, whyUnavailable } from "./availability.ts";
 import type { ClusterStatus, MemberOverview } from "./cluster_status.ts";
 import { adviseOnJob, jobAlarm } from "./describe_job.ts";
-import { hears, isNodeView, memberIn, type MemberView, type NodeView } from "./node_view.ts";
+import { isInContact, isNodeView, memberIn, type MemberView, type NodeView } from "./node_view.ts";
 import { isHarmlessLoss, remarksIn } from "./remarks.ts";
 import { describeMove } from "../findings/move_reasons.ts";
 
@@ -87,7 +89,7 @@ function clusterOverview(facts: Facts, common: Common): ClusterStatus {
     ...common,
     ...job && { job },
     nextSteps: [...common.nextSteps, ...adviseOnJob(job)],
-    health: whyUnavailable(facts) !== null ? "unavailable" : problems.length > 0 ? "degraded" : "healthy",
+    health: healthOf(facts, problems),
     problems,
     notes: [...alarm ? [alarm] : [], ...common.warnings ?? [], ...FOOTNOTES.flatMap((rule) => rule(facts))],
     recent: recentEvents(facts),
@@ -97,7 +99,15 @@ function clusterOverview(facts: Facts, common: Common): ClusterStatus {
   };
 }
 
-/** Null for a member. The members ignore an outsider, or it does not know them, so their silence means nothing. */
+function healthOf(facts: Facts, problems: Sentences): string {
+  if (whyUnavailable(facts) !== null) return "unavailable";
+  return problems.length > 0 ? "degraded" : "healthy";
+}
+
+/**
+ * The role and state of an observer that is not a working member, or null if it is one. The members ignore such an
+ * outsider, or it does not know them, so their silence means nothing.
+ */
 function outsiderStanding({ answers, observer, ongoing, removed }: Facts): Partial<MemberOverview> | null {
   if (removed.includes(observer.id)) return { role: "removed" };
   if (isJoining(observer, answers)) return { role: "learner" };
@@ -107,7 +117,7 @@ function outsiderStanding({ answers, observer, ongoing, removed }: Facts): Parti
 function outsiderOverview(facts: Facts, common: Common, standing: Partial<MemberOverview>): ClusterStatus {
   const { answers, observer, ongoing } = facts;
   const self = { id: observer.id, address: null, part: "voter", match: null, connected: true };
-  const own = overviewOf(memberIn(observer, observer.id) ?? self, observer, observer, 0);
+  const ownView = overviewOf(memberIn(observer, observer.id) ?? self, observer, observer, 0);
   return {
     ...common,
     health: "unavailable",
@@ -119,7 +129,7 @@ function outsiderOverview(facts: Facts, common: Common, standing: Partial<Member
       ...risks(facts),
     ],
     notes: [...common.warnings ?? [], "This node knows nothing about the health of the cluster. Ask a member."],
-    members: [{ ...own, lag: null, ...standing }],
+    members: [{ ...ownView, lag: null, ...standing }],
   };
 }
 
@@ -131,16 +141,17 @@ function factsOf(askedId: number, answers: CollectedReports): Facts {
   const current = views.filter(({ id }) => !removed.includes(id));
   const [asked] = views.filter(({ id }) => id === askedId);
   const observer = chooseObserver(asked, current, removed, answers);
+
   const findings = diagnoseCollected(answers);
-  const ongoing = findings.filter((one) => one.to === null && !isHarmlessLoss(one));
+  const ongoing = findings.filter((finding) => finding.to === null && !isHarmlessLoss(finding));
   const maxSilenceMs = Math.max(MAX_SILENCE_MS, ...answers.reports.map(({ timing }) => timing?.electionMs ?? 0));
-  const listed = answers.reports.toSorted((a, b) => (a.applied ?? 0) - (b.applied ?? 0)).flatMap(({ members }) =>
-    members
-  );
+
+  const reportsOldestFirst = answers.reports.toSorted((a, b) => (a.applied ?? 0) - (b.applied ?? 0));
+  const listed = reportsOldestFirst.flatMap(({ members }) => members);
   const members = observer.members.map((member): MemberOverview => {
     const http = listed.findLast(({ http, id }) => id === member.id && http !== undefined)?.http;
-    const own = current.find(({ id }) => id === member.id);
-    const overview = { ...overviewOf(member, own, observer, maxSilenceMs), ...http && { http } };
+    const ownView = current.find(({ id }) => id === member.id);
+    const overview = { ...overviewOf(member, ownView, observer, maxSilenceMs), ...http && { http } };
     if (removed.includes(member.id)) return { ...overview, role: "removed" };
     return isEmpty(member.id, ongoing) && overview.state !== "up" ? { ...overview, state: "empty" } : overview;
   });
@@ -171,46 +182,57 @@ function isEmpty(id: number, ongoing: readonly Finding[]): boolean {
   return ongoing.some(({ cause }) => cause.type === "Empty" && cause.node === id);
 }
 
+/** One row of the overview. `ownView` is the member's own report, if it has sent one. */
 function overviewOf(
   member: MemberView,
-  own: NodeView | undefined,
+  ownView: NodeView | undefined,
   observer: NodeView,
   maxSilenceMs: number,
 ): MemberOverview {
-  const { address, appVersion, id, match, part } = member;
+  const { address, appVersion, id, part } = member;
   const hasAppVersions = observer.members.some(({ appVersion = 0 }) => appVersion > 0);
   const isObserver = id === observer.id;
   const lastContactMs = isObserver ? 0 : member.lastContactMs ?? null;
-  const isReachable = own?.running !== false && hears(observer, member, maxSilenceMs);
-  const voterRole = !isReachable ? "voter" : id === observer.lead ? "leader" : "follower";
+  const isReachable = ownView?.running !== false && isInContact(observer, member, maxSilenceMs);
+  const reachableRole = id === observer.lead ? "leader" : "follower";
+  const voterRole = isReachable ? reachableRole : "voter";
+  const reachableState = (ownView ?? member).stalled === undefined ? "up" : "stalled";
   return {
     id,
     role: part === "learner" ? "learner" : voterRole,
-    state: !isReachable ? "unreachable" : (own ?? member).stalled === undefined ? "up" : "stalled",
+    state: isReachable ? reachableState : "unreachable",
     address,
-    version: own?.release ?? null,
-    // Each difference is taken on one node, so that writes between the two reports do not count as lag. A new leader
-    // has a match of 0 for members that have not answered it.
-    lag: match
-      ? Math.max(0, observer.commit - match) + (own === undefined ? 0 : Math.max(0, own.commit - own.applied))
-      : own === undefined
-      ? null
-      : Math.max(0, observer.commit - own.applied),
+    version: ownView?.release ?? null,
+    lag: lagOf(member, ownView, observer),
     lastContactMs,
     clockOffsetMs: isObserver ? 0 : member.clockAheadMs ?? null,
-    freeDiskBytes: own?.freeDiskBytes ?? member.diskFreeBytes ?? null,
+    freeDiskBytes: ownView?.freeDiskBytes ?? member.diskFreeBytes ?? null,
     ...member.tieBreaker && { tieBreaker: true },
     ...hasAppVersions && appVersion !== undefined && { appVersion },
   };
 }
 
+/** The number of committed entries that the member has yet to receive or apply, or null if unknown. */
+function lagOf({ match }: MemberView, ownView: NodeView | undefined, observer: NodeView): number | null {
+  // Only a leader knows `match`, and a new leader has 0 for members that have not answered it.
+  if (!match) return ownView === undefined ? null : Math.max(0, observer.commit - ownView.applied);
+  // Each difference is taken on one node, so that writes between the two reports do not count as lag.
+  const toReceive = Math.max(0, observer.commit - match);
+  const toApply = ownView === undefined ? 0 : Math.max(0, ownView.commit - ownView.applied);
+  return toReceive + toApply;
+}
+
 /** Without this, a wrong clock on the observer would show up on every other member. */
 function relativeToMedianClock(members: readonly MemberOverview[]): readonly MemberOverview[] {
-  const offsets = members.flatMap(({ clockOffsetMs }) => clockOffsetMs ?? []).sort((a, b) => a - b);
-  const median = offsets[(offsets.length - 1) >> 1];
+  const median = medianOf(members.flatMap(({ clockOffsetMs }) => clockOffsetMs ?? []));
   return members.map((member) =>
     member.clockOffsetMs === null ? member : { ...member, clockOffsetMs: member.clockOffsetMs - median }
   );
+}
+
+/** Of two middle values, takes the lower. */
+function medianOf(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[(values.length - 1) >> 1];
 }
 
 // ---- Problems ----
@@ -263,8 +285,8 @@ function missingProgram(facts: Facts): Sentences {
 /** A finding names the elections that it caused, and any other election is a finding of its own. */
 function recentEvents(facts: Facts): Sentences {
   const shown = crashLoops(facts);
-  return facts.findings.filter(({ to }) => to !== null).sort((a, b) => (b.to ?? 0) - (a.to ?? 0)).map(describeFinding)
-    .filter((text) => !shown.includes(text)).slice(0, MAX_RECENT_EVENTS);
+  const newestFirst = facts.findings.filter(({ to }) => to !== null).sort((a, b) => (b.to ?? 0) - (a.to ?? 0));
+  return newestFirst.map(describeFinding).filter((text) => !shown.includes(text)).slice(0, MAX_RECENT_EVENTS);
 }
 
 // ---- Warnings and footnotes ----
@@ -274,12 +296,12 @@ function remarks({ answers }: Facts): Sentences {
 }
 
 function harmlessLosses({ findings }: Facts): Sentences {
-  return findings.filter((one) => one.to === null && isHarmlessLoss(one)).map(describeFinding);
+  return findings.filter((finding) => finding.to === null && isHarmlessLoss(finding)).map(describeFinding);
 }
 
 /** A member that keeps crashing is up most of the time, and has no chance to log anything. */
 function crashLoops({ answers: { reports }, findings }: Facts): Sentences {
-  const now = reports.map(({ at }) => at).sort((a, b) => a - b)[(reports.length - 1) >> 1];
+  const now = medianOf(reports.map(({ at }) => at));
   return findings.filter(({ cause, to }) =>
     cause.type === "Crashed" && cause.times >= MIN_CRASH_LOOP && to !== null && now - to < THRESHOLDS.restartGapMs
   ).map(describeFinding);
@@ -287,9 +309,9 @@ function crashLoops({ answers: { reports }, findings }: Facts): Sentences {
 
 /** Quotes why the current leader has replaced its predecessor, if a node decided that. */
 function lastMove({ answers: { reports }, observer: { term } }: Facts): Sentences {
-  return reports.flatMap(({ observations }) => observations).flatMap((one) =>
-    one.type === "Elected" && one.term === term && one.moveReason !== undefined
-      ? describeMove(one.leader, one.moveReason)
+  return reports.flatMap(({ observations }) => observations).flatMap((observation) =>
+    observation.type === "Elected" && observation.term === term && observation.moveReason !== undefined
+      ? describeMove(observation.leader, observation.moveReason)
       : []
   ).slice(0, 1);
 }
@@ -298,12 +320,13 @@ function lastMove({ answers: { reports }, observer: { term } }: Facts): Sentence
 function pendingRollout({ observer: { machine, members } }: Facts): Sentences {
   const newest = Math.max(...members.map(({ appVersion = 0 }) => appVersion));
   const behind = members.filter(({ appVersion = newest }) => appVersion < newest).map(({ id }) => id);
-  return [
-    ...machine === undefined ? [] : [
-      `Version ${machine.version} of the machine is in force, and the oldest one needed is ${machine.oldestNeeded}.`,
-    ],
-    ...behind.length === 0 ? [] : [`The rollout of appVersion ${newest} is waiting for ${nodesInWords(behind)}.`],
-  ];
+  const sentences: string[] = [];
+  if (machine !== undefined) {
+    const { oldestNeeded, version } = machine;
+    sentences.push(`Version ${version} of the machine is in force, and the oldest one needed is ${oldestNeeded}.`);
+  }
+  if (behind.length > 0) sentences.push(`The rollout of appVersion ${newest} is waiting for ${nodesInWords(behind)}.`);
+  return sentences;
 }
 
 function missingReports({ answers: { reports, unanswered }, members }: Facts): Sentences {

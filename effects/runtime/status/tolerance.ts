@@ -4,7 +4,10 @@ import type { NodeId } from "../../../core/entry.ts";
 
 type Voters = Pick<ConfigurationIds, "voters" | "votersOutgoing">;
 
-/** The number of `ids` beyond a majority, negative if they are none. Joint consensus needs a majority of both sets. */
+/**
+ * By how many voters `ids` exceed the smallest majority. Negative if they fall short of it. Joint consensus needs a
+ * majority of both sets.
+ */
 export function spareAmong({ voters, votersOutgoing }: Voters, ids: readonly NodeId[]): number {
   const spareIn = (set: readonly NodeId[]): number =>
     set.filter((id) => ids.includes(id)).length - Math.floor(set.length / 2) - 1;
@@ -21,5 +24,6 @@ export function toleratedFailures(
   areLinked: (a: NodeId, b: NodeId) => boolean,
 ): number {
   const spares = working.map((a) => spareAmong(configuration, working.filter((b) => a === b || areLinked(a, b))));
-  return Math.max(0, spares.sort((a, b) => b - a).findLastIndex((spare, failures) => spare >= failures));
+  const bestFirst = spares.sort((a, b) => b - a);
+  return Math.max(0, bestFirst.findLastIndex((spare, failures) => spare >= failures));
 }

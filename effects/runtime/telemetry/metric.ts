@@ -1,4 +1,4 @@
-// Metrics in the text format that Prometheus reads (version 0.0.4).
+// Counters, gauges and latency histograms, and their output in the text format that Prometheus reads (version 0.0.4).
 
 /** The label names and values that identify a time series. */
 export type Labels = Readonly<Record<string, string>>;
@@ -89,9 +89,6 @@ function escapeHelp(text: string): string {
 function escapeLabel(text: string): string {
   return escapeHelp(text).replaceAll('"', '\\"');
 }
-
-// ---- Histogram ----
-// Latency histograms.
 
 /** The default bucket bounds in seconds, from a local read to a request that waited for an election. */
 export const DEFAULT_BUCKETS: readonly number[] = [

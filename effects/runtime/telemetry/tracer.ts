@@ -1,4 +1,5 @@
-// The tracing interface of the client-facing servers.
+// The tracing interface of the client-facing servers, and a parser for the W3C `traceparent` header, which propagates
+// traces between processes. `open_telemetry.ts` implements the interface.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 
@@ -27,9 +28,6 @@ export const noTracer: Tracer = {
   request: () => undefined,
   within: (_span, work) => work(),
 };
-
-// ---- Traceparent ----
-// Parses the W3C `traceparent` header, which propagates traces between processes.
 
 /** A `traceparent` header value: `00-<trace>-<span>-<flags>`. */
 export type Traceparent = string;

@@ -40,7 +40,7 @@ function readerOf(response: Response): () => Promise<string | undefined> {
 Deno.test("events are written with their ids, and every line of their data", async () => {
   const { clock, node } = subject();
   const all = events({ id: "2", data: "a\nb" }, { id: "3" }, { data: "c" });
-  const response = right(new EventStreams(node, clock, 1).reply(REQUEST, "1", () => all));
+  const response = right(new EventStreams(node, clock, { maxStreams: 1 }).reply(REQUEST, "1", () => all));
   assertEquals(await response.text(), `${POSITION}id: 1\n\nid: 2\ndata: a\ndata: b\n\ndata: c\n\n`);
 });
 
@@ -50,7 +50,7 @@ Deno.test("a client that does not read pauses the event source", async () => {
   async function* endless(): AsyncGenerator<ServerEvent> {
     for (;;) yield { data: `${produced++}`.padEnd(1_000) };
   }
-  const streams = new EventStreams(node, clock, 1);
+  const streams = new EventStreams(node, clock, { maxStreams: 1 });
   const response = right(streams.reply(REQUEST, "0", endless));
   await clock.advance(1_000);
   assertLess(produced, 100);
@@ -66,7 +66,7 @@ Deno.test("a client that does not read pauses the event source", async () => {
 Deno.test("an idle stream sends keep-alives within Bun's idle timeout, and ends when the node is partitioned", async () => {
   const { clock, node } = subject();
   const read = readerOf(
-    right(new EventStreams(node, clock, 1).reply(REQUEST, "7", silence)),
+    right(new EventStreams(node, clock, { maxStreams: 1 }).reply(REQUEST, "7", silence)),
   );
   assertEquals(await read(), `${POSITION}id: 7\n\n`);
   assertEquals(await clock.waitFor(read(), 6_000), ": nothing new\nid: 7\n\n");
@@ -77,7 +77,7 @@ Deno.test("an idle stream sends keep-alives within Bun's idle timeout, and ends 
 
 Deno.test("streams end when their server closes", async () => {
   const { clock, node } = subject();
-  const streams = new EventStreams(node, clock, 2);
+  const streams = new EventStreams(node, clock, { maxStreams: 2 });
   const response = right(streams.reply(REQUEST, "7", silence));
   streams.close();
   assertEquals(await response.text(), `${POSITION}id: 7\n\n`);
@@ -90,7 +90,7 @@ Deno.test("streams end when their server closes", async () => {
 Deno.test("a stream ends when its token is replaced", async () => {
   const { clock, node } = subject();
   let token = "old";
-  const streams = new EventStreams(node, clock, 1, { token: () => O.some(token) });
+  const streams = new EventStreams(node, clock, { maxStreams: 1, tokens: { token: () => O.some(token) } });
   const request = new Request(REQUEST, { headers: { authorization: "Bearer old" } });
   const next = readerOf(right(streams.reply(request, "7", silence)));
   assertEquals(await next(), `${POSITION}id: 7\n\n`);
@@ -111,7 +111,7 @@ function watcherOf(streams: EventStreams, source: object, onEncode = () => {}) {
 
 Deno.test("an event is encoded once, and all streams send the same bytes", async () => {
   const { clock, node } = subject();
-  const [streams, source] = [new EventStreams(node, clock, 3), {}];
+  const [streams, source] = [new EventStreams(node, clock, { maxStreams: 3 }), {}];
   let encoded = 0;
   const readers = [source, source, {}].map((one) => watcherOf(streams, one, () => void encoded++));
   const chunks = await Promise.all(readers.map((reader) => reader.read().then(() => reader.read())));
@@ -122,7 +122,7 @@ Deno.test("an event is encoded once, and all streams send the same bytes", async
 Deno.test("only clients that have stopped reading are dropped, and only while distinct events exceed the limit", async () => {
   for (const [sources, left] of [[Array(5).fill({}), 6], [[{}, {}, {}, {}, {}], 3]] as const) {
     const { clock, node } = subject();
-    const streams = new EventStreams(node, clock, 6, undefined, undefined, undefined, 120_000);
+    const streams = new EventStreams(node, clock, { maxStreams: 6, maxHeldBytes: 120_000 });
     const reading = watcherOf(streams, {});
     void (async () => {
       while (!(await reading.read()).done);

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { LargeReplies } from "../../../effects/runtime/http/admission.ts";
+import { LargeReplies } from "../../../effects/runtime/http/large_replies.ts";
 import { left, right } from "../../support/either.ts";
 import { ManualClock } from "./manual_clock.ts";
 
