@@ -1,5 +1,5 @@
 import * as O from "fp-ts/lib/Option.js";
-import { FrameStream } from "../../effects/runtime/transport/tcp/connection.ts";
+import { FrameStream } from "../../effects/runtime/transport/tcp/frame_stream.ts";
 import type { FrameError } from "../../effects/wire/frame.ts";
 
 /** Drives a `FrameStream` as a connection does: copies each payload and stops at the first error. */

@@ -14,7 +14,7 @@ import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { isResettable } from "../../runtime/storage/set_aside.ts";
 import type { Address, Storage } from "../../runtime/storage/storage.ts";
 import type { TcpTransportOptions } from "../../runtime/transport/tcp/tcp_transport.ts";
-import { TLS_FILES } from "../../runtime/transport/tls/tls_tcp.ts";
+import { TLS_FILES } from "../../runtime/transport/tls/credentials.ts";
 
 /**
  * Options of `runOnLeader` and `replicate`. The other settings of `startNode`, `tls` and `insecure` are passed on.

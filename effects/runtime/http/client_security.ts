@@ -9,7 +9,7 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
 import type { Problem } from "../../base/problem.ts";
-import { CredentialSource, readCredentials, type TlsFiles } from "../transport/tls/tls_tcp.ts";
+import { CredentialSource, readCredentials, type TlsFiles } from "../transport/tls/credentials.ts";
 import type { CertificateValidity } from "../transport/transport.ts";
 import type { ServerCertificate } from "./server_certificate.ts";
 import type { TokenSource } from "../node/contract/monitor_options.ts";

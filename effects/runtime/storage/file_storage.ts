@@ -1,4 +1,5 @@
-// File-backed storage for the Raft log and snapshots.
+// The public entry to file-backed storage for the Raft log and snapshots. It checks the options. `open_folder.ts` does
+// the work of opening the directory.
 import * as O from "fp-ts/lib/Option.js";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
@@ -6,12 +7,14 @@ import type { Disk } from "../../base/disk/disk.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { implementing, NON_NEGATIVE } from "../../base/options/types.ts";
 import { Folder } from "./folder.ts";
+import { readSyncMark } from "./log/sync_mark.ts";
 import { LOCK, openFolder } from "./open_folder.ts";
 import { isBeingSetAside, planSetAside, type ResettableStorage, SET_ASIDE } from "./set_aside.ts";
-import type { Storage } from "./storage.ts";
-import { readSyncMark } from "./log/recover_log.ts";
+import type { Identity, Storage } from "./storage.ts";
 
 const MIN_SEGMENT_BYTES = 1 << 10;
+const DEFAULT_SEGMENT_BYTES = 1 << 24;
+const DEFAULT_RECORD_BYTES = 1 << 20;
 
 /** Options for {@linkcode fileStorage}. */
 export interface FileStorageOptions {
@@ -56,18 +59,25 @@ const OPTION_TABLE: OptionTable<FileStorageOptions> = {
  * @category Running a node
  */
 export function fileStorage(folder: string, options: FileStorageOptions = {}): Storage {
-  const { disk, segmentBytes = 1 << 24, recordBytes = 1 << 20, clock = systemClock } = decodeOrThrow(
-    options,
-    OPTION_TABLE,
-  );
-  const place = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(disk, folder);
+  const decoded = decodeOrThrow(options, OPTION_TABLE);
+  const { disk, segmentBytes = DEFAULT_SEGMENT_BYTES, recordBytes = DEFAULT_RECORD_BYTES, clock = systemClock } =
+    decoded;
+  const dataFolder = disk === undefined ? new Folder(systemDisk(folder), "", folder) : new Folder(disk, folder);
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const storage: ResettableStorage = {
     open: (repair) =>
-      openFolder(place, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause, repair })(),
-    peekIdentity: () =>
-      O.flatten(O.tryCatch(() => isBeingSetAside(place) ? O.none : readSyncMark(place)?.metadata.owner ?? O.none)),
-    [SET_ASIDE]: (plan) => planSetAside(place, LOCK, plan),
+      openFolder(dataFolder, { segmentBytes: Math.max(segmentBytes, MIN_SEGMENT_BYTES), recordBytes, pause, repair })(),
+    peekIdentity: () => peekIdentity(dataFolder),
+    [SET_ASIDE]: (plan) => planSetAside(dataFolder, LOCK, plan),
   };
   return storage;
+}
+
+/** Reads the owner from the sync mark. None if it cannot be read, or belongs to a log that is being replaced. */
+function peekIdentity(folder: Folder): O.Option<Identity> {
+  try {
+    return isBeingSetAside(folder) ? O.none : readSyncMark(folder)?.metadata.owner ?? O.none;
+  } catch {
+    return O.none;
+  }
 }

@@ -1,4 +1,5 @@
-// Fail-stop behaviour: after one I/O error the disk's contents are unknown, so every later operation fails too.
+// Makes a storage fail-stop: after one I/O error, the disk's contents are unknown, so every later operation fails too.
+// Also converts disk errors to `StorageError`s.
 import { DiskError, NoSpaceError } from "../../base/disk/disk.ts";
 import { type StorageError, StorageFailure } from "./storage.ts";
 
@@ -32,7 +33,7 @@ export class StorageHealth {
   }
 
   /** Like `attempt`, for a file that can be discarded: a full disk fails only this operation. */
-  attemptSpare<A>(operation: () => A): A {
+  attemptOnDisposable<A>(operation: () => A): A {
     this.check();
     try {
       return operation();

@@ -11,8 +11,8 @@ import { Problem } from "../../base/problem.ts";
 import type { Folder } from "./folder.ts";
 import { damaged } from "./health.ts";
 import { segmentKind } from "./log/list_segments.ts";
-import { readSyncMark, SYNC_MARK } from "./log/recover_log.ts";
 import { segmentName, sequenceOf } from "./log/segment.ts";
+import { readSyncMark, SYNC_MARK } from "./log/sync_mark.ts";
 import { FORMER_TERMS } from "./rebuild_folder.ts";
 import { isStraySnapshot, snapshotName } from "./snapshots/snapshot_format.ts";
 import { type OpenStorage, type Storage, StorageFailure } from "./storage.ts";
@@ -54,10 +54,9 @@ export const REMOVED_SUFFIX = /\.removed-\d+$/;
 export function removedSuffixes(folder: Folder): readonly string[] {
   return folder.list().flatMap((name) => {
     const suffix = REMOVED_SUFFIX.exec(name)?.[0];
-    const owner = suffix !== undefined && name === SYNC_MARK + suffix
-      ? readSyncMark(folder, name)?.metadata.owner
-      : undefined;
-    return owner !== undefined && O.isSome(owner) && suffix === `.removed-${owner.value.id}` ? [suffix] : [];
+    if (suffix === undefined || name !== SYNC_MARK + suffix) return [];
+    const owner = readSyncMark(folder, name)?.metadata.owner ?? O.none;
+    return O.isSome(owner) && suffix === `.removed-${owner.value.id}` ? [suffix] : [];
   });
 }
 
@@ -93,8 +92,8 @@ export async function planSetAside(folder: Folder, lock: string, plan: AsidePlan
     throw new Problem(`Cannot move the data in ${folder.show("")} aside: another process has opened it.`);
   }
   try {
-    for (const suffix of REMOVED_SUFFIX.test(plan.suffix) ? removedSuffixes(folder) : []) {
-      removeFormerLog(folder, suffix);
+    if (REMOVED_SUFFIX.test(plan.suffix)) {
+      for (const suffix of removedSuffixes(folder)) removeFormerLog(folder, suffix);
     }
     if (folder.list().includes(DRAFT)) folder.remove(DRAFT);
     const file = folder.create(DRAFT);
@@ -121,11 +120,13 @@ export function resumeSetAside(folder: Folder): AsidePlan | undefined {
   const names = folder.list();
   const step = names.find((name) => name === MOVING || name === MOVED);
   if (step === undefined) return undefined;
+
   const json = new TextDecoder().decode(contentOf(folder.open(step)));
   const plan = E.flatMap(E.tryCatch((): unknown => JSON.parse(json), String), PLAN.decode);
   if (E.isLeft(plan)) throw new StorageFailure(damaged(folder.show(step), 0, "the plan is malformed"));
   folder.sync(); // a killed process may have left the plan's name unsynced
   if (step === MOVED) return plan.right;
+
   // An unrecognizable file moves too, because the new log would take it for the remains of a lost one.
   for (const name of names.filter((name) => isPartOfLog(folder, name, "", true))) {
     folder.vacate(name + plan.right.suffix);

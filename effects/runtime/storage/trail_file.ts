@@ -1,8 +1,9 @@
-// A line of text that the node overwrites before its replies leave (`core/marks/trail.ts`). It is never synced, because the
-// page cache survives a kill, and after a power failure, an earlier line or none at all is still harmless.
+// Stores one line of text with the hashes of recent replies (`core/marks/trail.ts`), which the node overwrites before
+// it sends replies. The file is never synced: the page cache survives a killed process, and after a power failure, an
+// earlier line or none at all is harmless.
 //
-// The line begins with a checksum of the directory's owner and the text. So a torn write, and the file of a log that has been
-// set aside, both count as missing.
+// The line begins with a checksum of the directory's owner and the text. So a torn write, and the file of a log that
+// has been set aside, both count as missing.
 import { DiskError, type DiskFile } from "../../base/disk/disk.ts";
 import { checksum } from "../../wire/checksum.ts";
 import type { Folder } from "./folder.ts";
@@ -11,6 +12,7 @@ export const TRAIL = "reply-hashes";
 
 const MAX_BYTES = 512;
 const CHECKSUM_BYTES = 4;
+const NEWLINE = 0x0a;
 
 const ENCODER = new TextEncoder();
 
@@ -18,7 +20,7 @@ const ENCODER = new TextEncoder();
 export function readTrail(folder: Folder, owner: number): string | undefined {
   if (!folder.list().includes(TRAIL)) return undefined;
   const bytes = folder.head(TRAIL, MAX_BYTES);
-  const end = bytes.indexOf(0x0a, CHECKSUM_BYTES);
+  const end = bytes.indexOf(NEWLINE, CHECKSUM_BYTES);
   if (end < 0) return undefined;
   const stored = new DataView(bytes.buffer, bytes.byteOffset).getInt32(0, true);
   const isValid = stored === (checksum(bytes, CHECKSUM_BYTES, end) ^ owner);
@@ -38,7 +40,7 @@ export class TrailFile {
 
   write(text: string, owner: number): void {
     const end = CHECKSUM_BYTES + ENCODER.encodeInto(text, this.#line).written;
-    this.#bytes[end] = 0x0a;
+    this.#bytes[end] = NEWLINE;
     this.#view.setInt32(0, checksum(this.#bytes, CHECKSUM_BYTES, end) ^ owner, true);
     try {
       this.#file ??= this.#folder.create(TRAIL);

@@ -35,7 +35,8 @@ export class HeartbeatEcho {
   /** Call when bytes have arrived that complete no message. Returns the messages to deliver, if an echo is due. */
   progressed(): readonly PeerMessage[] {
     const now = this.#clock.now();
-    if (now - (this.#since ??= now) < ECHO_MS || this.#last === null) return [];
+    this.#since ??= now;
+    if (now - this.#since < ECHO_MS || this.#last === null) return [];
     this.#since = now;
     return [this.#last];
   }

@@ -62,11 +62,7 @@ export class Reachability {
   #isStopped = false;
 
   /** `unreachable` is called asynchronously, at most once per peer every `everyMs`. */
-  constructor(
-    clock: Clock,
-    everyMs: number,
-    unreachable: (peer: NodeId) => void,
-  ) {
+  constructor(clock: Clock, everyMs: number, unreachable: (peer: NodeId) => void) {
     this.#clock = clock;
     this.#everyMs = everyMs;
     this.#unreachable = unreachable;
@@ -78,7 +74,9 @@ export class Reachability {
     const reportedAt = this.#reportedAt.get(peer);
     if (reportedAt !== undefined && now - reportedAt < this.#everyMs) return;
     this.#reportedAt.set(peer, now);
-    this.#clock.soon(() => this.#isStopped || this.#unreachable(peer));
+    this.#clock.soon(() => {
+      if (!this.#isStopped) this.#unreachable(peer);
+    });
   }
 
   /** Call when the peer is reachable again, so that the next loss is reported immediately. */

@@ -1,3 +1,4 @@
+// Lets a node tell a snapshot transfer that is under way from one that its receiver has yet to accept.
 import type { InstallSnapshot } from "../../../core/message.ts";
 
 /**

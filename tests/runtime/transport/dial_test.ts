@@ -8,8 +8,10 @@ import { silentLogger } from "../../../effects/base/logging/logger.ts";
 import { reasonOf } from "../../../effects/base/problem.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { DEFAULT_LIMITS } from "../../../effects/runtime/transport/limits.ts";
-import { dialFirst, resolver, type Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
-import { DialedConnection, probe } from "../../../effects/runtime/transport/tcp/dialed_connection.ts";
+import { probe } from "../../../effects/runtime/transport/tcp/probe.ts";
+import { dialFirst, resolver } from "../../../effects/runtime/transport/tcp/resolver.ts";
+import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";
+import { DialedConnection } from "../../../effects/runtime/transport/tcp/dialed_connection.ts";
 import { newContext } from "../../../effects/runtime/transport/tcp/transport_context.ts";
 import type { TransportHandler } from "../../../effects/runtime/transport/transport.ts";
 

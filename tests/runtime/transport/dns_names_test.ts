@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { assertEquals, assertLessOrEqual } from "@std/assert";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import { dnsNames } from "../../../effects/runtime/transport/tls/certificate.ts";
+import { dnsNames } from "../../../effects/runtime/transport/tls/der.ts";
 import { makeAuthority, makeCertificate } from "./certificates.ts";
 import { times } from "../../support/times.ts";
 

@@ -1,7 +1,7 @@
 /** The sender and the receiver agree on the frame size limit. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { FrameStream } from "../../../effects/runtime/transport/tcp/connection.ts";
+import { FrameStream } from "../../../effects/runtime/transport/tcp/frame_stream.ts";
 import { Outgoing } from "../../../effects/runtime/transport/tcp/outgoing.ts";
 import { FRAME_HEADER } from "../../../effects/wire/frame.ts";
 import { heartbeat } from "./world.ts";

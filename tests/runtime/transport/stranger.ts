@@ -2,7 +2,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
-import { FrameStream } from "../../../effects/runtime/transport/tcp/connection.ts";
+import { FrameStream } from "../../../effects/runtime/transport/tcp/frame_stream.ts";
 import { type Introduction, writeIntroduction } from "../../../effects/runtime/transport/tcp/handshake.ts";
 import { type Packet, readPacket, writePacket } from "../../../effects/runtime/transport/tcp/packet.ts";
 import type { Socket } from "../../../effects/runtime/transport/tcp/socket.ts";

@@ -5,7 +5,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { tcpTransport } from "../../../effects/runtime/transport/mod.ts";
 import { certificateName } from "../../../effects/runtime/transport/tls/certificate.ts";
-import { TlsSocket } from "../../../effects/runtime/transport/tls/tls_tcp.ts";
+import { TlsSocket } from "../../../effects/runtime/transport/tls/tls_listener.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 import { makeAuthority, makeCertificate } from "./certificates.ts";
 import { hello, Stranger } from "./stranger.ts";

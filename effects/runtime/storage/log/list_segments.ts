@@ -40,24 +40,30 @@ export interface SegmentList {
   readonly strays: readonly string[];
 }
 
+/**
+ * Sorts the files that are named like segments into the log, its leftovers and strays. `owner` is as in `segmentKind`.
+ */
 export function findSegments(folder: Folder, owner: number): SegmentList {
-  const files = folder.list().filter((name) => sequenceOf(name) > 0)
+  const files = folder.list()
+    .filter((name) => sequenceOf(name) > 0)
     .map((name) => ({ name, sequence: sequenceOf(name), kind: segmentKind(folder, name, owner) }));
   const hasOwn = files.some(({ kind }) => kind === "own");
   // Without any segment of our own, recovery must report the other files, or it would start with an empty log.
-  const possible = files.filter(({ kind }) => kind !== "copy" && (kind !== "foreign" || !hasOwn));
-  const follows = (i: number): boolean => possible[i]?.sequence - possible[i - 1]?.sequence === 1;
+  const candidates = files.filter(({ kind }) => kind !== "copy" && (kind !== "foreign" || !hasOwn));
+  /** Whether candidate `i` has the number after that of the candidate before it. */
+  const follows = (i: number): boolean => candidates[i]?.sequence - candidates[i - 1]?.sequence === 1;
 
-  // A crash can reorder deletions. Segments before a gap in the numbering were already due for deletion.
-  let last = hasOwn ? possible.findLastIndex(({ kind }) => kind === "own") : possible.length - 1;
+  // The log is the run of consecutive numbers around our last segment, plus the preallocated ones after it. A crash can
+  // reorder deletions, so segments before a gap in the numbering were already due for deletion.
+  let last = hasOwn ? candidates.findLastIndex(({ kind }) => kind === "own") : candidates.length - 1;
   let first = last;
   while (follows(first)) first--;
-  while (follows(last + 1) && possible[last + 1].kind === "blank") last++;
-  while (hasOwn && possible[first].kind !== "own") first++;
+  while (follows(last + 1) && candidates[last + 1].kind === "blank") last++;
+  while (hasOwn && candidates[first].kind !== "own") first++;
 
-  const current = possible.slice(Math.max(first, 0), last + 1);
-  const earlier = possible.slice(0, Math.max(first, 0))
-    .filter(({ kind }, i) => kind === "own" || (kind === "blank" && follows(i) && possible[i - 1].kind === "own"));
+  const current = candidates.slice(Math.max(first, 0), last + 1);
+  const earlier = candidates.slice(0, Math.max(first, 0))
+    .filter(({ kind }, i) => kind === "own" || (kind === "blank" && follows(i) && candidates[i - 1].kind === "own"));
   return {
     sequences: current.map(({ sequence }) => sequence),
     earlier: earlier.map(({ name }) => name),

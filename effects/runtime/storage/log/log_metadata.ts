@@ -1,4 +1,6 @@
-// Everything about a log except its entries. It starts every segment and is copied to the sync mark.
+// Everything about a log except its entries: its owner, hard state, peers and bounds. A copy starts every segment, so
+// that earlier segments can be deleted. Another is in the sync mark, so that a repair knows what a corrupt log has
+// lost.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Bytes, type EntryId, type NodeId, ORIGIN } from "../../../../core/entry.ts";

@@ -17,7 +17,7 @@ import { beginRecord, isEmpty } from "./record.ts";
 import type { LogAtRotation, Segments } from "./segments.ts";
 import type { Identity, Incarnation } from "../storage.ts";
 import type { LogMetadata } from "./log_metadata.ts";
-import type { SyncMarkWriter } from "./recover_log.ts";
+import type { SyncMarkWriter } from "./sync_mark.ts";
 
 export class LogWriter implements LogAtRotation {
   readonly #segments: Segments;

@@ -9,16 +9,11 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { contentOf } from "../../../base/disk/content_of.ts";
-import type { DiskFile } from "../../../base/disk/disk.ts";
-import { readEntryId, writeEntryId } from "../../../wire/entry.ts";
-import { Reader } from "../../../wire/reader.ts";
-import { Writer } from "../../../wire/writer.ts";
 import type { Folder } from "../folder.ts";
-import { damaged, isDiskFull } from "../health.ts";
+import { damaged } from "../health.ts";
 import type { StorageError } from "../storage.ts";
-import { LogMetadata } from "./log_metadata.ts";
-import { beginRecord, isCompleteButCorrupt, recordAt, sealRecord } from "./record.ts";
-import { fingerprint, readParts } from "./record_parts.ts";
+import { isCompleteButCorrupt } from "./record.ts";
+import { fingerprint } from "./record_parts.ts";
 import { findSegments, segmentKind, type SegmentList } from "./list_segments.ts";
 import { Replay } from "./replay_records.ts";
 import {
@@ -29,8 +24,10 @@ import {
   readSegmentStart,
   type SegmentHead,
   segmentName,
-  writeSegmentFooter,
 } from "./segment.ts";
+import { readSyncMark } from "./sync_mark.ts";
+
+export { SYNC_MARK } from "./sync_mark.ts";
 
 const CORRUPT = "synced data is corrupt";
 
@@ -57,12 +54,13 @@ export function recoverLog(folder: Folder): Either<StorageError, Option<Recovere
   const read = readSegments(folder, sequences);
   if (E.isLeft(read)) return read;
   const { replay, segments, beyond, synced } = read.right;
+
   const damage = findCorruption(folder, read.right);
   if (damage !== null) return E.left(damage);
   const current = segments.at(-1);
-  if (current === undefined) return sequences[0] > 1 ? E.left(headless(folder, beyond[0])) : E.right(O.none);
+  if (current === undefined) return sequences[0] > 1 ? E.left(noFirstSegment(folder, beyond[0])) : E.right(O.none);
   const log = replay.finish();
-  if (O.isNone(log)) return E.left(missing(folder, sequences[0] - 1));
+  if (O.isNone(log)) return E.left(missingSegment(folder, sequences[0] - 1));
 
   const owner = fingerprint(replay.owner);
   const isDisposable = (name: string): boolean => ["own", "blank"].includes(segmentKind(folder, name, owner));
@@ -100,16 +98,18 @@ function endsInCorruptRecord({ bytes, start, end, chain }: RecoveredSegment): bo
 function findCorruption(folder: Folder, { segments, beyond }: ReadLog): StorageError | null {
   const current = segments.at(-1);
   const position = current === undefined ? 0 : current.start + current.end;
-  const later = beyond.flatMap((
-    { bytes, head },
-  ) => [...intactRecords(bytes, 0, { start: head?.header.start ?? null, min: position })])
-    .concat(
-      current === undefined ? [] : [...intactRecords(current.bytes, current.end, { start: current.start, min: 0 })],
-    );
+  const inLaterFiles = beyond.flatMap(({ bytes, head }) => [
+    ...intactRecords(bytes, 0, { start: head?.header.start ?? null, min: position }),
+  ]);
+  const inCurrentFile = current === undefined
+    ? []
+    : intactRecords(current.bytes, current.end, { start: current.start, min: 0 });
+  const later = [...inLaterFiles, ...inCurrentFile];
   const wasSynced = (readSyncMark(folder)?.position ?? 0) > position || later.some(({ synced }) => synced > position);
   if (!wasSynced && (current === undefined || !endsInCorruptRecord(current))) return null;
+
   if (current === undefined) {
-    if (beyond[0]?.sequence > 1 && later.length === 0) return headless(folder, beyond[0]);
+    if (beyond[0]?.sequence > 1 && later.length === 0) return noFirstSegment(folder, beyond[0]);
     return damaged(folder.show(segmentName(beyond[0]?.sequence ?? 1)), 0, `the file is missing, or ${CORRUPT}`);
   }
   return hasSegmentFooter(current.bytes, current)
@@ -133,18 +133,19 @@ function unsyncedSegmentNotices(folder: Folder, { sequence, bytes }: StraySegmen
   return [`Removed ${folder.show(segmentName(sequence))}: the segment was never synced.`];
 }
 
-function headless(folder: Folder, { sequence, bytes }: StraySegment): StorageError {
+/** The error for a log whose first file is not segment 1, and does not begin like a segment. */
+function noFirstSegment(folder: Folder, { sequence, bytes }: StraySegment): StorageError {
   const wasPrepared = endOfData(bytes, 0) === 0;
   if (wasPrepared) return damaged(folder.show(segmentName(sequence - 1)), 0, "the file is missing");
   return damaged(folder.show(segmentName(sequence)), 0, "the header is corrupt, or the previous segment is missing");
 }
 
-function missing(folder: Folder, sequence: number): StorageError {
+function missingSegment(folder: Folder, sequence: number): StorageError {
   return damaged(folder.show(segmentName(sequence)), 0, "the file is missing and held uncompacted entries");
 }
 
 /** A segment that is part of the recovered log. */
-interface RecoveredSegment {
+export interface RecoveredSegment {
   readonly sequence: number;
   /** The log position of the segment's first byte. */
   readonly start: number;
@@ -185,7 +186,7 @@ export function readSegments(folder: Folder, sequences: readonly number[]): Eith
   for (const sequence of sequences) {
     const bytes = contentOf(folder.open(segmentName(sequence)));
     const found = readSegmentStart(bytes, sequence);
-    if (found.type === "UnknownVersion") return E.left(unknown(folder, sequence, found.message));
+    if (found.type === "UnknownVersion") return E.left(unknownVersion(folder, sequence, found.message));
     if (found.type === "CutOff") return E.left(truncated(folder, sequence, bytes.length));
     const head = found.type === "Begun" ? found.head : null;
     if (head === null || beyond.length > 0 || !continues(head, segments.at(-1))) {
@@ -222,7 +223,7 @@ function readInto(
   const path = folder.show(segmentName(sequence));
   const { contradiction, ...read } = readSegment(bytes, head, replay);
   if (contradiction !== null) {
-    if (contradiction.newer) return E.left(unknown(folder, sequence, contradiction.message));
+    if (contradiction.newer) return E.left(unknownVersion(folder, sequence, contradiction.message));
     return E.left(damaged(path, read.end, `a record contradicts those before it: ${contradiction.message}`));
   }
   if (owner !== 0 && owner !== fingerprint(replay.owner)) {
@@ -235,151 +236,7 @@ function truncated(folder: Folder, sequence: number, size: number): StorageError
   return damaged(folder.show(segmentName(sequence)), size, "the file is truncated");
 }
 
-function unknown(folder: Folder, sequence: number, message: string): StorageError {
+function unknownVersion(folder: Folder, sequence: number, message: string): StorageError {
   const path = folder.show(segmentName(sequence));
   return { type: "UnknownVersion", path, message: `Cannot open ${path}: ${message}` };
-}
-
-// Makes the recovered log durable before the node relies on it.
-//
-// After a kill or a failed fsync, the last records may exist only in the page cache, possibly marked clean. Everything
-// not known to be synced is therefore written again.
-
-const SLICE_BYTES = 1 << 20;
-
-/** Repairs `folder`, removes `obsolete` files, and returns the open file of the current segment. */
-export async function repairFolder(
-  folder: Folder,
-  log: RecoveredLog,
-  obsolete: readonly string[],
-): Promise<DiskFile> {
-  const { segments, current, synced } = log;
-  for (const segment of segments) {
-    if (segment === current || segment.start + segment.end <= synced) continue;
-    const file = folder.open(segmentName(segment.sequence));
-    try {
-      await rewrite(file, segment, synced);
-    } finally {
-      file.close();
-    }
-  }
-  const file = folder.open(segmentName(current.sequence));
-  try {
-    clear(file, current.end, endOfData(current.bytes, current.end));
-    await rewrite(file, current, synced);
-    await finishPrevious(folder, log);
-    for (const name of [...log.obsolete, ...obsolete]) folder.remove(name);
-    folder.sync();
-    for (const name of log.beyond) {
-      folder.remove(name);
-      folder.sync();
-    }
-  } catch (error) {
-    file.close();
-    throw error;
-  }
-  return file;
-}
-
-async function rewrite(file: DiskFile, { bytes, start, end }: RecoveredSegment, synced: number): Promise<void> {
-  const from = Math.max(synced - start, 0);
-  file.write(bytes.subarray(from, end), from);
-  await file.sync();
-}
-
-// A crash may have left the previous segment without its footer.
-async function finishPrevious(folder: Folder, { segments, current }: RecoveredLog): Promise<void> {
-  const before = segments.at(-2);
-  if (before === undefined || hasSegmentFooter(before.bytes, before)) return;
-  const file = folder.open(segmentName(before.sequence));
-  try {
-    writeSegmentFooter(file, before, current.start + current.end);
-    await file.sync();
-  } finally {
-    file.close();
-  }
-}
-
-function clear(file: DiskFile, from: number, to: number): void {
-  for (let at = from; at < to; at += SLICE_BYTES) file.write(new Uint8Array(Math.min(SLICE_BYTES, to - at)), at);
-}
-
-// The sync mark is a small file that is overwritten after each fsync of the log, before the write is acknowledged. It
-// holds the synced position, the first index of recent terms, and a copy of the metadata (the parts 2 and 5 to 8).
-//
-// Without it, a corrupt last record would look like a torn write. With it, recovery also knows which entries and which
-// vote were lost, as in protocol-aware recovery.
-//
-// The mark is fsynced only on close, so it adds no disk latency. A power failure can leave it stale or invalid, but
-// never ahead of the log.
-
-export const SYNC_MARK = "synced";
-const VERSION = 1;
-
-export interface SyncMark {
-  /** The log position up to which all records were durable. */
-  readonly position: number;
-  /** The checksum of the record that ends there. */
-  readonly chain: number;
-  readonly metadata: LogMetadata;
-}
-
-/** Returns null if the mark is missing, torn or corrupt. */
-export function readSyncMark(folder: Folder, name: string = SYNC_MARK): SyncMark | null {
-  const record = folder.list().includes(name) ? recordAt(contentOf(folder.open(name)), 0) : null;
-  if (record === null || record.parts[0] !== VERSION) return null;
-  const reader = new Reader(record.parts, 1);
-  const metadata = new LogMetadata();
-  metadata.termStarts = Array.from({ length: reader.count() }, () => readEntryId(reader));
-  readParts(reader, metadata);
-  return { position: record.position, chain: record.previous, metadata };
-}
-
-export class SyncMarkWriter {
-  readonly #folder: Folder;
-  readonly #writer = new Writer();
-  #file: DiskFile | null = null;
-  #position = 0;
-  #prepared: Bytes | null = null;
-
-  constructor(folder: Folder) {
-    this.#folder = folder;
-  }
-
-  /** Captures the mark when an fsync starts, because writes continue while it runs. */
-  prepare({ position, chain, metadata }: SyncMark): void {
-    if (position === this.#position) return;
-    this.#position = position;
-    const writer = this.#writer;
-    beginRecord(writer);
-    writer.u8(VERSION);
-    writer.varint(metadata.termStarts.length);
-    for (const start of metadata.termStarts) writeEntryId(writer, start);
-    metadata.write(writer);
-    this.#prepared = sealRecord(writer, { previous: chain, position, synced: position });
-  }
-
-  /** Writes the prepared mark. Call only after the fsync has succeeded. */
-  write(): void {
-    if (this.#prepared === null) return;
-    if (this.#file === null) {
-      this.#file = this.#folder.create(SYNC_MARK);
-      this.#folder.sync();
-    }
-    try {
-      this.#file.write(this.#prepared, 0);
-      this.#prepared = null;
-    } catch (error) {
-      // On btrfs, overwriting so small a file always needs space. Recovery accepts a stale mark.
-      if (!isDiskFull(error)) throw error;
-    }
-  }
-
-  async sync(): Promise<void> {
-    await this.#file?.sync();
-  }
-
-  close(): void {
-    this.#file?.close();
-  }
 }

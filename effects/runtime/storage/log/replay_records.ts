@@ -27,6 +27,7 @@ export class Replay implements PartVisitor {
   #compactedTo: EntryId = ORIGIN;
   #coveredBy: EntryId = ORIGIN;
   #hasBase = false;
+  /** Consecutive entries that are not in `log` yet. */
   #run: Entry[] = [];
 
   get position(): Base {

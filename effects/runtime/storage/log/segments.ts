@@ -1,4 +1,8 @@
-// Manages the log's files: appends to the current segment, preallocates the next and deletes compacted ones.
+// Manages the log's files: appends to the current segment, switches to the next when it is full, and deletes compacted
+// ones. `segment.ts` has the layout of a file.
+//
+// A segment is first preallocated (`next_segment.ts`), then current, then previous until the switch is durable, and
+// then closed until compaction makes it obsolete.
 import type { DiskFile } from "../../../base/disk/disk.ts";
 import { isUnlinked } from "../../../base/disk/unlinked.ts";
 import { announcedLength, FRAME_HEADER } from "../../../wire/frame.ts";
@@ -8,6 +12,7 @@ import { frameChecksum } from "../file_header.ts";
 import { isDiskFull, type StorageHealth } from "../health.ts";
 import { StorageFailure } from "../storage.ts";
 import { segmentKind } from "./list_segments.ts";
+import { createSegment, NextSegment } from "./next_segment.ts";
 import { beginRecord, recordAt, sealRecord } from "./record.ts";
 import {
   SEGMENT_HEADER,
@@ -52,6 +57,7 @@ const GROWTH = 4;
 /** The share of the volume's free space that a new segment may take. A state machine needs the rest to apply deletes. */
 const MAX_FREE_SHARE = 1 / 4;
 
+/** The preallocated size of the segment with this number. */
 function segmentSize(sequence: number, maxBytes: number): number {
   return sequence > 16 ? maxBytes : Math.min(maxBytes, FIRST_SEGMENT * GROWTH ** (sequence - 1));
 }
@@ -163,7 +169,7 @@ export class Segments {
     this.#chain = frameChecksum(record, 0);
     this.#end += record.length;
     this.#sealed = false;
-    this.#prepare();
+    this.#preallocateNext();
   }
 
   /** Switches to the next segment if the current one is full and the next is preallocated. */
@@ -176,6 +182,7 @@ export class Segments {
     const { sequence, size, file } = next;
     const start = this.position;
     file.write(segmentHeader({ sequence, chain, owner: log.owner, start, size }), 0);
+
     const { last } = log;
     this.#previous = {
       file: this.#file,
@@ -192,6 +199,7 @@ export class Segments {
     this.#start = start;
     this.#end = SEGMENT_HEADER;
     this.#next = null;
+
     beginRecord(writer);
     log.writeBase(writer);
     this.append(writer);
@@ -220,6 +228,7 @@ export class Segments {
 
   /** Deletes at most one segment that durable compaction up to `index` has made obsolete. */
   removeOne(index: number): void {
+    // The last closed segment holds the only durable copy of the metadata until the current one's first record is synced.
     if (this.#closed.count === 1 && this.synced < this.#start + this.#baseEnd) return;
     if (this.#closed.hasObsolete(index) && !this.isUnlinked) this.#closed.removeFirst();
   }
@@ -294,7 +303,7 @@ export class Segments {
   }
 
   // Preallocation starts when the current segment is half full and finishes at three quarters.
-  #prepare(): void {
+  #preallocateNext(): void {
     const half = this.#limit / 2;
     if (this.#end < half) return;
     // Without its directory, the node must keep running, so the current segment grows instead.
@@ -337,13 +346,6 @@ export async function createLog(folder: Folder, maxBytes: number): Promise<Curre
   }
 }
 
-/** Numbers must be consecutive, so a stray file with this one has to move. An empty file may be from a failed attempt. */
-function createSegment(folder: Folder, sequence: number): DiskFile {
-  const name = segmentName(sequence);
-  if (folder.list().includes(name) && folder.head(name, 1).length > 0) folder.vacate(name);
-  return folder.create(name);
-}
-
 /** A segment that is no longer appended to. */
 export interface ClosedSegment {
   readonly sequence: number;
@@ -355,6 +357,7 @@ export interface ClosedSegment {
 class ClosedSegments {
   readonly #folder: Folder;
   #segments: readonly ClosedSegment[];
+
   constructor(folder: Folder, segments: readonly ClosedSegment[]) {
     this.#folder = folder;
     this.#segments = segments;
@@ -385,78 +388,5 @@ class ClosedSegments {
   removeFirst(): void {
     this.#folder.remove(segmentName(this.#segments[0].sequence));
     this.#segments = this.#segments.slice(1);
-  }
-}
-
-// Preallocates the next segment by filling it with zeros. Overwriting zeros changes no file metadata, which halves
-// fsync latency. The filling is spread over the log's appends, so that no write has to wait for it.
-
-/** The maximum bytes per write, to avoid blocking the event loop. */
-const ZERO_FILL_BYTES = 1 << 20;
-
-/** The minimum bytes per write, because each write costs an fsync. */
-const MIN_SLICE = 1 << 17;
-
-const ZEROS = new Uint8Array(ZERO_FILL_BYTES);
-
-class NextSegment {
-  readonly #health: StorageHealth;
-  readonly file: DiskFile;
-  #filled = 0;
-  #synced = 0;
-  #syncing: Promise<void> | null = null;
-  #releases = 0;
-
-  constructor(folder: Folder, health: StorageHealth, readonly sequence: number, readonly size: number) {
-    this.#health = health;
-    this.file = createSegment(folder, sequence);
-    try {
-      folder.sync();
-    } catch (error) {
-      this.file.close();
-      throw error;
-    }
-  }
-
-  /** Whether the file is fully preallocated and synced. */
-  get isReady(): boolean {
-    return this.#synced === this.size;
-  }
-
-  /** Preallocates up to the fraction `share` of the file, by at most one slice per call. */
-  advance(share: number): void {
-    const due = Math.min(Math.ceil(share * this.size), this.size) - this.#filled;
-    if (due >= MIN_SLICE || (due > 0 && share >= 1)) {
-      const slice = Math.min(due, ZERO_FILL_BYTES);
-      this.file.write(ZEROS.subarray(0, slice), this.#filled);
-      this.#filled += slice;
-    }
-    if (this.#syncing === null && this.#synced < this.#filled) this.#syncing = this.#sync();
-  }
-
-  /** Returns the preallocated space to the volume. */
-  release(): void {
-    this.file.truncate(0);
-    this.#filled = 0;
-    this.#synced = 0;
-    this.#releases++;
-  }
-
-  /** Resolves when no sync is in flight. */
-  async settle(): Promise<void> {
-    if (this.#syncing !== null) await this.#syncing;
-  }
-
-  // Runs in the background. The next storage operation reports a failure.
-  async #sync(): Promise<void> {
-    const filled = this.#filled;
-    const releases = this.#releases;
-    try {
-      await this.file.sync();
-      if (releases === this.#releases) this.#synced = filled;
-    } catch (error) {
-      this.#health.fail(error);
-    }
-    this.#syncing = null;
   }
 }

@@ -2,7 +2,7 @@
 //
 // Each rename is atomic and both names are read, so a crash at any point leaves a directory that opens.
 import type { Folder } from "../folder.ts";
-import type { CompleteSnapshot } from "./stored_snapshots.ts";
+import type { CompleteSnapshot } from "./snapshot_format.ts";
 
 const FORMER_EXTENSION = /\.snap$/;
 

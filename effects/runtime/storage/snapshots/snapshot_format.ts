@@ -1,4 +1,4 @@
-// The layout of a snapshot file, and a reader that verifies it.
+// Everything about snapshot files on disk: their layout, their names, and a reader that verifies them.
 //
 // ```text
 // file     file header with the snapshot (see wire/snapshot.ts), without data · chunks · end
@@ -75,7 +75,7 @@ export function writeChunk(writer: Writer, chunk: Bytes, total: Total): Total {
   writer.u8(CHUNK);
   writer.raw(chunk);
   endFrame(writer, at);
-  return plus(total, chunk, frameChecksum(writer.view(), at));
+  return addChunk(total, chunk, frameChecksum(writer.view(), at));
 }
 
 /** Writes the end frame to an empty `writer`. */
@@ -96,7 +96,7 @@ export function readSnapshotPart(bytes: Bytes, at: number, total: Total): Snapsh
   const { payload, next } = frame;
   if (payload.length > 0 && payload[0] === CHUNK) {
     const chunk = payload.subarray(1);
-    return { type: "Chunk", bytes: chunk, next, total: plus(total, chunk, frameChecksum(bytes, at)) };
+    return { type: "Chunk", bytes: chunk, next, total: addChunk(total, chunk, frameChecksum(bytes, at)) };
   }
   const end = readEnd(payload);
   const complete = E.isRight(end) && end.right.chunks === total.chunks && end.right.bytes === total.bytes &&
@@ -121,7 +121,7 @@ function readEnd(payload: Bytes): Either<string, Total> {
   return E.right({ chunks: reader.f64(), bytes: reader.f64(), digest: reader.u32() });
 }
 
-function plus({ chunks, bytes, digest }: Total, chunk: Bytes, checksum: number): Total {
+function addChunk({ chunks, bytes, digest }: Total, chunk: Bytes, checksum: number): Total {
   return { chunks: chunks + 1, bytes: bytes + chunk.length, digest: crc32(bytesOf(checksum), digest) };
 }
 
@@ -129,7 +129,7 @@ function bytesOf(checksum: number): Bytes {
   return Uint8Array.of(checksum, checksum >>> 8, checksum >>> 16, checksum >>> 24);
 }
 
-// Snapshot file names, which encode each file's origin and state.
+// ---- File names, which encode each file's origin and state ----
 
 /** A parsed snapshot file name. */
 export type SnapshotName =
@@ -178,11 +178,14 @@ export function isStraySnapshot(folder: Folder, name: string, at: EntryId, isInL
     const header = readSnapshotHeader(head);
     if (header.type === "Header") return header.snapshot.index !== at.index || header.snapshot.term !== at.term;
     const hasEnd = E.isRight(readSnapshotEnd(readAt(file, Math.max(file.size() - SNAPSHOT_END, 0), SNAPSHOT_END)));
-    return !hasMagic(head, "snapshot") && !hasEnd && !(isInLog && head.every((byte) => byte === 0));
+    const isOwnButBlank = isInLog && head.every((byte) => byte === 0);
+    return !hasMagic(head, "snapshot") && !hasEnd && !isOwnButBlank;
   } finally {
     file.close();
   }
 }
+
+// ---- Reading and verifying a file ----
 
 /** Yields to the event loop. */
 export type Pause = () => Promise<void>;
@@ -197,6 +200,11 @@ export interface SnapshotEnds {
   readonly begin: number;
   /** The file size in bytes. */
   readonly size: number;
+}
+
+/** A finished snapshot file in the data directory. */
+export interface CompleteSnapshot extends SnapshotEnds {
+  readonly name: string;
 }
 
 /** Validates a file's header, end frame and size without reading its chunks. `path` is used in errors. */
@@ -225,7 +233,7 @@ export async function* readChunks(
   { path, pause }: { readonly path: string; readonly pause: Pause },
 ): AsyncGenerator<Bytes, void, void> {
   let total = NO_CHUNKS;
-  let unpaused = 0;
+  let bytesSincePause = 0;
   for (let at = begin; at < size;) {
     const buffer = new Uint8Array(Math.min(MAX_FRAME_BYTES, size - at)); // Not reused: callers may keep the chunks.
     const bytes = buffer.subarray(0, file.read(buffer, at));
@@ -240,9 +248,9 @@ export async function* readChunks(
       yield part.bytes;
     }
     at += read;
-    unpaused += read;
-    if (unpaused >= SLICE_BYTES) {
-      unpaused = 0;
+    bytesSincePause += read;
+    if (bytesSincePause >= SLICE_BYTES) {
+      bytesSincePause = 0;
       await pause();
     }
   }

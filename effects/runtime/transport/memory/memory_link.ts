@@ -1,11 +1,12 @@
-// An outbound connection to one peer on an in-memory network, and its interfaces to the network and the transports.
+// An outbound connection to one peer on an in-memory network. It behaves like `tcp/link.ts`: it connects after a
+// handshake, batches messages until `flush`, loses what is in flight when it breaks, and reconnects. Latency and faults
+// come from its two `MemoryPath`s, one per direction.
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import type { Cancel, Clock } from "../../../base/clock/clock.ts";
-import type { Random } from "../../../base/random/random.ts";
+import type { Cancel } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import { decodePeerMessage, writeMessage, Writer } from "../../../wire/mod.ts";
 import { checkMessage } from "../check_message.ts";
@@ -14,9 +15,10 @@ import { HeartbeatEcho } from "../heartbeat_echo.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import type { Counters, LinkState, Reachability } from "../peer_state.ts";
 import { type ConnectionKind, identity, type Introduction, match, noteDialer } from "../tcp/handshake.ts";
-import { PendingPeerRequests } from "../tcp/link.ts";
+import { PendingPeerRequests } from "../tcp/message_sender.ts";
 import type { LocalNode, Transport, TransportHandler, WhyUnsent } from "../transport.ts";
-import type { Conditions, Filter, LinkConditions, NetworkFaults, Parcel, Where } from "./network_conditions.ts";
+import { MemoryPath, type PathNetwork } from "./memory_path.ts";
+import type { Filter, LinkConditions, NetworkFaults, Parcel, Where } from "./network_conditions.ts";
 
 /** An in-memory network with fault injection. */
 export interface MemoryNetwork {
@@ -39,13 +41,7 @@ export interface MemoryNetwork {
 }
 
 /** The network as its transports and links use it. */
-export interface NetworkInternals {
-  readonly clock: Clock;
-  readonly random: Pick<Random, "next">;
-  readonly conditions: Conditions;
-  readonly faults: NetworkFaults;
-  /** Whether a parcel gets past the cuts and the filter. */
-  passes(from: NodeId, to: NodeId, parcel: Parcel): boolean;
+export interface NetworkInternals extends PathNetwork {
   /** The transport that listens at `address`. */
   at(address: Address): Option<MemoryPeer>;
   /** Releases `address`. */
@@ -91,6 +87,7 @@ export class MemoryLink implements LinkState {
   readonly #from: MemoryPeer;
   readonly #peer: { readonly id: NodeId; readonly address: Address };
   #target: Option<MemoryPeer> = O.none;
+  /** Counts disconnects, so that a delayed hang-up cannot close a later connection. */
   #connection = 0;
   #requests = new PendingPeerRequests();
   #attempt: Option<Promise<void>> = O.none;
@@ -165,8 +162,8 @@ export class MemoryLink implements LinkState {
     this.#from.reachability.restored(this.id);
     const batch: Bytes[] = [];
     for (const { bytes, parcel } of queue) {
-      this.#outbound.forEachCopy(parcel, (late) => {
-        if (late) this.#transmit(this.#outbound, bytes.length, true, () => this.#deliver([bytes]));
+      this.#outbound.forEachCopy(parcel, (isLate) => {
+        if (isLate) this.#transmit(this.#outbound, bytes.length, true, () => this.#deliver([bytes]));
         else batch.push(bytes);
       });
     }
@@ -183,8 +180,8 @@ export class MemoryLink implements LinkState {
     }
     return await requests.add(signal, (id) => {
       const copy = payload.slice();
-      this.#outbound.forEachCopy({ type: "Request" }, (late) => {
-        this.#transmit(this.#outbound, copy.length, late, () => this.#deliverRequest(id, copy.slice(), requests));
+      this.#outbound.forEachCopy({ type: "Request" }, (isLate) => {
+        this.#transmit(this.#outbound, copy.length, isLate, () => this.#deliverRequest(id, copy.slice(), requests));
       });
       return true;
     });
@@ -201,7 +198,9 @@ export class MemoryLink implements LinkState {
       this.#isHalfOpen = this.connected;
       return;
     }
-    this.#network.clock.soon(() => connection === this.#connection && this.#disconnect());
+    this.#network.clock.soon(() => {
+      if (connection === this.#connection) this.#disconnect();
+    });
   }
 
   close(): void {
@@ -273,9 +272,9 @@ export class MemoryLink implements LinkState {
   }
 
   // Messages in flight are lost when the connection breaks.
-  #transmit(path: MemoryPath, bytes: number, late: boolean, arrive: () => void): void {
+  #transmit(path: MemoryPath, bytes: number, isLate: boolean, arrive: () => void): void {
     if (this.#isClosed) return;
-    const cancel = path.transmit(bytes, late, () => {
+    const cancel = path.transmit(bytes, isLate, () => {
       this.#inFlight.delete(cancel);
       if (!path.isCut) arrive();
     });
@@ -300,8 +299,9 @@ export class MemoryLink implements LinkState {
   /** Another part of a large parcel has arrived. */
   #progressed(): void {
     const target = this.#outbound.isCut ? null : this.#liveTarget();
-    const echo = target === null ? [] : this.#echo.progressed();
-    if (target === null || echo.length === 0) return;
+    if (target === null) return;
+    const echo = this.#echo.progressed();
+    if (echo.length === 0) return;
     target.count.of(this.#from.id).received += echo.length;
     target.handler.receive(this.#from.id, echo, () => this.#violate(target));
   }
@@ -311,8 +311,13 @@ export class MemoryLink implements LinkState {
     if (target === null) return;
     const respond = (answer: Option<Bytes>) => {
       if (target.closed) return;
-      this.#inbound.forEachCopy({ type: "Response" }, (late) => {
-        this.#transmit(this.#inbound, O.toNullable(answer)?.length ?? 0, late, () => void requests.settle(id, answer));
+      this.#inbound.forEachCopy({ type: "Response" }, (isLate) => {
+        this.#transmit(
+          this.#inbound,
+          O.toNullable(answer)?.length ?? 0,
+          isLate,
+          () => void requests.settle(id, answer),
+        );
       });
     };
     const asked = new Promise<Bytes>((resolve) => resolve(target.handler.request(this.#from.id, payload)));
@@ -339,144 +344,19 @@ function handshake(
   to: NodeId,
   target: MemoryPeer,
 ): E.Either<string, void> {
-  const theirs = from.introduce(to, "messages");
-  noteDialer(target.local, theirs);
-  const answer = target.introduce(from.id, "messages");
-  const accepted = firstLeft(
-    () => countRefusal(target, match(answer, theirs)),
-    () => countRefusal(target, target.handler.admit(identity(theirs))),
-  );
-  if (E.isLeft(accepted)) from.local.refusedBy?.(identity(target.introduce(from.id, "messages")));
-  return firstLeft(
-    () => accepted,
-    () => countRefusal(from, match(theirs, answer)),
-    () => countRefusal(from, from.handler.admit(identity(answer))),
-  );
+  const hello = from.introduce(to, "messages");
+  noteDialer(target.local, hello);
+  const welcome = target.introduce(from.id, "messages");
+  const accepted = admit(target, welcome, hello);
+  if (E.isRight(accepted)) return admit(from, hello, welcome);
+  from.local.refusedBy?.(identity(target.introduce(from.id, "messages")));
+  return accepted;
 }
 
-function countRefusal(node: MemoryPeer, result: E.Either<string, unknown>): E.Either<string, void> {
-  if (E.isRight(result)) return E.right(undefined);
-  node.count.violations++;
-  return result;
-}
-
-function firstLeft(...steps: readonly (() => E.Either<string, void>)[]): E.Either<string, void> {
-  for (const step of steps) {
-    const result = step();
-    if (E.isLeft(result)) return result;
-  }
-  return E.right(undefined);
-}
-
-// ---- Memory path ----
-// One direction of a link on an in-memory network.
-
-/** A path with limited bandwidth sends for this long at a time, so that a change of the bandwidth takes effect. */
-const SLICE_MS = 50;
-
-/** A parcel that is not completely sent. */
-interface Unsent {
-  bytes: number;
-  readonly sent: () => void;
-}
-
-class MemoryPath {
-  readonly #fabric: NetworkInternals;
-  readonly #from: NodeId;
-  readonly #to: NodeId;
-  // Keeps delivery in FIFO order, except for messages chosen for reordering.
-  #lastArrival = 0;
-  readonly #unsent = new Set<Unsent>();
-  #cancelSlice: Cancel | null = null;
-  readonly #progressed: () => void;
-
-  /** `progressed` is called whenever a part of a parcel has been sent. */
-  constructor(
-    fabric: NetworkInternals,
-    from: NodeId,
-    to: NodeId,
-    progressed: () => void = () => {},
-  ) {
-    this.#progressed = progressed;
-    this.#fabric = fabric;
-    this.#from = from;
-    this.#to = to;
-  }
-
-  get isCut(): boolean {
-    return this.#fabric.conditions.isCut(this.#from, this.#to);
-  }
-
-  get queuedBytes(): number {
-    let sum = 0;
-    for (const { bytes } of this.#unsent) sum += bytes;
-    return Math.ceil(sum);
-  }
-
-  /** Draws a latency in milliseconds. */
-  delay(): number {
-    const { minDelayMs, maxDelayMs } = this.#fabric.conditions.of(this.#from, this.#to);
-    return minDelayMs + (maxDelayMs > minDelayMs ? this.#fabric.random.next() * (maxDelayMs - minDelayMs) : 0);
-  }
-
-  /** Applies loss and duplication: calls `go` once per surviving copy, with `late` set if that copy is reordered. */
-  forEachCopy(parcel: Parcel, go: (late: boolean) => void): void {
-    const { conditions, faults, random } = this.#fabric;
-    if (!this.#fabric.passes(this.#from, this.#to, parcel)) return;
-    const { loss, duplication, reordering } = conditions.of(this.#from, this.#to);
-    if (loss > 0 && random.next() < loss) {
-      faults.lost++;
-      return;
-    }
-    const isDoubled = duplication > 0 && random.next() < duplication;
-    if (isDoubled) faults.doubled++;
-    for (let i = isDoubled ? 2 : 1; i > 0; i--) {
-      const late = reordering > 0 && random.next() < reordering;
-      if (late) faults.overtaken++;
-      go(late);
-    }
-  }
-
-  /** Calls `arrive` once `bytes` are sent and the latency has passed. The caller checks whether the link was cut. */
-  transmit(bytes: number, late: boolean, arrive: () => void): Cancel {
-    if (this.#unsent.size === 0 && this.#bytesPerMs === Infinity) return this.#propagate(late, arrive);
-    let cancel = (): void => {
-      this.#unsent.delete(unsent);
-      if (this.#unsent.size > 0) return;
-      this.#cancelSlice?.();
-      this.#cancelSlice = null;
-    };
-    const unsent = { bytes, sent: () => cancel = this.#propagate(late, arrive) };
-    this.#unsent.add(unsent);
-    if (this.#cancelSlice === null) this.#sendSlice();
-    return () => cancel();
-  }
-
-  get #bytesPerMs(): number {
-    return this.#fabric.conditions.of(this.#from, this.#to).bytesPerMs ?? Infinity;
-  }
-
-  #sendSlice(): void {
-    const [first] = this.#unsent;
-    this.#cancelSlice = null;
-    if (first === undefined) return;
-    const bytes = Math.min(first.bytes, SLICE_MS * this.#bytesPerMs);
-    this.#cancelSlice = this.#fabric.clock.after(Math.min(SLICE_MS, first.bytes / this.#bytesPerMs || 0), () => {
-      first.bytes -= bytes;
-      if (first.bytes === 0 && this.#unsent.delete(first)) first.sent();
-      this.#sendSlice();
-      if (first.bytes > 0) this.#progressed();
-    });
-  }
-
-  #propagate(late: boolean, arrive: () => void): Cancel {
-    const { clock, random, conditions } = this.#fabric;
-    let at = clock.now() + this.delay();
-    if (late) at += random.next() * conditions.of(this.#from, this.#to).lateMs;
-    else {
-      this.#lastArrival = Math.max(at, this.#lastArrival);
-      at = this.#lastArrival;
-    }
-    return clock.after(Math.max(0, at - clock.now()), arrive);
-  }
+/** One side of the handshake: whether `node`, which introduced itself as `own`, accepts `other`. */
+function admit(node: MemoryPeer, own: Introduction, other: Introduction): E.Either<string, void> {
+  const matched = match(own, other);
+  const admitted = E.isLeft(matched) ? matched : node.handler.admit(identity(other));
+  if (E.isLeft(admitted)) node.count.violations++;
+  return admitted;
 }

@@ -46,8 +46,7 @@ export function memoryNetwork(
   return new MemoryFabric(clock, random, conditions);
 }
 
-// ---- Memory fabric ----
-// The shared state of an in-memory network: listening transports and link conditions.
+/** The shared state of an in-memory network: listening transports and link conditions. */
 
 class MemoryFabric implements MemoryNetwork, NetworkInternals {
   readonly conditions: Conditions;

@@ -1,4 +1,6 @@
-// The client side of a handshake: introduces this node and verifies the node that answers.
+// The dialing side of a handshake: introduces this node and verifies the node that answers. Afterwards, the
+// connection's packets go to the service that the caller provides. `accepted_connection.ts` is the other side.
+// `Backoff` spaces out the attempts of callers that dial again.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -8,15 +10,9 @@ import { isInstance } from "../../../base/realm.ts";
 import type { Random } from "../../../base/random/random.ts";
 import type { Address } from "../../storage/storage.ts";
 import { Connection, type ConnectionService, pump } from "./connection.ts";
-import { dialFirst, HandshakeFailure, type Network, type Socket } from "./socket.ts";
-import {
-  type ConnectionKind,
-  identity,
-  type Introduction,
-  match,
-  UNASSIGNED_ID,
-  type UnknownVersion,
-} from "./handshake.ts";
+import { dialFirst } from "./resolver.ts";
+import { HandshakeFailure, type Network, type Socket } from "./socket.ts";
+import { type ConnectionKind, identity, type Introduction, match, type UnknownVersion } from "./handshake.ts";
 import type { Packet, RefusalPacket } from "./packet.ts";
 import { introduce, type TransportContext } from "./transport_context.ts";
 
@@ -168,58 +164,6 @@ export class DialedConnection {
     this.#service?.closed(reason);
   }
 }
-
-// ---- Probe ----
-// Sends a discovery probe: one packet and its answer on a short-lived connection.
-
-/** Resolves with the answer, or with the error on the left. Gives up after the handshake timeout or on `closing`. */
-export async function probe(
-  { limits, local: { clock }, log }: TransportContext,
-  network: Pick<Network, "dial" | "resolve">,
-  { address, closing, payload }: { readonly address: Address; readonly payload: string; readonly closing: AbortSignal },
-): Promise<Either<string, string>> {
-  const deadline = new AbortController();
-  const abort = (): void => deadline.abort();
-  let cancel = ignore;
-  closing.addEventListener("abort", abort);
-  let result: Either<string, string> = E.left("no answer to the probe; check the peer's version and TLS settings");
-  try {
-    closing.throwIfAborted();
-    const addresses = network.resolve ? await network.resolve(address, closing) : [address];
-    cancel = clock.after(limits.handshakeMs, abort);
-    const socket = await dialFirst(network, { addresses, id: UNASSIGNED_ID }, clock, deadline.signal);
-    const connection: Connection = new Connection(socket, limits, {
-      packet(packet): void {
-        if (!socket.certifies(UNASSIGNED_ID)) result = E.left("the peer does not have the shared peer certificate");
-        else if (packet.type === "Probe") result = E.right(packet.payload);
-        else if (packet.type === "Refusal") result = E.left(packet.reason);
-        close();
-      },
-      readDone: ignore,
-      writing: ignore,
-      sent: ignore,
-      violated: ignore,
-      closed: ignore,
-    });
-    const close = (): void => connection.close("the probe has ended");
-    deadline.signal.addEventListener("abort", close);
-    if (deadline.signal.aborted) close();
-    connection.out.packet({ type: "Probe", payload });
-    connection.out.flush();
-    await pump(socket, connection, log);
-    return result;
-  } catch (error) {
-    return E.left(deadline.signal.aborted ? "the connection attempt timed out" : reasonOf(error));
-  } finally {
-    cancel();
-    closing.removeEventListener("abort", abort);
-  }
-}
-
-function ignore(): void {}
-
-// ---- Backoff ----
-// Retry delays.
 
 /** Exponential backoff with jitter. */
 export class Backoff {

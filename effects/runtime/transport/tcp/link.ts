@@ -1,4 +1,6 @@
-// Maintains the outbound connection to one peer, which carries this node's messages and requests.
+// Maintains the outbound connection to one peer, which carries this node's messages and requests. A `Link` dials, hands
+// the established connection to a `MessageSender`, and dials again with backoff when it breaks. Messages are dropped
+// while it is disconnected, because Raft resends them.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -11,11 +13,9 @@ import type { Count, LinkState } from "../peer_state.ts";
 import { decodeRefusal, DISCOVERING } from "../refusal.ts";
 import type { WhyUnsent } from "../transport.ts";
 import { Backoff, DialedConnection, type DialFailure, type DialTarget } from "./dialed_connection.ts";
-import type { Connection, ConnectionService } from "./connection.ts";
+import type { Connection } from "./connection.ts";
 import type { Introduction } from "./handshake.ts";
-import type { Outgoing } from "./outgoing.ts";
-import type { Packet } from "./packet.ts";
-import { SilenceWatch } from "./silence.ts";
+import { MessageSender } from "./message_sender.ts";
 import type { Network } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 
@@ -41,12 +41,7 @@ export class Link implements LinkState {
   refusal: string | undefined;
 
   /** Dials immediately. */
-  constructor(
-    context: TransportContext,
-    readonly id: NodeId,
-    target: Address,
-    network: Pick<Network, "dial">,
-  ) {
+  constructor(context: TransportContext, readonly id: NodeId, target: Address, network: Pick<Network, "dial">) {
     this.#context = context;
     this.#target = target;
     this.#network = network;
@@ -180,10 +175,12 @@ export class Link implements LinkState {
     const { log, limits, local: { clock } } = this.#context;
     this.#failingSince ??= clock.now();
     this.refusal = refused ? reason : undefined;
+
     const message = refused ? "The handshake with a peer was refused." : "Cannot connect to a peer.";
     const isBarred = reason !== DISCOVERING && decodeRefusal(reason) !== undefined;
     const needsOperator = isBarred || clock.now() - this.#failingSince >= MAX_RESTART_MS;
     log.log(needsOperator ? "warn" : "info", message, { peer: id, address: this.#target, reason });
+
     // A process that has just been added soon has its id. It knows only the founders, so it may never dial this node.
     const isLasting = refused && reason !== DISCOVERING;
     this.#connectLater(isLasting ? limits.refusedBackoffMs : limits.longestBackoffMs);
@@ -251,164 +248,4 @@ function settled(answer: Promise<unknown>, signal: AbortSignal): Promise<void> {
     signal.addEventListener("abort", done);
     answer.then(done);
   });
-}
-
-// ---- Send messages ----
-// Sends messages and requests to a peer.
-
-/** The state and callbacks that a link passes to its sender. */
-export interface MessageSenderOptions {
-  readonly target: DialTarget;
-  /** The session name of the peer's process. */
-  readonly session: string;
-  readonly count: Count;
-  /** Called when the send queue becomes empty. */
-  readonly drained: () => void;
-  readonly closed: (reason: string) => void;
-}
-
-/** The dialing side of a message connection. */
-class MessageSender implements ConnectionService {
-  readonly #context: TransportContext;
-  readonly #connection: Connection;
-  readonly #options: MessageSenderOptions;
-  /** The session name of the peer's process. */
-  readonly session: string;
-  readonly out: Outgoing;
-  readonly #requests = new PendingPeerRequests();
-  readonly #silence: SilenceWatch;
-  #isFlushing = false;
-
-  constructor(context: TransportContext, connection: Connection, options: MessageSenderOptions) {
-    this.#context = context;
-    this.#connection = connection;
-    this.#options = options;
-    this.session = options.session;
-    this.out = connection.out;
-    this.#silence = new SilenceWatch(context, options.target, () => connection.close("the peer stopped responding"));
-  }
-
-  /** Resolves with the response, or with none if the request cannot be sent or gets no response. */
-  request(payload: Bytes, signal: AbortSignal, unsent?: (why: WhyUnsent) => void): Promise<Option<Bytes>> {
-    const { out } = this;
-    const { limits } = this.#context;
-    if (this.#requests.size >= limits.requests || out.queued >= limits.queueBytes) {
-      unsent?.("QueueFull");
-      return Promise.resolve(O.none);
-    }
-    this.#flushSoon();
-    const { writes } = out;
-    return this.#requests.add(signal, (id) => {
-      const isQueued = out.packet({ type: "Request", id, payload });
-      if (!isQueued) unsent?.("TooLarge");
-      return isQueued;
-    }, () => out.writes === writes && unsent?.("NoConnection"));
-  }
-
-  close(reason: string): void {
-    this.#connection.close(reason);
-  }
-
-  packet(packet: Packet): void {
-    switch (packet.type) {
-      case "Response":
-        return this.#settle(packet.id, O.some(packet.payload));
-      case "NoResponse":
-        return this.#settle(packet.id, O.none);
-      case "Alive":
-        return;
-      default:
-        return this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
-    }
-  }
-
-  readDone(): void {
-    this.#silence.received();
-  }
-
-  writing(): void {
-    this.#silence.expect();
-  }
-
-  sent(written: number, lost: number): void {
-    this.#options.count.sent += written;
-    this.#options.count.dropped += lost;
-    if (written > 0 && this.out.queued === 0) this.#options.drained();
-  }
-
-  closed(reason: string): void {
-    this.#silence.stop();
-    this.#requests.end();
-    this.#options.closed(reason);
-  }
-
-  #settle(id: number, answer: Option<Bytes>): void {
-    if (!this.#requests.settle(id, answer)) this.#connection.violate("The peer responded to an unknown request.");
-  }
-
-  // Batches the requests of one event loop turn into one write.
-  #flushSoon(): void {
-    if (this.#isFlushing) return;
-    this.#isFlushing = true;
-    this.#context.local.clock.soon(() => {
-      this.#isFlushing = false;
-      this.out.flush();
-    });
-  }
-}
-
-// ---- Pending requests ----
-// Matches responses to pending requests.
-
-interface Waiting {
-  /** Called if the connection closes before the response. */
-  readonly lost: () => void;
-  readonly settle: (answer: Option<Bytes>) => void;
-}
-
-/** The requests on one connection. Each settles once: by its response, its abort signal or a disconnect. */
-export class PendingPeerRequests {
-  readonly #waiting = new Map<number, Waiting>();
-  #last = 0;
-
-  get size(): number {
-    return this.#waiting.size;
-  }
-
-  /**
-   * Registers a request. `send` transmits it under a new id and returns false on failure. `lost` is called if the
-   * connection closes before the response.
-   */
-  add(signal: AbortSignal, send: (id: number) => boolean, lost: () => void = () => {}): Promise<Option<Bytes>> {
-    const id = this.#last + 1;
-    if (signal.aborted || !send(id)) return Promise.resolve(O.none);
-    this.#last = id;
-    return new Promise((resolve) => {
-      const abort = () => this.settle(id, O.none);
-      signal.addEventListener("abort", abort, { once: true });
-      this.#waiting.set(id, {
-        lost,
-        settle: (answer) => {
-          signal.removeEventListener("abort", abort);
-          resolve(answer);
-        },
-      });
-    });
-  }
-
-  /** Settles a request if it is still pending. Returns false if the id was never issued. */
-  settle(id: number, answer: Option<Bytes>): boolean {
-    const waiting = this.#waiting.get(id);
-    this.#waiting.delete(id);
-    waiting?.settle(answer);
-    return id > 0 && id <= this.#last;
-  }
-
-  /** Settles all pending requests without a response. */
-  end(): void {
-    for (const [id, { lost }] of [...this.#waiting]) {
-      lost();
-      this.settle(id, O.none);
-    }
-  }
 }

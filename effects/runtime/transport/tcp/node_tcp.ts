@@ -33,8 +33,9 @@ async function listen(at: Binding): Promise<Either<string, Listener>> {
   const address = await listening(server, at);
   // Accept errors can be ignored, because the peer dials again.
   server.on("error", () => {});
-  return E.map((address: Address): Listener => ({
-    address,
+  if (E.isLeft(address)) return address;
+  return E.right<string, Listener>({
+    address: address.right,
     start(given) {
       accept = given;
       for (const socket of early.splice(0)) accept(socket);
@@ -43,7 +44,7 @@ async function listen(at: Binding): Promise<Either<string, Listener>> {
       for (const socket of early.splice(0)) socket.close();
       return new Promise((resolve) => server.close(() => resolve()));
     },
-  }))(address);
+  });
 }
 
 /**
@@ -88,16 +89,13 @@ export function listening(server: Server, at: Binding): Promise<Either<string, A
   });
 }
 
-// ---- Stream socket ----
-// Adapts a `node:net` or `node:tls` socket to `Socket`.
-
 interface Reading {
   readonly resolve: (chunk: Option<Bytes>) => void;
   readonly reject: (error: unknown) => void;
 }
 
 /**
- * An established connection.
+ * Adapts an established `node:net` or `node:tls` socket to `Socket`.
  *
  * The stream is never paused, because Deno 2.9 would keep reading into an unbounded buffer. Data is consumed as it
  * arrives, so TCP flow control provides the backpressure.
@@ -108,6 +106,7 @@ export class StreamSocket implements Socket {
   readonly #chunks: Bytes[] = [];
   #reading: Reading | null = null;
   #rejectWrite: ((error: unknown) => void) | null = null;
+  /** Null while the stream is open. Afterwards, the error that ended it, or none for a clean end. */
   #end: Option<Error> | null = null;
 
   constructor(socket: NetSocket) {

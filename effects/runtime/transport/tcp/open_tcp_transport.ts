@@ -1,23 +1,23 @@
-// Implements `OpenTransport` over TCP.
+// Implements `OpenTransport` over TCP. Each node dials one `Link` per peer for what it sends, and accepts the peers'
+// connections for what it receives. Snapshots and probes use short-lived connections of their own.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import { isIP } from "node:net";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot, PeerMessage } from "../../../../core/message.ts";
 import { withAnySignal } from "../../../base/abortable.ts";
-import type { Cancel } from "../../../base/clock/clock.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Address, SnapshotFile } from "../../storage/storage.ts";
-import { formatAddress, type HostAndPort, isLoopback, isWildcard } from "../address.ts";
+import type { HostAndPort } from "../address.ts";
 import { PerPeerQueue } from "../peer_state.ts";
 import type { CertificateValidity, OpenTransport, PeerCounters, WhyUnsent } from "../transport.ts";
 import { UNACCEPTED_OFFERS } from "../unaccepted_offers.ts";
 import { AcceptedConnections } from "./accepted_connections.ts";
-import { probe } from "./dialed_connection.ts";
+import { FormerAddress } from "./former_address.ts";
 import type { Introduction } from "./handshake.ts";
 import { Link } from "./link.ts";
+import { probe } from "./probe.ts";
 import { sendSnapshot } from "./snapshot_transfer.ts";
 import type { Listener, Network, Socket } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
@@ -37,9 +37,8 @@ export class OpenTcpTransport implements OpenTransport {
   readonly #closing = new AbortController();
   readonly #snapshotQueue = new PerPeerQueue();
   readonly #former: FormerAddress | null;
-  // The probes and lookups in flight.
+  /** The probes and DNS lookups in flight. */
   readonly #inquiries = new Set<AbortController>();
-  // Links that are still closing.
   readonly #closingLinks = new Set<Promise<void>>();
 
   /** `former` is the node's previous address, if it has moved and may still listen there. */
@@ -195,65 +194,5 @@ export class OpenTcpTransport implements OpenTransport {
   #endLink(link: Link, graceMs: number): void {
     const ending = link.close(graceMs).then(() => void this.#closingLinks.delete(ending));
     this.#closingLinks.add(ending);
-  }
-}
-
-// A node that has moved also listens on its former address until every peer has connected. Otherwise, nodes that all
-// moved at once could not find each other. This works if only the port changed or the machine has both addresses.
-
-/** Peers that know the new address connect within this time, so the former one is usually never bound. */
-const BIND_DELAY_MS = 2_000;
-
-/** Whether a former address is safe to bind: it must be a specific address that needs no DNS lookup. */
-export function isBindable({ hostname }: HostAndPort): boolean {
-  return isLoopback(hostname) || (isIP(hostname) !== 0 && !isWildcard(hostname));
-}
-
-/** A temporary listener on the node's former address. */
-export class FormerAddress {
-  readonly #context: TransportContext;
-  readonly #network: Network;
-  readonly #at: HostAndPort;
-  readonly #accept: (socket: Socket) => void;
-  readonly #connectedPeers = new Set<NodeId>();
-  readonly #cancel: Cancel;
-  #peers: readonly NodeId[] = [];
-  #listener: Listener | null = null;
-  #isClosed = false;
-
-  /** Starts listening on `at` after a delay, unless all peers have connected by then. */
-  constructor(context: TransportContext, network: Network, at: HostAndPort, accept: (socket: Socket) => void) {
-    this.#context = context;
-    this.#network = network;
-    this.#at = at;
-    this.#accept = accept;
-    this.#cancel = context.local.clock.after(BIND_DELAY_MS, () => void this.#listen());
-  }
-
-  setPeers(peers: readonly NodeId[]): void {
-    this.#peers = peers.filter((id) => id !== this.#context.local.id);
-  }
-
-  /** Call when a peer connects. The handshake has given it the new address. */
-  onAdmitted(id: NodeId): void {
-    this.#connectedPeers.add(id);
-    if (this.#peers.length > 0 && this.#peers.every((peer) => this.#connectedPeers.has(peer))) void this.close();
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#cancel();
-    await this.#listener?.close();
-  }
-
-  async #listen(): Promise<void> {
-    const { local: { logger } } = this.#context;
-    const opened = await this.#network.listen(this.#at);
-    if (E.isLeft(opened)) return; // the address is in use or no longer local
-    this.#listener = opened.right;
-    if (this.#isClosed) return await opened.right.close();
-    opened.right.start(this.#accept);
-    const address = formatAddress(this.#at);
-    logger.log("info", "This node also listens at its former address until its peers know the new one.", { address });
   }
 }

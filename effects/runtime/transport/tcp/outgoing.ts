@@ -44,11 +44,7 @@ export class Outgoing {
   #waiting: (() => void)[] = [];
 
   /** `frameBytes` is the maximum payload size. */
-  constructor(
-    sink: Pick<Sink, "write">,
-    frameBytes: number,
-    events: OutgoingEvents,
-  ) {
+  constructor(sink: Pick<Sink, "write">, frameBytes: number, events: OutgoingEvents) {
     this.#sink = sink;
     this.#frameBytes = frameBytes;
     this.#events = events;
@@ -66,23 +62,25 @@ export class Outgoing {
     if (this.#frame !== NO_FRAME && pending.length - this.#frame > TARGET_FRAME_BYTES) this.#closeFrame();
     const isFirst = this.#frame === NO_FRAME;
     if (isFirst) this.#openFrame();
+
     const before = pending.length;
-    if (!this.#tryToWrite(message)) {
-      pending.reset(isFirst ? this.#frame : before);
-      if (isFirst) this.#frame = NO_FRAME;
+    const isEncoded = this.#tryToWrite(message);
+    if (isEncoded && pending.length - this.#frame - FRAME_HEADER <= this.#frameBytes) {
+      this.#messages++;
+      return true;
+    }
+
+    // Take the message back, and the frame too if it holds nothing else.
+    if (isFirst) {
+      pending.reset(this.#frame);
+      this.#frame = NO_FRAME;
       return false;
     }
-    if (pending.length - this.#frame - FRAME_HEADER > this.#frameBytes) {
-      pending.reset(isFirst ? this.#frame : before);
-      if (isFirst) {
-        this.#frame = NO_FRAME;
-        return false;
-      }
-      this.#closeFrame();
-      return this.message(message);
-    }
-    this.#messages++;
-    return true;
+    pending.reset(before);
+    if (!isEncoded) return false;
+    // It may still fit in a frame of its own.
+    this.#closeFrame();
+    return this.message(message);
   }
 
   /** Queues a packet. Returns false if it is too large. */
@@ -144,7 +142,7 @@ export class Outgoing {
   readonly #done = (): void => {
     if (this.#ended) return;
     const messagesInWrite = this.#messagesInWrite;
-    this.#writing = this.#bytesInWrite > MAX_RETAINED_BYTES ? new Writer(INITIAL_CAPACITY) : this.#writing;
+    if (this.#bytesInWrite > MAX_RETAINED_BYTES) this.#writing = new Writer(INITIAL_CAPACITY);
     this.#writing.reset();
     this.#bytesInWrite = 0;
     this.#messagesInWrite = 0;

@@ -122,8 +122,7 @@ export type Packet =
 /** A shared instance, since the packet has no fields. */
 export const ALIVE_PACKET: Alive = { type: "Alive" };
 
-// ---- Packet codec ----
-// Encodes and decodes packets.
+// ---- Encoding and decoding ----
 
 // Codes are part of the wire format and must never be reused.
 const HELLO = 1;

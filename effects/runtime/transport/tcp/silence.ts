@@ -8,9 +8,10 @@ import { wait } from "../../../base/clock/clock.ts";
 import type { NodeLimits } from "../connection_watcher.ts";
 import { DEFAULT_LIMITS } from "../limits.ts";
 import { PROBE_REFUSED } from "../refusal.ts";
-import { SilenceTimeout } from "./connection.ts";
-import { type DialTarget, probe } from "./dialed_connection.ts";
+import type { DialTarget } from "./dialed_connection.ts";
 import { UNASSIGNED_ID } from "./handshake.ts";
+import { SilenceTimeout } from "./keepalive.ts";
+import { probe } from "./probe.ts";
 import type { Network } from "./socket.ts";
 import type { TransportContext } from "./transport_context.ts";
 
@@ -59,8 +60,11 @@ export class SilenceWatch {
 
 /** The first answer may mark the end of a block. Before the second one, the peer has had to send its keepalive. */
 async function untilPeerRuns(context: TransportContext, target: DialTarget, signal: AbortSignal): Promise<void> {
-  for (let answers = 0; !signal.aborted; await wait(context.limits.aliveMs, context.local.clock, signal)) {
-    if (await isAnswering(context, target, signal) && ++answers === 2) return;
+  let answers = 0;
+  while (!signal.aborted) {
+    if (await isAnswering(context, target, signal)) answers++;
+    if (answers === 2) return;
+    await wait(context.limits.aliveMs, context.local.clock, signal);
   }
 }
 
@@ -78,10 +82,7 @@ async function isAnswering(
     if (hasOwnCertificate) socket.close();
     return socket;
   };
-  const answer = await probe(context, { dial, resolve: network.resolve?.bind(network) }, {
-    address,
-    closing,
-    payload: "",
-  });
+  const resolve = network.resolve?.bind(network);
+  const answer = await probe(context, { dial, resolve }, { address, closing, payload: "" });
   return E.isRight(answer) || answer.left === PROBE_REFUSED || hasOwnCertificate;
 }

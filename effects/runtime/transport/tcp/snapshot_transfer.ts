@@ -1,19 +1,17 @@
-// Sends and receives snapshots, each on a connection of its own.
+// Sends a snapshot file on a connection of its own (§7, Figure 13). If the connection breaks, the next attempt resumes
+// at the offset that the receiver reports. The sender gives up after several attempts without progress.
+// `inbound_snapshot.ts` is the other side.
 import * as E from "fp-ts/lib/Either.js";
-import type { NodeId } from "../../../../core/entry.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { reasonOf } from "../../../base/problem.ts";
-import type { SnapshotFile, SnapshotReceiver } from "../../storage/storage.ts";
+import type { SnapshotFile } from "../../storage/storage.ts";
 import { UNACCEPTED_OFFERS } from "../unaccepted_offers.ts";
-import { type Connection, type ConnectionService, Keepalive } from "./connection.ts";
+import type { Connection, ConnectionService } from "./connection.ts";
 import { Backoff, DialedConnection, type DialTarget } from "./dialed_connection.ts";
-import type { Chunk, Offer, Packet } from "./packet.ts";
+import type { Packet } from "./packet.ts";
 import type { TransportContext } from "./transport_context.ts";
 import { SilenceWatch } from "./silence.ts";
-
-// ---- Send snapshot ----
-// Sends a snapshot file on its own connection (§7, Figure 13), resuming if the connection breaks.
 
 /** A snapshot file and its Raft message. */
 export interface SnapshotToSend {
@@ -55,6 +53,7 @@ type AttemptOutcome =
   /** `offset` is where the receiver asked to resume, or -1 if it never answered. */
   | { readonly type: "Broken"; readonly offset: number; readonly reason: string };
 
+/** One connection's attempt to send the rest of the file. */
 class Attempt implements ConnectionService {
   readonly #context: TransportContext;
   readonly #target: DialTarget;
@@ -164,130 +163,5 @@ class Attempt implements ConnectionService {
 
   #broken(reason: string): AttemptOutcome {
     return { type: "Broken", offset: this.#offset, reason };
-  }
-}
-
-// ---- Receive snapshot ----
-// Receives a snapshot file (§7, Figure 13).
-
-type State =
-  | { readonly type: "Waiting" }
-  | { readonly type: "Offered" }
-  | { type: "Receiving"; readonly message: InstallSnapshot; readonly receiver: SnapshotReceiver; missing: number }
-  | { readonly type: "Finishing" };
-
-/** The accepting side of a snapshot connection. */
-export class InboundSnapshot implements ConnectionService {
-  readonly #context: TransportContext;
-  readonly #peer: NodeId;
-  readonly #connection: Connection;
-  #state: State = { type: "Waiting" };
-  readonly #keepalive: Keepalive;
-
-  constructor(context: TransportContext, peer: NodeId, connection: Connection) {
-    this.#context = context;
-    this.#peer = peer;
-    this.#connection = connection;
-    this.#keepalive = new Keepalive(connection, context.local.clock, context.limits.aliveMs);
-  }
-
-  /** Expects Offer, any number of Chunks, then End. */
-  packet(packet: Packet): void {
-    const state = this.#state;
-    if (packet.type === "Offer" && state.type === "Waiting") this.#offered(packet);
-    else if (packet.type === "Chunk" && state.type === "Receiving") this.#chunk(packet, state);
-    else if (packet.type === "End" && state.type === "Receiving") this.#end(state);
-    else this.#connection.violate(`Unexpected ${packet.type} packet on this connection.`);
-  }
-
-  readDone(): void {
-    this.#keepalive.schedule();
-  }
-
-  /** Keeps sending keepalives while a large file is verified and synced. */
-  writing(): void {
-    if (this.#state.type === "Finishing") this.#keepalive.schedule();
-  }
-
-  sent(): void {}
-
-  /** Keeps the partial file, so that the transfer can resume. */
-  closed(): void {
-    this.#keepalive.stop();
-    const state = this.#state;
-    if (state.type === "Receiving") this.#guard(() => state.receiver.pause());
-  }
-
-  #offered(offer: Offer): void {
-    const { from, to } = offer.message;
-    if (from !== this.#peer || to !== this.#context.local.id) {
-      return this.#connection.violate(`The peer offered a misaddressed snapshot, from node ${from} to node ${to}.`);
-    }
-    this.#state = { type: "Offered" };
-    const earlier = this.#context.finishing.get(this.#peer) ?? Promise.resolve();
-    earlier.then(() => this.#guard(() => this.#begin(offer)));
-  }
-
-  #begin({ message, size }: Offer): void {
-    if (this.#connection.closed) return;
-    const accepted = this.#context.handler.offerSnapshot(this.#peer, message, size);
-    if (E.isLeft(accepted)) {
-      return this.#connection.closeWith({ type: "Declined", reason: accepted.left }, accepted.left);
-    }
-    const receiver = accepted.right;
-    const { offset } = receiver;
-    this.#state = { type: "Receiving", message, receiver, missing: size - offset };
-    this.#send({ type: "Resume", offset });
-  }
-
-  #chunk({ bytes }: Chunk, state: State & { type: "Receiving" }): void {
-    if (bytes.length === 0) return this.#connection.violate("The peer sent an empty chunk.");
-    if (bytes.length > state.missing) return this.#connection.violate("The peer sent more bytes than it announced.");
-    this.#guard(() => {
-      state.receiver.write(bytes);
-      state.missing -= bytes.length;
-    });
-  }
-
-  #end(state: State & { type: "Receiving" }): void {
-    if (state.missing > 0) {
-      return this.#connection.violate(`The peer sent ${state.missing} bytes fewer than it announced.`);
-    }
-    const { finishing } = this.#context;
-    this.#state = { type: "Finishing" };
-    const finished = this.#finish(state).catch((error) => this.#fail(error)).then(() => {
-      if (finishing.get(this.#peer) === finished) finishing.delete(this.#peer);
-    });
-    finishing.set(this.#peer, finished);
-  }
-
-  // A complete snapshot is delivered even if the connection breaks while it is being synced.
-  async #finish({ receiver, message }: State & { type: "Receiving" }): Promise<void> {
-    const finished = await receiver.finish();
-    if (E.isLeft(finished)) {
-      this.#connection.closeWith({ type: "Failed", reason: finished.left }, finished.left);
-    } else {
-      this.#context.handler.snapshotReceived(this.#peer, message);
-      this.#connection.closeWith({ type: "Arrived" }, "the snapshot has arrived");
-    }
-  }
-
-  #send(packet: Packet): void {
-    this.#connection.out.packet(packet);
-    this.#connection.out.flush();
-  }
-
-  #guard(work: () => void): void {
-    try {
-      work();
-    } catch (error) {
-      this.#fail(error);
-    }
-  }
-
-  #fail(error: unknown): void {
-    const reason = reasonOf(error);
-    this.#context.log.log("error", "A snapshot could not be received.", { peer: this.#peer, reason });
-    this.#connection.close(reason);
   }
 }

@@ -1,11 +1,13 @@
-// Verifies peer certificates: their chain, their signatures, and the node id that they name.
+// Verifies peer certificates: their chain, their signatures, and the node id that they name. The TLS library verifies
+// chains too (RFC 5280 §6.1), but Deno 2.9 compares only issuer names for certificates that it cannot parse, such as
+// X.509 v1. Anyone who knows the CA's name could forge one, so every connection is verified again here.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { Buffer } from "node:buffer";
 import { constants, verify, X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { reasonOf } from "../../../base/problem.ts";
+import { children, dnsNames, type Element, elements, hex } from "./der.ts";
 
 /**
  * The DNS subject alternative name that the certificate of node `id` must contain.
@@ -24,11 +26,7 @@ export function certifies(certificate: Bytes, id: NodeId): boolean {
   return dnsNames(certificate).some((name) => name === certificateName(id) || name === SHARED_CERTIFICATE_NAME);
 }
 
-// ---- Chain ----
-// Verifies that a peer's certificate chains to one of the cluster's CAs (RFC 5280 §6.1).
-//
-// The TLS library does so too, but Deno 2.9 compares only issuer names for certificates that it cannot parse, such as
-// X.509 v1. Anyone who knows the CA's name could forge one, so every connection is verified again here.
+// ---- Chains ----
 
 /** Bounds the work that a peer can cause: each signature check takes milliseconds. */
 const MAX_CHAIN_LENGTH = 8;
@@ -85,8 +83,7 @@ function certificatesOf(presented: DetailedPeerCertificate): readonly X509Certif
   return certificates;
 }
 
-// ---- Signature ----
-// Verifies certificate signatures, including the algorithms that Deno 2.9's `X509Certificate.verify` lacks.
+// ---- Signatures, including the algorithms that Deno 2.9's `X509Certificate.verify` lacks ----
 
 /** Object identifiers in this module are DER in hexadecimal. */
 const RSA_PSS = "2a864886f70d01010a";
@@ -117,11 +114,7 @@ export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate
   const signed = whole.content.subarray(0, body.end);
   const signature = bitString.content.subarray(1);
   if (hex(id) === RSA_PSS) {
-    const field = (wanted: number): Element | undefined =>
-      children(children(parameters).find(({ tag }) => tag === wanted))[0];
-    const hash = PSS_HASHES.get(hex(children(field(PSS.hashTag))[0]));
-    const salt = field(PSS.saltTag);
-    const saltLength = salt === undefined ? PSS.defaultSaltLength : parseInt(hex(salt), 16);
+    const { hash, saltLength } = pssParameters(parameters);
     const padding = constants.RSA_PKCS1_PSS_PADDING;
     return hash !== undefined && verify(hash, signed, { key, padding, saltLength }, signature);
   }
@@ -131,85 +124,14 @@ export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate
     : certificate.verify(key);
 }
 
-// ---- DNS names ----
-// Reads the DNS names and extended key usages of a DER certificate (RFC 5280).
-//
-// Deno 2.9 has no safe API for names: `checkHost` also accepts the common name, and `subjectAltName` joins names with
-// commas, which a name may contain.
-
-const LATIN = new TextDecoder("latin1");
-const SEQUENCE = 0x30;
-const EXTENSIONS = 0xa3;
-const OBJECT_IDENTIFIER = 0x06;
-const OCTET_STRING = 0x04;
-const DNS_NAME = 0x82;
-
-/** Object identifiers, as DER in hexadecimal. */
-const SUBJECT_ALT_NAME = "551d11";
-const EXTENDED_KEY_USAGE = "551d25";
-const REQUIRED_USAGES = { serverAuth: "2b06010505070301", clientAuth: "2b06010505070302" };
-
-/** Returns the certificate's DNS names, or an empty list if it is malformed. */
-export function dnsNames(certificate: Bytes): readonly string[] {
-  return extensionItems(certificate, SUBJECT_ALT_NAME).filter(({ tag }) => tag === DNS_NAME).map(({ content }) =>
-    LATIN.decode(content)
-  );
-}
-
-/** Returns the usages that mutual TLS needs and the certificate excludes. Without the extension, all are allowed. */
-export function missingUsages(certificate: Bytes): readonly string[] {
-  const usages = extensionItems(certificate, EXTENDED_KEY_USAGE).map(hex);
-  if (usages.length === 0) return [];
-  return Object.entries(REQUIRED_USAGES).flatMap(([name, oid]) => usages.includes(oid) ? [] : [name]);
-}
-
-/** The items of an extension whose value is a sequence. */
-function extensionItems(certificate: Bytes, oid: string): readonly Element[] {
-  const [whole] = elements(certificate);
-  const [body] = children(whole);
-  if (whole?.tag !== SEQUENCE || body?.tag !== SEQUENCE) return [];
-  const extensions = children(body).filter(({ tag }) => tag === EXTENSIONS).flatMap(children).flatMap(children);
-  return extensions.map(children).flatMap(([id, ...rest]) => {
-    const value = rest.at(-1);
-    if (id?.tag !== OBJECT_IDENTIFIER || hex(id) !== oid || value?.tag !== OCTET_STRING) return [];
-    const [list] = children(value);
-    return list?.tag === SEQUENCE ? children(list) : [];
-  });
-}
-
-// ---- DER ----
-// A minimal parser for DER, the binary encoding of certificates (X.690 §10).
-
-/** A tag-length-value element. */
-export interface Element {
-  readonly tag: number;
-  readonly content: Bytes;
-  /** The offset just past the element in the parsed bytes. */
-  readonly end: number;
-}
-
-/** Parses consecutive elements. Returns an empty list if any is malformed or truncated. */
-function elements(bytes: Bytes): readonly Element[] {
-  const found: Element[] = [];
-  for (let at = 0; at < bytes.length;) {
-    const tag = bytes[at];
-    const short = bytes[at + 1];
-    const lengthBytes = short > 128 ? short - 128 : 0;
-    if (short === undefined || short === 128 || lengthBytes > 3) return [];
-    let length = lengthBytes === 0 ? short : 0;
-    for (let i = 0; i < lengthBytes; i++) length = length * 256 + (bytes[at + 2 + i] ?? 0);
-    const begin = at + 2 + lengthBytes;
-    if (begin + length > bytes.length) return [];
-    found.push({ tag, content: bytes.subarray(begin, begin + length), end: begin + length });
-    at = begin + length;
-  }
-  return found;
-}
-
-function children(element: Element | undefined): readonly Element[] {
-  return element === undefined ? [] : elements(element.content);
-}
-
-function hex(element: Element | undefined): string {
-  return Buffer.from(element?.content ?? []).toString("hex");
+/** Reads RSASSA-PSS-params. `hash` is undefined for an unsupported algorithm. */
+function pssParameters(parameters: Element | undefined): { readonly hash?: string; readonly saltLength: number } {
+  const field = (wanted: number): Element | undefined =>
+    children(children(parameters).find(({ tag }) => tag === wanted))[0];
+  const [hashId] = children(field(PSS.hashTag));
+  const salt = field(PSS.saltTag);
+  return {
+    hash: PSS_HASHES.get(hex(hashId)),
+    saltLength: salt === undefined ? PSS.defaultSaltLength : parseInt(hex(salt), 16),
+  };
 }

@@ -143,7 +143,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "received-snapshot-not-synced",
     area: "shell",
-    file: "effects/runtime/storage/snapshots/stored_snapshots.ts",
+    file: "effects/runtime/storage/snapshots/snapshot_writers.ts",
     find: "    await file.sync();\n    const reading",
     replace: "    const reading",
     description: "A received snapshot replaces the log before it is durable: a crash can lose both.",
@@ -154,7 +154,7 @@ export const DURABILITY: readonly Mutant[] = [
   {
     name: "made-snapshot-not-synced",
     area: "shell",
-    file: "effects/runtime/storage/snapshots/stored_snapshots.ts",
+    file: "effects/runtime/storage/snapshots/snapshot_writers.ts",
     find: "    await file.sync();\n    this.close();",
     replace: "    this.close();",
     description: "The log is compacted up to a local snapshot that is not durable yet.",

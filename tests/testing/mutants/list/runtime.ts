@@ -181,7 +181,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "second-repair-forgets-the-first",
     area: "shell",
-    file: "effects/runtime/storage/rebuild_folder.ts",
+    file: "effects/runtime/storage/rebuild_plan.ts",
     find: "stillLost(metadata.lost ?? {",
     replace: "stillLost({",
     description:
