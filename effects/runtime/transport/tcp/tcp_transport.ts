@@ -17,7 +17,7 @@ import { DEFAULT_LIMITS } from "../limits.ts";
 import { TLS_FILES, type TlsFiles } from "../tls/credentials.ts";
 import { tlsTcp } from "../tls/tls_tcp.ts";
 import type { LocalNode, OpenTransport, Transport, TransportError, TransportHandler } from "../transport.ts";
-import { denoTcp, type dial, type listen } from "./deno_tcp.ts";
+import { denoTcp } from "./deno_tcp.ts";
 import { isBindable } from "./former_address.ts";
 import { resolver } from "./resolver.ts";
 import type { Binding, Listener, Network } from "./socket.ts";
