@@ -1,4 +1,6 @@
-// The versions of a machine in SQLite, and how each of them applies a command and answers a query.
+// A `Chain` is the list of a machine's versions, linked by `previous` in their definitions. A program carries all of
+// them, because a node applies each command by the version that is in force at its log entry. This file also runs a
+// version's `apply` and its queries.
 import { reasonOf } from "../../base/reason.ts";
 import type { Codec } from "../codec.ts";
 import { FailedCommand } from "../failed_command.ts";
@@ -47,6 +49,7 @@ export class Chain {
 
   /** The migrations after the version `from`, which is 0 for an empty database. */
   steps(from: number, to: number): Migration["steps"] {
+    // `get` throws if the program lacks either end.
     if (from > 0) this.get(from);
     this.get(to);
     return this.versions
@@ -95,12 +98,9 @@ export function applyCommand(connection: Connection, { apply }: Version, command
 /** The codes that begin with `ERR_` are the runtime's own, and differ between runtimes. */
 function codeOf(error: unknown): string {
   const { code, name } = Object(error);
-  const chosen = typeof code === "string" && !code.startsWith("ERR_")
-    ? code
-    : typeof name === "string"
-    ? name
-    : "Error";
-  return chosen.slice(0, MAX_CODE_LENGTH).toWellFormed();
+  const hasOwnCode = typeof code === "string" && !code.startsWith("ERR_");
+  const errorName = typeof name === "string" ? name : "Error";
+  return (hasOwnCode ? code : errorName).slice(0, MAX_CODE_LENGTH).toWellFormed();
 }
 
 /** Returns the command as `apply` gets it on a node. */

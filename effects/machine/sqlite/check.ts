@@ -57,6 +57,7 @@ type Step =
 interface Outcome {
   readonly reply: unknown;
   readonly encoded: Bytes;
+  /** A hash of what the command has written. */
   readonly effect: number;
 }
 
@@ -81,6 +82,7 @@ export function checkSqliteMachine(chain: Chain, given: Options): CheckedCommand
   if (directory === undefined && history === undefined && own.length === 0) {
     throw new TypeError("Pass at least one of the commands, a node's directory, or its history.");
   }
+
   const check = (withCopy: WithCopy, start: Position): CheckedCommands<unknown> =>
     checkSteps(chain, withCopy, stepsOf(chain, start, history, own), own.length);
   if (directory !== undefined) return withCopiesOf(directory, check);
@@ -165,15 +167,17 @@ function checkSteps(
   ownCount: number,
 ): CheckedCommands<unknown> {
   const runTwice = (count: number): readonly Run[] =>
-    TRIAL_SETTINGS.map((setting, i) =>
-      withCopy((connection) => run(chain, connection, steps.slice(0, count), new Environment(setting), i > 0))
-    );
+    TRIAL_SETTINGS.map((setting, i) => {
+      const conditions = { environment: new Environment(setting), isReversed: i > 0 };
+      return withCopy((connection) => run(chain, connection, steps.slice(0, count), conditions));
+    });
   const runs = runTwice(steps.length);
   if (findDifference(runs) !== null) {
     const first = shortestDiffering({ count: steps.length, runs }, runTwice);
     const cause = `Likely cause: ${causeOf(first.runs[1])}`;
     throw new Error(`The machine fails at ${steps[first.count - 1].name}:\n  ${findDifference(first.runs)}\n${cause}`);
   }
+
   const replies = runs[0].outcomes.slice(steps.length - ownCount).map((outcome) => outcome?.reply);
   const failures = replies.flatMap((reply, position) =>
     isFailedCommand(reply) ? [{ position, code: reply.code, message: reply.message }] : []
@@ -196,7 +200,8 @@ interface Prefix {
 /** Hashing all rows after every step would take too long, so the first step with a difference is found by bisection. */
 function shortestDiffering(whole: Prefix, runTwice: (count: number) => readonly Run[]): Prefix {
   let differing = whole;
-  for (let equalCount = 0; differing.count - equalCount > 1;) {
+  let equalCount = 0;
+  while (differing.count - equalCount > 1) {
     const count = (equalCount + differing.count) >> 1;
     const runs = runTwice(count);
     if (findDifference(runs) === null) equalCount = count;
@@ -209,8 +214,7 @@ function run(
   chain: Chain,
   connection: Connection,
   steps: readonly Step[],
-  environment: Environment,
-  isReversed: boolean,
+  { environment, isReversed }: { readonly environment: Environment; readonly isReversed: boolean },
 ): Run {
   const { database } = connection;
   execute(database, `PRAGMA synchronous = OFF; PRAGMA reverse_unordered_selects = ${Number(isReversed)}`);
@@ -248,14 +252,14 @@ function applyStep(
 
 /** Describes the first difference between two runs, or returns null. */
 function findDifference([first, second]: readonly Run[]): string | null {
-  for (const [i, one] of first.outcomes.entries()) {
+  for (const [i, outcome] of first.outcomes.entries()) {
     const other = second.outcomes[i];
-    if (one === null || other === null) continue;
-    if (!equalReplies(one.encoded, other.encoded)) {
-      const [a, b] = [one, other].map(({ encoded }) => new TextDecoder().decode(encoded).slice(0, 200));
+    if (outcome === null || other === null) continue;
+    if (!equalReplies(outcome.encoded, other.encoded)) {
+      const [a, b] = [outcome, other].map(({ encoded }) => new TextDecoder().decode(encoded).slice(0, 200));
       return `The reply is ${a} in one run, and ${b} in another.`;
     }
-    if (one.effect !== other.effect) return "It writes other values in each run.";
+    if (outcome.effect !== other.effect) return "It writes other values in each run.";
   }
   const table = [...first.tables.keys()].find((name) => first.tables.get(name) !== second.tables.get(name));
   return table === undefined ? null : `The table ${table} has other rows in each run.`;

@@ -1,4 +1,6 @@
-// One node's database, together with the version of the machine that it belongs to.
+// One node's database, together with the version of the machine that its schema belongs to. It applies batches and
+// answers queries by that version, and migrates when the cluster switches to the next. The `Store` underneath decides
+// where the database lives, and when it commits.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Codec } from "../codec.ts";
 import { isFailedCommand } from "../failed_command.ts";
@@ -11,6 +13,7 @@ import { MemoryStore } from "./memory_store.ts";
 import type { Connection } from "./sql/connection.ts";
 import type { SqlRow } from "./sql/values.ts";
 import type { Report, Store } from "./store.ts";
+import * as E from "fp-ts/lib/Either.js";
 
 export class SqlReplica implements MachineVersions {
   readonly all: readonly number[];
@@ -20,6 +23,7 @@ export class SqlReplica implements MachineVersions {
   readonly #chain: Chain;
   /** The last trial that has passed, until the state changes. */
   #trial: { readonly to: number; readonly time: number } | null = null;
+  /** Counts changes of the state, so that a trial can tell whether one has happened meanwhile. */
   #changes = 0;
 
   constructor(chain: Chain, openStore: () => Store) {
@@ -99,7 +103,7 @@ export class SqlReplica implements MachineVersions {
     const version = this.#chain.get(this.inForce);
     return this.store.rehearse(({ index, time }) => {
       const decoded = version.codec.decode(version.codec.encode(command));
-      if (decoded._tag === "Left") return true;
+      if (E.isLeft(decoded)) return true;
       const before = usedPages(connection);
       const reply = applyCommand(connection, version, decoded.right, { index: index + 1, time });
       const { deleted, written } = connection.rows;
@@ -112,6 +116,7 @@ export class SqlReplica implements MachineVersions {
     return this.store.restore(chunks, at);
   }
 
+  /** Applies a batch, and yields between its commands, where the store may let the event loop run. */
   *#steps(
     { commands, index, indexes, records, time = 0 }: Batch<unknown, unknown>,
   ): Generator<void, readonly unknown[]> {

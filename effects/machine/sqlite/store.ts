@@ -1,4 +1,5 @@
-// Where a machine's database lives: in a file, or in memory for tests.
+// The interface to where a machine's database lives: in a file (`file/file_store.ts`), or in memory for tests and
+// simulations (`memory_store.ts`).
 import type { Bytes } from "../../../core/entry.ts";
 import type { ManagingNode } from "../managed.ts";
 import type { Durability, Restored } from "../state_machine.ts";
@@ -8,6 +9,7 @@ import type { Position } from "./database/own_tables.ts";
 import type { Connection } from "./sql/connection.ts";
 import type { SqlRow } from "./sql/values.ts";
 
+/** A long query, which runs in a worker. */
 export interface Report {
   readonly text: string;
   readonly values: readonly unknown[];
@@ -28,7 +30,7 @@ export interface Store {
   /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if the disk has no room for them. */
   rehearse<A>(work: (position: Position) => A): A | null;
   migrate(migration: Migration): Promise<void>;
-  /** These three capture the state before their first `await`. */
+  /** `snapshot`, `digest` and `report` capture the state before their first `await`. */
   snapshot(): AsyncIterable<Bytes>;
   digest(): Promise<string>;
   report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;

@@ -93,5 +93,6 @@ export function requireSqliteSnapshot(start: Bytes): void {
 /** SQLite documents this change of the header, without which it cannot use the image of a file in memory. */
 function withoutWal(image: Bytes): Bytes {
   requireSqliteSnapshot(image);
+  // Bytes 18 and 19 are the write and read versions: 2 for WAL mode, and 1 for a rollback journal.
   return new Uint8Array(image).fill(1, 18, 20);
 }

@@ -12,7 +12,7 @@ import { Problem } from "../../../base/problem.ts";
 
 const STATE = /^state-(\d+)\.db$/;
 const REPLACED = /^replaced-(\d+)\.db$/;
-/** Has the size and the time of the database at the last shutdown. */
+/** A file with the size and modification time of the database at the last shutdown, which reveals edits since. */
 const NOTE = "closed";
 const TEMPORARY = /^temporary-\d+\.db(-wal|-shm|-journal)?$/;
 
@@ -144,6 +144,7 @@ export class DatabaseFiles {
     fsyncDirectory(this.directory);
   }
 
+  /** Renames a database to `replaced-N.db`, and returns that path. */
   #keep(number: number): string {
     const from = statePath(this.directory, number);
     const to = join(this.directory, `replaced-${number}.db`);

@@ -1,4 +1,6 @@
-// Everything that may take long, or waits for the disk. It runs in a worker thread, on a connection of its own.
+// The work on a database file that may take long or waits for the disk: checkpoints, migrations, digests, copies and
+// reports. Each method of `Jobs` runs in a worker thread, on a connection of its own. The main thread calls them by
+// name through `thread.ts`.
 import { backup } from "node:sqlite";
 import { fsyncFile } from "../../../base/platform/fsync.ts";
 import type { Restored } from "../../state_machine.ts";

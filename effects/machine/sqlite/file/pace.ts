@@ -1,9 +1,10 @@
 // How far the WAL may run ahead of the database. A node stops if a write finds no space, so less free space means smaller steps.
 
 const MAX_WAL_BYTES = 32 << 20;
+/** The share of the free space by which the WAL may grow. */
 const WAL_SHARE = 1 / 8;
 
-/** The commands between two regular commits can write about half as much. */
+/** Below this much free space, the pace is tight. The commands between two regular commits can write about half as much. */
 const TIGHT_BYTES = 128 << 20;
 
 /** One commit moves a page to shrink the file for each of this many bytes that the WAL may grow. */

@@ -39,14 +39,23 @@ export class Thread {
   #receive(reply: JobReply): void {
     const pending = this.#pending.shift();
     if (reply.type === "Done") pending?.resolve(reply.result);
-    else if (reply.type === "SqlError") pending?.reject(new SqlError(reply.code, reply.message));
-    else {pending?.reject(
-        reply.type === "Corrupt" ? new StateCorruption(reply.message) : new StoreFailure(reply.message),
-      );}
+    else pending?.reject(errorOf(reply));
   }
 
   #fail(message: string): void {
     this.#failure ??= new StoreFailure(message);
     for (const { reject } of this.#pending.splice(0)) reject(this.#failure);
+  }
+}
+
+/** Rebuilds the worker's error, whose class does not survive `postMessage`. */
+function errorOf(reply: Exclude<JobReply, { type: "Done" }>): Error {
+  switch (reply.type) {
+    case "SqlError":
+      return new SqlError(reply.code, reply.message);
+    case "Corrupt":
+      return new StateCorruption(reply.message);
+    case "Failed":
+      return new StoreFailure(reply.message);
   }
 }

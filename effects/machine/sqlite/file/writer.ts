@@ -24,7 +24,7 @@ export class Writer {
   readonly transaction: SharedTransaction;
   readonly path: string;
   node: ManagingNode | null = null;
-  /** It starts at 0, because the commits of a process that has crashed may still be only in the page cache. */
+  /** The last synced index. It starts at 0, because the commits of a process that has crashed may still be only in the page cache. */
   durable = 0;
   /** The size of the database and its WAL. */
   bytes = 0;
@@ -36,6 +36,7 @@ export class Writer {
   #lastTask: Promise<unknown> = Promise.resolve();
   /** Settles when a reader has opened its transaction. Batches continue meanwhile, but no commit may overtake the reader. */
   #pinning: Promise<unknown> | null = null;
+  /** The sync in progress, and the one that later callers share. */
   #sync: { readonly running: Promise<unknown>; next: Promise<number> | null } | null = null;
   #isMigrating = false;
   #closing: Promise<void> | null = null;
@@ -60,6 +61,7 @@ export class Writer {
 
   // ---- Batches ----
 
+  /** Runs a batch in the shared transaction. It is synchronous unless it must wait, or outlasts its time slice. */
   write<A>(steps: Iterator<void, A>, attempt = 1): A | Promise<A> {
     const { transaction } = this;
     if (this.#taskCount > 0) return this.#lastTask.then(() => this.write(steps, attempt));
@@ -72,6 +74,10 @@ export class Writer {
       if (!transaction.begin()) return this.#awaitLock(attempt).then(() => this.write(steps, attempt + 1));
       transaction.noticeEdits();
     }
+    return this.#runInSlices(steps);
+  }
+
+  #runInSlices<A>(steps: Iterator<void, A>): A | Promise<A> {
     const slice = this.node?.newSlice();
     const advance = (): IteratorResult<void, A> => {
       for (;;) {
@@ -125,6 +131,7 @@ export class Writer {
     this.#sinceCommitMs += ms;
     if (this.#unsyncedMs !== null) this.#unsyncedMs += ms;
     if (this.#sinceCommitMs < COMMIT_MS || this.#pinning !== null || this.#isMigrating) return;
+
     this.#sinceCommitMs = 0;
     // While a reader prevents checkpoints, moving pages would only take more space.
     const vacuumPages = this.#readers.count > 0 ? 0 : this.pace.vacuumPages;
@@ -136,11 +143,12 @@ export class Writer {
       // Under a heavy load, every tick may fall into a batch. The connection keeps a failure.
       this.#committed(() => {}, vacuumPages).catch(() => {});
     }
+
     if (this.#unsyncedMs === null) return;
     if (this.#measure() || this.#unsyncedMs >= this.pace.maxUnsyncedMs) this.#syncInBackground();
   }
 
-  /** Returns whether the WAL has grown enough for a checkpoint. */
+  /** Updates `bytes` and `pace`. Returns whether the WAL has grown enough for a checkpoint. */
   #measure(): boolean {
     const { freeBytes } = this.#files;
     const walBytes = sizeOf(`${this.path}-wal`);
@@ -161,11 +169,16 @@ export class Writer {
 
   /** Resolves with the durable index. The sync in progress may not cover the latest batch, so callers share the next one. */
   sync(): Promise<number> {
-    if (this.#sync !== null) return this.#sync.next ??= this.#sync.running.then(() => this.sync());
+    if (this.#sync !== null) {
+      this.#sync.next ??= this.#sync.running.then(() => this.sync());
+      return this.#sync.next;
+    }
     const running = this.#syncNow().catch((error) => {
       if (this.#closing !== null) return this.durable;
       throw this.connection.fail(error); // A failed fsync must never be repeated: the next may succeed without the data.
-    }).finally(() => this.#sync = null);
+    }).finally(() => {
+      this.#sync = null;
+    });
     this.#sync = { running, next: null };
     return running;
   }

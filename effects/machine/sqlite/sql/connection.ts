@@ -29,6 +29,8 @@ export interface Sql {
 /** What the running code may do. Each level includes the ones before. */
 export type Access = "read" | "write" | "schema";
 
+type WantedRows = "first" | "all";
+
 export interface Prepared {
   readonly statement: StatementSync;
   readonly kind: StatementKind;
@@ -55,31 +57,39 @@ export class Connection {
   readonly #cache = new Map<string, Prepared>();
   readonly #own = new Map<string, StatementSync>();
   readonly #isSchemaIntact: () => boolean;
+  /** Set while a user's statement is compiled. */
   #inspection: Inspection | null = null;
+  /** Null outside `within`. */
   #access: Access | null = null;
+  /** The log time, which is `'now'` in SQL. */
   #time = 0;
+  /** An error of a date function, which cannot throw it. See `useLogTime`. */
   #functionError: unknown = null;
   #hasSavepoint = false;
+  /** The number of rows that the last statement has changed. */
   #changes = 0;
 
   readonly sql: Sql = {
     run: (text, ...values) => {
-      this.#execute(this.#prepare(text), values, false);
+      this.#execute(this.#prepare(text), values, "all");
       return this.#changes;
     },
     get: <Row>(text: string, ...values: readonly SqlParameter[]) => {
       const prepared = this.#prepare(text);
-      const rows = this.#execute(prepared, values, true);
+      const rows = this.#execute(prepared, values, "first");
       return rows.length === 0 ? undefined : toRow(prepared.columns, rows[0]) as Row;
     },
     all: <Row>(text: string, ...values: readonly SqlParameter[]) => {
       const prepared = this.#prepare(text);
-      return this.#execute(prepared, values, false).map((row) => toRow(prepared.columns, row) as Row);
+      return this.#execute(prepared, values, "all").map((row) => toRow(prepared.columns, row) as Row);
     },
-    arrays: (text, ...values) => this.#execute(this.#prepare(text), values, false).map((row) => row.map(fromStored)),
+    arrays: (text, ...values) => this.#execute(this.#prepare(text), values, "all").map((row) => row.map(fromStored)),
   };
 
-  /** `isSchemaIntact` is asked if a statement names something that does not exist, which must not be an outcome if an outside edit has caused it. */
+  /**
+   * `isSchemaIntact` is called if a statement names a table or column that does not exist. If an outside edit has
+   * caused that, the error occurs on this node only, and must not become the command's outcome.
+   */
   constructor(database: DatabaseSync, isSchemaIntact: () => boolean = () => true) {
     this.database = database;
     this.#isSchemaIntact = isSchemaIntact;
@@ -129,10 +139,10 @@ export class Connection {
         );
       }
     } catch (error) {
-      this.#end(false);
+      this.#end("undo");
       throw error;
     }
-    this.#end(true);
+    this.#end("keep");
     return result;
   }
 
@@ -170,18 +180,18 @@ export class Connection {
       const prepared = this.compile(text);
       checkAccess(prepared.kind, "read");
       const statement = withExactArrays(this.database.prepare(rewrite(text)));
-      return this.#execute({ ...prepared, statement }, values, false).map((row) => toRow(prepared.columns, row));
+      return this.#execute({ ...prepared, statement }, values, "all").map((row) => toRow(prepared.columns, row));
     });
   }
 
-  #end(keepsWrites: boolean): void {
+  #end(writes: "keep" | "undo"): void {
     const hasSavepoint = this.#hasSavepoint;
     this.#access = null;
     this.#hasSavepoint = false;
     if (this.failure !== null) throw this.failure;
     if (!hasSavepoint) return;
     try {
-      if (!keepsWrites) this.own("ROLLBACK TO command").run();
+      if (writes === "undo") this.own("ROLLBACK TO command").run();
       this.own("RELEASE command").get();
     } catch (error) {
       throw this.fail(error);
@@ -201,13 +211,11 @@ export class Connection {
     return prepared;
   }
 
-  #execute(prepared: Prepared, values: readonly unknown[], needsOneRow: boolean): SqlValue[][] {
+  #execute(prepared: Prepared, values: readonly unknown[], wanted: WantedRows): SqlValue[][] {
     const bound = bind(prepared, values);
     try {
       this.#changes = 0;
-      const rows = prepared.kind === "read"
-        ? read(prepared.statement, bound, needsOneRow)
-        : this.#write(prepared, bound);
+      const rows = prepared.kind === "read" ? read(prepared.statement, bound, wanted) : this.#write(prepared, bound);
       if (this.#functionError !== null) throw this.#functionError;
       return rows;
     } catch (error) {
@@ -223,7 +231,7 @@ export class Connection {
     }
     if (kind === "schema") this.#cache.clear();
     // SQLite checks foreign keys at the end of a statement, so one with RETURNING must be read to its end.
-    const rows = columns.length === 0 ? NO_ROWS : read(statement, bound, false);
+    const rows = columns.length === 0 ? NO_ROWS : read(statement, bound, "all");
     const changes = columns.length === 0 ? Number(statement.run(...bound).changes) : rows.length;
     // The text is left out, because an upgrade of an ORM may change it.
     for (const value of bound) this.effect.add(value);
@@ -267,8 +275,8 @@ function bind({ parameters }: Prepared, values: readonly unknown[]): readonly Sq
 }
 
 /** `iterate` is of no use here: in Deno, it ends at an error as if there were no more rows. */
-function read(statement: StatementSync, bound: readonly SqlValue[], needsOneRow: boolean): SqlValue[][] {
-  if (!needsOneRow) return statement.all(...bound) as unknown as SqlValue[][];
+function read(statement: StatementSync, bound: readonly SqlValue[], wanted: WantedRows): SqlValue[][] {
+  if (wanted === "all") return statement.all(...bound) as unknown as SqlValue[][];
   const row = statement.get(...bound);
   return row === undefined ? NO_ROWS : [row as unknown as SqlValue[]];
 }

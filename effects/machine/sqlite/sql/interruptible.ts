@@ -20,6 +20,7 @@ export function interruptibleOn(database: DatabaseSync, isAborted: () => boolean
   return withConditions;
 }
 
+/** Adds `CONDITION` to the WHERE clause of every SELECT in `text`, or gives the SELECT such a clause. */
 function withConditions(text: string): string {
   const tokens = tokenize(text);
   /** The text to insert after a token, by its position. */
@@ -33,8 +34,12 @@ function withConditions(text: string): string {
     for (; end < tokens.length && !endsWhere(tokens, end, select.depth); end++) {
       if (tokens[end].text === "where" && tokens[end].depth === select.depth) where = end;
     }
-    if (where !== null) insert(where, ` ${CONDITION} AND (`);
-    insert(end - 1, where === null ? ` WHERE ${CONDITION} ` : ") ");
+    if (where === null) {
+      insert(end - 1, ` WHERE ${CONDITION} `);
+    } else {
+      insert(where, ` ${CONDITION} AND (`);
+      insert(end - 1, ") ");
+    }
   }
   return tokens.map(({ end }, i) => text.slice(tokens[i - 1]?.end ?? 0, end) + (insertions.get(i) ?? "")).join("");
 }

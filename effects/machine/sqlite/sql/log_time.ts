@@ -52,6 +52,7 @@ export function useLogTime(database: DatabaseSync, now: () => number, onError: (
 
 function withLogTime(name: string, given: readonly SqlValue[], time: number): readonly SqlValue[] {
   const now = new Date(time).toISOString();
+  // The position of the time argument. `strftime` takes its format before that.
   const first = name === "strftime" ? 1 : 0;
   if (given.length === first) return [...given, now];
   return given.flatMap((value, i) => {
@@ -72,7 +73,8 @@ function evaluate(name: string, values: readonly SqlValue[]): SqlValue {
   const text = `SELECT ${name}(${values.map(() => "?").join()}) AS value`;
   let statement = statements.get(text);
   if (statement === undefined) {
-    statement = (untouched ??= new DatabaseSync(":memory:")).prepare(text);
+    untouched ??= new DatabaseSync(":memory:");
+    statement = untouched.prepare(text);
     statement.setReadBigInts(true);
     statements.set(text, statement);
   }

@@ -10,6 +10,7 @@ interface CurrentDatabase extends DatabaseSync {
   deserialize(image: Bytes): void;
 }
 
+/** Gives `database` the type that it has at run time. */
 export function current(database: DatabaseSync): CurrentDatabase {
   return database as CurrentDatabase;
 }

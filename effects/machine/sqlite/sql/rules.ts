@@ -128,14 +128,16 @@ function checkVerb(verb: string): void {
   throw refusal(`A statement must not begin with ${verb.toUpperCase()}. ${remedy}`);
 }
 
+/** Refuses the clauses that SQLite's authorizer does not report. */
 function checkClauses(tokens: readonly Token[]): void {
   /** By depth, the token before the open parenthesis, which names the function. */
   const callers: string[] = [];
-  let isChange = false;
+  let isUpdateOrDelete = false;
   for (const [i, { depth, text }] of tokens.entries()) {
     const before = (count: number): string => textOf(tokens.slice(Math.max(0, i - count), i));
-    if (text === "(") callers[depth] = before(1);
-    else if (text === "rollback" && /^(insert or|update or|on conflict|raise \()$/.test(before(2))) {
+    if (text === "(") {
+      callers[depth] = before(1);
+    } else if (text === "rollback" && /^(insert or|update or|on conflict|raise \()$/.test(before(2))) {
       throw refusal("ROLLBACK is not allowed, because it would undo earlier commands too. Use ABORT.");
     } else if (text === "deferred" && before(2) === "deferrable initially" && !before(3).startsWith("not ")) {
       throw refusal(
@@ -145,8 +147,8 @@ function checkClauses(tokens: readonly Token[]): void {
     } else if (text.startsWith("'") && DATE_FUNCTIONS.includes(callers[depth - 1])) {
       if (ZONE_MODIFIERS.includes(text.slice(1, -1))) throw zoneRefusal();
     } else if (depth === 0 && tokens[0].text !== "create") {
-      isChange ||= text === "delete" || (text === "update" && before(1) !== "do");
-      if (isChange && (text === "limit" || text === "order")) {
+      isUpdateOrDelete ||= text === "delete" || (text === "update" && before(1) !== "do");
+      if (isUpdateOrDelete && (text === "limit" || text === "order")) {
         throw refusal(
           "LIMIT and ORDER BY are not allowed in UPDATE or DELETE, because some runtimes lack them. " +
             "Use WHERE id IN (SELECT id … ORDER BY id LIMIT …).",

@@ -10,6 +10,7 @@ const TAG = { null: 1, integer: 2, real: 3, text: 4, blob: 5 } as const;
 
 const SCRATCH = new DataView(new ArrayBuffer(8));
 
+/** A running 64-bit hash, kept as two 32-bit halves. */
 export class ValueHash {
   low = 1;
   high = 2;
@@ -19,6 +20,7 @@ export class ValueHash {
     this.high = 2;
   }
 
+  /** Mixes a 32-bit integer into the hash. */
   word(word: number): void {
     const low = Math.imul(this.low ^ word, 0x9e3779b1);
     const high = Math.imul((this.high + word) | 0, 0x85ebca6b);
@@ -38,9 +40,13 @@ export class ValueHash {
       return this.#addScratch(TAG.real);
     }
     this.word(8 * value.length + (typeof value === "string" ? TAG.text : TAG.blob));
-    if (value.length > MAX_LOOP_LENGTH) this.word(crc32(value));
-    else if (typeof value === "string") { for (let i = 0; i < value.length; i++) this.word(value.charCodeAt(i)); }
-    else for (let i = 0; i < value.length; i++) this.word(value[i]);
+    if (value.length > MAX_LOOP_LENGTH) {
+      this.word(crc32(value));
+    } else if (typeof value === "string") {
+      for (let i = 0; i < value.length; i++) this.word(value.charCodeAt(i));
+    } else {
+      for (let i = 0; i < value.length; i++) this.word(value[i]);
+    }
   }
 
   #addScratch(tag: number): void {

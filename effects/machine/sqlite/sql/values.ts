@@ -43,15 +43,17 @@ export function toBound(value: unknown, position: number): SqlValue {
   }
   if (value === null) return null;
   if (isInstance(value, Uint8Array)) return blob(value);
-  const remedy = value === undefined
-    ? "Pass null for a missing value"
-    : isInstance(value, Date)
-    ? "Pass date.getTime()"
-    : "Pass each value as an argument of its own, and an object as JSON";
+  const remedy = remedyFor(value);
   throw unbindable(
     position,
     `must be a number, bigint, string, boolean, Uint8Array or null, got ${typeof value}. ${remedy}`,
   );
+}
+
+function remedyFor(value: unknown): string {
+  if (value === undefined) return "Pass null for a missing value";
+  if (isInstance(value, Date)) return "Pass date.getTime()";
+  return "Pass each value as an argument of its own, and an object as JSON";
 }
 
 function unbindable(position: number, problem: string): Error {
