@@ -3,17 +3,16 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
-import type { AppendResult } from "../../../effects/runtime/node/state/engine.ts";
-import { Events } from "../../../effects/runtime/node/state/events.ts";
 import {
   decodeRequest,
   decodeResponse,
   encodeRequest,
   encodeResponse,
-  type PeerRequest,
-  type PeerResult,
-  SeenRequests,
-} from "../../../effects/runtime/node/peers/peer_rpc.ts";
+} from "../../../effects/runtime/node/peers/peer_codec.ts";
+import type { PeerRequest, PeerResult } from "../../../effects/runtime/node/peers/peer_requests.ts";
+import type { AppendResult } from "../../../effects/runtime/node/state/engine.ts";
+import { Events } from "../../../effects/runtime/node/state/events.ts";
+import { SeenRequests } from "../../../effects/runtime/node/peers/peer_rpc.ts";
 import type { NodeEvent, ProposalRejected, WhyRejected } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { Waiter } from "../../../effects/runtime/node/requests/requests.ts";
 import { WriteQueue } from "../../../effects/runtime/node/requests/write_queue.ts";

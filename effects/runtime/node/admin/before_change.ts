@@ -1,4 +1,5 @@
-// Finds out whether leadership must move before a membership change. `core/leadership` decides.
+// Finds out whether leadership must move before a membership change, which is the case if the change removes or demotes
+// the leader. This file gathers the facts, if necessary by polling the future voters, and `core/leadership` decides.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -7,7 +8,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { decideDemotion, type DemotionVerdict } from "../../../../core/leadership/demotion.ts";
 import { transferBefore, type TransferBeforeChange } from "../../../../core/leadership/member_change.ts";
 import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
-import { configurationAfter, type Membership } from "../forming/membership.ts";
+import { configurationAfter } from "../forming/member_changes.ts";
+import type { Membership } from "../forming/membership.ts";
 import { poll, type PollParts } from "../leadership/poll.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { LeaderCall } from "./leader_call.ts";
@@ -39,8 +41,8 @@ export async function planTransfer(
     const caughtUp = await membership.catchUp(changes, () => call.remaining);
     if (E.isLeft(caughtUp)) return caughtUp;
   }
-  const promotesStranger = changes.promote?.some((id) => !engine.node.configuration.members.includes(id));
-  if (promotesStranger) return E.right(O.none); // the leader rejects that
+  const promotesNonMember = changes.promote?.some((id) => !engine.node.configuration.members.includes(id));
+  if (promotesNonMember) return E.right(O.none); // the leader rejects that
   const verdict = await pollVoters(parts, changes, leader, call.remaining);
   if (O.isNone(verdict)) return E.left({ type: "Timeout" });
   if (verdict.value.type === "Refuse") return E.left(requests.rejected("InvalidChange"));

@@ -1,4 +1,8 @@
-// Routes membership changes to the leader, and retries them without applying one twice.
+// Carries out `changeMembers` on any node. It finds the leader, moves leadership first if the change would remove or
+// demote that leader, submits the change, and has it confirmed (`confirmation.ts`).
+//
+// If an attempt goes unanswered, the leader may have executed it. So before a retry, this node catches up with the log
+// and looks whether the change has taken effect, because a change must not be applied twice.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -7,7 +11,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { Confirmation } from "../forming/confirmation.ts";
-import { configurationAfter, isInEffect } from "../forming/membership.ts";
+import { configurationAfter } from "../forming/member_changes.ts";
+import { isInEffect } from "../forming/membership.ts";
 import type { Reads } from "../requests/reads.ts";
 import { isFormerMember } from "../state/cluster_record.ts";
 import { deadlineOf } from "../state/engine.ts";
@@ -51,6 +56,7 @@ export class ChangeRequests {
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const executed = await this.#execute(changes, options);
     if (E.isLeft(executed)) return executed;
+
     const leader = executed.right;
     let configuration: ConfigurationIds = engine.node.configuration;
     if (leader !== identity.id && removes(changes, identity.id)) {
@@ -63,10 +69,12 @@ export class ChangeRequests {
       }
       configuration = engine.node.configuration;
     }
+
     const removesBoth = removes(changes, leader) && removes(changes, identity.id);
     if (removesBoth && !await this.#isRemovalKnown(configuration.voters, deadline, options)) {
       return E.left({ type: "Timeout" });
     }
+
     // After any other change, all former voters are still members and keep running, so it is safe without a confirmation.
     const isRemoval = (changes.remove ?? []).length > 0;
     const confirmBy = isRemoval ? deadlineOf(clock, options, settings.requestTimeoutMs) : deadline;
@@ -100,6 +108,7 @@ export class ChangeRequests {
     return await this.#attempts(pending, leader.right, options).finally(() => this.#pending.delete(pending));
   }
 
+  /** Submits the change until it succeeds, or until a retry is no longer safe. `first` is the leader to start with. */
   async #attempts(
     pending: PendingChange,
     first: NodeId,
@@ -110,7 +119,8 @@ export class ChangeRequests {
     let call = new LeaderCall(this.#parts, options);
     // A failed transfer pauses writes, so each term gets only one.
     let preparedTerm = 0;
-    for (let leader = first, isRetry = false;; isRetry = true) {
+    let leader = first;
+    for (let isRetry = false;; isRetry = true) {
       if (preparedTerm !== engine.node.term) {
         preparedTerm = engine.node.term;
         const avoid = await this.#prepare(changes, leader, call);
@@ -121,10 +131,14 @@ export class ChangeRequests {
           if (E.isRight(successor)) leader = successor.right;
           // The transfer and the change each have the whole timeout, so the change succeeds even if the transfer times out.
           if (!isRetry) call = new LeaderCall(this.#parts, options);
-        } else leader = O.toUndefined(engine.node.lead) ?? leader;
+        } else {
+          leader = O.toUndefined(engine.node.lead) ?? leader;
+        }
       }
+
       const outcome = await this.#submitWhileLoading(changes, leader, call);
       if (E.isRight(outcome)) return E.right(leader);
+
       const error = outcome.left;
       const isLost = leader !== identity.id && (error.type === "Unknown" || isRejected(error, "NoLeader"));
       // A successor may return leadership, for example to a higher priority.
@@ -208,8 +222,10 @@ export class ChangeRequests {
   /** A removed leader cannot confirm a change, and a node that is removed with it may see only the joint configuration. */
   #isComplete({ changes, wasApplied }: PendingChange, leader: NodeId): boolean {
     const { configuration, id } = this.#parts.engine.node;
-    return wasApplied || (removes(changes, leader) && removes(changes, id) &&
-      `${configuration.voters.toSorted()}` === `${configurationAfter(configuration, changes).voters.toSorted()}`);
+    if (wasApplied) return true;
+    if (!removes(changes, leader) || !removes(changes, id)) return false;
+    return configuration.voters.toSorted().join() ===
+      configurationAfter(configuration, changes).voters.toSorted().join();
   }
 
   /**

@@ -1,5 +1,8 @@
-// The attempts to have the leader execute one request. A forwarded request carries no deadline, so the leader works on it
-// only for its own `requestTimeoutMs`, and then leaves it unanswered.
+// Sends one administrative request to the leader, possibly in several attempts that share a deadline. It remembers
+// whether an attempt went unanswered, because the outcome is then unknown even if a later attempt is rejected.
+//
+// A forwarded request carries no deadline, so the leader works on it only for its own `requestTimeoutMs`, and then
+// leaves it unanswered.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -7,7 +10,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { withAnySignal } from "../../../base/abortable.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
-import type { PeerClient, PeerRequest, PeerResponses } from "../peers/peer_rpc.ts";
+import type { PeerRequest, PeerResponses } from "../peers/peer_requests.ts";
+import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Requests } from "../requests/requests.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 
@@ -67,10 +71,11 @@ export class LeaderCall {
   ): Promise<Either<ProposeError, PeerResponses[T]>> {
     const { requests, rpc } = this.#parts;
     const settled = new AbortController();
-    const asked = rpc.ask<T>(leader, request, this.remaining);
-    void Promise.allSettled([asked]).then(() => settled.abort());
-    if (isRepeatable) await withAnySignal([settled.signal, this.#signal], (stop) => this.#overdue(leader, stop));
-    const response = isRepeatable && !settled.signal.aborted ? O.none : await asked;
+    const pending = rpc.ask<T>(leader, request, this.remaining);
+    void Promise.allSettled([pending]).then(() => settled.abort());
+    if (isRepeatable) await withAnySignal([settled.signal, this.#signal], (stop) => this.#untilOverdue(leader, stop));
+    const response = isRepeatable && !settled.signal.aborted ? O.none : await pending;
+
     this.#wasUnanswered ||= O.isNone(response);
     if (O.isNone(response)) return E.left(unanswered());
     return E.isLeft(response.value) ? E.left(requests.rejected(response.value.left)) : response.value;
@@ -92,7 +97,7 @@ export class LeaderCall {
   }
 
   /** Resolves once the request or its answer must have been lost. A replaced leader gets a short time to say so. */
-  async #overdue(leader: NodeId, stop: AbortSignal): Promise<void> {
+  async #untilOverdue(leader: NodeId, stop: AbortSignal): Promise<void> {
     const { clock, engine, settings: { electionMs, requestTimeoutMs, tickMs, waits } } = this.#parts;
     let until = clock.now() + requestTimeoutMs + 2 * electionMs;
     while (!stop.aborted && clock.now() < until) {

@@ -1,11 +1,12 @@
-// Routes a requested leadership transfer to the leader.
+// Carries out `transferLeadership` on any node: the leader starts the transfer itself, and a follower forwards the
+// request. An unanswered request is retried, unless leadership has already moved as requested.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { Leadership } from "../leadership/leadership.ts";
-import type { TransferRequest } from "../peers/peer_rpc.ts";
+import type { TransferRequest } from "../peers/peer_requests.ts";
 import { findLeader, isRejected, LeaderCall, type LeaderCallParts } from "./leader_call.ts";
 
 export interface TransferParts extends LeaderCallParts {
@@ -24,16 +25,20 @@ export async function requestTransfer(
   const call = new LeaderCall(parts, first.right === identity.id ? options : leadership.optionsForForwarding(options));
   // A transfer ends after an election timeout. A retry that arrived later would start another, and pause writes again.
   const lastRetryAt = clock.now() + electionMs - 3 * tickMs;
-  for (let leader = first.right;;) {
+
+  let leader = first.right;
+  while (true) {
     const outcome = leader === identity.id
       ? await leadership.transfer(request, call.remaining)
       : await call.ask(leader, { type: "Transfer", ...request });
     if (E.isRight(outcome)) return outcome;
+
     const error = outcome.left;
     const isInFlight = call.wasUnanswered && isRejected(error, "AlreadyTransferring") && clock.now() < lastRetryAt;
     const mayRetry = leader !== identity.id &&
       (error.type === "Unknown" || isRejected(error, "NoLeader") || isInFlight);
     if (!mayRetry || !await call.pause()) return call.fail(error);
+
     const next = await findLeader(parts, call.remaining);
     if (E.isLeft(next)) return call.fail(next.left);
     leader = next.right;

@@ -59,7 +59,7 @@ export class Confirmation {
     });
   }
 
-  /** The leader's side. */
+  /** The leader's side: commits an empty entry, which carries the commit index to a majority. */
   async commitEntry(deadline: number, signal: AbortSignal): Promise<Outcome> {
     const { log, term } = this.#parts.engine.node;
     // A new leader may not know itself that the change is committed, until it has applied an entry of its own term.
@@ -100,7 +100,7 @@ export class Confirmation {
         else this.#pending.push({ index: result.right.index, applied: () => resolve(null) });
       })
     );
-    const outcome = await this.#unless(isDeposed, committed, deadline, signal);
+    const outcome = await this.#raceWithLoss(isDeposed, committed, deadline, signal);
     return isDeposed() ? "SteppedDown" : outcome;
   }
 
@@ -118,11 +118,16 @@ export class Confirmation {
       if (O.isNone(answer)) return "NoLeader";
       return E.isLeft(answer.value) ? answer.value.left : null;
     });
-    return this.#unless(() => engine.node.term !== term, outcome, deadline, signal);
+    return this.#raceWithLoss(() => engine.node.term !== term, outcome, deadline, signal);
   }
 
   /** Resolves like `outcome`, or with "Aborted" once the leader `isLost`, the deadline passes or `signal` aborts. */
-  #unless(isLost: () => boolean, outcome: Promise<Outcome>, deadline: number, signal: AbortSignal): Promise<Outcome> {
+  #raceWithLoss(
+    isLost: () => boolean,
+    outcome: Promise<Outcome>,
+    deadline: number,
+    signal: AbortSignal,
+  ): Promise<Outcome> {
     const { clock, settings } = this.#parts;
     const settled = new AbortController();
     void outcome.then(() => settled.abort());

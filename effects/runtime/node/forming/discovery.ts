@@ -1,20 +1,15 @@
-// The shell of forming (`core/forming`) until a process has its place in a cluster. It reports what the storage and the
-// probes show and carries out actions, and decides nothing. `node_forming.ts` does the same in the running node.
+// Finds a process its place in a cluster before its node starts: its id, and the cluster's founders. The decisions are
+// made by the state machine in `core/forming`. This file tells it what the storage and the probes show, and carries out
+// its actions (`search.ts`). `node_forming.ts` does the same in the running node.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../../core/blocking.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Action, Wait } from "../../../../core/forming/action.ts";
 import { isStatic } from "../../../../core/forming/addresses.ts";
-import { knownPeer } from "../../../../core/forming/handshake.ts";
-import type { Observation } from "../../../../core/forming/observation.ts";
-import type { Probe, ProbeResult } from "../../../../core/forming/probe.ts";
-import { type Config, type Forming, idle } from "../../../../core/forming/state.ts";
-import { listedFounders } from "../../../../core/forming/search.ts";
+import { type Config, idle } from "../../../../core/forming/state.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
-import { type Clock, dateOf, systemClock, wait } from "../../../base/clock/clock.ts";
-import { defaultLogger } from "../../../base/logging/writers.ts";
-import { type Logger, silentLogger } from "../../../base/logging/logger.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
+import type { Logger } from "../../../base/logging/logger.ts";
 import {
   CLOCK,
   FUNCTION,
@@ -27,19 +22,14 @@ import {
   STRING,
   STRINGS,
 } from "../../../base/options/types.ts";
-import { type Random, randomName, systemRandom } from "../../../base/random/random.ts";
+import type { Random } from "../../../base/random/random.ts";
 import type { Address, Identity, OpenStorage, Storage } from "../../storage/storage.ts";
-import { DISCOVERING } from "../../transport/refusal.ts";
-import { UNASSIGNED_ID } from "../../transport/tcp/handshake.ts";
-import type { OpenTransport, Transport, TransportHandler } from "../../transport/transport.ts";
+import type { Transport } from "../../transport/transport.ts";
 import { decodeNodeOptions, STORAGE, TRANSPORT } from "../contract/option_table.ts";
-import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../state/cluster_record.ts";
-import { answerProbe, Prober } from "./discovery_probe.ts";
+import { SUPPORTED_VERSION } from "../state/cluster_record.ts";
 import { StartFailure } from "../contract/failures.ts";
-import { clusterOf, loadMetadata, type NodeMetadata, saveMetadata, withStored } from "../state/metadata.ts";
-import { LONG_WAIT_MS } from "./node_forming.ts";
-import { placeOf, raiseTerm } from "./start_over.ts";
-import { describeWait, explainWait, startFailure } from "./wording.ts";
+import { Search, type SearchOptions, type StartNode } from "./search.ts";
+import { placeOf } from "./start_over.ts";
 import type { OptionTable } from "../../../base/options/decode.ts";
 
 /** Options for {@linkcode discoverCluster}. */
@@ -172,11 +162,7 @@ export function formingConfig(
   };
 }
 
-interface PlaceOptions extends Omit<DiscoveryOptions, "peers" | "expect" | "onWait"> {
-  readonly onWait?: (reason: string, state: string, met: Wait["met"], why: Wait["reason"]) => void;
-}
-
-type StartNode = Extract<Action, { type: "StartNode" }>;
+interface PlaceOptions extends SearchOptions, Pick<DiscoveryOptions, "address" | "appVersion" | "storage"> {}
 
 /** Resolves with the place at which the node must start. `isRepeated` is set after a `StartOver`. */
 export async function findPlace(
@@ -188,7 +174,8 @@ export async function findPlace(
   const config = formingConfig(entry, options);
   const startWith = (identity: O.Option<Identity>): StartNode | undefined => {
     const place = O.map(placeOf)(identity);
-    return stepForming(idle(config), { type: "Started", place, isRepeated })[1].find((one) => one.type === "StartNode");
+    const [, actions] = stepForming(idle(config), { type: "Started", place, isRepeated });
+    return actions.find((action) => action.type === "StartNode");
   };
   const settingsOf = ({ address, place }: StartNode, storage: Storage) => ({
     id: place.id,
@@ -196,9 +183,11 @@ export async function findPlace(
     address: O.toUndefined(address),
     storage,
   });
+
   // Leave opening to `startNode` if possible, because only it can repair a corrupt log.
   const known = startWith(storage.peekIdentity?.() ?? O.none);
   if (known !== undefined) return settingsOf(known, storage);
+
   const opened = await storage.open();
   if (E.isLeft(opened)) throw new StartFailure({ type: "Storage", error: opened.left, message: opened.left.message });
   const open = opened.right;
@@ -216,12 +205,13 @@ export async function findPlace(
 
 /** Hands `open` to the first caller. Reopening would read the log twice and hide a crash or repair from the node. */
 function reusing(open: OpenStorage, storage: Storage): Storage {
-  const unused = [open];
+  let isUsed = false;
   return {
     ...storage,
     open(repair) {
-      const first = unused.pop();
-      return first === undefined ? storage.open(repair) : Promise.resolve(E.right(first));
+      if (isUsed) return storage.open(repair);
+      isUsed = true;
+      return Promise.resolve(E.right(open));
     },
   };
 }
@@ -237,184 +227,3 @@ export function invalidOption({ expect, peers }: Pick<DiscoveryOptions, "expect"
   }
   return null;
 }
-
-/** Carries out the action `Search`, and those that follow it until the node may start. */
-class Search {
-  readonly #storage: OpenStorage;
-  readonly #options: PlaceOptions;
-  readonly #clock: Clock;
-  readonly #logger: Logger;
-  readonly #beganAt: number;
-  readonly #prober: Prober;
-  #state: Forming;
-  #metadata: NodeMetadata;
-  #transport: OpenTransport | undefined;
-  /** The results of the last round, for the log. */
-  #results: readonly ProbeResult[] = [];
-  #reported: { readonly reason: string; readonly at: number };
-
-  constructor(storage: OpenStorage, options: PlaceOptions, config: Config) {
-    this.#storage = storage;
-    this.#options = options;
-    this.#clock = options.clock ?? systemClock;
-    this.#logger = options.logger ?? defaultLogger;
-    this.#beganAt = this.#clock.now();
-    this.#prober = new Prober(this.#clock);
-    this.#state = idle(config);
-    this.#metadata = loadMetadata(storage.found);
-    this.#reported = { reason: "", at: this.#beganAt };
-  }
-
-  async run(): Promise<StartNode> {
-    try {
-      for (let actions: readonly Action[] = [{ type: "Search" }];;) {
-        const [action, ...rest] = actions;
-        if (action.type === "StartNode") return action;
-        const observation = await this.#run(action);
-        actions = observation ? [...rest, ...this.#observe(observation)] : rest;
-      }
-    } finally {
-      await this.#transport?.close();
-    }
-  }
-
-  #observe(observation: Observation): readonly Action[] {
-    const [state, actions] = stepForming(this.#state, observation);
-    this.#state = state;
-    return actions;
-  }
-
-  async #run(action: Action): Promise<Observation | void> {
-    const { signal } = this.#options;
-    switch (action.type) {
-      case "Search":
-        return await this.#open();
-      case "Store":
-        this.#metadata = withStored(this.#metadata, action.stored);
-        saveMetadata(this.#storage, this.#metadata);
-        return await this.#storage.sync();
-      case "Ask":
-      case "Probe": {
-        signal?.throwIfAborted();
-        const round = action.type === "Ask" ? this.#ask(action.probes, action.ms) : this.#probe(action.probes);
-        this.#results = await untilAborted(round, signal);
-        return { type: "Round", results: this.#results, waitedMs: this.#clock.now() - this.#beganAt };
-      }
-      case "Wait":
-        this.#reportWait(action);
-        return await wait(action.ms, this.#clock, signal);
-      case "RaiseTerm":
-        raiseTerm(this.#storage, this.#clock, action.minTerm);
-        return await this.#storage.sync();
-      case "Identify":
-        return await this.#identify(action);
-      case "Fail":
-        throw startFailure(action.reason, this.#results);
-    }
-  }
-
-  async #open(): Promise<Observation> {
-    const { random = systemRandom, transport } = this.#options;
-    const { contacts, sawCluster, unconfirmed } = this.#metadata;
-    // Peers reserve an id for the incarnation that they have seen, so it must survive a restart.
-    const incarnation = this.#metadata.incarnation ?? randomName(random);
-    await this.#run({ type: "Store", stored: { incarnation } });
-    const opened = await transport.open({
-      id: UNASSIGNED_ID,
-      incarnation,
-      address: O.none,
-      clock: this.#clock,
-      random,
-      logger: silentLogger,
-      cluster: clusterOf(listedFounders(this.#state.config)),
-      probed: (payload) => answerProbe(payload, (contact) => this.#observe(contact)),
-      met: (_, address) => void this.#observe({ type: "Dialed", address }),
-    }, REFUSE_ALL);
-    if (E.isLeft(opened)) return { type: "CannotSearch", sawCluster, message: opened.left.message };
-    this.#transport = opened.right;
-    const { address: boundAddress, probe, resolve } = this.#transport;
-    const { expect, seeds } = this.#state.config;
-    const canResolve = resolve !== undefined;
-    if (probe !== undefined && (canResolve || (O.toUndefined(expect) ?? 0) <= seeds.length)) {
-      return {
-        type: "SearchBegan",
-        stored: { contacts, incarnation, sawCluster, unconfirmed },
-        boundAddress,
-        canResolve,
-      };
-    }
-    const message = `Cannot start discovery: the transport has no \`${probe ? "resolve" : "probe"}\` method.`;
-    return { type: "CannotSearch", sawCluster, message };
-  }
-
-  async #probe(probes: readonly Probe[]): Promise<readonly ProbeResult[]> {
-    return (await Promise.all(probes.map((probe) => this.#prober.probeAll(this.#transport ?? {}, probe)))).flat();
-  }
-
-  async #ask(probes: readonly Probe[], ms: number): Promise<readonly ProbeResult[]> {
-    const results: ProbeResult[] = probes.map(({ name }) => ({ name, address: name }));
-    const done = new AbortController();
-    void Promise.all(probes.map(async (probe) => results.push(...await this.#probe([probe])))).then(() => done.abort());
-    await wait(ms, this.#clock, done.signal);
-    return [...results];
-  }
-
-  #reportWait({ met, reason: why, state }: Wait): void {
-    const reason = describeWait(why);
-    const explanation = explainWait(why, this.#results);
-    this.#options.onWait?.(explanation, state, met, why);
-    const isOverdue = this.#clock.now() - this.#reported.at >= LONG_WAIT_MS;
-    if (reason === this.#reported.reason && !isOverdue) return;
-    this.#reported = { reason, at: this.#clock.now() };
-    const errors = this.#results.flatMap(({ address, error }) => error === undefined ? [] : `${address}: ${error}`);
-    this.#logger.log(isOverdue ? "error" : "info", `Waiting for discovery: ${explanation}.`, {
-      state,
-      errors: errors.join("; "),
-    });
-  }
-
-  async #identify(
-    { declarations, incarnation, incarnations, place }: Extract<Action, { type: "Identify" }>,
-  ): Promise<void> {
-    const { founders: members, id } = place;
-    const peers = new Map(
-      [...incarnations].map(([id, one]) => {
-        const declared = declarations.find(({ incarnation }) => incarnation === one);
-        const { appVersion = 0, ephemeralExpect, version = MIN_PEER_VERSION } = declared ?? {};
-        return [id, { ...knownPeer(one, 0), appVersion, ephemeralExpect, version }];
-      }),
-    );
-    const foundedAt = dateOf(this.#clock);
-    saveMetadata(this.#storage, { ...this.#metadata, foundedAt, sawCluster: !members.has(id), peers });
-    await this.#storage.identify({ cluster: clusterOf(members), id, incarnation, members });
-    this.#logger.log("info", members.has(id) ? "Bootstrapping a new cluster." : "Joining an existing cluster.", {
-      id,
-      founders: [...members].map(([id, address]) => `${id}=${address}`).join(","),
-      answers: describeResults(this.#results),
-    });
-  }
-}
-
-/** A slow lookup must not delay a shutdown. */
-function untilAborted<A>(work: Promise<A>, signal?: AbortSignal): Promise<A> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal?.reason);
-    signal?.addEventListener("abort", abort);
-    work.then(resolve, reject).finally(() => signal?.removeEventListener("abort", abort));
-  });
-}
-
-function describeResults(results: readonly ProbeResult[]): string {
-  return results.flatMap(({ address, answer }) =>
-    answer === undefined ? [] : `${address}: ${answer.hasId ? "member" : "empty"} ${answer.incarnation}`
-  ).join("; ");
-}
-
-const REFUSE_ALL: TransportHandler = {
-  admit: () => E.left(DISCOVERING),
-  offerSnapshot: () => E.left(DISCOVERING),
-  request: () => Promise.reject(new Error(DISCOVERING)),
-  receive: () => {},
-  snapshotReceived: () => {},
-  unreachable: () => {},
-};

@@ -1,4 +1,5 @@
-// Encodes, sends and answers the probes of forming (`core/forming/probe.ts`).
+// The probes with which processes find each other before they have ids (`core/forming/probe.ts`). Requests and answers
+// travel as JSON. This file validates and encodes them, answers a probe, and sends probes to every address of a name.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -70,7 +71,8 @@ const MAX_ANSWER_LENGTH = 3_900;
 export function answerProbe(payload: string, observe: (contact: Contact) => readonly Action[]): string {
   const [request, visit] = payload === "" ? [] : [parseJson(PROBE_REQUEST, payload), parseJson(VISIT, payload)];
   if (visit !== undefined) observe({ type: "Visited", visit });
-  const action = observe({ type: "Probed", request: O.fromNullable(request) }).find((one) => one.type === "Answer");
+  const actions = observe({ type: "Probed", request: O.fromNullable(request) });
+  const action = actions.find((candidate) => candidate.type === "Answer");
   if (action === undefined) return "";
   return encodeAnswer({ ...action.answer, objection: action.objection && describeObjection(action.objection) });
 }
@@ -79,12 +81,12 @@ export function answerProbe(payload: string, observe: (contact: Contact) => read
 function encodeAnswer(answer: ProbeAnswer): string {
   const founders = [...answer.founders.values()];
   const names = [...new Set(answer.names)].filter((name, i) => i === 0 || !founders.includes(name));
-  for (;; names.pop()) {
+  while (true) {
     const json = JSON.stringify(PROBE_ANSWER.encode({ ...answer, names }));
-    if (json.length > MAX_ANSWER_LENGTH && answer.declarations) {
-      return encodeAnswer({ ...answer, declarations: undefined });
-    }
-    if (json.length <= MAX_ANSWER_LENGTH || names.length === 0) return json;
+    if (json.length <= MAX_ANSWER_LENGTH) return json;
+    if (answer.declarations) return encodeAnswer({ ...answer, declarations: undefined });
+    if (names.length === 0) return json;
+    names.pop();
   }
 }
 
@@ -116,7 +118,7 @@ export class Prober {
     return await Promise.all(
       resolved.right.toSorted().map(async (address): Promise<ProbeResult> => {
         const probing = this.#probe(transport, address, json);
-        const result = await (this.#silent.has(address) ? this.#briefly(probing) : probing);
+        const result = await (this.#silent.has(address) ? this.#withShortTimeout(probing) : probing);
         const answer = E.isRight(result) ? parseJson(PROBE_ANSWER, result.right) : undefined;
         return answer
           ? { name, address, answer, cluster: clusterOf(answer.founders) }
@@ -134,7 +136,7 @@ export class Prober {
     return result;
   }
 
-  #briefly(probing: Promise<Either<string, string>>): Promise<Either<string, string>> {
+  #withShortTimeout(probing: Promise<Either<string, string>>): Promise<Either<string, string>> {
     return new Promise((resolve, reject) => {
       const cancel = this.#clock.after(SILENT_WAIT_MS, () => resolve(E.left("no answer to the probe")));
       probing.then(resolve, reject).finally(cancel);

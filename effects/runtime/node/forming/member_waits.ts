@@ -1,4 +1,5 @@
-// Words what a running node waits for. Each text completes "This process waits for".
+// Describes what a running node waits for, for its log and its status. Each text completes the sentence "This process
+// waits for".
 import type { MemberWait } from "../../../../core/forming/ephemeral.ts";
 import { YOUTH_MS } from "../../../../core/forming/presence.ts";
 import { LOST_MAJORITY } from "../../findings/lost_majority.ts";

@@ -1,11 +1,16 @@
-// Executes membership changes on the leader (§6, thesis §4.2.1). New voters start as learners, and
-// `core/forming` decides when they are promoted. Several changes at once use joint consensus.
+// Executes membership changes on the leader (§6, thesis §4.2.1), in three steps:
+//
+// 1. New voters are added as learners.
+// 2. They catch up. `core/forming` decides when they have.
+// 3. One entry promotes them and makes the other changes, provided that the resulting voters have a live quorum.
+// Several changes at once use joint consensus.
+//
+// A learner is "promised" if the cluster record says that it is to become a voter. Any later leader then promotes it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { type Change, changeConfiguration } from "../../../../core/conf_change.ts";
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
-import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../../core/configuration.ts";
+import { type ConfigurationIds, isJoint, isVoter, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Reconfigure } from "../../../../core/forming/action.ts";
 import type { JoinRequest } from "../../../../core/forming/observation.ts";
@@ -19,22 +24,20 @@ import {
 } from "../../../../core/forming/voters.ts";
 import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { Leader } from "../../../../core/node.ts";
-import { findInvalidOption, type OptionTable } from "../../../../core/arguments/option_check.ts";
 import { wait } from "../../../base/clock/clock.ts";
-import { BOOLEAN, implementing } from "../../../base/options/types.ts";
 import type { Address } from "../../storage/storage.ts";
-import { parseAddress, parseReachable } from "../../transport/address.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import { memberChange, type RecordUpdate, supports } from "../state/cluster_record.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
-import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
-import type { PeerClient } from "../peers/peer_rpc.ts";
-import type { MemberChanges, MemberStatus, ProposeError, RequestOptions } from "../contract/raft_node.ts";
+import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { SnapshotOffers } from "../replica/snapshot_offers.ts";
 import type { Requests } from "../requests/requests.ts";
-import { isNodeId } from "../contract/settings.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
+import { configurationAfter } from "./member_changes.ts";
+
+export { AddressChanges } from "./address_changes.ts";
+export { explainRejection, validateChanges } from "./member_changes.ts";
 
 interface MembershipParts<Reply> extends NodeContext {
   readonly cluster: ClusterGuard;
@@ -42,6 +45,13 @@ interface MembershipParts<Reply> extends NodeContext {
   readonly probes: PeerProbes;
   readonly queue: Pick<WriteQueue<never, Reply>, "add">;
   readonly requests: Requests;
+}
+
+interface ReplicateChecks {
+  /** Whether the change may be proposed now. Default: always. */
+  readonly isSafe?: () => boolean;
+  /** Whether an overlapping attempt has already made the change. Default: never. */
+  readonly isDone?: () => boolean;
 }
 
 /** The leader's side of membership changes. */
@@ -66,11 +76,10 @@ export class Membership<Reply> {
     try {
       const outcome = await this.#change(changes, options);
       const { engine: { node }, system: { cluster: { promised } } } = this.#parts;
-      const isRejected = E.isLeft(outcome) && outcome.left.type === "Rejected" &&
+      const isInterrupted = E.isLeft(outcome) && outcome.left.type === "Rejected" &&
         outcome.left.reason !== "InvalidChange";
-      const mayComplete = [...changes.add?.keys() ?? [], ...changes.promote ?? []]
-        .some((id) => promised.has(id) || isVoter(node.configuration, id));
-      return isRejected && mayComplete
+      const mayComplete = newVotersIn(changes).some((id) => promised.has(id) || isVoter(node.configuration, id));
+      return isInterrupted && mayComplete
         ? E.left({ type: "Unknown", message: "The change was interrupted. The next leader may complete it." })
         : outcome;
     } finally {
@@ -99,24 +108,27 @@ export class Membership<Reply> {
     const keepsQuorum = this.#quorumCheck(changes);
     const isSafe = (): boolean => {
       const { configuration } = engine.node;
-      return `${configuration.voters}` === `${voters}` && promote.every((id) => configuration.learners.includes(id)) &&
+      const hasSameVoters = configuration.voters.join() === voters.join();
+      return hasSameVoters && promote.every((id) => configuration.learners.includes(id)) &&
         keepsQuorum();
     };
     const update = { addresses: learners, ...demote.length > 0 && { promised: new Set(demote) } };
-    return this.#replicate(this.#final(changes), update, this.#timeLeft(), isSafe);
+    return this.#replicate(this.#remainingChanges(changes), update, this.#timeLeft(), { isSafe });
   }
 
   async #change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
-    const left = this.#timeLeft(options);
+    const timeLeft = this.#timeLeft(options);
     // A follower's retry may overlap with its earlier attempt, and only one of them must propose the change.
     const wasInEffect = isInEffect(changes, this.#parts);
     const isDone = (): boolean => !wasInEffect && isInEffect(changes, this.#parts);
-    const caughtUp = await this.catchUp(changes, left);
+    const caughtUp = await this.catchUp(changes, timeLeft);
     if (E.isLeft(caughtUp)) return caughtUp;
+
     const update = { addresses: new Map([...changes.add ?? [], ...changes.learners ?? []]) };
     const { probes, requests, system } = this.#parts;
     for (;;) {
       const keepsQuorum = this.#quorumCheck(changes);
+      // Whether the quorum check has failed because it waits for voters that are loading a snapshot.
       let isHeldBack = false;
       const isSafe = (): boolean => {
         const isKept = keepsQuorum();
@@ -125,14 +137,12 @@ export class Membership<Reply> {
         isHeldBack = awaited.length > 0 || (isHeldBack && !isKept);
         return isKept;
       };
-      const outcome = await this.#replicate(this.#final(changes), update, left, isSafe, isDone);
+      const outcome = await this.#replicate(this.#remainingChanges(changes), update, timeLeft, { isSafe, isDone });
       if (E.isRight(outcome) || !isHeldBack || this.#parts.engine.node.role !== "leader") return outcome;
       // The change has not been proposed, so it has no effect, unless a promised promotion completes it later.
-      const isPromised = [...changes.add?.keys() ?? [], ...changes.promote ?? []].some((id) =>
-        system.cluster.promised.has(id)
-      );
+      const isPromised = newVotersIn(changes).some((id) => system.cluster.promised.has(id));
       if (!isPromised) return E.left(requests.rejected("InvalidChange"));
-      if (this.#isOver(left())) return E.left({ type: "Timeout" });
+      if (this.#isOver(timeLeft())) return E.left({ type: "Timeout" });
     }
   }
 
@@ -150,14 +160,14 @@ export class Membership<Reply> {
   }
 
   /** Adds the new voters as learners, and waits until they may be promoted. */
-  async catchUp(changes: MemberChanges, left: () => RequestOptions): Promise<Either<ProposeError, void>> {
+  async catchUp(changes: MemberChanges, timeLeft: () => RequestOptions): Promise<Either<ProposeError, void>> {
     const { add = new Map<NodeId, Address>(), learners = new Map(), promote = [], remove = [] } = changes;
     const isPromise = learners.size + remove.length === 0;
     for (const [id, address] of [...add, ...promote.map((id) => [id, undefined] as const)]) {
-      const prepared = await this.#prepare(id, address, isPromise, left);
+      const prepared = await this.#prepare(id, address, isPromise, timeLeft);
       if (E.isLeft(prepared)) return prepared;
     }
-    return await this.#caughtUp([...add.keys(), ...promote], changes, left);
+    return await this.#untilCaughtUp([...add.keys(), ...promote], changes, timeLeft);
   }
 
   /** Only messages that arrive from now on prove a member live: it may have failed a moment ago. */
@@ -178,19 +188,16 @@ export class Membership<Reply> {
     id: NodeId,
     address: Address | undefined,
     isPromise: boolean,
-    left: () => RequestOptions,
+    timeLeft: () => RequestOptions,
   ): Promise<Either<ProposeError, unknown>> {
     const { engine: { node }, system } = this.#parts;
     const isLearner = node.configuration.learners.includes(id);
     const at = address ?? system.cluster.addresses.get(id);
     if (isVoter(node.configuration, id) || at === undefined) return E.right(undefined);
-    if (
-      isLearner &&
-      (!isPromise || system.cluster.promised.has(id) ||
-        (node.role === "leader" && hasCaughtUp(node, this.#history, id)))
-    ) {
-      return E.right(undefined);
-    }
+    const hasCaughtUpHere = (): boolean => node.role === "leader" && hasCaughtUp(node, this.#history, id);
+    const needsNoEntry = isLearner && (!isPromise || system.cluster.promised.has(id) || hasCaughtUpHere());
+    if (needsNoEntry) return E.right(undefined);
+
     const change: Change = { type: isLearner ? "updateNode" : "addLearnerNode", id };
     const promised = new Set(isPromise ? [id] : []);
     // An overlapping attempt may add the node first, or even promote it, and this entry would then demote it.
@@ -199,7 +206,7 @@ export class Membership<Reply> {
       const isAdded = system.addresses.get(id) === at && system.cluster.promised.has(id) === isPromise;
       return isVoter(configuration, id) || (configuration.learners.includes(id) && isAdded);
     };
-    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, left, undefined, isDone);
+    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, timeLeft, { isDone });
   }
 
   /** Replicates a member's new address. Membership is unchanged. */
@@ -226,7 +233,9 @@ export class Membership<Reply> {
   }
 
   /** The changes that remain once all new voters are caught-up learners. */
-  #final({ add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges): readonly Change[] {
+  #remainingChanges(
+    { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
+  ): readonly Change[] {
     const { configuration } = this.#parts.engine.node;
     const changes: Change[] = [];
     for (const id of [...add.keys(), ...promote]) {
@@ -246,32 +255,35 @@ export class Membership<Reply> {
   async #replicate(
     changes: readonly Change[],
     update: RecordUpdate,
-    left: () => RequestOptions,
-    isSafe: () => boolean = () => true,
-    isDone: () => boolean = () => false,
+    timeLeft: () => RequestOptions,
+    { isSafe = () => true, isDone = () => false }: ReplicateChecks = {},
   ): Promise<Either<ProposeError, ConfigurationIds>> {
     const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     if (changes.length === 0) return E.right(engine.node.configuration);
     const change = memberChange(changes, update);
-    for (let ticks = 0;;) {
-      if (!await this.#settled(left)) return E.left({ type: "Timeout" });
+    let unsafeTicks = 0;
+    for (;;) {
+      if (!await this.#untilSettled(timeLeft)) return E.left({ type: "Timeout" });
       if (isDone()) return E.right(engine.node.configuration);
       if (engine.node.role !== "leader") return E.left(rejected("SteppedDown"));
       if (E.isLeft(changeConfiguration(engine.node.configuration, change))) return E.left(rejected("InvalidChange"));
       if (this.#isProposing || !isSafe()) {
-        if (!this.#isProposing && ticks++ >= engine.node.options.electionTick) return E.left(rejected("InvalidChange"));
-        if (this.#isOver(left())) return E.left({ type: "Timeout" });
+        if (!this.#isProposing && unsafeTicks++ >= engine.node.options.electionTick) {
+          return E.left(rejected("InvalidChange"));
+        }
+        if (this.#isOver(timeLeft())) return E.left({ type: "Timeout" });
         await wait(tickMs, clock, signal);
         continue;
       }
+
       this.#isProposing = true;
-      const outcome = await queue.add(proposeConfChange(change), left(), E.right).finally(() =>
-        this.#isProposing = false
-      );
+      const outcome = await queue.add(proposeConfChange(change), timeLeft(), E.right).finally(() => {
+        this.#isProposing = false;
+      });
       if (E.isLeft(outcome)) return outcome;
       if (outcome.right.type === "Reconfigured") {
         if (!outcome.right.changed) return E.left(rejected("InvalidChange"));
-        if (!await this.#settled(left)) return E.left({ type: "Timeout" });
+        if (!await this.#untilSettled(timeLeft)) return E.left({ type: "Timeout" });
         return E.right(engine.node.configuration);
       }
       // Another change was pending, so the reducer replaced this one with an empty entry. Retry.
@@ -279,21 +291,22 @@ export class Membership<Reply> {
   }
 
   /** Waits until no configuration change is pending. Returns false at the deadline. */
-  async #settled(left: () => RequestOptions): Promise<boolean> {
+  async #untilSettled(timeLeft: () => RequestOptions): Promise<boolean> {
     const { clock, engine, settings: { tickMs }, signal } = this.#parts;
     for (;;) {
       const { node } = engine;
       const pending = node.role === "leader" && node.own.pendingConfIndex > node.applied;
       if (!pending && !isJoint(node.configuration)) return true;
-      if (this.#isOver(left())) return false;
+      if (this.#isOver(timeLeft())) return false;
       await wait(tickMs, clock, signal);
     }
   }
 
-  async #caughtUp(
+  /** Waits until each of the learners `ids` may be promoted. */
+  async #untilCaughtUp(
     ids: readonly NodeId[],
     changes: MemberChanges,
-    left: () => RequestOptions,
+    timeLeft: () => RequestOptions,
   ): Promise<Either<ProposeError, void>> {
     const { clock, engine, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     for (const id of ids) {
@@ -304,7 +317,7 @@ export class Membership<Reply> {
         if (position < 0) return E.left(rejected("InvalidChange"));
         if (isVoter(node.configuration, id)) break;
         if (this.#mayPromote(node, id, changes)) break;
-        if (this.#isOver(left())) return E.left({ type: "Timeout" });
+        if (this.#isOver(timeLeft())) return E.left({ type: "Timeout" });
         await wait(tickMs, clock, signal);
       }
     }
@@ -335,6 +348,10 @@ export class Membership<Reply> {
   }
 }
 
+function newVotersIn({ add, promote = [] }: MemberChanges): readonly NodeId[] {
+  return [...add?.keys() ?? [], ...promote];
+}
+
 /** Whether the members and their addresses on this node are as `changes` would leave them. */
 export function isInEffect(
   { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
@@ -345,131 +362,4 @@ export function isInEffect(
     [...learners.keys()].every((id) => configuration.learners.includes(id) && !cluster.promised.has(id)) &&
     [...add, ...learners].every(([id, address]) => cluster.addresses.get(id) === address) &&
     remove.every((id) => positionOf(configuration, id) < 0);
-}
-
-// ---- Validation ----
-// Checks the arguments of a membership change, and explains a rejection.
-
-/** Adds a message to an `InvalidChange` rejection. A remote leader sends only the reason code. */
-export function explainRejection(
-  error: ProposeError,
-  current: ConfigurationIds,
-  changes: MemberChanges,
-  awaited: readonly NodeId[],
-): ProposeError {
-  if (error.type !== "Rejected" || error.reason !== "InvalidChange") return error;
-  const { voters } = configurationAfter(current, changes);
-  const unknown = changes.promote?.find((id) => !current.voters.includes(id) && !current.learners.includes(id));
-  if (unknown !== undefined) return { ...error, message: `Cannot promote node ${unknown}: it is not a member.` };
-  if (voters.length === 0) return { ...error, message: "A cluster must keep at least one voter." };
-  if (changes.force) return error;
-  if (awaited.length > 0) {
-    const lagging = awaited.map((id) => `node ${id}`).join(" or ");
-    const message = `The change would lose the quorum: the resulting voters (${voters.join(", ")}) depend on ` +
-      `${lagging}, which is behind, and may have no room for the snapshot that it needs. Wait until it has loaded ` +
-      "that snapshot, or enlarge its volume, and repeat the change.";
-    return { ...error, message };
-  }
-  const message = `The change would lose the quorum: the leader cannot reach a majority of the resulting voters ` +
-    `(${voters.join(", ")}). Start or remove the unreachable members first, or force the change. ` +
-    "A voter that has no room for the snapshot that it needs counts as unreachable. " +
-    "So does one with little room, until it has loaded that snapshot.";
-  return { ...error, message };
-}
-
-/** The configuration that results from `changes`. */
-export function configurationAfter(
-  { learners, voters }: ConfigurationIds,
-  { add = new Map(), learners: learning = new Map(), promote = [], remove = [] }: MemberChanges,
-): ConfigurationIds {
-  const voting = new Set([...voters, ...add.keys(), ...promote]);
-  const reading = new Set([...learners, ...learning.keys()]);
-  return {
-    ...NO_MEMBERS,
-    voters: [...voting].filter((id) => !remove.includes(id) && !learning.has(id)),
-    learners: [...reading].filter((id) => !remove.includes(id) && !add.has(id) && !promote.includes(id)),
-  };
-}
-
-/**
- * Returns an error message, or null if `changes` is valid. A new address must have the same form as this node's address
- * `known`, and must not belong to a connected member.
- */
-const NEW_MEMBERS = implementing("a Map from node ids to addresses", "keys", "has");
-const NODE_IDS = { name: "an array of node ids", is: Array.isArray };
-
-const MEMBER_CHANGES: OptionTable<MemberChanges> = {
-  add: NEW_MEMBERS,
-  learners: NEW_MEMBERS,
-  promote: NODE_IDS,
-  remove: NODE_IDS,
-  force: BOOLEAN,
-};
-
-export function validateChanges(
-  changes: MemberChanges,
-  known: Address,
-  members: readonly MemberStatus[],
-): string | null {
-  const invalid = findInvalidOption(changes, MEMBER_CHANGES);
-  if (invalid !== null) return invalid.message;
-  const { add = new Map(), learners = new Map(), promote = [], remove = [] } = changes;
-  for (const id of [...add.keys(), ...learners.keys(), ...promote, ...remove]) {
-    if (!isNodeId(id)) return `A node id must be a positive integer, got ${typeof id === "string" ? `"${id}"` : id}.`;
-  }
-  for (const [id, address] of [...add, ...learners]) {
-    if (remove.includes(id)) return `Node ${id} cannot be added and removed in the same change.`;
-    if (typeof address !== "string" || address === "") return `Node ${id} needs a peer address.`;
-    const parsed = parseReachable(address);
-    if (E.isLeft(parsed) && E.isRight(parseAddress(known))) return `Node ${id} cannot be reached: ${parsed.left}.`;
-    const owner = members.find((member) => member.connected && O.toUndefined(member.address) === address);
-    if (owner !== undefined && owner.id !== id && !remove.includes(owner.id)) {
-      return `Node ${id} cannot be reached at ${address}: node ${owner.id} answers there.`;
-    }
-  }
-  return null;
-}
-
-// ---- Moved members ----
-// Writes the new addresses of moved members to the cluster record.
-
-interface AddressChangesParts extends NodeContext {
-  readonly membership: Pick<Membership<never>, "move">;
-  readonly network: PeerNetwork;
-  readonly rpc: PeerClient;
-}
-
-/** Reports moved members to the leader, one at a time. */
-export class AddressChanges {
-  readonly #parts: AddressChangesParts;
-  #isReplicating = false;
-  /** When this node first saw an address that is not replicated yet. */
-  #since: number | null = null;
-
-  constructor(parts: AddressChangesParts) {
-    this.#parts = parts;
-  }
-
-  /**
-   * Call on every tick. Followers report moves too, because a moved member cannot reach a leader that has also moved.
-   */
-  async replicate(): Promise<void> {
-    const { clock, engine: { node }, membership, network, rpc, settings } = this.#parts;
-    network.retry();
-    if (this.#isReplicating) return;
-    const [moved] = network.moved();
-    if (moved === undefined || O.isNone(node.lead)) {
-      this.#since = null;
-      return;
-    }
-    this.#since ??= clock.now();
-    // A follower waits before it reports a move, since the leader has probably seen it too.
-    if (node.role !== "leader" && clock.now() - this.#since < 2 * settings.electionMs) return;
-    this.#isReplicating = true;
-    this.#since = null;
-    const [id, address] = moved;
-    const leader = node.lead.value;
-    await (leader === node.id ? membership.move(id, address) : rpc.ask(leader, { type: "Moved", id, address }));
-    this.#isReplicating = false;
-  }
 }

@@ -1,5 +1,7 @@
-// The shell of forming (`core/forming`) in a running node. It reports events and carries out actions, and decides
-// nothing. `discovery.ts` and `start_over.ts` do the same before the node runs.
+// Runs the forming state machine (`core/forming`) in a running node. That machine decides when the founders may elect a
+// leader, which processes join or leave, and whether this node must give way to another cluster. This file decides
+// nothing: it reports events, and carries out the resulting actions. `discovery.ts` and `start_over.ts` do the same
+// before the node runs.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -40,7 +42,7 @@ interface NodeFormingParts extends NodeViewParts {
 
 type ActionOf<Type> = Extract<Action, { type: Type }>;
 
-/** How often time is reported in a member whose rules count in seconds. */
+/** The interval between `Tick` events in an ordinary member, whose rules need no finer resolution. */
 const CALM_TICK_MS = 200;
 
 /** Longer than a survey takes if it must wait for a dead address. */
@@ -86,7 +88,9 @@ export class NodeForming implements HandshakeObserver {
   /** When a process last asked to join or leave. */
   #requestedAt = -Infinity;
   #listensUntil = 0;
+  /** The ticks before this node may campaign. */
   #earlyTicks = 0;
+  /** What was last logged as awaited, and when to log it again as an error. */
   #wait = { waitsFor: "", dueAt: 0 };
   /** The actions in flight. Forming repeats an action until it has had its effect, so repeats are dropped meanwhile. */
   readonly #inFlight = new Set<string>();
@@ -143,9 +147,10 @@ export class NodeForming implements HandshakeObserver {
   /** Undefined in an ordinary member. */
   get status(): Status["forming"] {
     if (this.#running === undefined) return undefined;
-    const wait = O.toUndefined(waitOf(this.#running, this.view.refreshed()));
-    return wait &&
-      { state: this.#running.stage.type, waitsFor: describeMemberWait(wait, this.whyLeaderless === "Unknown") };
+    const wait = waitOf(this.#running, this.view.refreshed());
+    if (O.isNone(wait)) return undefined;
+    const mayLackMajority = this.whyLeaderless === "Unknown";
+    return { state: this.#running.stage.type, waitsFor: describeMemberWait(wait.value, mayLackMajority) };
   }
 
   /** Why this node has no leader, if that is not the cluster's fault. Its list of members may then be outdated. */
@@ -153,9 +158,8 @@ export class NodeForming implements HandshakeObserver {
     const { clock, identity, system } = this.#parts;
     if (clock.now() - this.#leaderReportedAt < LEADER_REPORT_MS) return "LeaderElsewhere";
     const hasLeft = this.view.isRemoved || this.#running?.stage.type === "Rejoining";
-    return system.addresses.has(identity.id) || hasLeft || this.#state.config.isAddedByOperator
-      ? "Unknown"
-      : "AwaitsLog";
+    const awaitsLog = !system.addresses.has(identity.id) && !hasLeft && !this.#state.config.isAddedByOperator;
+    return awaitsLog ? "AwaitsLog" : "Unknown";
   }
 
   /** For how much longer listening may keep this founder from leading. That time does not count against a request. */
@@ -203,9 +207,11 @@ export class NodeForming implements HandshakeObserver {
     const state = this.#state;
     const isChangeDue = this.#isChangeDue();
     if (!isActive && !isChangeDue && state.phase === "Running" && isAtRest(state)) return;
+
     const elapsedMs = awakeMs - (this.#tickedAt ?? awakeMs);
     const isCalm = !state.config.isEphemeral && !(state.phase === "Running" && watchesList(state));
     if (this.#tickedAt !== undefined && elapsedMs < CALM_TICK_MS && isCalm && !isChangeDue) return;
+
     this.#tickedAt = awakeMs;
     this.observe({ type: "Tick", elapsedMs });
     this.#logWait(awakeMs);
@@ -272,15 +278,10 @@ export class NodeForming implements HandshakeObserver {
         connections.mayCampaign = true;
         return engine.wake();
       case "Survey": {
-        const { probe, probe: { name, payload } } = action;
+        const { name, payload } = action.probe;
         // A request must not wait behind an earlier survey of an address that never answers.
-        return this.#once(`survey ${name} ${payload !== undefined && "incarnation" in payload}`, async () => {
-          const results = await this.#probe([probe]);
-          const hasLeader = answered(results).some((one) => isOwnCluster(this.view, one) && one.answer.leader !== null);
-          if (hasLeader) this.#leaderReportedAt = clock.now();
-          this.#reportFailedLookup(results);
-          this.observe({ type: "Surveyed", name, results });
-        });
+        const isRequest = payload !== undefined && "incarnation" in payload;
+        return this.#once(`survey ${name} ${isRequest}`, () => this.#survey(action.probe));
       }
       case "Verify":
         return this.#once("verify", async () => {
@@ -320,10 +321,21 @@ export class NodeForming implements HandshakeObserver {
     }
   }
 
+  /** Starts `work`, unless earlier work with the same `key` is still in flight. */
   #once(key: string, work: () => Promise<void>): void {
     if (this.#inFlight.has(key)) return;
     this.#inFlight.add(key);
     void work().finally(() => this.#inFlight.delete(key));
+  }
+
+  async #survey(probe: Probe): Promise<void> {
+    const results = await this.#probe([probe]);
+    const hasLeader = answered(results).some((result) =>
+      isOwnCluster(this.view, result) && result.answer.leader !== null
+    );
+    if (hasLeader) this.#leaderReportedAt = this.#parts.clock.now();
+    this.#reportFailedLookup(results);
+    this.observe({ type: "Surveyed", name: probe.name, results });
   }
 
   /** The members stay connected without their shared name, so nothing else would show that no replacement can find them. */

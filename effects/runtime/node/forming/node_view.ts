@@ -1,4 +1,5 @@
-// Describes a running node to forming (`core/forming`).
+// The read-only view of a running node that the forming state machine (`core/forming`) decides on. `View` documents the
+// fields. This file gathers them from the node's parts.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { isJoint, isVoter } from "../../../../core/configuration.ts";
@@ -52,7 +53,10 @@ export class NodeView implements View {
   constructor(parts: NodeViewParts) {
     this.#parts = parts;
     this.#startedAt = parts.clock.now();
-    ({ cluster: this.cluster, id: this.id, incarnation: this.incarnation, members: this.founders } = parts.identity);
+    this.id = parts.identity.id;
+    this.cluster = parts.identity.cluster;
+    this.incarnation = parts.identity.incarnation;
+    this.founders = parts.identity.members;
     this.roster = this.#currentRoster();
   }
 
@@ -212,7 +216,9 @@ export class NodeView implements View {
   }
 
   get declarations(): View["declarations"] {
-    return [...this.#parts.cluster.local.metadata.peers.values()].filter(({ ephemeralExpect }) => ephemeralExpect)
+    const peers = [...this.#parts.cluster.local.metadata.peers.values()];
+    return peers
+      .filter(({ ephemeralExpect }) => ephemeralExpect)
       .map(({ appVersion, ephemeralExpect, incarnation, version }) => ({
         appVersion,
         ephemeralExpect,

@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import { type Entry, isConfChange, type NodeId } from "../../../../core/entry.ts";
 import { type Clock, dateOf } from "../../../base/clock/clock.ts";
-import { isStamped, readStamp, type Stamped } from "../../session/stamp.ts";
+import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { Found, OpenStorage } from "../../storage/storage.ts";
 import { type NodeMetadata, saveMetadata } from "../state/metadata.ts";
 import { MAX_COUNTED_TERM } from "../state/fences.ts";
@@ -52,6 +52,9 @@ function minDatedTerm({ hardState, log }: Found, appliedTime: number): number {
   const term = O.isSome(hardState) ? hardState.value.term : 0;
   if (term > MAX_COUNTED_TERM) return 0;
   const stamps = log.slice(log.first, log.lastIndex).filter(({ data, type }) => type === "normal" && isStamped(data));
-  const timeOf = ({ data }: Entry): number => E.match(() => 0, ({ stamp }: Stamped) => stamp.time)(readStamp(data));
+  const timeOf = ({ data }: Entry): number => {
+    const stamped = readStamp(data);
+    return E.isRight(stamped) ? stamped.right.stamp.time : 0;
+  };
   return stamps.reduce((latest, entry) => Math.max(latest, timeOf(entry)), appliedTime) + term + 1;
 }

@@ -1,4 +1,6 @@
-// Carries out what forming (`core/forming`) decides about a data directory before its node runs.
+// Carries out what forming (`core/forming`) decides about a data directory before its node runs. If the directory
+// cannot be used in the cluster, as after a removal, the start ends with a `StartOver`. The files are then moved aside,
+// and the process starts again as an empty node.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { FormingStep, MoveAside } from "../../../../core/forming/action.ts";

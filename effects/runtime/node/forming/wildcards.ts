@@ -15,13 +15,16 @@ interface Addresses {
 export function warnOfWildcards({ address, cluster, logger, peers }: Addresses): void {
   const options = { cluster: [...cluster.values()], peers: [...peers.values()], address: address ? [address] : [] };
   for (const [option, addresses] of Object.entries(options)) {
-    const wildcard = addresses.find((one) =>
-      O.exists(({ hostname }: { hostname: string }) => isWildcard(hostname))(splitAddress(one))
-    );
+    const wildcard = addresses.find(hasWildcardHost);
     if (wildcard === undefined) continue;
     const message =
       `The option \`${option}\` has the wildcard address ${wildcard}, so a peer on another machine would dial ` +
       "itself. Give it an address that peers can reach. To listen on all interfaces, pass the wildcard as `listen`.";
     return logger.log("warn", message, { option, address: wildcard });
   }
+}
+
+function hasWildcardHost(address: Address): boolean {
+  const parsed = splitAddress(address);
+  return O.isSome(parsed) && isWildcard(parsed.value.hostname);
 }

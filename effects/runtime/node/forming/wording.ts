@@ -1,4 +1,5 @@
-// Words the reasons of forming (`core/forming/reasons.ts`), with their remedies.
+// The messages for the reasons that forming gives (`core/forming/reasons.ts`): why a process waits, why a leader
+// objects to it, why its start fails, and why it stops. Each includes the remedy, if there is one.
 import type { NodeId } from "../../../../core/entry.ts";
 import { isStatic } from "../../../../core/forming/addresses.ts";
 import type { ProbeResult } from "../../../../core/forming/probe.ts";

@@ -96,10 +96,12 @@ export class Connections implements ConnectionWatcher {
     engine.runNow(() => probes.report(peer));
   }
 
+  /** A peer's short promise ends with the connection, so the leader must stop counting it. */
   outboundClosed(peer: NodeId): void {
     if (this.canEndLease) this.#parts.probes.forgetPromise(peer);
   }
 
+  /** On a leader, sends heartbeats without waiting for the next tick. */
   #beat(): void {
     const { engine, signal } = this.#parts;
     if (engine.node.role === "leader" && !signal.aborted) engine.runNow(() => engine.deliver({ type: "Beat" }));

@@ -47,7 +47,7 @@ export class EarlierRuns {
   /** Leadership may have passed through a member without the job, so the predecessor is not the only one. */
   #possibleRunners(): readonly NodeId[] {
     const { clock, engine: { node }, journal, probes } = this.#parts;
-    const elections = journal.observations().filter((one) => one.type === "Elected");
+    const elections = journal.observations().filter((observation) => observation.type === "Elected");
     const election = elections.at(-1);
     if (election?.term !== node.term || !election.handedOver) return [];
     if (!AWAITED_MOVES.includes(election.moveReason ?? "Requested")) return [];
@@ -55,11 +55,14 @@ export class EarlierRuns {
     const previous = elections.at(-2);
     const wasUnplanned = previous !== undefined && previous.moveReason === undefined && previous.handedOver !== true;
     if (wasUnplanned && previous.leader === election.before) return [previous.leader];
-    return [...probes.peers].filter(([id, { reportedAt }]) => {
+
+    const runners = [...probes.peers].filter(([id, { reportedAt }]) => {
       const job = probes.reportOf(id)?.job;
       const isRecent = clock.now() - reportedAt <= 2 * PROBE_INTERVAL_MS;
-      return id === election.before || (isRecent && (job?.run !== undefined || job?.graceMs !== undefined));
-    }).map(([id]) => id);
+      const mayBeRunning = job?.run !== undefined || job?.graceMs !== undefined;
+      return id === election.before || (isRecent && mayBeRunning);
+    });
+    return runners.map(([id]) => id);
   }
 
   async #awaitRunOf(id: NodeId, signal: AbortSignal): Promise<void> {

@@ -59,8 +59,19 @@ interface Run {
   hasOverrun?: boolean;
 }
 
+/** A run that has failed or was aborted. */
 type Setback = Omit<Setbacks, "ageMs" | "count">;
 type SetbackKind = "failures" | "aborts";
+
+/** The failures or the aborts of all members. */
+interface CombinedSetbacks {
+  /** How many are recent. */
+  readonly count: number;
+  readonly isRepeating: boolean;
+  /** How long the job must run after the last one to count as recovered. */
+  readonly recoveryMs: number;
+  readonly last?: JobStatus["lastFailure"];
+}
 
 export class JobRecord {
   /** Undefined unless this process has a job. */
@@ -140,6 +151,7 @@ export class JobRecord {
     return this.#run?.endedAt === undefined ? this.#run : undefined;
   }
 
+  /** Ends the active run with a setback. Returns false if there is no such run. */
   #addSetback(kind: SetbackKind, reason: string): boolean {
     const run = this.#activeRun;
     const at = this.#parts.clock.now();
@@ -153,6 +165,7 @@ export class JobRecord {
     return true;
   }
 
+  /** Logs once per run if it is still active after its lease has ended. */
   #checkOverrun(): void {
     const { clock, identity: { id }, leaderWork, logger } = this.#parts;
     const run = this.#activeRun;
@@ -190,6 +203,7 @@ export class JobRecord {
       const count = setbacks.filter(({ at }) => now - at <= RECENT_MS).length;
       return { ...last, at: toDate(last.at), ageMs: Math.round(now - last.at), count };
     };
+
     const { endedAt = -Infinity, graceMs = 0, hasReturned = this.#run === undefined } = this.#run ?? {};
     const run = this.#isClosing && !hasReturned ? this.#run : this.#activeRun;
     const isLate = !run && node.role === "leader" && now - Math.max(endedAt, this.#followedAt) > START_GRACE_MS;
@@ -230,11 +244,11 @@ export class JobRecord {
     const lastAbort = lastLoss && lastLoss.at > (aborts.last?.at ?? -Infinity) ? lastLoss : aborts.last;
     const isFailing = failures.isRepeating || this.#lost.isRepeating(now);
     const current = this.#currentRun(reports);
-    const trouble = isFailing ? "failing" : aborts.isRepeating ? "restarting" : undefined;
+    const stateUnlessFailing = aborts.isRepeating ? "restarting" : current.state;
     const stuck = [...reports].filter(([, { isStuck }]) => isStuck).map(([id]) => id).sort((a, b) => a - b);
     return {
       ...current,
-      state: trouble ?? current.state,
+      state: isFailing ? "failing" : stateUnlessFailing,
       failures: failures.count,
       aborts: aborts.count + this.#lost.recent(now).length,
       ...failures.last && { lastFailure: failures.last },
@@ -279,22 +293,18 @@ export class JobRecord {
       : { state: "absent", reason: `leader ${leader} ${report.obstacle}` };
   }
 
-  #combine(
-    reports: ReadonlyMap<NodeId, JobReport>,
-    kind: SetbackKind,
-  ): {
-    readonly count: number;
-    readonly isRepeating: boolean;
-    readonly recoveryMs: number;
-    readonly last?: JobStatus["lastFailure"];
-  } {
+  #combine(reports: ReadonlyMap<NodeId, JobReport>, kind: SetbackKind): CombinedSetbacks {
     const instant = instantOf(this.#parts.clock);
     // The last report of a member that is down stays, so it has to expire here.
     const all = [...reports]
-      .flatMap(([node, { [kind]: own }]) => own ? [{ ...own, node, ageMs: this.#ageOf(node, own, instant) }] : [])
+      .flatMap(([node, report]) => {
+        const setbacks = report[kind];
+        return setbacks ? [{ ...setbacks, node, ageMs: this.#ageOf(node, setbacks, instant) }] : [];
+      })
       .filter(({ ageMs }) => ageMs <= RETENTION_MS)
       .sort((a, b) => a.ageMs - b.ageMs);
     if (all.length === 0) return { count: 0, isRepeating: false, recoveryMs: 0 };
+
     const count = all.reduce((sum, { ageMs, count }) => ageMs <= RECENT_MS ? sum + count : sum, 0);
     const [{ ageMs, at, hadRecovered, node, ranMs, reason }] = all;
     const recoveryMs = recoveryMsAfter(ranMs);

@@ -1,4 +1,6 @@
-// Runs the callbacks of `RaftNode.whileLeader` under a lease.
+// Runs the callbacks of `RaftNode.whileLeader` under a lease. Each call is a task that waits until this node leads and
+// holds a lease. Its signal aborts before another node could be elected, so that two leaders never work at once. While
+// any task exists, the lease is renewed.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -77,6 +79,7 @@ export class LeaderWork {
   #updatedAt = Infinity;
   /** Until when the latest block of this process explains a lapse. */
   #blamesBlockUntil = -Infinity;
+  /** The term in which work has started, until this node stops leading it. */
   #tenure: { readonly term: number; readonly controller: AbortController } | null = null;
 
   constructor(parts: LeaderWorkParts) {
@@ -147,8 +150,8 @@ export class LeaderWork {
       this.#waitingSince = null;
       return;
     }
-    const { clock, engine: { node }, lease, logger, readRounds, settings: { leaseEndsOnDisconnect, tickMs } } =
-      this.#parts;
+
+    const { clock, engine: { node }, lease } = this.#parts;
     this.#noteBlock();
     const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
     // A failed transfer revokes the lease, so the time until a successor is found counts too.
@@ -156,38 +159,23 @@ export class LeaderWork {
     this.#waitingSince = isWaiting ? this.#waitingSince ?? clock.now() : null;
     const isStarved = isWaiting && keepsLeading(node, node.term);
     if (isStarved) this.#warnIfStarved();
+
     const hasRecord = this.#parts.system.cluster.version > BASE_VERSION; // the first record has the base of the fences
     for (const task of [...this.#tasks]) {
       if (task.term !== null) {
-        if (isStarved && task.term === node.term) {
-          // No election may follow, so nothing else would explain this abort.
-          this.#explainLapse(node);
-          this.#lapsedAt = clock.now();
-          if (!this.wasBlocked) this.#endTenure(); // without a quorum, the work could save nothing
-        }
+        if (isStarved && task.term === node.term) this.#noteLapse(node);
         if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
       } else if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord) {
-        if (leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("info", OPTION_UNUSED);
-        task.term = node.term;
-        this.#tenure ??= { term: node.term, controller: new AbortController() };
-        this.#blamesBlockUntil = -Infinity;
-        task.start();
-        this.#cancelTimer?.(); // it was set before the lease's length was known
-        this.#cancelTimer = null;
+        this.#start(task, node);
       } else if (task.askedIn < node.term && mayAcquireLease(node)) {
         task.askedIn = node.term;
-        readRounds.renewLease(); // the first round does not wait for a tick
+        this.#parts.readRounds.renewLease(); // the first round does not wait for a tick
       }
     }
+
     this.#workEndsAt = remainingMs > 0 ? clock.now() + remainingMs : -Infinity;
     this.leaseEndsAt = remainingMs > 0 ? clock.now() + lease.remainingMs(1) : -Infinity;
-    if (node.role !== "leader" || this.#tasks.size === 0) return;
-    // The timer fires only if the lease is too short to be renewed by ticks.
-    const dueMs = Math.min(2 * tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity);
-    this.#cancelTimer ??= clock.after(dueMs, () => {
-      this.renew();
-      this.update();
-    });
+    if (node.role === "leader" && this.#tasks.size > 0) this.#scheduleRenewal(node, remainingMs);
   }
 
   /** Renews the lease if tasks need it. Call on every tick, so that the round shares the heartbeats' socket writes. */
@@ -196,6 +184,34 @@ export class LeaderWork {
     this.#cancelTimer();
     this.#cancelTimer = null;
     this.#parts.readRounds.renewLease();
+  }
+
+  #start(task: Task, node: Node): void {
+    const { logger, settings } = this.#parts;
+    if (settings.leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("info", OPTION_UNUSED);
+    task.term = node.term;
+    this.#tenure ??= { term: node.term, controller: new AbortController() };
+    this.#blamesBlockUntil = -Infinity;
+    task.start();
+    this.#cancelTimer?.(); // it was set before the lease's length was known
+    this.#cancelTimer = null;
+  }
+
+  /** The lease has lapsed although this node still leads. No election may follow, so nothing else would explain it. */
+  #noteLapse(node: Leader): void {
+    this.#explainLapse(node);
+    this.#lapsedAt = this.#parts.clock.now();
+    if (!this.wasBlocked) this.#endTenure(); // without a quorum, the work could save nothing
+  }
+
+  /** The timer fires only if the lease is too short to be renewed by ticks. */
+  #scheduleRenewal(node: Leader, remainingMs: number): void {
+    const { clock, settings: { tickMs } } = this.#parts;
+    const dueMs = Math.min(2 * tickMs, renewalMs(node), Math.ceil(remainingMs) || Infinity);
+    this.#cancelTimer ??= clock.after(dueMs, () => {
+      this.renew();
+      this.update();
+    });
   }
 
   /** A cluster that an earlier release has founded has no base. */
@@ -227,14 +243,15 @@ export class LeaderWork {
     this.wasDisconnected = isEarly && !hasJumped && asksForShortPromises(node);
     // A process that runs notices the lapse well before the end of the whole lease.
     this.wasBlocked = !isEarly && (now > this.leaseEndsAt || now <= this.#blamesBlockUntil);
+
     const connected = node.configuration.members.map((id) => id === node.id || network.isConnected(id));
     // That is how a cluster shuts down. The transport warns if the peers stay away.
     if (!this.wasDisconnected && voteResult(node.configuration, connected) !== "won") {
       return logger.log("info", PEERS_GONE);
     }
-    const lapse = this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED;
-    const warning = hasJumped ? CLOCK_JUMPED : this.wasDisconnected ? DISCONNECTED : lapse;
-    logger.log("warn", warning);
+    if (hasJumped) logger.log("warn", CLOCK_JUMPED);
+    else if (this.wasDisconnected) logger.log("warn", DISCONNECTED);
+    else logger.log("warn", this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED);
   }
 
   #warnIfStarved(): void {

@@ -1,5 +1,6 @@
-// The shell around `core/leadership`, which decides who should lead. It calls that function with `leadership_view.ts`,
-// carries out its actions, and reports the node's condition to the reducer.
+// Runs `core/leadership`, which decides who should lead: whether this node resigns, or challenges a slow leader. This
+// file passes it events and the current view (`leadership_view.ts`), and carries out its actions. It also starts
+// requested transfers, and reports the node's condition to the Raft reducer.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -36,7 +37,8 @@ import { claimedPriority } from "../../../../core/priority.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
 import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
-import type { PeerClient, TransferRequest } from "../peers/peer_rpc.ts";
+import type { TransferRequest } from "../peers/peer_requests.ts";
+import type { PeerClient } from "../peers/peer_rpc.ts";
 import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import { deadlineOf, hasAppliedEarlierTerms } from "../state/engine.ts";
 import type { Connections } from "./connections.ts";
@@ -124,6 +126,7 @@ export class Leadership {
     if (!needsPoll(request, reason, view.leading.value, current)) {
       return transfers.transfer(to, reason, options, resign(reason, view, view.leading.value, removed).among);
     }
+
     const voters = view.leading.value.voters.map(({ id }) => id);
     const targets = (): readonly NodeId[] => O.isSome(to) ? [to.value] : voters;
     // The poll may outlast the caller's timeout, but must try to end within it.
@@ -189,10 +192,12 @@ export class Leadership {
     if (O.isSome(transfer) && transfer.value !== this.#announced) this.#announce(engine.node, transfer.value);
   }
 
-  #announce({ own: { succession: { attempt } }, term }: Leader, transfer: Transfer): void {
+  /** Tells the members why a transfer has started: on request, or because the reducer looks for a successor. */
+  #announce({ own, term }: Leader, transfer: Transfer): void {
     const { logger, moves, transfers } = this.#parts;
+    const { attempt } = own.succession;
     this.#announced = transfer;
-    const { ticket, transferee: to } = this.#announced;
+    const { ticket, transferee: to } = transfer;
     const announce = (reason = "Requested"): void => moves.announce({ term, to: O.some(to), reason });
     if (O.isSome(ticket)) return announce(transfers.reasonOf(ticket.value));
     if (O.isNone(attempt)) return;
@@ -212,6 +217,7 @@ export class Leadership {
     const { applier, cluster, connections, engine, leaderWork: { needsLease }, settings } = this.#parts;
     const { clusterExists, status } = engine.node.election;
     if (cluster.local.metadata.sawCluster && !clusterExists) engine.step({ type: "ClusterFound" });
+
     // The node whose state the operator has chosen may lack entries, which only a leader can give it.
     const corrupt = applier.corruption !== null && !this.#parts.awaitsChosenState();
     const { priority } = this.#state;
@@ -222,11 +228,12 @@ export class Leadership {
     const leaseEndsOnDisconnect = connections.canEndLease;
     const connected = status.connected ?? connections.isListening;
     const hasLongTimeout = connections.areWatched && settings.waits.isLong;
-    const isKnown = corrupt === status.corrupt && stalled === status.stalled && priority === status.priority &&
+
+    const isUnchanged = corrupt === status.corrupt && stalled === status.stalled && priority === status.priority &&
       needsLease === status.needsLease && waivesLease === (status.waivesLease ?? false) &&
       connected === (status.connected ?? false) && leaseEndsOnDisconnect === (status.leaseEndsOnDisconnect ?? false) &&
       hasLongTimeout === (status.hasLongTimeout ?? false);
-    if (isKnown) return;
+    if (isUnchanged) return;
     const flags = {
       ...waivesLease && { waivesLease },
       ...leaseEndsOnDisconnect && { leaseEndsOnDisconnect },
@@ -283,17 +290,18 @@ export class Leadership {
     this.#speedTests.set(action.peer, test);
     while (test.bytes < action.bytes && test.ms <= action.limitMs) {
       const bytes = Math.min(Math.max(4 * test.bytes, FIRST_TEST_BYTES), action.bytes);
-      const began = clock.now();
+      const startedAt = clock.now();
       const response = await rpc.ask(action.peer, { type: "SpeedTest", bytes }, { timeoutMs });
-      test.ms = O.isSome(response) && E.isRight(response.value) ? clock.now() - began : Infinity;
+      test.ms = O.isSome(response) && E.isRight(response.value) ? clock.now() - startedAt : Infinity;
       test.bytes = bytes;
     }
     test.isRunning = false;
   }
 
   #reportStall(before: StalledComponent | null): void {
-    const { applier: { index: applied }, delays, engine: { node: { commit, id } }, journal, logger, probes } =
-      this.#parts;
+    const { applier, delays, engine, journal, logger, probes } = this.#parts;
+    const { commit, id } = engine.node;
+    const applied = applier.index;
     const { stalled } = this.#state;
     if (stalled !== before) {
       if (stalled === null) logger.log("info", "The node has recovered from a stall");

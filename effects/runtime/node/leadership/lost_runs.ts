@@ -70,11 +70,14 @@ export class LostRuns {
       this.#led = { term: node.term, at: now };
     }
     this.#adoptReports();
+
     const before = this.#members;
     const members = node.configuration.members;
     this.#members = members;
     if (this.#runs.length === 0) return;
+
     this.#refute(now);
+    // A member without a lost run has left, so a deploy is replacing processes, and explains the earlier deaths.
     const isReplacing = before.some((id) => !members.includes(id) && !this.#runs.some((run) => run.node === id));
     if (node.role === "leader" && (isReplacing || this.#hasRecovered(now))) this.#sinceTerm = node.term;
     this.#store();
@@ -118,7 +121,7 @@ export class LostRuns {
   /** Records the predecessor's run as lost, unless leadership was moved on purpose or the predecessor still answers. */
   #witness(now: number): void {
     const { engine: { node }, journal, probes } = this.#parts;
-    const election = journal.observations().findLast((one) => one.type === "Elected");
+    const election = journal.observations().findLast((observation) => observation.type === "Elected");
     if (election?.term !== node.term || election.before === null) return;
     if (election.handedOver || election.moveReason !== undefined) return;
     if (probes.reportOf(election.before)?.job === undefined) return;

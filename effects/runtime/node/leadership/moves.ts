@@ -4,7 +4,8 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MoveReason } from "../../../../core/leadership/reasons.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
-import type { Move, PeerClient } from "../peers/peer_rpc.ts";
+import type { Move } from "../peers/peer_requests.ts";
+import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 interface MovesParts extends NodeContext {
@@ -30,6 +31,7 @@ export class Moves {
   #term = 0;
   /** When this node first saw a later term, while that term has no known leader. */
   #termEndedAt: number | undefined;
+  /** The reason of the last move, until `record` has passed it on. */
   #unrecorded: string | undefined;
 
   constructor(parts: MovesParts) {
@@ -63,13 +65,7 @@ export class Moves {
     this.#term = term;
     this.#termEndedAt = undefined;
     const move = current.findLast(({ to }) => O.isNone(to) || to.value === leader);
-    // A revoked lease only follows from an earlier attempt that timed out, whose reason says more.
-    const origin = move?.reason !== "LeaseRevoked"
-      ? move
-      : current.findLast(({ reason, to }) =>
-        reason !== move.reason && (!TARGETED_REASONS.includes(reason) || O.toUndefined(to) === leader)
-      );
-    this.#unrecorded = (origin ?? move)?.reason;
+    this.#unrecorded = move?.reason === "LeaseRevoked" ? reasonBeforeRevocation(current, leader) : move?.reason;
     return this.#unrecorded;
   }
 
@@ -85,7 +81,16 @@ export class Moves {
     const { clock, settings: { electionMs } } = this.#parts;
     const now = clock.now();
     const endedAt = this.#termEndedAt ?? now;
+    // While the election that a move has started is running, the move does not expire.
     const at = now - endedAt < CAMPAIGN_TIMEOUTS * electionMs ? endedAt : now;
     return this.#expected.filter(({ until }) => at < until);
   }
+}
+
+/** A revoked lease only follows from an earlier attempt that timed out, whose reason says more. */
+function reasonBeforeRevocation(moves: readonly Move[], leader: NodeId): string {
+  const origin = moves.findLast(({ reason, to }) =>
+    reason !== "LeaseRevoked" && (!TARGETED_REASONS.includes(reason) || O.toUndefined(to) === leader)
+  );
+  return origin?.reason ?? "LeaseRevoked";
 }

@@ -39,11 +39,14 @@ export async function poll<A>(
     answers.set(id, answer);
     answered.abort();
   };
-  for (let roundAt = startedAt; !signal.aborted && !options.signal?.aborted;) {
+
+  let roundAt = startedAt;
+  while (!signal.aborted && !options.signal?.aborted) {
     const now = clock.now();
     const verdict = decide({ answers, elapsedMs: now - startedAt, timeoutMs });
     // Requests expire on ticks, so even the shortest timeout allows for one round.
     if (O.isSome(verdict) || now - startedAt >= Math.max(timeoutMs, roundMs)) return verdict;
+
     answered = new AbortController();
     if (now >= roundAt) {
       roundAt = now + roundMs;

@@ -1,5 +1,6 @@
-// Records elections, unreachable or restarted members and stalled writes in the journal. It samples once per tick,
-// which keeps the cost off the request path.
+// The node's own monitor, from which `status` and `doctor` get their evidence. It records elections, unreachable or
+// restarted members, clock offsets and stalled writes in the journal. It samples once per tick, which keeps the cost
+// off the request path, and never influences what the node does.
 import * as O from "fp-ts/lib/Option.js";
 import { positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -11,6 +12,7 @@ import { expiryAlarm, type Unwitnessed } from "../../diagnosis/observation.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
 import { type Contained, containMethods } from "../../../base/logging/contain.ts";
 import { decodeRefusal } from "../../transport/refusal.ts";
+import type { PeerCounters } from "../../transport/transport.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { leaderOf } from "../state/engine.ts";
 import { LinkWatch, type LinkWatchParts } from "../peers/link_watch.ts";
@@ -48,7 +50,7 @@ export function startSelfWatch(parts: SelfWatchParts): ContainedSelfWatch {
 
 export class SelfWatch {
   readonly #parts: SelfWatchParts;
-  readonly #began: number;
+  readonly #startedAt: number;
   /** The last known leader. */
   #leader: NodeId | null = null;
   /** The leader that transferred leadership to this node, and the term of the resulting election. */
@@ -92,8 +94,8 @@ export class SelfWatch {
     this.#tickAt = parts.clock.now();
     this.#awakeSince = this.#tickAt;
     this.#listensSince = this.#tickAt;
-    this.#began = this.#tickAt;
-    this.#progress = { applied: parts.applier.index, at: this.#began };
+    this.#startedAt = this.#tickAt;
+    this.#progress = { applied: parts.applier.index, at: this.#startedAt };
     const { engine: { node }, journal, settings: { electionMs, tickMs, waits } } = parts;
     this.#tickMs = tickMs;
     this.#toleratedMs = waits.toleratedMs;
@@ -164,13 +166,19 @@ export class SelfWatch {
     }
     this.#tickAt = now;
     if (this.#parts.cluster.local.isRemoved) return journal.recordOngoing({ type: "Removed" });
-    const isStarting = now - this.#began < START_MS;
+
+    const isStarting = now - this.#startedAt < START_MS;
     if (O.isNone(leaderOf(node)) && (this.#leader !== null || !isStarting)) {
       journal.recordOngoing({ type: "NoLeader", before: this.#leader, ...this.#leader === null && this.#unwitnessed });
     }
     this.#checkStall(now);
     this.#checkPeers(now, isActive);
-    if (now - this.#secondAt < 1_000) return;
+    if (now - this.#secondAt >= 1_000) this.#everySecond(instant);
+  }
+
+  #everySecond(instant: Instant): void {
+    const { node } = this.#parts.engine;
+    const { now } = instant;
     this.#secondAt = now;
     this.#checkClocks(instant);
     this.#sampleMatches(now);
@@ -209,62 +217,69 @@ export class SelfWatch {
     });
   }
 
+  /** After a restart, a problem that exists from the start may have begun at any time before. */
   get #unwitnessed(): Unwitnessed {
     return this.#parts.cluster.local.metadata.starts > 1 ? { isStartUnknown: true } : {};
   }
 
   #checkPeers(now: number, isActive: boolean): void {
-    const { engine: { node }, journal, network, probes, settings: { electionMs } } = this.#parts;
+    const { engine: { node }, network } = this.#parts;
     const counters = network.transport?.counters();
     const unreachable: NodeId[] = [];
     for (const peer of node.configuration.members) {
-      if (peer === node.id) continue;
-      const { connected = false, received = 0, refusal } = counters?.get(peer) ?? {};
-      const memberSince = this.#memberSince.get(peer) ?? now;
-      this.#memberSince.set(peer, memberSince);
-      const isStarting = now - memberSince < START_MS;
-      // `DiscoveryServer` reports the nodes without an id, because it can tell a new member from a stranger.
-      const refused = connected ? undefined : decodeRefusal(refusal);
-      if (refused?.code === "LostData") journal.recordOngoing({ type: "Empty", peer: refused.node });
-      const before = this.#heard.get(peer);
-      if (connected && received !== before?.received) {
-        this.#heard.set(peer, { received, at: now, wasLeader: peer === this.#leader });
-      }
-      // Only a leader and its followers exchange heartbeats, so between followers only missing probes count.
-      const speaks = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
-      if (connected && !speaks) this.#probedAt.set(peer, now - (probes.lastContactMs(peer, now) ?? Infinity));
-      const silentMs = now - Math.max(before?.at ?? now, speaks ? this.#listensSince : 0);
-      if (!isActive && connected && !(speaks && silentMs >= electionMs)) continue;
-      const { roundTripMs, silentMs: unprobedMs } = this.#links.check(peer, now, this.#awakeSince);
-      if (connected ? (speaks && silentMs >= electionMs) || unprobedMs > 0 : before !== undefined || !isStarting) {
-        // A former leader has been silent since its last heartbeat or probe, not just since the election.
-        let missedMs = 0;
-        if (before === undefined) missedMs = now - memberSince;
-        else if (before.wasLeader) missedMs = Math.min(now - before.at, probes.lastContactMs(peer, now) ?? Infinity);
-        else if (speaks) missedMs = silentMs;
-        // Between connected followers, the last message says nothing about when the silence began.
-        const ms = connected && !speaks ? unprobedMs : Math.max(missedMs, unprobedMs);
-        journal.recordOngoing(
-          {
-            type: "Unreachable",
-            peer,
-            connected,
-            ...refusal !== undefined && { refusal },
-            ...!before && !connected && this.#unwitnessed,
-            ...!node.configuration.members.includes(node.id) && { isJoining: true },
-          },
-          ms,
-        );
-        // A follower that misses another may be the one that is cut off.
-        if (speaks || !connected) unreachable.push(peer);
-      } else if (connected && (probes.lastContactMs(peer, now) ?? Infinity) <= 2 * this.#tickMs) {
-        journal.recordOver({ type: "Unreachable", peer, connected });
-      }
-      if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs && !this.#links.mayBeBlock(peer)) {
-        journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs }, roundTripMs);
-      }
+      if (peer !== node.id && this.#checkPeer(peer, counters?.get(peer), now, isActive)) unreachable.push(peer);
     }
     if (unreachable.length > 0) this.#checkDeadVoters(unreachable, now);
+  }
+
+  /** Records the state of the link to one member. Returns whether the member itself seems to be unreachable. */
+  #checkPeer(peer: NodeId, counters: PeerCounters | undefined, now: number, isActive: boolean): boolean {
+    const { engine: { node }, journal, probes, settings: { electionMs } } = this.#parts;
+    const { connected = false, received = 0, refusal } = counters ?? {};
+    const memberSince = this.#memberSince.get(peer) ?? now;
+    this.#memberSince.set(peer, memberSince);
+    // `DiscoveryServer` reports the nodes without an id, because it can tell a new member from a stranger.
+    const refused = connected ? undefined : decodeRefusal(refusal);
+    if (refused?.code === "LostData") journal.recordOngoing({ type: "Empty", peer: refused.node });
+
+    const before = this.#heard.get(peer);
+    if (connected && received !== before?.received) {
+      this.#heard.set(peer, { received, at: now, wasLeader: peer === this.#leader });
+    }
+    // Only a leader and its followers exchange heartbeats, so between followers only missing probes count.
+    const hasHeartbeats = node.role === "leader" || (O.isSome(node.lead) && node.lead.value === peer);
+    const lastContactMs = probes.lastContactMs(peer, now) ?? Infinity;
+    if (connected && !hasHeartbeats) this.#probedAt.set(peer, now - lastContactMs);
+    const silentMs = now - Math.max(before?.at ?? now, hasHeartbeats ? this.#listensSince : 0);
+    const missesHeartbeats = hasHeartbeats && silentMs >= electionMs;
+    if (!isActive && connected && !missesHeartbeats) return false;
+
+    const { roundTripMs, silentMs: unprobedMs } = this.#links.check(peer, now, this.#awakeSince);
+    const isStillStarting = before === undefined && now - memberSince < START_MS;
+    const isUnreachable = connected ? missesHeartbeats || unprobedMs > 0 : !isStillStarting;
+    if (isUnreachable) {
+      // A former leader has been silent since its last heartbeat or probe, not just since the election.
+      let missedMs = 0;
+      if (before === undefined) missedMs = now - memberSince;
+      else if (before.wasLeader) missedMs = Math.min(now - before.at, lastContactMs);
+      else if (hasHeartbeats) missedMs = silentMs;
+      // Between connected followers, the last message says nothing about when the silence began.
+      const ms = connected && !hasHeartbeats ? unprobedMs : Math.max(missedMs, unprobedMs);
+      const details = {
+        ...refusal !== undefined && { refusal },
+        ...!before && !connected && this.#unwitnessed,
+        ...!node.configuration.members.includes(node.id) && { isJoining: true },
+      };
+      journal.recordOngoing({ type: "Unreachable", peer, connected, ...details }, ms);
+    } else if (connected && lastContactMs <= 2 * this.#tickMs) {
+      journal.recordOver({ type: "Unreachable", peer, connected });
+    }
+
+    if (connected && roundTripMs > 2 * THRESHOLDS.slowMessageMs && !this.#links.mayBeBlock(peer)) {
+      journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs }, roundTripMs);
+    }
+    // A follower that misses another may be the one that is cut off.
+    return isUnreachable && (hasHeartbeats || !connected);
   }
 
   #checkClocks(instant: Instant): void {
@@ -323,6 +338,7 @@ export class SelfWatch {
       journal.recordOngoing({ type: "SlowDisk", leader: node.role === "leader", slowestMs: syncingMs }, syncingMs);
     }
     if (applyingMs >= limitMs) journal.recordOngoing({ type: "SlowApply" }, applyingMs);
+
     const isIdle = queue.pendingCount === 0;
     if (isIdle || index !== this.#progress.applied) this.#progress = { applied: index, at: now };
     // Pipelined writes can all be slow while the log advances steadily, so one entry is followed as well.

@@ -1,4 +1,6 @@
-// Executes leadership transfers (thesis §3.10) and reports their outcome.
+// Executes leadership transfers (thesis §3.10) and reports their outcome to their callers. The reducer does the
+// transfer itself, and identifies each request by a ticket. A requested transfer may first poll its targets, so that it
+// does not pause writes for a successor that is not ready.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -90,16 +92,18 @@ export class Transfers {
     if (this.#polling !== undefined && isSame(this.#polling.request, request)) {
       return E.left(requests.rejected("AlreadyTransferring"));
     }
+
     const [ticket, transfer] = this.#add(request.to, reason, options);
     const { waiter } = transfer;
     this.#takeOverPolling(transfer, this.#successor(ticket, request.to, this.#candidatesOf(request)));
     this.#polling = { request, ticket, transfer, ended: new AbortController() };
     const { ended } = this.#polling;
+
     const startedAt = clock.now();
     const polled = poll(ended.signal).then((verdict) => {
       if (O.isNone(verdict) || ended.signal.aborted || signal.aborted) return;
       this.#polling = undefined;
-      for (const one of [transfer, ...transfer.joined]) one.pollMs = clock.now() - startedAt;
+      for (const waiting of [transfer, ...transfer.joined]) waiting.pollMs = clock.now() - startedAt;
       if (verdict.value.type === "GiveUp") this.#fail(transfer, "TransferTimedOut");
       else this.#start(ticket, request.to, verdict.value.among);
     });
@@ -113,7 +117,9 @@ export class Transfers {
     const { request, ticket, transfer } = this.#polling;
     if (successor === this.#successor(ticket, request.to, this.#candidatesOf(request))) {
       next.joined.push(...[transfer, ...transfer.joined].filter(({ waiter }) => waiter.waits));
-    } else this.#fail(transfer, "TransferReplaced");
+    } else {
+      this.#fail(transfer, "TransferReplaced");
+    }
     this.#endPolling();
   }
 
@@ -140,10 +146,8 @@ export class Transfers {
 
   #add(to: Option<NodeId>, reason: string, options: RequestOptions): readonly [Ticket, Transfer] {
     const { clock, engine, settings } = this.#parts;
-    const waiter = new Waiter<NodeId>(deadlineOf(clock, options, settings.requestTimeoutMs), E.right).abortWith(
-      options,
-      () => ({ type: "Timeout" }),
-    );
+    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
+    const waiter = new Waiter<NodeId>(deadline, E.right).abortWith(options, () => ({ type: "Timeout" }));
     const ticket = engine.ticket();
     const transfer: Transfer = { to, reason, waiter, pollMs: 0, joined: [] };
     this.#transfers.set(ticket, transfer);
@@ -152,8 +156,9 @@ export class Transfers {
 
   #start(ticket: Ticket, to: Option<NodeId>, among: Option<readonly NodeId[]>): void {
     const { engine, leaderWork } = this.#parts;
-    if (O.isSome(to)) engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
-    else {
+    if (O.isSome(to)) {
+      engine.deliver({ type: "TransferLeader", ticket, transferee: to.value });
+    } else {
       engine.step(resignation(ticket, among));
       leaderWork.update(); // `TimeoutNow` may leave the node before the next turn
     }
@@ -214,5 +219,5 @@ function resignation(ticket: Ticket, among: Option<readonly NodeId[]>): Resign {
 }
 
 function isSame(a: RequestedTransfer, b: RequestedTransfer): boolean {
-  return O.toUndefined(a.to) === O.toUndefined(b.to) && `${a.removed}` === `${b.removed}`;
+  return O.toUndefined(a.to) === O.toUndefined(b.to) && a.removed.join() === b.removed.join();
 }

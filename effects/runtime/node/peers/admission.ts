@@ -1,5 +1,7 @@
-// The shell of admission (`core/forming/admission.ts`) in a running node: exchanges profiles with peers, and admits or
-// refuses each one.
+// Admits or refuses each peer of a running node. Peers exchange profiles, which describe their cluster, their versions
+// and the history of their data directories: first in the handshake, and again whenever they change.
+// `core/forming/admission.ts` decides. This file keeps the profiles, stores what was learned, and decides again when
+// this node's own state changes.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -182,6 +184,7 @@ export class ClusterGuard {
       this.#noteStranger(peer);
       return E.left(refusal);
     }
+
     // The profile may have changed while the handshake was in flight, so the next tick sends it again.
     this.#contacts.set(id, { peer, refusal, needsReview: false, sentProfile: "", heardAt: this.heardAt(id) });
     const term = peer.profile?.lineage.epoch ?? 0;
@@ -281,12 +284,15 @@ export class ClusterGuard {
     const { engine: { node }, identity } = this.#parts;
     return node.configuration.members.flatMap((id) => {
       const known = id === node.id ? identity : this.local.metadata.peers.get(id);
-      return known
-        ? [{ id, version: 0, appVersion: 0, ...known, ...this.versionsOf(id), ephemeralExpect: this.expectOf(id) }]
-        : [];
+      if (!known) return [];
+      return [{ id, version: 0, appVersion: 0, ...known, ...this.versionsOf(id), ephemeralExpect: this.expectOf(id) }];
     });
   }
 
+  /**
+   * Takes in what a profile reveals about this node and its cluster, and then decides. Returns the reason for a
+   * refusal.
+   */
   #learnAndDecide(peer: Peer): string | null {
     this.#observe(peer);
     const before = this.local.metadata.lineage;
@@ -301,6 +307,7 @@ export class ClusterGuard {
     return this.#decide(peer);
   }
 
+  /** Even a refused peer can show that this node is an old copy, has been removed, or that a cluster exists. */
   #observe(peer: Peer): void {
     const { isRemoved: wasRemoved, metadata } = this.local;
     const isOldCopy = !metadata.rolledBack && reportsOldCopy(this.local.view, peer);
@@ -325,6 +332,7 @@ export class ClusterGuard {
     else this.local.removalReporters.clear();
   }
 
+  /** Tells forming about a peer with which the handshake has failed. It may belong to a second cluster. */
   #noteStranger(peer: Peer): void {
     const { address, profile } = peer;
     if (profile?.cluster === this.local.name) {
@@ -342,8 +350,11 @@ export class ClusterGuard {
     const refusal = O.toNullable(admission.refusal);
     const isNew = metadata.peers.get(id)?.incarnation !== this.local.metadata.peers.get(id)?.incarnation;
     if (isNew) this.#unsynced.add(id);
-    this.local.save(metadata, () => isNew && this.#unsynced.delete(id));
+    this.local.save(metadata, () => {
+      if (isNew) this.#unsynced.delete(id);
+    });
     if (refusal === null) return null;
+
     if (refusal.code === "RolledBack" && refusal.node === id) {
       this.#parts.journal.recordOngoing({ type: "OldData", peer: id });
       if (profile !== undefined) this.#refusedTokens.set(id, profile.startTokens[0]);
@@ -367,6 +378,7 @@ export class ClusterGuard {
     contact.refusal = this.#decide(contact.peer);
   }
 
+  /** A leader knows how much of the log a member has stored, and so can notice if the member returns with less. */
   #noteAcknowledged(id: NodeId): void {
     const { node } = this.#parts.engine;
     const position = positionOf(node.configuration, id);

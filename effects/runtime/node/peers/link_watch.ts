@@ -7,7 +7,8 @@ import type { ClusterGuard } from "./admission.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerProbes } from "./peer_probes.ts";
-import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
+import type { PeerClient } from "./peer_rpc.ts";
+import type { ProbeReport } from "./probe_report.ts";
 
 export interface LinkWatchParts extends NodeContext {
   readonly cluster: ClusterGuard;
@@ -62,11 +63,13 @@ export class LinkWatch {
       const answeredAt = probes.peers.get(peer)?.reportedAt ?? now;
       this.#links.set(peer, { report, answeredAt, slowTripMs: 0, isMeasuring: false });
     }
+
     const link = this.#links.get(peer);
     // Without a report, the peer may run a release that has no such probes.
     if (link === undefined) return { silentMs: 0, roundTripMs: probes.roundTripTo(peer) ?? 0 };
     const answeredAt = Math.max(link.answeredAt, awakeSince);
     if (now - answeredAt < OVERDUE_MS) return { silentMs: 0, roundTripMs: probes.roundTripTo(peer) ?? 0 };
+
     const quietMs = now - Math.max(answeredAt, cluster.heardAt(peer));
     // The link may have worked until the next probe was due.
     if (quietMs >= Math.max(OVERDUE_MS, electionMs)) return { silentMs: quietMs - PROBE_INTERVAL_MS, roundTripMs: 0 };
@@ -80,17 +83,20 @@ export class LinkWatch {
     return waits.isLong && unblockedTripMs(probes.peers.get(peer)?.trips ?? []) === 0;
   }
 
+  /** Records a lossy link in the journal. Each probe is counted only once. */
   #recordLosses(peer: NodeId, now: number, awakeSince: number): void {
     const { journal, probes } = this.#parts;
     const { reconnectedAt = -Infinity, trips = [] } = probes.peers.get(peer) ?? {};
     const lost = trips.filter(({ isLost, sentAt }) => isLost && sentAt > Math.max(awakeSince, reconnectedAt));
     if (lost.length < MIN_LOST_PROBES) return;
+
     const until = lost[lost.length - 1].sentAt;
     const period = trips.filter(({ sentAt }) => sentAt >= lost[0].sentAt && sentAt <= until);
     // Without a quick answer among the lost probes, the link may have been slow or down instead.
     const roundTripMs = Math.min(...period.map(({ ms }) => ms ?? Infinity));
     const fresh = period.filter(({ sentAt }) => sentAt > (this.#recordedUntil.get(peer) ?? -Infinity));
     if (roundTripMs > probes.timing.lateMs || fresh.length === 0) return;
+
     this.#recordedUntil.set(peer, until);
     const counts = { lost: fresh.filter(({ isLost }) => isLost).length, of: fresh.length };
     journal.recordOngoing({ type: "SlowPeer", peer, roundTripMs, probes: counts }, now - fresh[0].sentAt, now - until);

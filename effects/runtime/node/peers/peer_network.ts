@@ -3,14 +3,14 @@
 // A member that has moved announces its new address in handshakes, and is dialed there immediately. If the address had
 // to be replicated first, a majority that moved could never elect a leader. Until the member answers there, the
 // announced and the recorded address are tried in turn.
-import * as O from "fp-ts/lib/Option.js";
 import { type NodeId, payloadSize } from "../../../../core/entry.ts";
-import type { Append, Heartbeat, HeartbeatResponse, PeerMessage } from "../../../../core/message.ts";
-import type { Cancel, Clock } from "../../../base/clock/clock.ts";
+import type { Append, PeerMessage } from "../../../../core/message.ts";
+import type { Clock } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
 import { isForwarded } from "../../../wire/message_table.ts";
 import type { SystemState } from "../state/system_state.ts";
+import { FlushTiming, RoundPeers } from "./flush_timing.ts";
 
 /** How long to try one of a moved member's addresses before switching to the other. */
 const SWITCH_ADDRESS_MS = 2_000;
@@ -214,10 +214,11 @@ export class PeerNetwork {
     const last = this.#lastAppends.get(to);
     const isRepeated = last !== undefined && last.prev === prev.index && last.term === term;
     // The reducer sends each commit index once, so without this repeat the peer would wait for the next heartbeat.
-    const isNews = isRepeated && commit > last.commit && payloadSize(entries) <= MAX_CHEAP_REPEAT_BYTES;
-    if (isRepeated && now < last.until && !isNews) return true;
+    const hasNewCommit = isRepeated && commit > last.commit && payloadSize(entries) <= MAX_CHEAP_REPEAT_BYTES;
+    if (isRepeated && now < last.until && !hasNewCommit) return true;
     // On a slow link, the first copy may not even have left yet.
     if (isRepeated && (this.transport?.counters().get(to)?.queuedBytes ?? 0) > MAX_REPEAT_QUEUE_BYTES) return true;
+
     const resendMs = isRepeated ? Math.min(2 * last.resendMs, MAX_RESEND_FACTOR * this.#resendMs) : this.#resendMs;
     this.#lastAppends.set(to, {
       term,
@@ -231,145 +232,5 @@ export class PeerNetwork {
 
   isConnected(id: NodeId): boolean {
     return this.transport?.counters().get(id)?.connected === true;
-  }
-}
-
-// ---- Flush timing ----
-// Decides when buffered peer messages are written. Most are flushed at the end of the turn, in one write per peer.
-// Three kinds are not urgent and wait briefly to share a write with later messages:
-//
-// - An empty `Append`, which only carries the commit index. With one sequential client, delaying it saves two of five
-// writes. It is urgent while followers have clients of their own, who wait for that index.
-// - An `AppendResponse` that repeats the last acknowledged index.
-// - A read `Heartbeat` to a follower that was not needed for the previous read quorum.
-
-/** The maximum delay of a non-urgent message. This is the shortest possible timer. */
-const MAX_DELAY_MS = 1;
-
-/** The maximum delay of a read heartbeat. If a preferred follower fails, one read round takes this much longer. */
-const MAX_HEARTBEAT_DELAY_MS = 5;
-
-/** How long after a forwarded request followers are assumed to have waiting clients. */
-const RECENT_MS = 100;
-
-export class FlushTiming {
-  readonly #clock: Clock;
-  readonly #rounds: Pick<RoundPeers, "isUrgent">;
-  readonly #flush: (peers: ReadonlySet<NodeId>) => void;
-  /** Peers to flush at the end of this turn. */
-  readonly #urgent = new Set<NodeId>();
-  /** Peers to flush when a timer fires. */
-  readonly #late = new Set<NodeId>();
-  /** The timers by duration. Null marks one that is about to be set. */
-  readonly #timers = new Map<number, Cancel | null>();
-  #acknowledged = 0;
-  #askedAt = -Infinity;
-
-  /** `flush` writes the buffered messages of the given peers. */
-  constructor(
-    clock: Clock,
-    rounds: Pick<RoundPeers, "isUrgent">,
-    flush: (peers: ReadonlySet<NodeId>) => void,
-  ) {
-    this.#clock = clock;
-    this.#rounds = rounds;
-    this.#flush = flush;
-  }
-
-  /** Schedules the flush of a message that was just buffered. */
-  sent(message: PeerMessage): void {
-    if (message.type === "Heartbeat" && !this.#rounds.isUrgent(message)) {
-      this.#flushWithin(MAX_HEARTBEAT_DELAY_MS, message.to);
-    } else if (this.#mayDelay(message)) this.#flushWithin(MAX_DELAY_MS, message.to);
-    else this.#urgent.add(message.to);
-  }
-
-  /** Records that a follower forwarded a client request. */
-  requestForwarded(): void {
-    this.#askedAt = this.#clock.now();
-  }
-
-  get followersHaveClients(): boolean {
-    return this.#askedAt > -Infinity && this.#clock.now() - this.#askedAt < RECENT_MS;
-  }
-
-  /** Flushes the peers that have urgent messages. */
-  endTurn(): void {
-    if (this.#urgent.size === 0) return;
-    for (const id of this.#urgent) this.#late.delete(id);
-    this.#flush(this.#urgent);
-    this.#urgent.clear();
-  }
-
-  stop(): void {
-    this.#late.clear();
-    for (const cancel of this.#timers.values()) cancel?.();
-  }
-
-  #flushWithin(ms: number, to: NodeId): void {
-    this.#late.add(to);
-    if (this.#timers.has(ms)) return;
-    this.#timers.set(ms, null);
-    // A timer costs system calls, and usually this turn or the next one flushes the peer anyway. A client that gets its
-    // reply in this turn schedules the next one only afterwards, hence the second `soon`.
-    this.#clock.soon(() => this.#clock.soon(() => this.#setTimer(ms)));
-  }
-
-  #setTimer(ms: number): void {
-    if (this.#late.size === 0) {
-      this.#timers.delete(ms);
-      return;
-    }
-    this.#timers.set(
-      ms,
-      this.#clock.after(ms, () => {
-        this.#timers.delete(ms);
-        if (this.#late.size > 0) this.#flush(this.#late);
-        this.#late.clear();
-      }),
-    );
-  }
-
-  #mayDelay(message: PeerMessage): boolean {
-    if (message.type === "Append") {
-      return message.entries.length === 0 && !this.followersHaveClients;
-    }
-    if (message.type !== "AppendResponse" || O.isSome(message.hint)) return false;
-    const isRepeated = message.index === this.#acknowledged;
-    this.#acknowledged = message.index;
-    return isRepeated;
-  }
-}
-
-// ---- Read round peers ----
-// Chooses the followers to contact first in a read round (thesis §6.4). A round needs only a majority, and waking the
-// other followers is its largest cost.
-
-/** Remembers which followers completed the previous read quorum. */
-export class RoundPeers {
-  /** The read position that identifies the current round. */
-  #round = 0;
-  #answered: NodeId[] = [];
-  /** The followers in the previous quorum. Empty before the first round completes. */
-  #lastQuorum: readonly NodeId[] = [];
-
-  /** Records an outgoing heartbeat and returns whether it is urgent. */
-  isUrgent({ read, to }: Heartbeat): boolean {
-    if (O.isNone(read)) return true;
-    if (read.value !== this.#round) {
-      this.#round = read.value;
-      this.#answered = [];
-    }
-    return this.#lastQuorum.length === 0 || this.#lastQuorum.includes(to);
-  }
-
-  answered({ from, read }: HeartbeatResponse): void {
-    if (O.isSome(read) && read.value === this.#round) this.#answered.push(from);
-  }
-
-  /** Call when the current round has reached a quorum. */
-  confirmed(): void {
-    this.#lastQuorum = this.#answered;
-    this.#answered = [];
   }
 }

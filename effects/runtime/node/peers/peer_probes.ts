@@ -1,5 +1,6 @@
 // Polls the other members for their clock, lease promise, priority and health. Every node does this, so that a new
-// leader already has the answers.
+// leader already has the answers. The Raft reducer gets a summary of each peer as a `PeerStatus` event. Leadership
+// decisions and the diagnosis read the details from here.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -23,8 +24,9 @@ import type { ClusterGuard } from "./admission.ts";
 import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
-import type { PeerClient, ProbeReport } from "./peer_rpc.ts";
+import type { PeerClient } from "./peer_rpc.ts";
 import { hiddenBlockMs, type PauseDetector } from "../state/ticker.ts";
+import type { ProbeReport } from "./probe_report.ts";
 
 interface PeerProbesParts extends NodeContext {
   readonly cluster: ClusterGuard;
@@ -44,6 +46,7 @@ type Directions = Pick<LeadershipState, "demoted" | "probeIntervalMs">;
 type Writable<A> = { -readonly [K in keyof A]: A[K] };
 
 interface ProbedPeer extends Peer {
+  /** When the next probe is due. */
   probeAt: number;
   /** Responses to probes numbered up to this one are outdated. */
   outdated: number;
@@ -199,6 +202,7 @@ export class PeerProbes {
     const isUnheard = this.#isUnheard(peer, now);
     const isSkipped = isUnheard && (this.#needsNewTerm || engine.node.election.status.stalled || !isFit(engine.node));
     const priority = isUnheard || this.#directions.demoted.includes(peer) ? 0 : claimed;
+
     // Only a leader hears from its peers in every heartbeat interval.
     const isSilent = engine.node.role === "leader" &&
       now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
@@ -206,13 +210,15 @@ export class PeerProbes {
     const isOpen = this.#inbound.get(peer);
     const isGone = isOpen === false && this.timing.waits.isLong;
     const healthy = isWilling && !isSilent && !isSkipped && !isGone && probed?.keepsUp !== false;
-    const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) &&
-      !cluster.isRefused(peer);
+
+    // An open connection is reported only once the peer's messages would count.
+    const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) && !cluster.isRefused(peer);
     const connected = isOpen === true && !isReady ? undefined : isOpen;
+
     const known = engine.node.election.peers.find((status) => status.peer === peer);
-    const isKnown = known?.healthy === healthy && known.priority === priority && known.promiseMs === promiseMs &&
+    const isUnchanged = known?.healthy === healthy && known.priority === priority && known.promiseMs === promiseMs &&
       known.connected === connected;
-    if (isKnown || signal.aborted) return;
+    if (isUnchanged || signal.aborted) return;
     engine.step({
       type: "PeerStatus",
       peer,
@@ -298,6 +304,7 @@ export class PeerProbes {
     if (isNewLeader) this.#ledTerm = term;
     const isDue = hasJumped || isNewLeader || now - this.#activeAt > PROBE_INTERVAL_MS + JITTER_MS;
     if (isIdle && !isDue && this.#isQuiet(now)) return false;
+
     this.#activeAt = now;
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     for (const id of members) {
@@ -331,15 +338,21 @@ export class PeerProbes {
     const trip: Writable<Trip> = { sentAt, backlogBytes: sentBytes - peer.confirmedBytes, ms: null, isLost: false };
     peer.trips = withTrip(peer.trips, trip, this.timing);
     const response = await rpc.ask(id, { type: "Probe" }, { timeoutMs: this.timing.timeoutMs });
-    const isAnswered = O.isSome(response) && E.isRight(response.value);
-    trip.ms = isAnswered ? clock.now() - sentAt : Infinity;
-    trip.isLost = !isAnswered && cluster.heardAt(id) > sentAt;
-    if (isAnswered) peer.confirmedBytes = Math.max(peer.confirmedBytes, sentBytes);
-    if (O.isSome(response) && E.isRight(response.value)) peer.lastReport = response.value.right.report;
+    const answer = O.isSome(response) && E.isRight(response.value) ? response.value.right : undefined;
+
+    if (answer === undefined) {
+      trip.ms = Infinity;
+      trip.isLost = cluster.heardAt(id) > sentAt;
+    } else {
+      trip.ms = clock.now() - sentAt;
+      peer.confirmedBytes = Math.max(peer.confirmedBytes, sentBytes);
+      peer.lastReport = answer.report;
+    }
     if (number <= peer.outdated) return;
-    peer.isAnswering = isAnswered;
-    if (O.isNone(response) || E.isLeft(response.value)) return;
-    const { date, durableIndex, report } = response.value.right;
+    peer.isAnswering = answer !== undefined;
+    if (answer === undefined) return;
+
+    const { date, durableIndex, report } = answer;
     const receivedAt = clock.now();
     const roundTripMs = receivedAt - sentAt;
     if (this.#isSlowWithoutBlock(roundTripMs, report)) trip.isSlowWithoutBlock = true;
@@ -351,6 +364,7 @@ export class PeerProbes {
     const maxRoundTripMs = peer.sample === undefined ? this.timing.timeoutMs : 2 * peer.sample.roundTripMs + 100;
     if (peer.sample === undefined) engine.wake(); // writes may be waiting for a majority's date
     if (roundTripMs <= maxRoundTripMs) peer.sample = { date, receivedAt, roundTripMs };
+
     peer.previouslyApplied = peer.report?.applied ?? 0;
     peer.report = report;
     peer.isPromiseVoid = false;
@@ -363,14 +377,17 @@ export class PeerProbes {
   #peer(id: NodeId): ProbedPeer {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
-      const history = {
+      peer = {
+        probeAt: -Infinity,
+        outdated: 0,
+        previousCommit: 0,
+        keepsUp: true,
         trips: [],
         confirmedBytes: 0,
         reportedAt: -Infinity,
         reconnectedAt: -Infinity,
         previouslyApplied: 0,
       };
-      peer = { probeAt: -Infinity, outdated: 0, previousCommit: 0, keepsUp: true, ...history };
       this.#peers.set(id, peer);
     }
     return peer;

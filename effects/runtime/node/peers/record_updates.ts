@@ -2,7 +2,7 @@
 // members have declared in their handshakes.
 import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { isJoint } from "../../../../core/configuration.ts";
-import { isConfChange } from "../../../../core/entry.ts";
+import { isConfChange, type NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { heldVersions, type VersionHold, withJoiner } from "../../../../core/forming/versions.ts";
 import { dateOf } from "../../../base/clock/clock.ts";
@@ -71,6 +71,7 @@ export class RecordUpdates {
     const { node } = engine;
     if (node.role !== "leader" || this.#isRecordComplete() || isJoint(node.configuration)) return;
     if (node.own.pendingConfIndex > node.applied) return;
+
     const { origin } = cluster.local.metadata.lineage;
     const newLineage = () => ({ id: randomName(random), origin, epoch: origin === "" ? 0 : node.term });
     const maxVersion = Math.min(this.#parts.maxVersion, ...heldVersions(this.#versionHolds, clock.now()));
@@ -79,11 +80,13 @@ export class RecordUpdates {
       version: Math.min(member.version, maxVersion),
     }));
     const { appVersion } = system.cluster;
-    const isUnreadable = members.every((one) => one.appVersion > appVersion) && commands.canReadState?.() === false;
+    const isUnreadable = members.every((member) => member.appVersion > appVersion) &&
+      commands.canReadState?.() === false;
     const heldAppVersions = isUnreadable || this.#hasVersions ? [appVersion] : this.joiningAppVersions;
     const planned = planUpdate(system.cluster, members, newLineage, heldAppVersions);
     const update = { ...planned, ...this.#rulesAt(planned?.version ?? system.cluster.version) };
     if (Object.keys(update).length === 0) return;
+
     cluster.local.require(update.version ?? system.cluster.version, update.appVersion);
     engine.append([proposeConfChange(memberChange([{ type: "updateNode", id: node.id }], update))]);
   }
@@ -105,12 +108,13 @@ export class RecordUpdates {
 
   /** Whether no peer could make an update due. A version never rises above that of the leader, if it is a member. */
   #isRecordComplete(): boolean {
-    const { engine: { node: { configuration: { members }, id } }, settings, system: { cluster } } = this.#parts;
-    return cluster.version >= this.#parts.maxVersion && cluster.appVersion >= settings.appVersion &&
-      Object.keys(this.#rulesAt(cluster.version)).length === 0 && cluster.lineage.id !== null && members.includes(id) &&
-      members.every((member) =>
-        cluster.incarnations.has(member) && !isRedeclared(cluster, member, this.#parts.cluster.expectOf(member))
-      );
+    const { engine: { node }, maxVersion, settings, system: { cluster } } = this.#parts;
+    const { members } = node.configuration;
+    if (cluster.version < maxVersion || cluster.appVersion < settings.appVersion) return false;
+    if (Object.keys(this.#rulesAt(cluster.version)).length > 0 || cluster.lineage.id === null) return false;
+    const isRecorded = (id: NodeId): boolean =>
+      cluster.incarnations.has(id) && !isRedeclared(cluster, id, this.#parts.cluster.expectOf(id));
+    return members.includes(node.id) && members.every(isRecorded);
   }
 }
 

@@ -1,4 +1,4 @@
-// Words why a peer is refused.
+// The messages that explain why a peer is refused at its handshake, and what the operator can do.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Refusal } from "../../../../core/forming/admission.ts";
 import type { VersionGap } from "../../../../core/forming/reasons.ts";

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import { RoundPeers } from "../../../../effects/runtime/node/peers/peer_network.ts";
+import { RoundPeers } from "../../../../effects/runtime/node/peers/flush_timing.ts";
 
 /** Which of peers 2 to 5 get an urgent heartbeat in the round at position `read`. */
 function asked(rounds: RoundPeers, read: number): readonly NodeId[] {

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import type { Append, PeerMessage } from "../../../../core/message.ts";
 import { SimulatedClock } from "../../../../effects/base/clock/simulated_clock.ts";
-import { FlushTiming, RoundPeers } from "../../../../effects/runtime/node/peers/peer_network.ts";
+import { FlushTiming, RoundPeers } from "../../../../effects/runtime/node/peers/flush_timing.ts";
 
 const ENTRY = { index: 8, term: 1, type: "normal", data: Uint8Array.of(1), size: 1 } as const;
 
