@@ -20,7 +20,7 @@ const OMITTED: Readonly<Record<string, string>> = {
 /** The files that log to the program's logger directly, so that no journal counts their events. */
 const UNWATCHED: Readonly<Record<string, string>> = {
   "runtime/client/client_watch.ts": "a client has no node",
-  "runtime/node/forming/discovery.ts": "runs before the node; the waiting page shows its reason",
+  "runtime/node/forming/search.ts": "runs before the node; the waiting page shows its reason",
   "embedded/replicate/member.ts": "logs only the end of the process",
   "embedded/replicate/outage_watch.ts": "logs each outage once, which the headline shows",
   "embedded/replicate/predecessor.ts": "runs before the node",
