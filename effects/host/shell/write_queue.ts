@@ -4,7 +4,7 @@ import type { Entry } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState, Persist } from "../../../core/outbox.ts";
-import { encodeWrite, type HostFields, type HostStorage } from "../storage/storage.ts";
+import { encodeWrite, type HostFields, type HostStorage, ownerWithRelease } from "../storage/storage.ts";
 import type { ArrayFields } from "./array_fields.ts";
 import type { Identities } from "./identities.ts";
 
@@ -131,7 +131,7 @@ export class WriteQueue {
   get #fields(): HostFields {
     const { arrayFields, text: storageIds } = this.#identities;
     return {
-      owner: this.#owner,
+      owner: arrayFields.areKept ? ownerWithRelease(this.#owner) : this.#owner,
       storageIds,
       keepsValues: true,
       keepsFields: arrayFields.areKept,

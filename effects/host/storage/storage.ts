@@ -90,12 +90,20 @@ export function ownerOf(id: NodeId, voters: readonly NodeId[]): string {
   return `id ${id}, voters ${voters.toSorted((a, b) => a - b).join()}`;
 }
 
+/**
+ * The `owner` of a storage whose entries or snapshot 0.16.0 may misread. That release compares the whole text before it writes
+ * anything, so it refuses such a storage, and its error quotes the reason.
+ */
+export function ownerWithRelease(owner: string): string {
+  return `${owner}, needs 0.17.0`;
+}
+
 /** Throws if another node has made the last write. Other first voters would form a second cluster with the same terms. */
 export function checkOwner(owner: string, stored: unknown): void {
   const hardState = lastHardState(stored);
   const found = hardState.owner ?? owner;
   // In term 0, the node has stored only the id of its storage, so a mistyped option can still be corrected.
-  if (found === owner || hardState.term === 0) return;
+  if (found === owner || found === ownerWithRelease(owner) || hardState.term === 0) return;
   throw new Error(
     `The storage was written with ${JSON.stringify(found)}, but the options have "${owner}". ` +
       "Pass the same id and first voters at every start, and change the members with changeMembers.",

@@ -106,4 +106,9 @@ Deno.test("startHost beside 0.16.0", async () => {
   const { log } = right(await call((await start(current, OLD)).read()));
   assertEquals([log, warnings], [[1, 2, 3, /a/.exec("ba"), "upgraded", WITH_FIELD], []]);
   for (const one of hosts.values()) await one.close();
+
+  // 0.16.0 would misread the storage from now on, so it must refuse it.
+  const stored = await storages.get(OLD)!.read();
+  await assertRejects(() => start(old, OLD), Error, "needs 0.17.0");
+  assertEquals(await storages.get(OLD)!.read(), stored);
 });
