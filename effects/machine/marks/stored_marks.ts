@@ -52,7 +52,16 @@ export function decodeGuard(stored: unknown): StoredGuard {
   };
 }
 
-/** A host stores its trail in the same array. Returns "" if there is none. */
+/**
+ * Returns a function that gives the JSON of a host's marks, whose last item is the trail. The trail changes with every write,
+ * so the other items are converted only once.
+ */
+export function hostMarksFormatter(guard: StoredGuard): (trail: string) => string {
+  const items = encodeGuard(guard).map((item) => `${JSON.stringify(item)},`).join("");
+  return (trail) => `[${items}{"replies":${JSON.stringify(trail)}}]`;
+}
+
+/** The trail in a host's marks, or "" if there is none. */
 export function trailIn(stored: unknown): string {
   return Array.isArray(stored) ? stored.find(TRAIL.is)?.replies ?? "" : "";
 }

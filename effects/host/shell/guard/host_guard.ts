@@ -10,7 +10,7 @@ import { readChoice } from "../../../machine/marks/keep_state.ts";
 import { formatNote, parseNote, ReplyExchange } from "../../../machine/marks/reply_exchange.ts";
 import { hashReply } from "../../../machine/marks/reply_hash.ts";
 import { ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
-import { decodeGuard, encodeGuard, trailIn } from "../../../machine/marks/stored_marks.ts";
+import { decodeGuard, hostMarksFormatter, trailIn } from "../../../machine/marks/stored_marks.ts";
 import { TrailCheck } from "../../../machine/marks/trail_check.ts";
 import type { Replica } from "../../../machine/replica.ts";
 import type { Network } from "../network.ts";
@@ -48,9 +48,9 @@ export class HostGuard {
   readonly #exchange: ReplyExchange;
   /** The index of the mark that the replay checks, or 0. */
   readonly #markedIndex: number;
-  /** The field `marks` of the hard state, and its parts. */
+  /** The field `marks` of the hard state, which has the stored guard and the stored trail. */
   #text: string;
-  #storedGuard: readonly unknown[];
+  #formatText: (trail: string) => string;
   #storedTrail: { readonly text: string; readonly last: number };
   #applied: EntryId | null = null;
   #guard: guards.Guard;
@@ -78,7 +78,7 @@ export class HostGuard {
     this.#trailCheck = new TrailCheck(trailIn(json), start);
     this.#text = text;
     this.#storedTrail = { text: trailIn(json), last: Math.max(start.applied, this.#trailCheck.last) };
-    this.#storedGuard = encodeGuard(stored);
+    this.#formatText = hostMarksFormatter(stored);
     this.#marker = new Marker(settings, replica, commit, this.#kind, (index) => this.anchor(index));
     this.#exchange = new ReplyExchange(this.#trail, commit, {
       node: parts.node,
@@ -262,7 +262,7 @@ export class HostGuard {
   /** Until a host vouches for its state, it keeps the trail of its last run, which its next start needs again. */
   #store(): void {
     if (guards.isVouching(this.#guard)) this.#storedTrail = { text: this.#trail.text, last: this.#trail.last };
-    this.#text = JSON.stringify([...this.#storedGuard, { replies: this.#storedTrail.text }]);
+    this.#text = this.#formatText(this.#storedTrail.text);
   }
 
   #add(mark: Mark | null): void {
@@ -297,7 +297,7 @@ export class HostGuard {
     for (const action of actions) {
       switch (action.type) {
         case "Store":
-          this.#storedGuard = encodeGuard(guards.storedOf(this.#guard));
+          this.#formatText = hostMarksFormatter(guards.storedOf(this.#guard));
           this.#store();
           this.#reports.repeat(this.#guard.id);
           break;
