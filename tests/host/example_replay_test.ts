@@ -29,11 +29,14 @@ interface Envelope {
   readonly from: number;
   readonly to: number;
   readonly term: number;
+  readonly granted?: boolean;
 }
 
 /** Receives the nodes' messages in place of their peers, and passes on those that `allows` accepts. */
 class Relay implements AsyncDisposable {
   allows: (message: Envelope) => boolean = () => false;
+  /** The pre-votes between nodes 1 and 3, by "FROM>TO". It arrives again for each later request. */
+  readonly preVotes = new Map<string, string>();
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
   readonly #open = new Map<WebSocket, Promise<unknown>>();
   readonly #toNodes = new Map<number, WebSocket>();
@@ -58,8 +61,15 @@ class Relay implements AsyncDisposable {
 
   #forward(text: string): void {
     const message: Envelope = JSON.parse(text);
-    if (!this.allows(message)) return;
-    const socket = this.#socketTo(message.to);
+    const { from, granted, to, type } = message;
+    if (type === "RequestPreVoteResponse" && granted && from !== 2) this.preVotes.set(`${from}>${to}`, text);
+    const preVote = type === "RequestPreVote" ? this.preVotes.get(`${to}>${from}`) : undefined;
+    if (preVote !== undefined) this.#send(from, preVote);
+    if (this.allows(message)) this.#send(to, text);
+  }
+
+  #send(to: number, text: string): void {
+    const socket = this.#socketTo(to);
     if (socket.readyState === WebSocket.OPEN) socket.send(text);
     else socket.addEventListener("open", () => socket.send(text));
   }
@@ -111,6 +121,13 @@ class Processes implements AsyncDisposable {
     });
   }
 
+  /** A founder campaigns only with the pre-votes of all others, so nodes 1 and 3 exchange theirs before either has voted. */
+  async startAll(): Promise<void> {
+    this.relay.allows = ({ from, to, type }) => type === "RequestPreVote" && from !== 2 && to !== 2;
+    for (const id of IDS) this.start(id, "--new");
+    await waitFor("the pre-votes of nodes 1 and 3", () => this.relay.preVotes.size === 2);
+  }
+
   /** Lets only `candidate` campaign, in term 1, with node 2 as its voter. Returns the line in which it receives `answer`. */
   askNode2(candidate: number, answer: RegExp): Promise<number> {
     this.relay.allows = ({ from, term, to, type }) =>
@@ -152,7 +169,7 @@ const REFUSAL = /VoteResponse","from":2,.*"granted":false/;
 
 releaseTest("the logs of three processes that are killed and restarted pass as one run", async () => {
   await using processes = new Processes();
-  for (const id of IDS) processes.start(id, "--new");
+  await processes.startAll();
   await processes.askNode2(1, VOTE);
   await processes.kill(2);
   processes.start(2);
@@ -178,7 +195,7 @@ releaseTest("the logs of three processes that are killed and restarted pass as o
 
 releaseTest("the same logs fail at the second vote, once a node forgets its first one", async () => {
   await using processes = new Processes();
-  for (const id of IDS) processes.start(id, "--new");
+  await processes.startAll();
   const firstVote = await processes.askNode2(1, VOTE);
   await processes.kill(2);
   await forgetVote(`${processes.cwd}/node-2.jsonl`);
