@@ -38,7 +38,8 @@ import {
   withRecord,
   withStart,
 } from "./node/state/metadata.ts";
-import { type RecoveredNode, RunningNode } from "./node/node.ts";
+import type { RecoveredNode } from "./node/components.ts";
+import { RunningNode } from "./node/node.ts";
 import { describeFailedDepartures } from "./node/status.ts";
 import type { RaftNode } from "./node/contract/raft_node.ts";
 import { isSoleMember, takeOverAlone } from "./node/forming/sole_member.ts";
@@ -144,13 +145,13 @@ export async function startDecodedNode<Command, Reply, Query, Answer>(
   warnOfWildcards(complete);
   const running = await openAndRun(complete, options, internal);
   if (settings.stateMachine.durability === undefined && !internal.hasFixedState) {
-    const isBusy = (): boolean => running.releases?.isMigrating ?? false;
-    watchHeap({ ...running.context, disk: running.disk, isBusy });
+    const isBusy = (): boolean => running.components.releases?.isMigrating ?? false;
+    watchHeap({ ...running.context, disk: running.components.disk, isBusy });
   }
   const node = new NodeHandle(running, internal.hasProgramQuery);
   if (monitor === undefined) return node;
   // Liveness probes must pass while a process starts over.
-  running.closeMonitor = () => running.forming.restarts ? Promise.resolve() : monitor.port.close();
+  running.closeMonitor = () => running.components.forming.restarts ? Promise.resolve() : monitor.port.close();
   const failure = await monitor.serve(node);
   if (failure === undefined) return node;
   await node.close({ transferLeadership: false });
@@ -354,8 +355,8 @@ async function run<Command, Reply, Query, Answer>(
   const { clock, logger, random, recorder, transport } = settings;
   const running = new RunningNode(recovered);
   running.context.journal.watch(logger);
-  running.context.journal.pollNotes(() => describeFailedDepartures(running));
-  const { cluster, forming, inbound, network } = running;
+  running.context.journal.pollNotes(() => describeFailedDepartures(running.components));
+  const { cluster, forming, inbound, network } = running.components;
   const { id, incarnation } = identity;
   const formerAddress = system.addresses.get(id);
   const local: LocalNode = {

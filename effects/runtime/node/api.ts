@@ -26,6 +26,7 @@ import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import { findLeader, isRejected, LeaderCall } from "./admin/leader_call.ts";
 import { requestTransfer, type TransferParts } from "./admin/request_transfer.ts";
 import { explainRejection, validateChanges } from "./forming/membership.ts";
+import type { NodeComponents } from "./components.ts";
 import { closeGracefully, type PendingWork } from "./graceful_close.ts";
 import type { RunningNode } from "./node.ts";
 import type {
@@ -52,6 +53,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   readonly id: NodeId;
   readonly stopped: Promise<StopReason>;
   readonly #node: RunningNode<Command, Reply, Query, Answer>;
+  readonly #parts: NodeComponents<Command, Reply, Query, Answer>;
   readonly #hasProgramQuery: boolean;
 
   constructor(node: RunningNode<Command, Reply, Query, Answer>, hasProgramQuery = false) {
@@ -59,11 +61,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     this.id = node.context.identity.id;
     this.stopped = node.stopped;
     this.#node = node;
+    this.#parts = node.components;
   }
 
   /** Read by `doctor` and the status page. It is not part of `RaftNode`. */
   get journal(): Journal {
-    return this.#node.context.journal;
+    return this.#parts.context.journal;
   }
 
   /** Whether `status().lead` is set, without building the status. It is not part of `RaftNode`. */
@@ -73,45 +76,45 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   /** Why this node's state is known to be wrong, or null. It is not part of `RaftNode`. */
   get stateDefect(): string | null {
-    const { corruption, dispute } = this.#node.applier;
+    const { corruption, dispute } = this.#parts.applier;
     return dispute ?? corruption;
   }
 
   /** For the entry points that close or restart their node. It is not part of `RaftNode`. */
   get forming(): Pick<NodeForming, "delayMs" | "isFounding" | "outage" | "restarts" | "whyLeaderless"> {
-    return this.#node.forming;
+    return this.#parts.forming;
   }
 
   /** Declares that this process has a job, and returns the record of its runs. It is not part of `RaftNode`. */
   recordJob(): JobRecord {
-    this.#node.job.enable();
-    return this.#node.job;
+    this.#parts.job.enable();
+    return this.#parts.job;
   }
 
   /** Resolves once the previous leader's run of the job has returned. It is not part of `RaftNode`. */
   earlierRunsReturned(signal: AbortSignal): Promise<void> {
-    return this.#node.earlierRuns.returned(signal);
+    return this.#parts.earlierRuns.returned(signal);
   }
 
   /** Aborts when the leadership under which work last started ends. It is not part of `RaftNode`. */
   tenure(): AbortSignal {
-    return this.#node.leaderWork.tenure;
+    return this.#parts.leaderWork.tenure;
   }
 
   /** Creates the pauses between the blocking steps of a job. It is not part of `RaftNode`. */
   newRespite(): Respite {
-    const { context, forming, pauses } = this.#node;
+    const { context, forming, pauses } = this.#parts;
     return new Respite({ ...context, forming, pauses });
   }
 
   /** Reports the end of a write that may have taken several entries. It is not part of `RaftNode`. */
   writeEnded(beganAt: number): void {
-    this.#node.selfWatch.writeEnded(beganAt);
+    this.#parts.selfWatch.writeEnded(beganAt);
   }
 
   /** Reports a job's progress, and resolves when any resulting transfer has ended. It is not part of `RaftNode`. */
   notifyLeadership(event: LeadershipEvent): Promise<unknown> {
-    return this.#node.leadership.notify(event);
+    return this.#parts.leadership.notify(event);
   }
 
   /**
@@ -119,7 +122,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
    * turns itself, because a simulated clock may not advance until the start has been awaited.
    */
   async replayed(): Promise<void> {
-    const { applier, context: { clock, signal }, node: { commit } } = this.#node;
+    const { applier, context: { clock, signal } } = this.#parts;
+    const { commit } = this.#node.node;
     while (applier.index < commit && applier.corruption === null && !signal.aborted) {
       const { index } = applier;
       this.#node.runNow();
@@ -129,7 +133,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   propose(command: Command, options: RequestOptions = NO_OPTIONS): Promise<Either<ProposeError, Reply>> {
-    const { earlyCommands, releases, requests } = this.#node;
+    const { earlyCommands, releases, requests } = this.#parts;
     try {
       const reply = earlyCommands.propose(command, this.#decode(options));
       return releases?.explain(reply) ?? reply;
@@ -139,7 +143,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   read(query: Query, given: ReadOptions = NO_OPTIONS): Promise<Either<ReadError, Answer>> {
-    const { applier, reads, releases, requests, settings: { stateMachine } } = this.#node;
+    const { applier, reads, releases, requests } = this.#parts;
+    const { stateMachine } = this.#node.settings;
     const ask = (): Answer | Promise<Answer> => stateMachine.query(query, { time: applier.time });
     try {
       const options = requestOptions(given);
@@ -155,7 +160,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   barrier(options: Omit<ReadOptions, "consistency"> = {}): Promise<Either<ReadError, number>> {
-    const { applier, reads } = this.#node;
+    const { applier, reads } = this.#parts;
     return this.#answered(
       pipe(
         () => reads.ready(this.#decode(options)),
@@ -169,8 +174,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   openSession(options: RequestOptions = {}): Promise<Either<ProposeError, Session<Command, Reply>>> {
-    const { context, requests, settings, writeQueue } = this.#node;
-    const { clock, random, requestTimeoutMs, tickMs } = settings;
+    const { context, requests, writeQueue } = this.#parts;
+    const { clock, random, requestTimeoutMs, tickMs } = context.settings;
     const open = (options: RequestOptions): Promise<Either<ProposeError, number>> =>
       writeQueue.add(proposal(encodeEnvelope({ type: "Open", nonce: random.bytes(8) })), options, requests.session);
     return pipe(
@@ -195,12 +200,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<Either<ProposalRejected, A>> {
     const checked = E.tryCatch(() => requestOptions(options), reasonOf);
-    if (E.isLeft(checked)) return Promise.resolve(E.left(this.#node.requests.rejected("InvalidRequest", checked.left)));
-    return this.#node.leaderWork.run(work, checked.right.signal);
+    if (E.isLeft(checked)) {
+      return Promise.resolve(E.left(this.#parts.requests.rejected("InvalidRequest", checked.left)));
+    }
+    return this.#parts.leaderWork.run(work, checked.right.signal);
   }
 
   now(): number {
-    return this.#node.time.best();
+    return this.#parts.time.best();
   }
 
   resetTime(options: RequestOptions = {}): Promise<Either<ProposeError, number>> {
@@ -212,11 +219,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   events(): AsyncIterable<NodeEvent> {
-    return this.#node.context.events.listen();
+    return this.#parts.context.events.listen();
   }
 
   watch(options: WatchOptions = {}): AsyncIterable<WatchEvent<Command, Reply>> {
-    const { applier, cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#node;
+    const { applier, cluster, context: { clock, logger, signal }, history, reads, snapshots } = this.#parts;
     const parts = { applier, history, snapshots, reads, clock, cluster, logger, stopping: signal };
     return watch(parts, requestOptions(options));
   }
@@ -225,7 +232,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     if (!Number.isSafeInteger(priority) || priority < 0) {
       throw new RangeError(`priority must be a non-negative integer, got ${priority}`);
     }
-    void this.#node.leadership.notify({ type: "PrioritySet", priority });
+    void this.#parts.leadership.notify({ type: "PrioritySet", priority });
   }
 
   transferLeadership(to?: NodeId, options: RequestOptions = {}): Promise<Either<ProposeError, NodeId>> {
@@ -234,7 +241,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   changeMembers(changes: MemberChanges, options: RequestOptions = {}): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { changeRequests, context: { engine }, membership, network, requests } = this.#node;
+    const { changeRequests, context: { engine }, membership, network, requests } = this.#parts;
     return this.#answered(pipe(
       TE.fromIO(() => validateChanges(changes, network.transport?.address ?? "", this.status().members)),
       TE.flatMapEither((error) => error === null ? E.right(null) : E.left(requests.rejected("InvalidRequest", error))),
@@ -248,11 +255,11 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   compact(): Promise<number> {
-    return this.#node.compaction.compact();
+    return this.#parts.compaction.compact();
   }
 
   async backup(options: RequestOptions = {}): Promise<Either<ReadError, SnapshotFile>> {
-    const { context: { clock }, reads, snapshots } = this.#node;
+    const { context: { clock }, reads, snapshots } = this.#parts;
     const ready = await this.#answered(() => reads.ready(this.#decode(options)));
     if (E.isLeft(ready)) return ready;
     for (let attempt = 0; attempt < 2; attempt++) {
@@ -266,14 +273,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   async repairFrom(donor: NodeId): Promise<Either<ProposalRejected, void>> {
-    const refusal = await this.#node.integrity.repairFrom(donor);
-    return refusal === null ? E.right(undefined) : E.left(this.#node.requests.rejected("InvalidRequest", refusal));
+    const refusal = await this.#parts.integrity.repairFrom(donor);
+    return refusal === null ? E.right(undefined) : E.left(this.#parts.requests.rejected("InvalidRequest", refusal));
   }
 
   async close(options?: { readonly transferLeadership?: boolean }): Promise<void> {
     // The options are not checked, because a shutdown must never be refused.
     if (options?.transferLeadership !== false) return await closeGracefully(this.#node, {});
-    const replacing = this.#node.deletedFiles.beforeClose();
+    const replacing = this.#parts.deletedFiles.beforeClose();
     if (replacing !== undefined) await replacing;
     this.#node.stop({ type: "Closed" });
     await this.stopped;
@@ -291,8 +298,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   /** Extends a request's timeout by the time for which this founder still listens. */
   #afterListening<Options extends RequestOptions>(options: Options): Options {
-    const { forming: { delayMs }, settings } = this.#node;
-    return delayMs === 0 ? options : extendTimeout(options, settings.requestTimeoutMs, delayMs);
+    const { delayMs } = this.#parts.forming;
+    return delayMs === 0 ? options : extendTimeout(options, this.#node.settings.requestTimeoutMs, delayMs);
   }
 
   /** Queries the state machine, without allocating a promise if it answers synchronously. */
@@ -300,7 +307,8 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     ask: () => Answer | Promise<Answer>,
     options: ReadOptions,
   ): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
-    const { applier, releases, requests, settings: { clock, requestTimeoutMs } } = this.#node;
+    const { applier, releases, requests } = this.#parts;
+    const { clock, requestTimeoutMs } = this.#node.settings;
     const failed = (error: unknown): Either<ReadError, never> =>
       E.left(error instanceof QueryTimeout ? { type: "Timeout" } : requests.rejected("QueryFailed", reasonOf(error)));
     try {
@@ -318,14 +326,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     try {
       return await ask();
     } catch (error) {
-      return E.left(this.#node.requests.rejected("InvalidRequest", reasonOf(error)));
+      return E.left(this.#parts.requests.rejected("InvalidRequest", reasonOf(error)));
     }
   }
 
   // ---- Requests that only the leader can execute ----
 
   get #adminParts(): TransferParts {
-    const { context, leadership, requests, rpc } = this.#node;
+    const { context, leadership, requests, rpc } = this.#parts;
     return { ...context, leadership, requests, rpc };
   }
 
@@ -340,7 +348,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
 
   /** Asks the leader to reset log time, and resolves with the new time once this node has applied the reset. */
   #resetTime(options: RequestOptions): TaskEither<ProposeError, number> {
-    const { context: { clock, signal, system }, reads, requests, settings, stamping } = this.#node;
+    const { context: { clock, settings, signal, system }, reads, requests, stamping } = this.#parts;
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     const remaining = (): RequestOptions => ({ ...options, timeoutMs: deadline - clock.now() });
     const submit = (leader: NodeId): TaskEither<ProposeError, unknown> =>

@@ -1,6 +1,7 @@
 // The order of a graceful close, which `close` and `closeOnSignal` both follow.
 import * as O from "fp-ts/lib/Option.js";
 import { wait } from "../../base/clock/clock.ts";
+import type { NodeComponents } from "./components.ts";
 import type { RunningNode } from "./node.ts";
 
 /** What a program's member must finish while its node still serves. */
@@ -11,10 +12,14 @@ export interface PendingWork {
   readonly drain?: () => Promise<void>;
 }
 
-type ClosingNode = Pick<
-  RunningNode<never, unknown, never, unknown>,
-  "context" | "deletedFiles" | "forming" | "leadership" | "stop" | "stopped"
+type ClosingParts = Pick<
+  NodeComponents<never, unknown, never, unknown>,
+  "context" | "deletedFiles" | "forming" | "leadership"
 >;
+
+interface ClosingNode extends Pick<RunningNode<never, unknown, never, unknown>, "stop" | "stopped"> {
+  readonly components: ClosingParts;
+}
 
 /** How long a closing leader keeps serving after it has transferred leadership. */
 const MAX_LINGER_MS = 100;
@@ -22,7 +27,7 @@ const MAX_LINGER_MS = 100;
 /** Each step has its own time limit. One with nothing to do returns no promise, so a plain follower stops at once. */
 export async function closeGracefully(node: ClosingNode, { drain, endJob }: PendingWork): Promise<void> {
   for (const step of [endJob, drain, leave, transferLeadership, replaceDeletedFiles]) {
-    const pending = step?.(node);
+    const pending = step?.(node.components);
     if (pending !== undefined) await pending;
   }
   node.stop({ type: "Closed" });
@@ -30,13 +35,13 @@ export async function closeGracefully(node: ClosingNode, { drain, endJob }: Pend
 }
 
 /** Removes an ephemeral member from its cluster. */
-function leave({ forming, leadership }: ClosingNode): Promise<void> | undefined {
+function leave({ forming, leadership }: ClosingParts): Promise<void> | undefined {
   const leaving = forming.closing();
   if (leaving !== undefined) void leadership.notify({ type: "Leaving" });
   return leaving;
 }
 
-function transferLeadership({ context, leadership }: ClosingNode): Promise<void> | undefined {
+function transferLeadership({ context, leadership }: ClosingParts): Promise<void> | undefined {
   const { clock, engine, settings, signal } = context;
   if (signal.aborted || engine.node.role !== "leader") return undefined;
   const transferred = leadership.transferForShutdown();
@@ -45,6 +50,6 @@ function transferLeadership({ context, leadership }: ClosingNode): Promise<void>
   return transferred.then(() => wait(Math.min(settings.tickMs, MAX_LINGER_MS), clock, signal));
 }
 
-function replaceDeletedFiles({ deletedFiles }: ClosingNode): Promise<void> | undefined {
+function replaceDeletedFiles({ deletedFiles }: ClosingParts): Promise<void> | undefined {
   return deletedFiles.beforeClose();
 }

@@ -56,6 +56,9 @@ interface MarksParts extends PeerParts {
   readonly onChange: () => void;
 }
 
+/** A node without callers writes its trail at most this often, because the write costs as much as applying a small batch. */
+const TRAIL_INTERVAL_MS = 10;
+
 const SUSPENDED = "This node serves no requests, because its state differs from that of its peers. See its log.";
 
 /** Returns null if the machine has no marks, or the settings turn them off. */
@@ -83,6 +86,7 @@ export class Marks {
   #hashing = 0;
   /** The last entry in the stored trail. */
   #storedEnd = 0;
+  #trailStoredAt = -Infinity;
   #hasFailed = false;
   /** Counts the snapshots that have replaced the state, which makes a hash in flight obsolete. */
   #restores = 0;
@@ -149,10 +153,16 @@ export class Marks {
 
   /** Call before replies leave. An unverified node keeps the trail of its last run, which its next start needs again. */
   storeTrail(): void {
-    const { applier, engine, storage, trail } = this.#parts;
+    const { applier, clock, engine, storage, trail } = this.#parts;
     if (trail.last <= this.#storedEnd || applier.isChecking || !isVouching(this.#guard)) return;
     this.#storedEnd = trail.last;
+    this.#trailStoredAt = clock.now();
     storage.writeTrail?.(encodeTrail(trail, engine.node.log));
+  }
+
+  /** Call after commands that have no caller on this node. The next tick stores what this leaves out. */
+  storeTrailIfDue(): void {
+    if (this.#parts.clock.now() - this.#trailStoredAt >= TRAIL_INTERVAL_MS) this.storeTrail();
   }
 
   /** Call while the state is still at the previous index. */
@@ -172,6 +182,7 @@ export class Marks {
   tick(): void {
     const { applier: { index }, clock } = this.#parts;
     const now = clock.now();
+    if (this.#isAtRest) this.storeTrail();
     if (index !== this.#quiet.index) this.#quiet = { index, since: now };
     if (this.#isAtRest) this.#markIfDue({ type: "Quiet", quietMs: now - this.#quiet.since });
     // Each new mark is exchanged at once. This repeats an exchange that a peer has missed.

@@ -10,6 +10,7 @@ import { hashReply } from "../../../machine/marks/reply_hash.ts";
 import { type ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
+import { Slab } from "../../../wire/slab.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { supports } from "../state/cluster_record.ts";
 import { doubtIn, withDoubt } from "../state/metadata.ts";
@@ -61,6 +62,7 @@ export class ReplyCheck {
   /** A `digest` and the replies of a handwritten machine may change with `appVersion`. */
   readonly #needsSameAppVersion: boolean;
   readonly #writer = new Writer(64);
+  readonly #slab = new Slab();
   /** Whether the node has restarted in doubt, and no majority has had its digest since. */
   #isUnconfirmed: boolean;
   #isHolding = false;
@@ -136,8 +138,9 @@ export class ReplyCheck {
     const { from, term, to } = message;
     this.#writer.reset();
     for (const field of note) this.#writer.varint(field);
+    const context = this.#slab.copy(this.#writer.view());
     // A transport carries only the reducer's messages. Nodes forward no reads in that way, so this type is free.
-    network.transport?.send({ type: "ForwardedReadIndex", from, to, term, context: this.#writer.copy() });
+    network.transport?.send({ type: "ForwardedReadIndex", from, to, term, context });
   }
 
   hear(from: NodeId, note: Note): void {

@@ -37,6 +37,10 @@ export class AppendedProposals<Reply> implements HeldReplies {
     this.#replaced = replaced;
   }
 
+  get isEmpty(): boolean {
+    return this.#byIndex.size === 0;
+  }
+
   /**
    * Whether a client waits for a proposal appended before `term`. Its outcome is known once the first entry of `term`
    * is applied.

@@ -124,6 +124,11 @@ export class Writes<Command, Reply> {
     return !this.#parts.queue.isEmpty || this.#received.length > 0;
   }
 
+  /** Whether a proposal of this node may be in the log, and has not been applied. */
+  get hasSubmitted(): boolean {
+    return !this.#appended.isEmpty || this.#forwarded.size > 0;
+  }
+
   /** Adds entries that a follower forwarded in `term` to this leader's next batch. */
   receive(forwarded: readonly Proposal[], term: number): Promise<AppendResult> {
     if (!this.#mayAppendCommands()) return Promise.resolve(E.left("NoLeader"));
