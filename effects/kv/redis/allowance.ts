@@ -67,6 +67,7 @@ export class Allowances {
     return { ...flagged, allowance };
   }
 
+  /** The state of the disks, measured again if the cached one is too old. */
   get #disks(): Disks {
     const now = this.#time.now();
     if (Math.abs(now - this.#last.checkedAt) < CHECK_MS) return this.#last;

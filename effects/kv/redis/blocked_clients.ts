@@ -1,10 +1,13 @@
 // Serves blocking commands such as `BLPOP` and `XREAD BLOCK`. The state machine never waits: it replies `Blocked`. This
 // node then follows the log, and retries the request when one of its keys changes.
 //
-// Clients on all nodes are served in the order in which they began to wait. Each pop carries a ticket that identifies
-// its client, so every node learns that order from the log (`../engine/waiting_lines.ts`). A node retries only the pops
-// whose turn it is, and leaves the other elements to other nodes for a grace period. A line is the queue of clients for
-// one key.
+// Clients on all nodes are served in the order in which they began to wait:
+//
+// - A *ticket* identifies a blocked client, as `NODE.NUMBER`. Each pop carries it through the log.
+// - A *line* is the queue of tickets for one key. The state machine keeps it (`../engine/waiting_lines.ts`), so every
+//   node sees the same order. A `Line` here holds only this node's clients in it.
+// - When elements arrive, a node retries the pops of its own clients at the front of the line. It leaves the other
+//   elements to the other nodes for a *grace period*, and then assumes that their clients are gone.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Cancel } from "../../base/clock/clock.ts";
@@ -24,17 +27,18 @@ import { clusterTime, type NodeAccess } from "./node_access.ts";
 import { Pops } from "./pops.ts";
 import type { RespRequest } from "./request_parser.ts";
 
-/** The log is no longer followed after this many entries without a blocked client. */
+/** After this many entries without a blocked client, this node stops following the log. */
 const MAX_IDLE_EVENTS = 1_000;
 /** Longer timers overflow. */
 const MAX_TIMER_MS = 0x7fff_ffff;
-/** One woken client can wake another, and on a busy queue that never ends. */
+/** Bounds the wait in `served`. One woken client can wake another, and on a busy queue that chain never ends. */
 const MAX_CHAINED_WAKEUPS = 4;
 /** How long an element is left to a client of another node, which may have disconnected or lost its node. */
 const GRACE_MS = 200;
 
 const TYPES = ["list", "zset", "stream"] as const;
 
+/** One blocked request. */
 class Waiter {
   /** False while an attempt is in flight. */
   isIdle = false;
@@ -164,7 +168,10 @@ export class BlockedClients {
     return NOTHING;
   }
 
-  /** One large entry can wake many readers. As in a pipeline, a reply without room is discarded and read again. */
+  /**
+   * Runs a blocking read, and waits for memory if its reply is large, because one large entry can wake many readers. A
+   * reply without room is discarded and read again.
+   */
   async #readInTurn(call: Call, client: Client): Promise<RespReply> {
     let reply: RespReply | undefined = (await this.#backend.read([call], client.readOnly))[0];
     const bytes = sizeOfReply(reply);
@@ -225,7 +232,9 @@ export class BlockedClients {
     if (line.waiters.size === 0) {
       this.#lines.delete(line.type + asLatin1(line.key));
       line.grace?.cancel();
-    } else if (line.type !== "stream") this.#signal(line); // Elements may be left for the next client.
+    } else if (line.type !== "stream") {
+      this.#signal(line); // Elements may be left for the next client.
+    }
   }
 
   /** Wakes every reader of a stream. For a line of pops, it schedules a check of whose turn it is. */
@@ -243,7 +252,9 @@ export class BlockedClients {
     this.#track(this.#checkTurns()).catch((cause) => this.#disconnectAll(cause));
   }
 
-  /** A local read is much cheaper than a pop that finds nothing. */
+  /**
+   * Asks the local state machine which tickets are next in each changed line. That is much cheaper than a pop in vain.
+   */
   async #checkTurns(): Promise<void> {
     try {
       while (this.#changed.size > 0) {
@@ -303,6 +314,7 @@ export class BlockedClients {
     line.grace = started;
   }
 
+  /** Watches the applied entries, and signals the lines whose keys have changed. */
   async #follow({ signal }: AbortController): Promise<void> {
     let idleEvents = 0;
     try {

@@ -1,5 +1,6 @@
-// Bounds the total memory of a server's requests and replies. Limits per connection are not enough: one value can exceed
-// them, and there can be thousands of connections.
+// Bounds the total memory of a server's requests (`PendingRequests`) and replies (`UnreadReplies`). Limits per
+// connection are not enough: one value can exceed them, and there can be thousands of connections. At a limit,
+// connections wait for memory in arrival order, and those that hold memory without making progress are dropped.
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
 
 /** A connection, as far as these limits are concerned. */

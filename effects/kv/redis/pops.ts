@@ -115,8 +115,8 @@ export class Pops {
   /** Returns an error if pops cannot be proposed now. Without a leader, that takes the usual timeout. */
   async #prepare(): Promise<RespReply | undefined> {
     const { node } = this.#access;
-    const refusal = await this.#backend.probe();
-    if (refusal !== undefined || !this.#backend.hasEngine) return refusal;
+    const refusal = await this.#backend.machine.probeStore();
+    if (refusal !== undefined || !this.#backend.machine.keepsCollections) return refusal;
     if (O.isNone(node.status().lead)) {
       const reached = await node.read({ type: "Read", cf, calls: [] });
       if (E.isLeft(reached)) return errorOf(reached.left, this.#access, "read");
@@ -148,7 +148,7 @@ export class Pops {
   async #propose(group: readonly QueuedCall[]): Promise<readonly RespReply[]> {
     const { node } = this.#access;
     const calls = group.map(({ call }) => call);
-    if (!this.#backend.hasEngine || calls.length === 0) {
+    if (!this.#backend.machine.keepsCollections || calls.length === 0) {
       return await Promise.all(calls.map((item) => this.#backend.run(item)));
     }
     const command: KvCommand = { type: "Run", cf, calls: calls.map((call) => this.#backend.allowances.restrict(call)) };

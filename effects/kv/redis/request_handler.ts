@@ -132,7 +132,7 @@ export class RequestHandler {
 
   #next(): Option<DeferredRequest> {
     const { server, client } = this.#context;
-    const request = this.#parser.next(client.rights !== "none", server.backend.maxWords);
+    const request = this.#parser.next(client.rights !== "none", server.backend.machine.maxWords);
     if (O.isSome(request)) {
       server.counters.requests++;
       const queued = client.transaction;
@@ -160,13 +160,13 @@ export class RequestHandler {
     const { spec, fullName } = found.right;
     client.lastCommand = fullName;
     if (O.isNone(transaction) || !isQueued(spec)) return spec.interpret(request, this.#context);
-    return respond(transaction.value.add(request, server.limits.maxRequestBytes, server.backend.maxWords));
+    return respond(transaction.value.add(request, server.limits.maxRequestBytes, server.backend.machine.maxWords));
   }
 
   /** Validates in the same order as Redis: command name, arity, authentication. */
   #find(request: RespRequest): Either<Action, FoundCommand<CommandSpec>> {
     const { client, server } = this.#context;
-    if (request.length === 0) return E.left(respond(tooManyWords(server.backend.maxWords)));
+    if (request.length === 0) return E.left(respond(tooManyWords(server.backend.machine.maxWords)));
     let found = this.#commands.find(request[0]);
     if (O.isNone(found)) return E.left(isFromBrowser(request[0]) ? HANG_UP : respond(unknownCommand(request)));
     if (found.value.spec.subcommands !== undefined && request.length > 1) {

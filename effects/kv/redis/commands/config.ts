@@ -47,11 +47,13 @@ export const CONFIG: CommandSpec = container(
       runAlone(async () => {
         if (!MIN_SETTINGS.has(keyword(parameter))) return unsupportedSetting(parameter);
         if (more.length > 0) return wrongArity("config|set");
-        const refusal = await backend.probe();
+        const refusal = await backend.machine.probeStore();
         if (refusal !== undefined) return refusal;
-        if (!backend.hasEngine) return error("ERR a store without keepsCollections cannot keep settings");
+        if (!backend.machine.keepsCollections) {
+          return error("ERR a store without keepsCollections cannot keep settings");
+        }
         const reply = await backend.run({ requests: [[name, action, parameter, withoutUnit(value)]] });
-        await backend.checkLimits();
+        await backend.machine.refreshLimits();
         return reply;
       }),
   }],

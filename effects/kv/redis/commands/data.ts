@@ -30,7 +30,7 @@ function interpreterOf(command: DataCommand): CommandSpec["interpret"] {
   if (POP_COMMAND.test(name)) return (request, context) => popAction(command, request, context);
   return (request, context) => {
     // Only a `Run` entry carries the limit of APPEND.
-    const isTyped = translate !== undefined && !(name === "append" && context.server.backend.hasEngine);
+    const isTyped = translate !== undefined && !(name === "append" && context.server.backend.machine.keepsCollections);
     if (!isTyped) return callAction(command, request, context);
     try {
       return typedAction(command, translate(request.slice(1), context.server.limits), request, context);
@@ -69,7 +69,7 @@ function typedAction(
 function callAction({ group, isWrite }: DataCommand, request: RespRequest, { client, server }: CommandContext): Action {
   const { backend, blocked } = server;
   const call = backend.callOf([request], client);
-  if (isWrite || (group === "scripting" && !backend.hasEngine)) return backend.callAction(call);
+  if (isWrite || (group === "scripting" && !backend.machine.keepsCollections)) return backend.callAction(call);
   // Redis serves woken clients before the next command, so a read must not see the elements that they are about to pop.
   if ((group === "list" || group === "sorted-set") && blocked.isServing) {
     return runAlone(async () => {

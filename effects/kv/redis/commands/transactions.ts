@@ -72,7 +72,8 @@ function exec(
   const dataRequests = requests.filter((_, i) => found[i].spec.data !== undefined);
   const unwatched: Call = { ...backend.callOf(dataRequests, client), multi: true };
   const call = tokens.length > 0 ? { ...unwatched, watched: tokens } : unwatched;
-  const storesScripts = !(call.isGuest && backend.hasEngine) && commands.some(({ group }) => group === "scripting");
+  const storesScripts = !(call.isGuest && backend.machine.keepsCollections) &&
+    commands.some(({ group }) => group === "scripting");
   const usesLog = expected.length > 0 || storesScripts || commands.some(({ isWrite }) => isWrite);
   if (watched.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
     return usesLog ? backend.callAction(call) : { type: "Read", call, stale: false };
@@ -132,10 +133,10 @@ async function watch(request: RespRequest, { client, server }: CommandContext): 
   const { backend } = server;
   const keys = request.slice(1).map((key) => key.slice());
   if (client.watched.length + keys.length > MAX_WATCHED) fail(`a connection can watch at most ${MAX_WATCHED} keys`);
-  const refusal = await backend.probe();
+  const refusal = await backend.machine.probeStore();
   if (refusal !== undefined) fail(refusal);
   const watched = [...client.watched];
-  if (backend.hasEngine) {
+  if (backend.machine.keepsCollections) {
     const reply = await backend.run(backend.callOf([request], client));
     if (reply.type !== "List") fail(reply.type === "Error" ? reply : INTERNAL_READ_ERROR);
     watched.push(
