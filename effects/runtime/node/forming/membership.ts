@@ -3,7 +3,7 @@
 // 1. New voters are added as learners.
 // 2. They catch up. `core/forming` decides when they have.
 // 3. One entry promotes them and makes the other changes, provided that the resulting voters have a live quorum.
-// Several changes at once use joint consensus.
+//    Several changes at once use joint consensus.
 //
 // A learner is "promised" if the cluster record says that it is to become a voter. Any later leader then promotes it.
 import * as E from "fp-ts/lib/Either.js";

@@ -2,6 +2,10 @@
 // leader, which processes join or leave, and whether this node must give way to another cluster. This file decides
 // nothing: it reports events, and carries out the resulting actions. `discovery.ts` and `start_over.ts` do the same
 // before the node runs.
+//
+// Founders are a cluster's initial members. A survey probes the configured addresses, to find other processes and
+// clusters. An ephemeral member leaves the cluster when it stops, and declares its presence in its profile: whether it
+// has only just started, or is leaving. A roster is a node's list of members, which tells a leaver that it has left.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";

@@ -1,5 +1,7 @@
 // The search of a process that has no id yet. It listens for probes, probes its peers in rounds, and passes the results
 // to the forming state machine (`core/forming`), until that assigns the process a place or gives up.
+//
+// A place is an id together with the cluster's founders, which are its initial members.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Action, Wait } from "../../../../core/forming/action.ts";
