@@ -1,5 +1,8 @@
-// `checkMachine` for a machine of `defineMachine`. It checks each part of a history with the version that was in force, and
-// each `migrate` on the state that the part before it has left.
+// Runs `checkMachine` on a state machine that has several versions (`defineMachine`).
+//
+// The versions form a chain, with one `Link` for each. A history records the "switches" at which the cluster moved from
+// one version to the next. This file splits the history at those switches, has each part checked with the version that
+// was in force, and tests each `migrate` on the state that the previous part has left.
 import type { Bytes } from "../../core/entry.ts";
 import { exactInitialOf, withOldInitial } from "../machine/initial.ts";
 import { logCodec, orThrow } from "../machine/machine_codecs.ts";
@@ -21,32 +24,29 @@ export interface Part {
   readonly isNewest: boolean;
 }
 
-/** `checkPart` returns null for a part without commands. */
+/** Checks every version from the one with which the history begins. `checkPart` returns null for an empty part. */
 export function checkVersions(
   machine: AnyMachine,
-  { commands, hasOldInitial, snapshot, switches = [] }: NodeHistory,
+  wholeHistory: NodeHistory,
   checkPart: (part: Part) => CheckResult | null,
 ): CheckResult {
+  const { commands, hasOldInitial, switches = [] } = wholeHistory;
   const chain = chainOf(machine);
   const versions = chain.map(({ version }) => version);
-  // A new cluster of a program without version 0 has no state before its first switch.
-  const hasState = snapshot !== null && (snapshot.data.length > 0 || versions.includes(snapshot.version ?? 0));
-  const first = hasState
-    ? snapshot.version ?? 0
-    : commands[0]?.index < (switches[0]?.index ?? Infinity)
-    ? 0
-    : switches[0]?.from ?? versions[0];
+
+  let start = startingSnapshot(wholeHistory, versions);
+  const first = start === null ? firstVersionWithoutSnapshot(wholeHistory, versions) : start.version ?? 0;
   const missing = [first, ...switches.map(({ to }) => to)].find((version) => !versions.includes(version));
   if (missing !== undefined) throw new Error(describeMissingVersion(missing, versions));
 
-  let start = hasState ? snapshot : null;
   let total: CheckResult = { state: undefined, commands: 0, restores: 0, snapshots: 0 };
-  let before: Link | null = null;
+  let previous: Link | null = null;
   for (const link of chain.filter(({ version }) => version >= first)) {
-    if (before !== null) {
+    if (previous !== null) {
+      // The history may end before this version was reached. The migration is then tried after the last command.
       const last = commands.findLast(({ version = 0 }) => version < link.version) ?? start ?? { index: 0, time: 0 };
       const { index, time } = switches.find(({ to }) => to >= link.version) ?? last;
-      start = { index, time, data: tryMigrate(before, link, total.state, time) };
+      start = { index, time, data: tryMigrate(previous, link, total.state, time) };
     }
     const history = {
       snapshot: start,
@@ -55,25 +55,37 @@ export function checkVersions(
     };
     const result = checkPart({ link, history, isNewest: link === chain.at(-1) });
     total = {
-      state: result === null ? stateAt(link, history) : result.state,
+      state: result === null ? startingState(link, history) : result.state,
       commands: total.commands + (result?.commands ?? 0),
       restores: total.restores + (result?.restores ?? 0),
       snapshots: 0,
     };
-    before = link;
+    previous = link;
   }
   return total;
 }
 
+/** A new cluster of a program without version 0 has an empty snapshot until its first switch. That holds no state. */
+function startingSnapshot({ snapshot }: NodeHistory, versions: readonly number[]): NodeHistory["snapshot"] {
+  if (snapshot === null) return null;
+  return snapshot.data.length > 0 || versions.includes(snapshot.version ?? 0) ? snapshot : null;
+}
+
+function firstVersionWithoutSnapshot({ commands, switches = [] }: NodeHistory, versions: readonly number[]): number {
+  const firstSwitch = switches.at(0);
+  const hasCommandBeforeSwitch = commands.length > 0 && commands[0].index < (firstSwitch?.index ?? Infinity);
+  return hasCommandBeforeSwitch ? 0 : firstSwitch?.from ?? versions[0];
+}
+
 /** Migrates two copies of the state as a leader does, and returns the encoded result. */
-function tryMigrate(before: Link, link: Link, state: unknown, time: number): Bytes {
-  const old = logCodec("stateCodec", before.machine.stateCodec).encode(state);
+function tryMigrate(previous: Link, link: Link, state: unknown, time: number): Bytes {
+  const old = logCodec("stateCodec", previous.machine.stateCodec).encode(state);
   const runs = TRIAL_SETTINGS.map((setting) => new TrialRun(setting));
   const [data] = runs.map((run) => {
     try {
-      const migrated = callMigrate(link, stateOf(before, old), time, run.environment);
+      const migrated = callMigrate(link, decodeState(previous, old), time, run.environment);
       const encoded = logCodec("stateCodec", link.machine.stateCodec).encode(migrated);
-      run.ended(stateOf(link, encoded));
+      run.ended(decodeState(link, encoded));
       return encoded;
     } catch (cause) {
       throw migrationFailure(link, cause);
@@ -84,11 +96,11 @@ function tryMigrate(before: Link, link: Link, state: unknown, time: number): Byt
 }
 
 /** The state with which a history begins. */
-function stateAt(link: Link, { hasOldInitial, snapshot }: NodeHistory): unknown {
-  if (snapshot !== null) return stateOf(link, snapshot.data);
+function startingState(link: Link, { hasOldInitial, snapshot }: NodeHistory): unknown {
+  if (snapshot !== null) return decodeState(link, snapshot.data);
   return exactInitialOf(hasOldInitial ? withOldInitial(link.machine) : link.machine);
 }
 
-function stateOf({ machine }: Link, data: Bytes): unknown {
+function decodeState({ machine }: Link, data: Bytes): unknown {
   return orThrow("The state", logCodec("stateCodec", machine.stateCodec).decode(data));
 }

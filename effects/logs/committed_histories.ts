@@ -1,4 +1,7 @@
-// Takes the committed commands and the snapshots from a message log, for `checkMachine`.
+// Extracts the committed commands and the snapshots from a message log, so that `checkMachine` can replay them.
+//
+// The log is folded through the reducer, and each node's entries are collected as they commit. A `History` is a gapless
+// sequence of commands that begins at the initial state or at a snapshot. A run has several if some entries are lost.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, type Entry, isConfChange, type NodeId } from "../../core/entry.ts";
@@ -19,7 +22,7 @@ import { replayText } from "./read_log.ts";
 const MIN_STAMP_TIME = Date.UTC(2000, 0);
 const MIN_REMEMBER_MS = 1_000;
 
-const OF_START_NODE = "it is a log of startNode, whose commands checkMachine cannot read. " +
+const START_NODE_REASON = "it is a log of startNode, whose commands checkMachine cannot read. " +
   "Pass a copy of the node's data directory to readHistory, and its result as the option history: " +
   "see docs/guides/service.md#turn-an-alarm-into-a-test.";
 
@@ -32,20 +35,20 @@ interface Run {
 /** A history for each run, and another one for each snapshot at which a run resumes after lost entries. */
 export function committedHistories(log: string | Bytes | Iterable<string>): readonly History[] {
   if (typeof log === "string" && /^[^\n{]+$/.test(log)) {
-    throw unusable("it is one line without JSON. If that is a path, read the file and pass its content.");
+    throw unusableLog("it is one line without JSON. If that is a path, read the file and pass its content.");
   }
-  if (isInstance(log, Uint8Array) && E.isRight(readFormat(log, "recording"))) throw unusable(OF_START_NODE);
+  if (isInstance(log, Uint8Array) && E.isRight(readFormat(log, "recording"))) throw unusableLog(START_NODE_REASON);
   const { log: { origin }, story } = replayText(log, {}, () => ({ defersCauses: true })).findings;
   if (origin.kind === "foreign") {
-    throw unusable(
+    throw unusableLog(
       "it has no header or repeated state of recordLog, so the nodes' entries are unknown. Pass a longer part of it.",
     );
   }
   const runs = story.groups.map(({ events }) => foldRun(events, origin.disk));
-  if (runs.some(isOfStartNode)) throw unusable(OF_START_NODE);
+  if (runs.some(isFromStartNode)) throw unusableLog(START_NODE_REASON);
   const histories = runs.flatMap((run, i) => historiesOf(run, runs.length > 1 ? ` of run ${i + 1}` : ""));
   if (histories.some(({ commands }) => commands.length > 0)) return histories;
-  throw unusable(
+  throw unusableLog(
     runs.some(({ entries }) => [...entries.values()].some(isCommand))
       ? "the entries before its commands are lost, and no snapshot replaces them. Pass a longer part of it."
       : "it has no committed command. Propose some while you record, and wait for their replies.",
@@ -81,25 +84,31 @@ function collect({ entries, snapshots }: Run, before: Node | null, node: Node): 
 
 function historiesOf({ entries, snapshots }: Run, suffix: string): readonly History[] {
   const histories: History[] = [];
-  let end = -1;
+  let coveredUpTo = -1;
   for (const start of [0, ...snapshots.keys()].sort((a, b) => a - b)) {
-    if (start <= end) continue;
-    const [first = null, ...others] = snapshots.get(start) ?? [];
-    const commands: Entry[] = [];
-    const byPosition = new Map([[0, others]]);
+    if (start <= coveredUpTo) continue;
     const following = entriesAfter(start, entries);
-    end = start + following.length;
-    for (const entry of following) {
-      if (isCommand(entry)) commands.push(entry);
-      const taken = snapshots.get(entry.index);
-      if (taken !== undefined) byPosition.set(commands.length, [...byPosition.get(commands.length) ?? [], ...taken]);
-    }
-    if (first === null && end === 0) continue;
-    const nameOf = (position: number): string => `entry ${commands[position - 1].index}${suffix}`;
-    const hasOldInitial = !following.some(asksForExactInitial);
-    histories.push({ start: first, hasOldInitial, commands, recorded: commands.length, snapshots: byPosition, nameOf });
+    coveredUpTo = start + following.length;
+    const isEmpty = coveredUpTo === 0 && !snapshots.has(start);
+    if (!isEmpty) histories.push(buildHistory(start, following, snapshots, suffix));
   }
   return histories;
+}
+
+/** The history of `entries`, which follow the index `start`. `suffix` names the run in error messages. */
+function buildHistory(start: number, entries: readonly Entry[], snapshots: Run["snapshots"], suffix: string): History {
+  const [first = null, ...others] = snapshots.get(start) ?? [];
+  const commands: Entry[] = [];
+  // The snapshots to compare, by the number of commands that precede them.
+  const byPosition = new Map([[0, others]]);
+  for (const entry of entries) {
+    if (isCommand(entry)) commands.push(entry);
+    const taken = snapshots.get(entry.index);
+    if (taken !== undefined) byPosition.set(commands.length, [...byPosition.get(commands.length) ?? [], ...taken]);
+  }
+  const nameOf = (position: number): string => `entry ${commands[position - 1].index}${suffix}`;
+  const hasOldInitial = !entries.some(asksForExactInitial);
+  return { start: first, hasOldInitial, commands, recorded: commands.length, snapshots: byPosition, nameOf };
 }
 
 /** The entries that follow on `index`, up to the first lost one. */
@@ -115,7 +124,7 @@ function entriesAfter(index: number, entries: Run["entries"]): readonly Entry[] 
  * `startNode` puts every command into an envelope, and a timestamp before some. A host's binary commands may begin with
  * the same bytes, so all of them must fit, and each timestamp must be plausible.
  */
-function isOfStartNode({ entries }: Run): boolean {
+function isFromStartNode({ entries }: Run): boolean {
   const commands = [...entries.values()].filter(isCommand).map(({ data }) => data);
   const isEnvelope = (data: Bytes): boolean => data.length === 0 || E.isRight(decodeEnvelope(data));
   const isPlausible = ({ data, stamp: { rememberMs, time } }: Stamped): boolean =>
@@ -134,12 +143,12 @@ function asksForExactInitial({ data }: Entry): boolean {
 }
 
 function conflictAt(index: number, node: NodeId): BadInput {
-  return unusable(
+  return unusableLog(
     `node ${node} commits another entry at index ${index} than was committed before. Check the log with replay. ` +
       'If it has several tests, record numbered lines, and write the line "raftfold: test NAME" before each test.',
   );
 }
 
-function unusable(reason: string): BadInput {
+function unusableLog(reason: string): BadInput {
   return new BadInput(`checkMachine cannot use this log: ${reason}`);
 }

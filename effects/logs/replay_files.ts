@@ -1,6 +1,5 @@
-// Checks the prepared files of one report, and builds that report with the lines that it quotes.
-//
-// Every kind of log takes the same steps here. What depends on the kind is in `prepare/`.
+// The last stages of reading a message log: checks a `PreparedLog`, collects the findings, and builds the report with
+// the lines that it quotes. Every kind of log takes the same steps here. What depends on the kind is in `prepare/`.
 import type { NodeId } from "../../core/entry.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { LazyList } from "../base/collections/lazy_list.ts";
@@ -20,12 +19,13 @@ import { citedLines, collectFindings, type Findings } from "./report/findings.ts
 import { type LogReport, reportOf } from "./report/report.ts";
 import { isFromRecorder } from "./check/log_origin.ts";
 
-/** Called once for each log, before it is checked. */
+/** Creates the callbacks with which a caller observes the check. Called once for each log, before it is checked. */
 export type HooksFor = (lines: LogLines) => ReplayHooks;
 
 export interface ReplayedLog {
   readonly findings: Findings;
   readonly report: LogReport;
+  /** What the debugger needs to replay the log: its groups, the names of its nodes and the places of its lines. */
   readonly story: LogStory;
   /** The logs whose lines were checked. */
   readonly saved: readonly SavedLog[];
@@ -40,7 +40,7 @@ export interface ReplayedLog {
 interface ReplayOptions {
   /** What the report must say about the choice of its files. */
   readonly remarks: readonly Note[];
-  /** Whether the files lack a part of their run, which the files of another report may have. */
+  /** Whether a part of the run may be in files that are checked separately. */
   readonly isApart: boolean;
 }
 
@@ -51,7 +51,7 @@ export function* replayFiles(
 ): Passes<ReplayedLog> {
   const { files, isJoined, isRenumbered, losses, places, reading } = prepared;
   const [{ reader }] = files;
-  // Their lines say nothing about the order of a merged run.
+  // Disruptions (crashes and partitions) are located by line number, which is meaningless after a merge.
   const disruptions = reader instanceof LogReader && !isRenumbered ? reader.disruptions ?? undefined : undefined;
   const lines = { locate: places.locate, describeLine: places.describeLine, isJoined, isRenumbered, disruptions };
   const hooks = hooksFor(lines);
@@ -81,6 +81,7 @@ export function* replayFiles(
   };
 }
 
+/** Applies `--run`, which selects a test with its subtests. */
 function selectTests(tests: readonly LoggedTest[], wanted: string | undefined): readonly LoggedTest[] {
   if (wanted === undefined) return tests;
   const selected = tests.filter(({ name }) => name === wanted || name.startsWith(`${wanted}/`));

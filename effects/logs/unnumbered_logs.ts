@@ -1,4 +1,4 @@
-// Reads what `readNumbered` has left: native logs without numbers, and those of other Rafts.
+// Reads the lines that `readNumbered` has left: raftfold's logs without `numbered: true`, and those of other Rafts.
 //
 // Such lines state neither their origin nor their order. The names and the contents of the files must therefore show
 // which files continue each other after a rotation, and which belong to one cluster.
@@ -20,7 +20,7 @@ import { allowsEmptyFiles, parseTogether } from "./foreign/node_files.ts";
 import { findLogs, type FoundLogs } from "./runs/rotation.ts";
 import { withSeparateRuns } from "./runs/separate_runs.ts";
 
-/** It has no logs if all lines are numbered. */
+/** The logs that were found and parsed. Its lists are empty if all lines are numbered. */
 export interface UnnumberedLogs extends FoundLogs, ParsedFiles {}
 
 interface UnnumberedOptions {
@@ -30,6 +30,7 @@ interface UnnumberedOptions {
   readonly violationsIn: (logs: UnnumberedLogs) => Passes<LogReport["violations"]>;
 }
 
+/** Joins rotated files into logs, and parses each log. `rests` says which lines of each file are not numbered. */
 export function* readUnnumbered(
   fileNames: readonly string[],
   { rests }: NumberedLogs,
@@ -39,14 +40,17 @@ export function* readUnnumbered(
     return { ...found, ...yield* parseTogether(found.logs, maxPayloadBytes) };
   }
   const found = yield* findLogs(fileNames, rests, maxLineChars);
-  const chosen = yield* withSeparateRuns(found, fileNames, function* (logs) {
+
+  /** The violations if the files are grouped into `logs`, or null if they cannot be read that way. */
+  function* tryGrouping(logs: FoundLogs["logs"]): Passes<LogReport["violations"] | null> {
     try {
       return yield* violationsIn(yield* parse({ ...found, logs }));
     } catch (error) {
       if (error instanceof BadInput || error instanceof RecordingError) return null;
       throw error;
     }
-  });
+  }
+  const chosen = yield* withSeparateRuns(found, fileNames, tryGrouping);
   return yield* parse(chosen);
 }
 
@@ -54,7 +58,8 @@ export function* readUnnumbered(
 export function unnumberedProcesses({ files }: UnnumberedLogs, numbered: NumberedLogs): readonly ProcessLogs[] {
   return files.flatMap((file) => {
     const { events, log, reader } = file;
-    if (!(reader instanceof LogReader) || !(isRecorded(file) || isExcerpt(file)) || reader.messages === 0) return [];
+    if (!(reader instanceof LogReader) || reader.messages === 0) return [];
+    if (!isRecorded(file) && !isExcerpt(file)) return [];
     const { excerpts, logs } = processLogsOf(log.index, events, reader);
     return [{ excerpts, logs: withRecorders(logs, file, numbered) }];
   });

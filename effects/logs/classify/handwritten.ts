@@ -1,4 +1,5 @@
-// Recognizes the files that are logs of their own, although their names look like parts of a rotated log.
+// Recognizes files that are complete logs, although their names look like parts of a rotated one. For example, a person
+// may save two separate scenarios as `case.jsonl` and `case.jsonl.1`, which must not be concatenated.
 import type { LogEvent } from "../events/log_event.ts";
 import { LogReader } from "../native/log_reader.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
@@ -8,14 +9,16 @@ import { orNull } from "../../base/or_null.ts";
 /** Whether a file is a whole native log that `recordLog` did not write. It has a header, or only a single node. */
 export function* isWholeHandwrittenLog(log: SavedLog): Passes<boolean> {
   const reader = new LogReader(log.name);
-  let mayBe = true;
+  let isCandidate = true;
   yield* log.read((line) => {
     const events = orNull(() => reader.take(line.text, line));
-    mayBe &&= events !== null && !reader.isRecorded && !reader.lacksHeader &&
-      (reader.headers.length > 0 || !events.some(isHostReport));
-    return mayBe;
+    const isHandwrittenForm = !reader.isRecorded && !reader.lacksHeader;
+    // Without a header the disk is instant, so only a program's log would have the host's reports.
+    const needsHeader = events !== null && events.some(isHostReport);
+    isCandidate &&= events !== null && isHandwrittenForm && (reader.headers.length > 0 || !needsHeader);
+    return isCandidate;
   });
-  return mayBe && reader.messages > 0;
+  return isCandidate && reader.messages > 0;
 }
 
 function isHostReport({ happened }: LogEvent): boolean {

@@ -1,4 +1,8 @@
-// Recognizes the lines of several recorders under one prefix, as when the nodes of one program share a logger.
+// Detects that several `recordLog` instances write under one prefix, as when the nodes of one program share a logger.
+// Lines without numbers cannot be assigned to their recorders in that case.
+//
+// A recorder introduces each of its nodes in its header or in a state line. So a step of any other node from the same
+// source (the process or container that the prefix names) must come from a second recorder.
 import type { NodeId } from "../../../core/entry.ts";
 import { endsLikeRecordedHeader, RECORDED_STEP, recordedHeaderStart } from "../native/log_line.ts";
 import type { SavedLine } from "../lines/saved_line.ts";
@@ -11,22 +15,27 @@ export class MixedRecorders {
   readonly #nodes = new Map<string, Set<NodeId>>();
 
   take({ interruption, line, source, text }: SavedLine): void {
-    // A header may be lost here.
+    // The lost lines may include a header, which would have introduced other nodes.
     if (interruption !== undefined) this.#nodes.clear();
     if (source === null) return;
-    const header = endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
-    if (header >= 0) {
-      this.#nodes.set(source, new Set(nodesIn(text.slice(header))));
+
+    const headerStart = endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
+    if (headerStart >= 0) {
+      this.#nodes.set(source, new Set(nodesIn(text.slice(headerStart))));
       return;
     }
+
     const step = RECORDED_STEP.exec(text);
-    const nodes = this.#nodes.get(source);
-    if (step?.index !== 0 || nodes === undefined) return;
-    if (step[0].endsWith('"state":{')) nodes.add(Number(step[1]));
-    if (!nodes.has(Number(step[1]))) this.firstLine ??= line;
+    const knownNodes = this.#nodes.get(source);
+    if (step?.index !== 0 || knownNodes === undefined) return;
+    const node = Number(step[1]);
+    const isStateLine = step[0].endsWith('"state":{');
+    if (isStateLine) knownNodes.add(node);
+    else if (!knownNodes.has(node)) this.firstLine ??= line;
   }
 }
 
+/** The ids that a header lists, or null if it is malformed. */
 function nodesIn(header: string): readonly NodeId[] | null {
   const idOf = (node: NodeId | { readonly id: NodeId }): NodeId => typeof node === "number" ? node : node.id;
   return orNull(() => JSON.parse(header).nodes.map(idOf));

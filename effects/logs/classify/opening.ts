@@ -1,4 +1,6 @@
-// Reads the first lines of a file, to learn what it holds and whether it continues another file.
+// Classifies a file by its first lines, its "opening". The search of a directory uses that to skip files that are not
+// logs, and `runs/rotation.ts` to decide whether a file continues another one. "Native" means raftfold's own format,
+// and "foreign" that of another Raft implementation.
 import type { NodeId } from "../../../core/entry.ts";
 import { ForeignReader } from "../foreign/formats/foreign_reader.ts";
 import { isDamagedMessage, MAX_LINE_CHARS } from "../events/log_event.ts";
@@ -41,7 +43,7 @@ export interface Opening {
   readonly clock: string | null;
 }
 
-/** The number of steps that show whose file it is. */
+/** The number of steps that are read to learn which nodes wrote the file. */
 const OPENING_STEPS = 200;
 
 /** Two fields of the header of `recordLog`, if it is spread over several lines. */
@@ -68,6 +70,7 @@ class OpeningReader {
   isRecorded = false;
   isProgramOutput = false;
   isFirstStart = false;
+  beginsWithinLine = false;
   at: number | null = null;
   clock: string | null = null;
   readonly nodes = new Set<NodeId>();
@@ -78,7 +81,6 @@ class OpeningReader {
       this.#isNumbered = true;
     },
   }, MAX_LINE_CHARS);
-  beginsWithinLine = false;
   /** Whether the first line lists nodes. It is a header only if a message follows, and may be a configuration otherwise. */
   #listsNodes = false;
   #hasNodesField = false;
@@ -86,7 +88,7 @@ class OpeningReader {
 
   /** Returns whether it needs more lines. */
   take(line: SavedLine): boolean {
-    const { interruption, source, text } = line;
+    const { interruption, text } = line;
     if (this.isRecorded) return this.#takeStep(line);
     this.#scanner.take(line);
     if (this.#isNumbered) {
@@ -98,15 +100,30 @@ class OpeningReader {
       this.beginsWithinLine = isEndOfObject(text);
       this.#listsNodes = isHeaderLine(text);
     }
-    const header = text.startsWith("{") && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
-    if (header < 0 && !isRecordedStep(text)) return this.#takeOther(line);
-    const isAtStart = header === 0 && !this.beginsWithinLine;
-    this.kind = (isAtStart && source === null) || (header < 0 && this.#listsNodes) ? "header" : "steps";
-    this.isRecorded = header >= 0 || !this.#listsNodes;
-    this.isFirstStart = isAtStart && listsOnlyNewNodes(text);
-    return this.isRecorded && this.#takeStep(line);
+    const headerStart = text.startsWith("{") && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
+    if (headerStart >= 0) return this.#takeHeader(line, headerStart);
+    if (!isRecordedStep(text)) return this.#takeOther(line);
+
+    // A step follows a list of nodes that `recordLog` did not write, so that list was a handwritten header.
+    if (this.#listsNodes) {
+      this.kind = "header";
+      return false;
+    }
+    this.kind = "steps";
+    this.isRecorded = true;
+    return this.#takeStep(line);
   }
 
+  /** Takes the first line of `recordLog`, which has a header at the offset `start`. */
+  #takeHeader(line: SavedLine, start: number): boolean {
+    const opensFile = start === 0 && !this.beginsWithinLine;
+    this.kind = opensFile && line.source === null ? "header" : "steps";
+    this.isRecorded = true;
+    this.isFirstStart = opensFile && listsOnlyNewNodes(line.text);
+    return this.#takeStep(line);
+  }
+
+  /** Collects the nodes and the first time from the lines of `recordLog`. */
   #takeStep({ at, source, text }: SavedLine): boolean {
     const [, node, time] = RECORDED_STEP.exec(text) ?? [];
     this.isProgramOutput ||= source !== null || endsLikeRecordedHeader(text) || PROGRAM_STEP.test(text);
@@ -119,6 +136,7 @@ class OpeningReader {
     return this.nodes.size === 0 || ++this.#steps < OPENING_STEPS;
   }
 
+  /** Takes a line that `recordLog` did not write as it is: plain text, a foreign message or a reformatted header. */
   #takeOther(line: SavedLine): boolean {
     const events = this.#foreign.take(line.text, line);
     this.#hasNodesField ||= NODES_FIELD.test(line.text);

@@ -1,4 +1,9 @@
-// Decides whether two printed commands are the same. The entries in the messages overrule any guess about the text.
+// Decides whether two nodes have applied the same command, from the text that each has printed in a `raftfold: applied`
+// line.
+//
+// Equal commands can print differently. A logger may append its own fields (`put x node=1`), a runtime may print a
+// memory address, and a long text may be truncated. Such differences are removed before the comparison. If an append in
+// the log carries the entry at that index, its payload decides which text belongs to the command.
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { type AppliedCommand, type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
@@ -22,22 +27,22 @@ const UTF_8 = new TextDecoder();
 export class CommandTexts {
   readonly #events: Events;
   readonly #nameOf: (id: NodeId) => string;
-  #facts: Facts | null = null;
+  #cachedFacts: Facts | null = null;
 
   constructor(events: Events, nameOf: (id: NodeId) => string) {
     this.#events = events;
     this.#nameOf = nameOf;
   }
 
-  /** Most logs print equal commands alike, and never need this pass. */
-  get #known(): Facts {
-    return this.#facts ??= factsOf(this.#events);
+  /** Computed on demand, because most logs print equal commands alike and never need this pass over the events. */
+  get #facts(): Facts {
+    return this.#cachedFacts ??= factsOf(this.#events);
   }
 
   /** Whether a message has `text` as the entry at `index`, apart from punctuation and a struct's field names. */
   isEntry(index: number, text: string, { needsNames = false } = {}): boolean {
     const words = wordsOf(text);
-    return words !== "" && (this.#known.entries.get(index) ?? []).some(({ data }) => {
+    return words !== "" && (this.#facts.entries.get(index) ?? []).some(({ data }) => {
       const payload = UTF_8.decode(data);
       return wordsOf(payload) === words || (!needsNames && wordsOf(payload.replace(/\w{1,64}:/g, "")) === words);
     });
@@ -45,22 +50,20 @@ export class CommandTexts {
 
   /** The digest of the latest entry that a message has at `index`, if its payload is known. */
   digestAt(index: number): number | null {
-    const entry = this.#known.entries.get(index)?.at(-1);
+    const entry = this.#facts.entries.get(index)?.at(-1);
     return entry === undefined ? null : digestOf(entry.data);
   }
 
   /** The text without a logger's fields and without memory addresses. */
   commandOf({ index, loggerKeys, text }: AppliedCommand): string {
     if (loggerKeys === undefined) return text;
-    const isLoggerKey = (key: string): boolean => loggerKeys.has(key) || this.#known.loggerKeys.has(key);
-    // The second field with a logger's key may be the command's own, unless the entry ends before it.
-    const command = withoutFields(
-      ` ${text}`,
-      ({ before, field, key }) =>
-        isLoggerKey(key)
-          ? !this.isEntry(index, before + field, { needsNames: true })
-          : isLoggerKey(key.replace(/'+$/, "")) && this.isEntry(index, before),
-    ).text.trim();
+    const isLoggerKey = (key: string): boolean => loggerKeys.has(key) || this.#facts.loggerKeys.has(key);
+    const { text: stripped } = withoutFields(` ${text}`, ({ before, field, key }) => {
+      if (isLoggerKey(key)) return !this.isEntry(index, before + field, { needsNames: true });
+      // A repeated key has primes appended. That field may be the command's own, unless the entry ends before it.
+      return isLoggerKey(key.replace(/'+$/, "")) && this.isEntry(index, before);
+    });
+    const command = stripped.trim();
     const masked = command.replace(ADDRESS, "…");
     return masked === command || this.isEntry(index, command) ? command : masked;
   }
@@ -68,16 +71,15 @@ export class CommandTexts {
   /** Both commands must have the same index. */
   compare(a: AppliedCommand, b: AppliedCommand): "same" | "sameWithoutFields" | "different" {
     if (a.text === b.text) return "same";
-    if ((a.mayBeTruncated && b.text.startsWith(a.text)) || (b.mayBeTruncated && a.text.startsWith(b.text))) {
-      return "same";
-    }
-    const [first, second] = [a, b].map((one) => ({ ...one, text: this.commandOf(one) }));
-    if (first.text !== second.text && !this.#differInOwnNames(first, second)) return "different";
+    if (isTruncationOf(a, b) || isTruncationOf(b, a)) return "same";
+    const first = { ...a, text: this.commandOf(a) };
+    const second = { ...b, text: this.commandOf(b) };
+    if (first.text !== second.text && !this.#differOnlyInNodeNames(first, second)) return "different";
     return a.text.replace(ADDRESS, "") === b.text.replace(ADDRESS, "") ? "same" : "sameWithoutFields";
   }
 
   /** Whether the texts differ only in their nodes' names, in fields that follow the entry or repeat a logger's key. */
-  #differInOwnNames(a: AppliedCommand, b: AppliedCommand): boolean {
+  #differOnlyInNodeNames(a: AppliedCommand, b: AppliedCommand): boolean {
     if (this.isEntry(a.index, a.text) || this.isEntry(b.index, b.text)) return false;
     const others = [...trailingFields(b.text)];
     let areFromLogger = true;
@@ -85,11 +87,15 @@ export class CommandTexts {
       const other = others.shift();
       const renamed = field.split(this.#nameOf(a.node)).join(this.#nameOf(b.node));
       if (other === undefined || (other.field !== field && other.field !== renamed)) return false;
-      areFromLogger &&= this.#known.loggerKeys.has(key);
+      areFromLogger &&= this.#facts.loggerKeys.has(key);
       if (before === other.before && (areFromLogger || this.isEntry(a.index, before))) return true;
     }
     return false;
   }
+}
+
+function isTruncationOf(short: AppliedCommand, long: AppliedCommand): boolean {
+  return short.mayBeTruncated === true && long.text.startsWith(short.text);
 }
 
 interface Facts {
@@ -119,7 +125,9 @@ function factsOf(events: Events): Facts {
   return { entries, loggerKeys };
 }
 
-/** The parser of messages normalizes the names and the order of a struct's fields. */
+/**
+ * The sorted, lowercase words of a text. The parser of messages changes the case and the order of a struct's fields.
+ */
 function wordsOf(text: string): string {
   return text.toLowerCase().replaceAll("_", "").match(/[\p{L}\p{N}]+/gu)?.sort().join(" ") ?? "";
 }

@@ -1,4 +1,5 @@
-// Keeps the fields of messages as bytes, outside the heap.
+// Stores the fields of messages as packed bytes, so that a log with millions of messages fits into memory.
+// `PackedEvents` keeps the address that `add` returns, and rebuilds a message on demand.
 //
 // The wire format is not used, because it refuses or normalizes values that a log may hold, such as entries with a gap.
 import * as O from "fp-ts/lib/Option.js";
@@ -20,7 +21,8 @@ const MIN_OMITTED_BYTES = 12;
 
 const ENTRY_TYPES: readonly EntryType[] = ["normal", "confChange", "confChangeV2", "empty"];
 
-/** How a payload is stored. */
+/** How a payload is stored. It begins with the varint `length * FORM_COUNT + form`. */
+const FORM_COUNT = 4;
 const WHOLE = 0;
 const HASH = 1;
 const LENGTH = 2;
@@ -42,12 +44,15 @@ class PayloadWriter extends Writer {
     return this.budgetBytes >= 0;
   }
 
-  /** The reducer reads some payloads, such as membership changes. Those are `isNeeded`. */
-  payload(data: Bytes, isNeeded: boolean): void {
-    const isWhole = !(data instanceof LeftOut) &&
-      (isNeeded || data.length < MIN_OMITTED_BYTES || this.#spend(data.length));
-    const form = isWhole ? WHOLE : data instanceof LeftOut && O.isNone(data.of) ? LENGTH : HASH;
-    this.varint(4 * data.length + form);
+  #chooseForm(data: Bytes, isNeeded: boolean): number {
+    if (data instanceof LeftOut) return O.isNone(data.of) ? LENGTH : HASH;
+    return isNeeded || data.length < MIN_OMITTED_BYTES || this.#spend(data.length) ? WHOLE : HASH;
+  }
+
+  /** A payload that the reducer reads, such as a membership change, must always be kept whole. */
+  payload(data: Bytes, retention: "always" | "withinBudget"): void {
+    const form = this.#chooseForm(data, retention === "always");
+    this.varint(data.length * FORM_COUNT + form);
     if (form === WHOLE) this.raw(data);
     if (form !== HASH) return;
     const { high, low } = payloadHash(data);
@@ -58,9 +63,10 @@ class PayloadWriter extends Writer {
 
 function readPayload(reader: Reader): Bytes {
   const head = reader.varint();
-  const length = Math.floor(head / 4);
-  if (head % 4 === WHOLE) return reader.raw(length);
-  return new LeftOut(length, head % 4 === HASH ? O.some({ high: reader.u32(), low: reader.u32() }) : O.none);
+  const length = Math.floor(head / FORM_COUNT);
+  const form = head % FORM_COUNT;
+  if (form === WHOLE) return reader.raw(length);
+  return new LeftOut(length, form === HASH ? O.some({ high: reader.u32(), low: reader.u32() }) : O.none);
 }
 
 function listOf<A>({ read, write }: Codec<A>): Codec<readonly A[]> {
@@ -101,7 +107,7 @@ const position: Codec<EntryId> = {
 const proposal: Codec<Proposal> = {
   write(writer, { data, size, type }) {
     writer.u8(ENTRY_TYPES.indexOf(type));
-    writer.payload(data, type !== "normal");
+    writer.payload(data, type === "normal" ? "withinBudget" : "always");
     writer.varint(size);
   },
   read: (reader) => ({ type: ENTRY_TYPES[reader.u8()], data: readPayload(reader), size: reader.varint() }),
@@ -127,7 +133,7 @@ const CODECS: { readonly [K in Kind]?: Codec<Values[K]> } = {
   node: whole,
   real: { write: (writer, value) => writer.f64(value), read: (reader) => reader.f64() },
   boolean: { write: (writer, value) => writer.boolean(value), read: (reader) => reader.boolean() },
-  bytes: { write: (writer, value) => writer.payload(value, true), read: readPayload },
+  bytes: { write: (writer, value) => writer.payload(value, "always"), read: readPayload },
   position,
   entries: listOf({
     write(writer, entry) {
@@ -147,7 +153,7 @@ const CODECS: { readonly [K in Kind]?: Codec<Values[K]> } = {
     write(writer, snapshot) {
       position.write(writer, snapshot);
       configuration.write(writer, snapshot.configuration);
-      writer.payload(snapshot.data, false);
+      writer.payload(snapshot.data, "withinBudget");
     },
     read: (reader) => ({
       ...position.read(reader),
@@ -185,7 +191,7 @@ export class MessageStore {
     try {
       forEachField(message, (kind, value) => {
         const isSnapshotData = message.type === "SnapshotAvailable" && kind === "bytes";
-        if (isSnapshotData) writer.payload(message.data, false);
+        if (isSnapshotData) writer.payload(message.data, "withinBudget");
         else CODECS[kind]?.write(writer, value);
       });
     } catch (error) {
@@ -207,14 +213,14 @@ export class MessageStore {
     this.#writer.reset();
   }
 
-  /** Returns `like` with the fields at `address`. */
-  read(like: Message, address: number): Message {
+  /** Returns a copy of `template` with the fields at `address`. */
+  read(template: Message, address: number): Message {
     const chunk = Math.floor(address / CHUNK_BYTES);
     const offset = address % CHUNK_BYTES;
     // Ticks are the most frequent, and every pass reads them.
-    if (like.type === "Tick") return { type: "Tick", random: this.#views[chunk].getFloat64(offset, true) };
+    if (template.type === "Tick") return { type: "Tick", random: this.#views[chunk].getFloat64(offset, true) };
     // A message without fields, such as `Campaign`, may lie past the last chunk.
     const reader = new Reader(this.#chunks[chunk] ?? NO_BYTES, offset);
-    return buildMessage(like, (kind, _, before) => CODECS[kind]?.read(reader) ?? before);
+    return buildMessage(template, (kind, _, before) => CODECS[kind]?.read(reader) ?? before);
   }
 }

@@ -1,4 +1,8 @@
-// Runs every message of a log through its receiver's reducer.
+// Replays a message log: runs each message through its receiver's reducer, and keeps the resulting states.
+//
+// A log has one of two disk modes. With a "logged" disk, the host's reports such as `Persisted` are lines of the log.
+// With an "instant" disk, as in most handwritten logs, every write completes at once, and the fold adds those reports
+// itself.
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
@@ -76,11 +80,8 @@ export class LogFold {
       if (node === undefined) break; // unreachable: readers emit a node's state before its messages
       const [after, outbox] = this.#step(node, message);
       steps.push({ before: node, message, after, outbox, at, line });
-      if (this.#disk === "instant") {
-        for (const effect of outbox) {
-          if (effect.type === "Persist") inbox.push(...effect.then.filter(isSelfAddressed));
-        }
-      }
+      // The loop also visits the messages that are added here.
+      if (this.#disk === "instant") inbox.push(...reportsOfWrites(outbox));
       node = after;
     }
     if (node !== undefined) this.#nodes.set(id, node);
@@ -96,13 +97,21 @@ export class LogFold {
   }
 }
 
+/** What the node gets back once the writes in `outbox` are durable. */
+function reportsOfWrites(outbox: Outbox): readonly Message[] {
+  return outbox.flatMap((effect) => effect.type === "Persist" ? effect.then.filter(isSelfAddressed) : []);
+}
+
 /** The copy of `entry` in `log`, or `entry` itself if there is none. */
 function sharedWith(log: Log, entry: Entry): Entry {
   const known = entry.index >= log.first && entry.index <= log.lastIndex ? log.at(entry.index) : entry;
   return isCopy(known, entry) ? known : entry;
 }
 
-/** A host may rewrite or create the other message types, such as snapshots. */
+/**
+ * The messages that must arrive exactly as a reducer has sent them. A host may rewrite or create others, such as
+ * snapshots.
+ */
 export const COMPARED_TYPES: ReadonlySet<string> = new Set([
   "RequestVote",
   "RequestVoteResponse",

@@ -1,4 +1,6 @@
-// Finds the files that the nodes of one cluster wrote, if they have no headers of `recordLog` to tie them together.
+// Decides which of the given files the nodes of one cluster wrote, so that they are checked together as one run. Such
+// files have no headers of `recordLog` to tie them together. The evidence is their "writers": the nodes whose
+// deliveries a file logs. The files of one cluster have different writers.
 import type { NodeId } from "../../../core/entry.ts";
 import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { writersOf } from "../events/event_nodes.ts";
@@ -17,17 +19,25 @@ export function runsOf(files: readonly ParsedFile[]): readonly (readonly ParsedF
   const kept = withoutDebugOutput(files.map(({ events }) => events));
   const writersByFile = new Map(files.map((file, i) => [file, [...writersOf(kept[i])]]));
   const writersIn = (file: ParsedFile): readonly NodeId[] => writersByFile.get(file) ?? [];
-  const areDisjoint = (some: readonly ParsedFile[]): boolean => {
-    const writers = some.flatMap(writersIn);
-    const appliers = some.flatMap(({ events }) => [...appliersIn(events)]);
-    return some.length > 0 && new Set(writers).size === writers.length && new Set(appliers).size === appliers.length &&
-      (some.every(isExcerpt) ||
-        some.every((file) => !isNative(file) && file.output.tests.every((test) => test.isMarked)));
-  };
+  const formCluster = (some: readonly ParsedFile[]): boolean =>
+    some.length > 0 && areDistinct(some.flatMap(writersIn)) &&
+    areDistinct(some.flatMap(({ events }) => [...appliersIn(events)])) &&
+    (some.every(isExcerpt) || some.every(mayBeForeignNodeLog));
+
+  // Tries all files first, and then only those with a single writer.
   const singles = files.filter((file) => writersIn(file).length <= 1);
-  const merged = new Set([files, singles].find(areDisjoint));
+  const merged = new Set([files, singles].find(formCluster));
   const alone = files.filter((file) => !merged.has(file)).map((file) => [file]);
   return merged.size === 0 ? alone : [[...merged], ...alone];
+}
+
+function areDistinct(nodes: readonly NodeId[]): boolean {
+  return new Set(nodes).size === nodes.length;
+}
+
+/** The output of a test runner has whole clusters. A node's own file only has tests that the program has marked. */
+function mayBeForeignNodeLog(file: ParsedFile): boolean {
+  return !isNative(file) && file.output.tests.every((test) => test.isMarked);
 }
 
 function appliersIn(events: Events): ReadonlySet<NodeId> {
@@ -36,7 +46,7 @@ function appliersIn(events: Events): ReadonlySet<NodeId> {
   return nodes;
 }
 
-/** Among the logs of a cluster's nodes, that of a node that received nothing has no messages. */
+/** Whether the files look like one log per node. A node that received nothing then has a file without messages. */
 export function allowsEmptyFiles(files: readonly ParsedFile[], runs: readonly (readonly ParsedFile[])[]): boolean {
   return runs.some((run) => run.length > 1 || writersOf(run[0].events).size === 1) && !files.some(isNative);
 }

@@ -1,5 +1,7 @@
-// Prepares the logs of another Raft for the check. They may count terms and entries from 0, and may contain tests.
+// Prepares the parsed files of another Raft for the check: combines them into one `ParsedLog`, and provides the notes
+// that its report needs. The check counts terms and entries from 1, so a log that counts them from 0 is renumbered.
 import { LazyList } from "../../base/collections/lazy_list.ts";
+import type { ParsedLog } from "../check/checked_log.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import type { Hint, NodeNames } from "../events/log_event.ts";
 import type { IndexBase } from "./formats/index_base.ts";
@@ -17,9 +19,10 @@ const INDEXES_FROM_ZERO = "This log counts entries from 0. The report counts fro
 
 export function* prepareForeign(files: readonly ParsedFile[], names: NodeNames): Passes<PreparedLog> {
   if (!countsTermsFromZero(files.map(({ events }) => events))) return prepareParsed(files, names, []);
-  // The parser takes term 0 for "no term", and only all files together show that it is a real one.
+  // The parser takes term 0 for "no term". The files show that it is a real one, so they are parsed again with an offset.
+  const termOffset = 1;
   const shifted: ParsedFile[] = [];
-  for (const { choice, log } of files) shifted.push(yield* parseForeign(log, choice, names, 1));
+  for (const { choice, log } of files) shifted.push(yield* parseForeign(log, choice, names, termOffset));
   reviewStatements(shifted, names);
   return prepareParsed(shifted, names, [TERMS_FROM_ZERO]);
 }
@@ -28,11 +31,7 @@ function prepareParsed(files: readonly ParsedFile[], names: NodeNames, termNotes
   const { base, gap, hasInexactTerms, ignored, placeOf, sections } = combineFiles(files);
   const places = placesIn(files, placeOf);
   const { output, reader: { format } } = leadingFile(files);
-  const withMessages = files.filter(({ reader }) => reader.messages > 0);
-  const gaps = (withMessages.length > 0 ? withMessages : files).flatMap(({ reader }) =>
-    FORMATS[reader.format].gap ?? reader.gap ?? []
-  );
-  const exactTerms = !hasInexactTerms && !withMessages.some(({ reader }) => FORMATS[reader.format].hasInexactTerms);
+  const exactTerms = !hasInexactTerms && !files.some(hasFormatWithInexactTerms);
   const indexNotes = base.prev === 0 ? [] : [INDEXES_FROM_ZERO];
   const losses = describeLosses(files, []);
   return {
@@ -49,7 +48,7 @@ function prepareParsed(files: readonly ParsedFile[], names: NodeNames, termNotes
       origin: { kind: "foreign", exactTerms },
       events: LazyList.concat(sections.map(({ events }) => events)),
       sections,
-      gap: gaps.at(0) ?? (gap === null ? null : { kind: gap }),
+      gap: gapOfFormats(files) ?? (gap === null ? null : { kind: gap }),
       indexOffset: base.prev,
       isCommitAmbiguous: base.isCommitAmbiguous,
       hasLostNumbers: false,
@@ -75,6 +74,20 @@ function prepareParsed(files: readonly ParsedFile[], names: NodeNames, termNotes
       ...[...indexNotes, ...describeAmbiguousCommit(base)].map(asNote),
     ],
   };
+}
+
+function hasFormatWithInexactTerms({ reader }: ParsedFile): boolean {
+  return reader.messages > 0 && FORMATS[reader.format].hasInexactTerms === true;
+}
+
+/** The first reason why a file's format cannot show every delivery. A file without messages has no certain format. */
+function gapOfFormats(files: readonly ParsedFile[]): ParsedLog["gap"] {
+  const withMessages = files.filter(({ reader }) => reader.messages > 0);
+  for (const { reader } of withMessages.length > 0 ? withMessages : files) {
+    const gap = FORMATS[reader.format].gap ?? reader.gap;
+    if (gap) return gap;
+  }
+  return null;
 }
 
 /** The errors that the programs report outside of their tests, with lines that count through all files. */

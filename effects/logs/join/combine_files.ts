@@ -1,9 +1,11 @@
-// Combines the files that get one report into sections of events, with one numbering for all their lines.
+// Combines the files that get one report into sections of events, one for each run or test. The events are renumbered,
+// so that their `line` counts through all files in the order in which they are checked. `placeOf` maps such a line back
+// to its file.
 import { startOffsets } from "../../base/collections/start_offsets.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import { LazyList } from "../../base/collections/lazy_list.ts";
-import type { LogEvent } from "../events/log_event.ts";
+import type { Events, LogEvent } from "../events/log_event.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../foreign/formats/resolve_rpcs.ts";
 import { LogReader } from "../native/log_reader.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";
@@ -48,25 +50,31 @@ export function combineFiles(files: readonly ParsedFile[]): CombinedFiles {
 }
 
 /**
- * The checks compare line numbers, and numbered lines may be saved in any order. Without a header, no fold can show that
- * a node keeps running across a test's line, so each test is a run.
+ * Combines numbered files that were not merged. Their lines may have been saved in any order, so the events are
+ * renumbered in their sorted order. Without a header, no fold can show that a node keeps running across a test's line,
+ * so each test is a run.
  */
 export function combineNumbered(files: readonly ParsedFile[]): CombinedFiles {
   const all = LazyList.concat(files.map(({ events }) => events));
   const places = LazyList.concat(files.map(({ events, log }) => events.map(({ line }) => ({ file: log.index, line }))));
   const events = all.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
-  const tests = new Map<string | undefined, number[]>();
-  if (files.every(({ numbered }) => !numbered?.logs.length)) {
-    LazyList.concat(files.map(({ events, numbered }) => events.map(({ line }) => numbered?.testAt(line))))
-      .forEach((test, i) => pushTo(tests, test, i));
-  }
-  const runs = tests.size > 1 ? [...tests.values()].map((own) => events.select(own)) : [events];
+  const hasHeader = files.some(({ numbered }) => numbered?.logs.length);
+  const runs = hasHeader ? [events] : splitByTest(events, files);
   return combineRuns({
     runs: runs.map((events) => ({ events, missing: [] })),
     placeOf: (line) => places.get(Math.max(0, line - 1)),
   });
 }
 
+/** `events` are those of all `files`, in that order. */
+function splitByTest(events: Events, files: readonly ParsedFile[]): readonly Events[] {
+  const tests = LazyList.concat(files.map(({ events, numbered }) => events.map(({ line }) => numbered?.testAt(line))));
+  const positionsByTest = new Map<string | undefined, number[]>();
+  tests.forEach((test, position) => pushTo(positionsByTest, test, position));
+  return positionsByTest.size > 1 ? [...positionsByTest.values()].map((own) => events.select(own)) : [events];
+}
+
+/** Makes a section of each run. Native runs have no RPCs, so those fields get the values for an empty log. */
 export function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
   const sections = runs.map(({ events, isOneLog, missing, numbered, unfolded }): FilledSection => ({
     test: null,
@@ -75,11 +83,12 @@ export function combineRuns({ placeOf, runs }: MergedFiles): CombinedFiles {
     unfolded,
     numbered,
     isOneLog,
-    ...missing.length > 0 && { gap: { kind: "noLogOf", nodes: missing } },
+    gap: missing.length > 0 ? { kind: "noLogOf", nodes: missing } : undefined,
   }));
   return { ...resolveRpcs([]), sections, placeOf };
 }
 
+/** Adds `offset` to every line number in an event. */
 function shifted(event: LogEvent, offset: number): LogEvent {
   const shift = <A extends { readonly line: number }>(one: A): A => ({ ...one, line: one.line + offset });
   const { happened } = event;

@@ -1,4 +1,9 @@
-// The order in which the events of several logs are merged, in about two bytes per event.
+// Stores the order in which the events of several logs are merged, in about two bytes per event. A merged run can have
+// tens of millions of events, so a reference and a position for each would be too large.
+//
+// The order is divided into blocks of 256 events. Within a block, the events of one log form a "span", which stores
+// that log and a first position once. Each event then needs only its span and a small offset, which `PackedNumbers`
+// compresses.
 import { LazyList } from "../../base/collections/lazy_list.ts";
 import { PackedNumbers } from "../../base/collections/packed_numbers.ts";
 import type { Events, LogEvent } from "../events/log_event.ts";
@@ -6,16 +11,16 @@ import type { ProcessLog } from "../parse/process_log.ts";
 
 type Source = Pick<ProcessLog, "events" | "file">;
 
-/** The span of a log's events that one block of the order refers to, which keeps the offsets within a byte. */
+/** The number of events in a block. It keeps each offset within a byte. */
 const BLOCK_EVENTS = 256;
 
 export class MergedOrder {
   /** By span: its log, and the position of its first event there. */
   readonly #sources: Source[] = [];
   readonly #firsts = new PackedNumbers();
-  /** The spans of the current block. */
+  /** The span of each log in the current block. */
   readonly #open = new Map<Source, number>();
-  /** By event. */
+  /** By event: its span, its distance from the span's first event, and 1 if it is unconfirmed. */
   readonly #spans = new PackedNumbers();
   readonly #offsets = new PackedNumbers();
   readonly #unconfirmed = new PackedNumbers();
@@ -24,6 +29,7 @@ export class MergedOrder {
     return this.#spans.length;
   }
 
+  /** Appends the event at `position` of `source`. It is unconfirmed if no log shows that its message was sent. */
   push(source: Source, position: number, isUnconfirmed = false): void {
     if (this.length % BLOCK_EVENTS === 0) this.#open.clear();
     let span = this.#open.get(source);

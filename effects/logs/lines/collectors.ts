@@ -1,4 +1,6 @@
-// Recognizes what log collectors put around a program's line: a prefix, or a JSON record.
+// Recognizes what log collectors put around a program's line, so that `LineRestorer` can remove it. Docker Compose,
+// kubectl and syslog add a text prefix. Docker's files, `journalctl -o json` and `go test -json` wrap the line in a
+// JSON record. Both forms are returned as a `Collected`.
 import { isObject } from "../../json/struct.ts";
 import { decodeWithEscapes } from "../../base/input/escaped_bytes.ts";
 import { parseJson } from "../../base/parse_json.ts";
@@ -28,6 +30,12 @@ export interface Collected {
 
 /** Docker splits a line after this many bytes. */
 const DOCKER_PART_BYTES = 16_384;
+
+/** The most bytes of one UTF-8 character that can lie on one side of a split. */
+const MAX_SPLIT_BYTES = 3;
+
+/** Each such byte grows by two when it is replaced, at both ends of a part. */
+const MAX_REPLACEMENT_GROWTH = 4 * MAX_SPLIT_BYTES;
 
 /** `go test -json` splits a line after 1,024 bytes or more, and never within a character. */
 const MIN_GO_PART_BYTES = 1_000;
@@ -59,7 +67,10 @@ const PREFIXES: readonly RegExp[] = [
   `()${PRECISE_TIME}`,
 ].map((pattern) => new RegExp(`^${pattern}`, "u"));
 
-/** Compose pads every name with at least two spaces, and syslog names a host where a logger names its level. */
+/**
+ * Prefixes that a program's own logger may have printed. Compose would pad the name with at least two spaces, and
+ * syslog would have a host name instead of a level.
+ */
 const OWN_PREFIX = /\S \| ?$| (?:trace|debug|info|warn|warning|error) \S*[^\s\]]: $/i;
 
 const PRECISE_TIMES = new RegExp(PRECISE_TIME, "g");
@@ -72,9 +83,12 @@ export function withoutPrefix(line: string): Collected | null {
   for (const pattern of PREFIXES) {
     const match = pattern.exec(line);
     if (match === null) continue;
-    const { 0: prefix, 1: source, groups: { stream = "", tag } = {} } = match;
+    const [prefix, source] = match;
+    const { stream = "", tag } = match.groups ?? {};
     const rest = line.slice(prefix.length);
-    const parts = BLOB.test(rest) ? null : pattern === PREFIXES.at(-1) ? splitAtInnerTimes(rest, prefix) : [rest];
+    const isTimestamp = pattern === PREFIXES.at(-1);
+    let parts: readonly string[] | null = null;
+    if (!BLOB.test(rest)) parts = isTimestamp ? splitAtInnerTimes(rest, prefix) : [rest];
     const mayBeOwn = OWN_PREFIX.test(prefix);
     return { parts, prefix, source, at: null, stream, isPartial: tag === "P", isRelayed: tag === undefined, mayBeOwn };
   }
@@ -94,10 +108,13 @@ function splitAtInnerTimes(text: string, firstTime: string): readonly string[] {
   return [...parts, text.slice(start)];
 }
 
-/** A character at the limit is moved to the next part, or becomes up to three replacement characters at each end. */
+/** Whether `text` is as long as the parts into which Docker splits a line. */
 function isDockerPart(text: string): boolean {
-  const excess = text.length > DOCKER_PART_BYTES + 3 ? Infinity : UTF_8.encode(text).length - DOCKER_PART_BYTES;
-  return text.length === DOCKER_PART_BYTES || (excess >= -3 && excess <= 12);
+  if (text.length === DOCKER_PART_BYTES) return true;
+  if (text.length > DOCKER_PART_BYTES + MAX_SPLIT_BYTES) return false;
+  // A character at the limit is moved to the next part, or its bytes become replacement characters at either end.
+  const excess = UTF_8.encode(text).length - DOCKER_PART_BYTES;
+  return excess >= -MAX_SPLIT_BYTES && excess <= MAX_REPLACEMENT_GROWTH;
 }
 
 // ---- Records ----

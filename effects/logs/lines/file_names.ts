@@ -1,9 +1,10 @@
-// What the names of log files say: which were rotated from the same file, and in which order.
+// Groups log files by rotation, from their names alone: `n1.log.2`, `n1.log.1` and `n1.log` are three generations of
+// one log. The result is only a candidate. `runs/rotation.ts` confirms it from the contents of the files.
 import { groupBy } from "../../base/group_by.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import type { LogPart } from "./saved_log.ts";
 
-/** A file among those that were rotated from one. */
+/** One file of a rotated log. */
 export interface Generation extends LogPart {
   /** Higher for an older file. Null for a dated file, and for the current one. */
   readonly number: number | null;
@@ -11,6 +12,10 @@ export interface Generation extends LogPart {
   readonly date: string;
   /** The name that it had before it was rotated, without its directory. */
   readonly original: string;
+}
+
+interface ParsedName extends Pick<Generation, "date" | "number" | "original"> {
+  readonly directory: string;
 }
 
 const COMPRESSED = /\.(?:gz|bz2|xz|zst|lz4|zip)$/;
@@ -33,23 +38,30 @@ export function isCurrent({ date, number }: Generation): boolean {
   return number === null && date === "";
 }
 
-/** Groups files by the one that they were rotated from, each group with the oldest first. Names alone prove nothing. */
+/** Groups files by the current file that they were rotated from. Each group has its oldest file first. */
 export function rotationsIn(names: readonly string[]): readonly (readonly Generation[])[] {
   const bases = new Set(names.map((name) => splitPath(name).base));
-  const parsed = names.map((name, file) => ({ file, name, ...parseName(name, (base) => bases.has(base)) }));
-  const current = groupBy(parsed.filter(isCurrent), ({ original }) => original);
+  const files = names.map((name, file) => ({ file, name, ...parseName(name, (base) => bases.has(base)) }));
+  const currentFiles = groupBy(files.filter(isCurrent), ({ original }) => original);
+
   const groups = new Map<string, Generation[]>();
-  for (const one of parsed) {
-    const { directory, original } = one;
-    const candidates = current.get(original) ?? [];
-    const home = candidates.find((other) => other.directory === directory) ??
-      candidates.find((other) => other.directory === directory.replace(/[^\\/]+[\\/]$/, "")) ??
-      (candidates.length === 1 && ARCHIVE.test(directory) ? candidates[0] : undefined);
-    // A file may be given twice, or also in its compressed form.
-    const isAlone = isCurrent(one) && home !== one;
-    pushTo(groups, isAlone ? `\0${one.file}` : (home ?? one).directory + original, one);
+  for (const file of files) {
+    const current = findCurrentFile(file, currentFiles.get(file.original) ?? []);
+    // A current file may be given twice, or also in its compressed form. The duplicate gets a key that no path can have.
+    const isDuplicate = isCurrent(file) && current !== file;
+    const key = isDuplicate ? `\0${file.file}` : (current ?? file).directory + file.original;
+    pushTo(groups, key, file);
   }
   return [...groups.values()].map((group) => group.sort(compareAges));
+}
+
+/** Finds the current file in the same directory, in the parent directory, or anywhere if this one is an archive. */
+function findCurrentFile({ directory }: ParsedName, candidates: readonly ParsedName[]): ParsedName | undefined {
+  const parent = directory.replace(/[^\\/]+[\\/]$/, "");
+  const nearby = candidates.find((other) => other.directory === directory) ??
+    candidates.find((other) => other.directory === parent);
+  if (nearby !== undefined) return nearby;
+  return candidates.length === 1 && ARCHIVE.test(directory) ? candidates[0] : undefined;
 }
 
 function splitPath(name: string): { readonly directory: string; readonly base: string } {
@@ -57,10 +69,8 @@ function splitPath(name: string): { readonly directory: string; readonly base: s
   return { directory: name.slice(0, start).replace(/^\.[\\/]/, ""), base: name.slice(start).replace(COMPRESSED, "") };
 }
 
-function parseName(
-  name: string,
-  exists: (base: string) => boolean,
-): Pick<Generation, "date" | "number" | "original"> & { readonly directory: string } {
+/** Separates the rotation stamp from a name. `exists` reports whether a file with a given base name was passed. */
+function parseName(name: string, exists: (base: string) => boolean): ParsedName {
   const { base, directory } = splitPath(name);
   const other = OTHER_STAMP.exec(base)?.groups;
   const stamp = other && exists(other.stem + (other.extension ?? ""))
@@ -75,9 +85,11 @@ function parseName(
   };
 }
 
+/** Sorts the oldest first: higher numbers, then earlier dates, and the current file last. */
 function compareAges(a: Generation, b: Generation): number {
-  return Number(isCurrent(a)) - Number(isCurrent(b)) || (b.number ?? -1) - (a.number ?? -1) ||
-    a.date.localeCompare(b.date, "en", { numeric: true });
+  if (isCurrent(a) !== isCurrent(b)) return isCurrent(a) ? 1 : -1;
+  if (a.number !== b.number) return (b.number ?? -1) - (a.number ?? -1);
+  return a.date.localeCompare(b.date, "en", { numeric: true });
 }
 
 /** A name without the numbers, ids and single letters by which the files of a cluster's nodes differ. */

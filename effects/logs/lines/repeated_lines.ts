@@ -1,24 +1,28 @@
 // Drops the lines with which a rotated file repeats the end of the file before it, as when a log shipper resumes from
-// an earlier position.
+// an earlier position. Replaying those steps twice would report faults that never happened.
+//
+// The first lines of a file are held back while they match some run of lines in the previous file's tail. If the match
+// reaches the end of that tail, they are dropped. At the first mismatch, they are passed on.
 
 /** The limits of a repetition that is recognized. */
 const MAX_LINES = 1_000;
 const MAX_CHARS = 2 ** 22;
 
 export class RepeatedLines {
-  readonly #take: (raw: string) => void;
+  readonly #emit: (raw: string) => void;
   readonly #skip: (count: number) => void;
   /** The latest lines: at least as many as the limits allow, and at most twice as many. */
   #older: string[] = [];
   #newer: string[] = [];
   #newerChars = 0;
-  /** The end of the previous file, and the positions in it from which the held lines repeat it. */
+  /** The last lines of the previous file. Empty once the current file is known not to repeat them. */
   #tail: readonly string[] = [];
-  #starts: readonly number[] = [];
+  /** The positions in `#tail` from which it matches all held lines. */
+  #matchStarts: readonly number[] = [];
   #held: string[] = [];
 
-  constructor(take: (raw: string) => void, skip: (count: number) => void) {
-    this.#take = take;
+  constructor(emit: (raw: string) => void, skip: (count: number) => void) {
+    this.#emit = emit;
     this.#skip = skip;
   }
 
@@ -28,29 +32,38 @@ export class RepeatedLines {
   }
 
   push(raw: string): void {
-    if (this.#tail.length === 0) return this.#pass(raw);
+    if (this.#tail.length === 0) return this.#rememberAndEmit(raw);
     const tail = this.#tail;
     const count = this.#held.push(raw);
-    this.#starts = count === 1
+    this.#matchStarts = count === 1
       ? positionsOf(raw, tail)
-      : this.#starts.filter((start) => tail[start + count - 1] === raw);
-    if (this.#starts.length === 0) return this.flush();
-    // Lines that also occur earlier are a routine, such as ticks and heartbeats without times.
-    const isUnique = (line: string): boolean => tail.indexOf(line) === tail.lastIndexOf(line);
-    if (!this.#starts.includes(tail.length - count) || !this.#held.some(isUnique)) return;
-    if (count === 1 && mayComeTwice(raw)) return;
-    this.#skip(this.#held.splice(0).length);
+      : this.#matchStarts.filter((start) => tail[start + count - 1] === raw);
+    if (this.#matchStarts.length === 0) return this.flush();
+    if (!this.#holdsRepetition()) return;
+
+    this.#skip(this.#held.length);
+    this.#held = [];
     this.flush();
+  }
+
+  /** Whether the held lines are exactly the end of the previous file, and not just by coincidence. */
+  #holdsRepetition(): boolean {
+    const tail = this.#tail;
+    const held = this.#held;
+    if (!this.#matchStarts.includes(tail.length - held.length)) return false;
+    if (held.length === 1 && mayRepeatLegitimately(held[0])) return false;
+    // Lines that recur anyway, such as heartbeats without times, prove nothing.
+    return held.some((line) => tail.indexOf(line) === tail.lastIndexOf(line));
   }
 
   /** Call after each file. */
   flush(): void {
     this.#tail = [];
-    this.#starts = [];
-    for (const raw of this.#held.splice(0)) this.#pass(raw);
+    this.#matchStarts = [];
+    for (const raw of this.#held.splice(0)) this.#rememberAndEmit(raw);
   }
 
-  #pass(raw: string): void {
+  #rememberAndEmit(raw: string): void {
     if (this.#newer.length === MAX_LINES || this.#newerChars > MAX_CHARS) {
       this.#older = this.#newer;
       this.#newer = [];
@@ -58,7 +71,7 @@ export class RepeatedLines {
     }
     this.#newer.push(raw);
     this.#newerChars += raw.length;
-    this.#take(raw);
+    this.#emit(raw);
   }
 }
 
@@ -69,6 +82,6 @@ function positionsOf(line: string, lines: readonly string[]): readonly number[] 
 }
 
 /** Hosts do log equal steps within one millisecond, but no tick with the same random number. */
-function mayComeTwice(raw: string): boolean {
+function mayRepeatLegitimately(raw: string): boolean {
   return raw.includes("message") && raw.includes("}}") && !raw.includes("random");
 }

@@ -1,33 +1,39 @@
-// Reads a numbered line that a pretty-printer or a file format has quoted unlike JSON. The checksum confirms the result.
+// Recovers a numbered line of `recordLog` from output that has quoted it again, in some way other than JSON: by
+// `util.inspect`, in a CSV cell or in an XML test report. `LineScanner` tries these readers when a line does not parse
+// as it is. A wrong guess is harmless, because `readExact` verifies the line's checksum.
 import { splitLines } from "../../base/input/text_lines.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { type NumberedLine, readExact } from "../../recorder/mod.ts";
 
 export interface RequotedLine {
   readonly found: NumberedLine;
+  /** The text after the numbered line. */
   readonly suffix: string;
 }
 
 const QUOTED_MARKER = String.raw`"{\"raftfold\":`;
 
-/** `text` begins inside a JavaScript string in single quotes or backticks, as `util.inspect` prints it, or in a TAP comment. */
+/** Reads a line at the start of `text`, whose quotes were escaped by `util.inspect` or for a TAP comment. */
 export function readInspected(text: string): RequotedLine | null {
-  return readStart(text.replace(/\\([\\'`#])/g, "$1"));
+  return readLeadingLine(text.replace(/\\([\\'`#])/g, "$1"));
 }
 
-/** Reads a string from `start` to the end of `text` whose quotes are escaped, but not its backslashes. */
+/**
+ * Reads a line from a string literal that begins at `start` and ends the text. Its writer has escaped the quotes, but
+ * not the backslashes, so the literal is not valid JSON.
+ */
 export function readWithEscapedQuotes(text: string, start: number): NumberedLine | null {
   if (!/",?$/.test(text.slice(-2))) return null;
   // Trying only the last string keeps the work linear in a record with many lines.
   if (!text.startsWith(QUOTED_MARKER, start) || text.includes(QUOTED_MARKER, start + 1)) return null;
-  const line = readStart(text.slice(start + 1).replaceAll('\\"', '"'));
+  const line = readLeadingLine(text.slice(start + 1).replaceAll('\\"', '"'));
   return line !== null && /^",?$/.test(line.suffix) ? line.found : null;
 }
 
 /** Undoes the quoting of a file format on one of its lines. */
 export type Unquote = (text: string) => readonly string[];
 
-/** The quoting of the marker that `text` begins with, from its word `raftfold` on. */
+/** Detects CSV or XML from how the quote after `raftfold` is escaped. `text` must begin at that word of a marker. */
 export function quotingOf(text: string): Unquote | null {
   if (/^raftfold\\*""/.test(text)) return fromCsv;
   return /^raftfold\\*&/.test(text) ? fromXml : null;
@@ -40,13 +46,13 @@ function fromCsv(text: string): readonly string[] {
 
 /** A tag ends a line, so that it does not become a part of an applied command. */
 function fromXml(text: string): readonly string[] {
-  return splitLines(withoutEntities(text.replace(/<[^<>]*>/g, "\n")));
+  return splitLines(decodeEntities(text.replace(/<[^<>]*>/g, "\n")));
 }
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", apos: "'", gt: ">", lt: "<", quot: '"' };
 
-/** A numbered line is in ASCII, so the numbers of other characters stay. */
-function withoutEntities(text: string): string {
+/** Decodes XML's entities. Only ASCII character references are decoded, because a numbered line has no others. */
+function decodeEntities(text: string): string {
   return text.replace(
     /&(?:(amp|apos|gt|lt|quot)|#0*(\d{1,2}|1[01]\d|12[0-7]|x0*[0-7]?[\da-fA-F]));/g,
     (_, name: string | undefined, code: string) =>
@@ -54,13 +60,13 @@ function withoutEntities(text: string): string {
   );
 }
 
-/** `text` begins in XML that leaves quotes as they are. A CDATA section must be interrupted around `]]>`. */
+/** Reads a line at the start of an XML text node or CDATA section. A writer splits the latter at each `]]>`. */
 export function readXmlText(text: string): RequotedLine | null {
-  if (text.includes("]]><![CDATA[")) return readStart(text.replaceAll("]]><![CDATA[", ""));
-  return text.includes("&") ? readStart(withoutEntities(text)) : null;
+  if (text.includes("]]><![CDATA[")) return readLeadingLine(text.replaceAll("]]><![CDATA[", ""));
+  return text.includes("&") ? readLeadingLine(decodeEntities(text)) : null;
 }
 
-function readStart(text: string): RequotedLine | null {
+function readLeadingLine(text: string): RequotedLine | null {
   const end = valueEnd(text, 0);
   if (end === null) return null;
   const found = readExact(text.slice(0, end));

@@ -29,7 +29,7 @@ export interface FilePass {
   readonly take: (line: string) => boolean;
 }
 
-/** Work that needs passes over files. */
+/** A computation that yields a pass whenever it needs to read a file, and finally returns an `A`. */
 export type Passes<A> = Generator<FilePass, A>;
 
 /** Runs the passes over `sources`. */
@@ -40,8 +40,9 @@ export async function runPasses<A>(
 ): Promise<A> {
   for (let next = passes.next();; next = passes.next()) {
     if (next.done) return next.value;
-    for await (const lines of sources[next.value.file].open(next.value.decoding)) {
-      if (!lines.every(next.value.take)) break;
+    const { decoding, file, take } = next.value;
+    for await (const lines of sources[file].open(decoding)) {
+      if (!lines.every(take)) break;
       onBatch();
     }
   }
@@ -50,7 +51,11 @@ export async function runPasses<A>(
 /** Half of V8's limit for a string. */
 export const MAX_SAVED_LINE_CHARS: number = 2 ** 28;
 
-/** @ignore */
+/**
+ * One of the files of a log.
+ *
+ * @ignore
+ */
 export interface LogPart {
   /** The position of the file among those that were given. */
   readonly file: number;
@@ -61,7 +66,11 @@ export interface LogPart {
   readonly hasLine?: ((line: number) => boolean) | undefined;
 }
 
-/** @ignore */
+/**
+ * A log whose lines are numbered from 1 through all of its parts.
+ *
+ * @ignore
+ */
 export class SavedLog {
   /** The names of all parts. */
   readonly name: string;
@@ -88,8 +97,8 @@ export class SavedLog {
   }
 
   /**
-   * Null if `read` passes the lines in the order in which they count. Otherwise it gives each line's position in that
-   * order, from 1, or 0 for a line that adds nothing.
+   * A subclass that reorders lines returns a function from a line's number to its position, or to 0 if the line is
+   * ignored. Null means that the lines are already in order.
    */
   positions(): ((line: number) => number) | null {
     return null;
@@ -127,9 +136,9 @@ export class SavedLog {
    */
   *read(take: (line: SavedLine) => boolean, isStrict: boolean = false): Passes<number> {
     let wantsMore = true;
-    const takeOwn = this.isMixed ? (line: SavedLine): boolean => !this.#hasLine(line.line) || take(line) : take;
+    const takeIfIncluded = this.isMixed ? (line: SavedLine): boolean => !this.#hasLine(line.line) || take(line) : take;
     const restorer = new LineRestorer((line) => {
-      wantsMore &&= takeOwn(line);
+      wantsMore &&= takeIfIncluded(line);
     }, this.#maxLineChars);
     const repeats = new RepeatedLines((line) => restorer.push(line), (count) => restorer.line += count);
     const receiver = this.isRotated ? repeats : restorer;
@@ -137,8 +146,9 @@ export class SavedLog {
     for (const [i, { file, followsGap = false }] of this.parts.entries()) {
       if (!wantsMore) break;
       this.#offsets[i] = restorer.line;
-      if (i > 0) restorer.continueIn(followsGap ? "the rotated file before it is missing" : ROTATION, followsGap);
-      // In any other log, a repeated line is only a duplicated message.
+      const cause = followsGap ? "the rotated file before it is missing" : "the log was rotated";
+      if (i > 0) restorer.continueIn(cause, followsGap);
+      // Only a log of `recordLog` is harmed by a repeated line. In any other, it looks like a duplicated message.
       if (restorer.isRecorded) repeats.beginFile();
       yield {
         file,
@@ -154,5 +164,3 @@ export class SavedLog {
     return restorer.line;
   }
 }
-
-const ROTATION = "the log was rotated";

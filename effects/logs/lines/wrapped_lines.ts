@@ -1,7 +1,8 @@
-// Joins the lines of `recordLog` that a console has wrapped, or that journald or a rotation has split.
+// Joins the lines of `recordLog` that a console has wrapped, or that journald or a rotation has split. This is one
+// stage of `LineRestorer`: lines are pushed in, and whole lines come out through a callback.
 //
-// Each such line is one JSON object, which shows where it ends. The lines of other implementations do not, so their
-// reader only reports them as cut.
+// Each line of `recordLog` is one JSON object, so a line is held until its braces balance. The lines of other
+// implementations do not show where they end, so their reader only reports them as truncated.
 import { RECORDED_HEADER_START } from "../native/log_line.ts";
 import { areJournalParts, joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, type SavedLine } from "./saved_line.ts";
@@ -13,36 +14,36 @@ const STEP_START = '{"node":';
 const MIN_UNTRIMMED_CHARS = 4_096;
 
 export class WrappedLines {
-  readonly #take: (line: SavedLine) => void;
+  readonly #emit: (line: SavedLine) => void;
   /** The latest line that begins like one of `recordLog`, and the lines after it until its object closes. */
   #held: SavedLine[] = [];
-  /** Null until a line follows that may continue the held one. */
+  /** The held line's object. It is scanned lazily, when a line follows that may continue it. */
   #object: OpenObject | null = null;
-  /** The length of the longest line so far. */
+  /** The length of the longest line so far, which estimates the width of the console. */
   #width = 0;
 
-  constructor(take: (line: SavedLine) => void) {
-    this.#take = take;
+  constructor(emit: (line: SavedLine) => void) {
+    this.#emit = emit;
   }
 
   /** Whether the object of an earlier line is still open. */
   get isWithinLine(): boolean {
-    return this.#held.length > 0 && !(this.#object ??= new OpenObject(this.#held[0].text)).isClosed;
+    if (this.#held.length === 0) return false;
+    this.#object ??= new OpenObject(this.#held[0].text);
+    return !this.#object.isClosed;
   }
 
   push(line: SavedLine): void {
     const { prefix, source, text } = line;
-    const isStart = text.startsWith(STEP_START) || text.startsWith(RECORDED_HEADER_START) ||
-      (text.length > 1 && (STEP_START.startsWith(text) || RECORDED_HEADER_START.startsWith(text)));
-    // A console repeats no prefix.
-    if (!isStart && this.isWithinLine && (source === null || source === this.#held[0].source)) {
+    const isStart = startsRecordedLine(text);
+    if (!isStart && this.#continuesHeldLine(source)) {
       this.#held.push(line);
       this.#object?.add(text);
-      if (!this.isWithinLine) this.#held = this.#joined();
+      if (!this.isWithinLine) this.#held = this.#join();
     } else {
       this.flush();
       if (isStart) this.#held.push(line);
-      else this.#take(line);
+      else this.#emit(line);
     }
     this.#width = Math.max(this.#width, prefix.length + text.length);
   }
@@ -50,7 +51,7 @@ export class WrappedLines {
   /** A faster `push` for a line without a prefix that is known to begin a step. */
   pushStep(line: SavedLine): void {
     if (this.#held.length !== 1 || this.#object !== null) return this.push(line);
-    this.#take(this.#held[0]);
+    this.#emit(this.#held[0]);
     this.#held[0] = line;
     this.#width = Math.max(this.#width, line.text.length);
   }
@@ -58,35 +59,54 @@ export class WrappedLines {
   /** A faster `push` for a line that neither continues another nor is continued here. */
   pushWhole(line: SavedLine): void {
     if (this.#held.length > 0) this.flush();
-    this.#take(line);
+    this.#emit(line);
   }
 
   flush(): void {
-    for (const line of this.#held) this.#take(line);
+    for (const line of this.#held) this.#emit(line);
     this.#held = [];
     this.#object = null;
   }
 
-  #joined(): SavedLine[] {
+  /** A console does not repeat the prefix when it wraps, so a line without a source can be a continuation too. */
+  #continuesHeldLine(source: string | null): boolean {
+    return this.isWithinLine && (source === null || source === this.#held[0].source);
+  }
+
+  /** Joins the held parts of a closed object. If the original text is uncertain, the line is reported as lost. */
+  #join(): SavedLine[] {
     const [first] = this.#held;
     const parts = this.#held.filter(({ text }) => text !== "");
     const interruptions = this.#held.filter(({ interruption }) => interruption !== undefined);
     const texts = parts.map(({ text }) => text);
     const text = texts.join("");
-    // The reader ignores half a line, and reports any other invalid one.
+    // Invalid JSON is left to the reader, which ignores an unfinished line and reports any other.
     if (!isJson(text)) return this.#held;
-    const isFull = ({ prefix, text }: SavedLine): boolean =>
-      prefix.length + text.length >= Math.min(this.#width, MIN_UNTRIMMED_CHARS);
-    const isExact = interruptions.length > 0 || parts.slice(0, -1).every(isFull) || isJson(texts.join("\n"));
+
+    const isSplitByRotation = interruptions.length > 0;
+    const isExact = isSplitByRotation || this.#keepsAllSpaces(parts);
     if (!isExact || splitsCharacter(texts)) {
       return [lossAt(first, "a line is wrapped, which may have changed its text"), ...interruptions];
     }
-    const restored = interruptions.length === 0 && areJournalParts(parts) ? joinJournalParts(texts) : text;
+    const restored = !isSplitByRotation && areJournalParts(parts) ? joinJournalParts(texts) : text;
     return [restored === null ? lossAt(first, STRIPPED_SPACES) : { ...first, text: restored }, ...interruptions];
+  }
+
+  /** No space was dropped if each part fills its row, and none matters if all breaks are outside of strings. */
+  #keepsAllSpaces(parts: readonly SavedLine[]): boolean {
+    const rowWidth = Math.min(this.#width, MIN_UNTRIMMED_CHARS);
+    const fillRows = parts.slice(0, -1).every(({ prefix, text }) => prefix.length + text.length >= rowWidth);
+    return fillRows || isJson(parts.map(({ text }) => text).join("\n"));
   }
 }
 
-/** Whether each of two adjacent parts has lost its half of a character. */
+/** Whether `text` begins like a step or a header, even if it was split within those first characters. */
+function startsRecordedLine(text: string): boolean {
+  if (text.startsWith(STEP_START) || text.startsWith(RECORDED_HEADER_START)) return true;
+  return text.length > 1 && (STEP_START.startsWith(text) || RECORDED_HEADER_START.startsWith(text));
+}
+
+/** Whether a split fell inside a multi-byte character, which leaves a replacement character on both sides. */
 export function splitsCharacter(parts: readonly string[]): boolean {
   return parts.some((part, i) => i > 0 && part.startsWith("\ufffd") && parts[i - 1].endsWith("\ufffd"));
 }

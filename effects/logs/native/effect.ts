@@ -1,4 +1,6 @@
-// The JSON codec of effects.
+// The public JSON codec of the reducer's effects, in the dialect of message logs. Tests and tools use it to print an
+// outbox or to compare it with stored JSON. The codecs of reasons are derived from their wire codecs, so that the two
+// formats cannot drift apart.
 import * as t from "io-ts";
 import type { Tagged } from "../../../core/message.ts";
 import type * as core from "../../../core/outbox.ts";
@@ -25,7 +27,7 @@ type Variants<A extends Tagged<string>> = {
 const { entries, snapshot } = LOG_CODECS;
 
 /** The codec of an effect: `outbox.map(Effect.encode)` is JSON. */
-export const Effect: t.Type<Effect, unknown> = withFieldPaths(unionCodec("an effect", {
+export const Effect: t.Type<Effect, unknown> = withFieldPaths(unionCodec("effect", {
   Persist: persistFields(struct, { entries, snapshot, message: restrictedMessageCodec<Sendable>(isSendable) }),
   Send: { message: required(restrictedMessageCodec<core.Send["message"]>((message) => "from" in message)) },
   Apply: { entries: required(entries) },
@@ -62,12 +64,13 @@ function enumCodec<A extends string>({ names }: Enumeration<A>): JsonCodec<A> {
 
 /** Derives the JSON codec of a reason from its binary codec. */
 function reasonCodec<A extends Tagged<string>>({ variants }: UnionCodec<A>): JsonCodec<A> {
-  const members = (codecs: object) =>
-    Object.fromEntries(Object.entries(codecs).map(([name, codec]) => [name, required(numberOrEnumCodec(codec))]));
-  return unionCodec(
-    "a reason",
-    Object.fromEntries(Object.entries(variants).map(([type, codecs]) => [type, members(codecs)])) as Variants<A>,
-  );
+  const fieldsByType = Object.entries(variants).map(([type, codecs]) => [type, jsonFieldsOf(codecs)]);
+  return unionCodec("reason", Object.fromEntries(fieldsByType) as Variants<A>);
+}
+
+function jsonFieldsOf(wireCodecs: object): object {
+  const fields = Object.entries(wireCodecs).map(([name, codec]) => [name, required(numberOrEnumCodec(codec))]);
+  return Object.fromEntries(fields);
 }
 
 function numberOrEnumCodec(codec: Codec<unknown>): t.Mixed {
@@ -77,16 +80,13 @@ function numberOrEnumCodec(codec: Codec<unknown>): t.Mixed {
   throw new Error("Cannot write a reason as JSON: its fields must be numbers or enumerations.");
 }
 
+/** The codec of a union whose variants have the given fields, and their name in the field `type`. */
 function unionCodec<A extends Tagged<string>>(name: string, variants: Variants<A>): JsonCodec<A> {
-  return taggedUnion(
-    name.replace(/^an? /, ""),
-    Object.fromEntries(
-      Object.entries<object>(variants).map(([type, members]) => [
-        type,
-        struct<A>(type, { type: required(t.literal(type)), ...members } as FieldsOf<A>),
-      ]),
-    ),
-  );
+  const codecs = Object.entries<object>(variants).map(([type, fields]) => {
+    const codec = struct<A>(type, { type: required(t.literal(type)), ...fields } as FieldsOf<A>);
+    return [type, codec] as const;
+  });
+  return taggedUnion(name, Object.fromEntries(codecs));
 }
 
 function isSendable(message: Message): boolean {

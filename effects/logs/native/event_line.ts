@@ -1,4 +1,9 @@
-// Decodes the lines of a message log that state a disruption, such as `{"event":"stop","node":1}`.
+// Decodes the lines of a message log that state a disruption. These are not inputs of the reducer. A simulator or an
+// export writes them so that the debugger can show why messages did not arrive:
+//
+//   {"event":"stop","node":1}                        a node has stopped
+//   {"event":"links","blocked":[[1,2]]}              from now on, these links drop their messages
+//   {"event":"loss","reason":"dropped","of":{…}}     one message was lost
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";

@@ -1,5 +1,6 @@
-// Splits handwritten text into JSON objects. Besides JSON Lines it accepts comments, Markdown fences, objects that span lines, commas
-// between objects, and an enclosing array. It only finds the boundaries; `parseJson` does the parsing.
+// Splits handwritten text into JSON objects, line by line. Besides JSON Lines it accepts comments, Markdown fences,
+// objects that span lines, commas between objects, and an enclosing array. It only finds the boundaries, by counting
+// braces outside of strings. `parseJson` does the parsing.
 import { reasonOf } from "../../base/problem.ts";
 import { parseJson } from "../../base/parse_json.ts";
 import { MAX_LINE_CHARS } from "../events/log_event.ts";
@@ -18,8 +19,10 @@ export interface JsonObject {
 
 export class JsonObjectSplitter {
   readonly #fail: (reason: string, line: number) => Error;
+  /** The text of the open object so far, without comments, and the line on which it starts. */
   #pending = "";
   #firstLine = 0;
+  /** The number of open braces. */
   #depth = 0;
   #inComment = false;
 
@@ -36,6 +39,10 @@ export class JsonObjectSplitter {
         // The line may hold several objects or a comment.
       }
     }
+    return this.#scan(text, line);
+  }
+
+  #scan(text: string, line: number): readonly JsonObject[] {
     const objects: JsonObject[] = [];
     for (let at = 0; at < text.length; at++) {
       const char = text[at];
@@ -44,18 +51,23 @@ export class JsonObjectSplitter {
         at++;
         continue;
       }
-      if (this.#inComment || (this.#depth === 0 && /[\s,[\]]/.test(char))) continue;
-      if (char === "#" || text.startsWith("//", at) || text.startsWith("```", at)) break;
+      const isSeparator = this.#depth === 0 && /[\s,[\]]/.test(char);
+      if (this.#inComment || isSeparator) continue;
+      const isLineComment = char === "#" || text.startsWith("//", at) || text.startsWith("```", at);
+      if (isLineComment) break;
+
       if (this.#depth === 0) {
         if (char !== "{") throw this.#fail(`expected a JSON object, got ${previewJson(text.slice(at))}`, line);
         this.#pending = "";
         this.#firstLine = line;
       }
+      // A string is copied whole, because braces and comment marks in it do not count.
       const end = char === '"' ? closingQuote(text, at) : at;
       this.#pending += text.slice(at, end + 1);
       at = end;
       if (char === "{") this.#depth++;
       if (char === "}" && --this.#depth === 0) objects.push(this.#parse());
+      // An object of this size has surely lost its closing brace.
       if (this.#pending.length > MAX_LINE_CHARS) this.finish();
     }
     if (this.#depth > 0) this.#pending += "\n";

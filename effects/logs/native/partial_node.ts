@@ -1,4 +1,8 @@
-// Decodes the states that people write by hand, which leave out most fields.
+// Decodes the node states that people write by hand in a message log, such as `{"role":"leader","term":3,"log":["a"]}`.
+// Every omitted field gets the value that a newly bootstrapped node has. Common mistakes get their own error messages.
+//
+// `shorthand.ts` has already renamed the paper's fields. Where a candidate or leader lacks `own`, its role-specific
+// state, it has set that field to `NEW_IN_ROLE`, and the node is built as if it had just taken that role.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -36,8 +40,7 @@ export function partialNodeCodec(node: Node): JsonCodec<Node> {
       if (!isObject(value) || !isObject(fresh)) return t.failure(value, context, "a state must be an object");
       const problem = findProblem(value, fresh);
       if (problem !== null) {
-        const [field, why] = problem;
-        return t.failure(value[field], t.appendContext(context, field, t.unknown), why);
+        return t.failure(value[problem.field], t.appendContext(context, problem.field, t.unknown), problem.why);
       }
       if (value.own !== NEW_IN_ROLE) return Node.validate(withDefaults(value, fresh), context);
       return pipe(
@@ -59,21 +62,34 @@ type Json = Readonly<Record<string, unknown>>;
 
 const ROLES: readonly unknown[] = ["follower", "preCandidate", "candidate", "leader"];
 
-/** Returns an invalid field and the reason, for the mistakes that the codec of a whole state would describe badly. */
-function findProblem(state: Json, fresh: Json): readonly [field: string, why: string] | null {
+interface FieldProblem {
+  readonly field: string;
+  readonly why: string;
+}
+
+/** Finds the mistakes that the codec of a whole state would describe badly. `fresh` is the JSON of a new node. */
+function findProblem(state: Json, fresh: Json): FieldProblem | null {
   if (isObject(state.log) && "tail" in state.log) {
-    return ["log", "JSON.stringify cannot serialize a state: write Node.encode(state) instead"];
+    return { field: "log", why: "JSON.stringify cannot serialize a state: write Node.encode(state) instead" };
   }
   const unknown = Object.keys(state).find((name) => !Object.hasOwn(fresh, name));
-  if (unknown !== undefined) return [unknown, describeUnknownField(unknown, state, fresh)];
+  if (unknown !== undefined) return { field: unknown, why: describeUnknownField(unknown, state, fresh) };
+
   const { id = fresh.id, own, role = "follower", term = 0, vote = null } = state;
-  if (!ROLES.includes(role)) return ["role", `expected "follower", "candidate" or "leader", got ${previewJson(role)}`];
-  if (vote !== null && typeof vote !== "number") {
-    return ["vote", `votedFor must be a node id or null, got ${previewJson(vote)}`];
+  if (!ROLES.includes(role)) {
+    return { field: "role", why: `expected "follower", "candidate" or "leader", got ${previewJson(role)}` };
   }
+  if (vote !== null && typeof vote !== "number") {
+    return { field: "vote", why: `votedFor must be a node id or null, got ${previewJson(vote)}` };
+  }
+
   if (own !== NEW_IN_ROLE || role === "preCandidate") return null;
-  if (term === 0) return ["term", `a ${role} has started an election, so its currentTerm must be at least 1`];
-  if (vote !== null && vote !== id) return ["vote", `a ${role} has voted for itself, so votedFor must be ${id}`];
+  if (term === 0) {
+    return { field: "term", why: `a ${role} has started an election, so its currentTerm must be at least 1` };
+  }
+  if (vote !== null && vote !== id) {
+    return { field: "vote", why: `a ${role} has voted for itself, so votedFor must be ${id}` };
+  }
   return null;
 }
 
@@ -102,7 +118,7 @@ function withDefaults(value: Json, fresh: Json): unknown {
   const log = Array.isArray(value.log)
     ? { term: 0, entries: value.log.map((one) => withTerm(expandEntry(one), term)) }
     : value.log;
-  const within = (name: string): unknown =>
+  const mergedField = (name: string): unknown =>
     isObject(value[name]) && isObject(fresh[name]) ? { ...fresh[name], ...value[name] } : value[name] ?? fresh[name];
   // Handwritten entries are durable unless `stable` says otherwise.
   const stable = isObject(log) && Array.isArray(log.entries) ? Number(log.index ?? 0) + log.entries.length : 0;
@@ -110,9 +126,9 @@ function withDefaults(value: Json, fresh: Json): unknown {
     ...fresh,
     stable,
     ...value,
-    options: within("options"),
-    configuration: within("configuration"),
-    election: within("election"),
+    options: mergedField("options"),
+    configuration: mergedField("configuration"),
+    election: mergedField("election"),
     log: log ?? fresh.log,
   };
 }

@@ -1,5 +1,6 @@
-// A shortcut past the message codec, for the messages that make up nine tenths of a recorded log. The codec spends most
-// of its time on the context of errors, and takes longer than parsing the line.
+// A fast path past the io-ts message codec, for the simple messages that make up nine tenths of a recorded log: ticks,
+// heartbeats and responses. The codec spends most of its time on the context of errors, and takes longer than parsing
+// the line. The fields of each type come from the wire format's message table.
 import * as O from "fp-ts/lib/Option.js";
 import { isWhole } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
@@ -31,13 +32,15 @@ export function plainMessage(json: unknown): Message | null {
   let count = 0;
   for (const name in fields) {
     if (name === "type") continue;
-    if (name !== shape.names[count] || !isPlain(shape.kinds[count++], fields[name])) return null;
+    if (name !== shape.names[count] || !isPlain(shape.kinds[count], fields[name])) return null;
+    count++;
   }
   if (count < shape.names.length) return null;
   for (const name of shape.options) fields[name] = O.fromNullable(fields[name]);
   return json as Message; // the table lists exactly each type's fields
 }
 
+/** Whether `value` is valid for its kind, and needs no conversion apart from becoming an option. */
 function isPlain(kind: Kind, value: unknown): boolean {
   switch (kind) {
     case "whole":

@@ -42,10 +42,10 @@ const NUMBER_FIELDS = new Set([
 ]);
 /** The fields that hold further numbers. Entries are not among them, because their fields may belong to a command. */
 const OBJECT_FIELDS = new Set(["prev", "last", "hint"]);
+
+const PAPER_TYPES = ["AppendEntries", "AppendEntriesResponse", "AppendEntriesReply", "RequestVoteReply"];
 const TYPES_IN_LOWER_CASE: ReadonlyMap<string, string> = new Map(
-  [...MESSAGE_TYPES.names, "AppendEntries", "AppendEntriesResponse", "AppendEntriesReply", "RequestVoteReply"].map((
-    type,
-  ) => [type.toLowerCase(), type]),
+  [...MESSAGE_TYPES.names, ...PAPER_TYPES].map((type) => [type.toLowerCase(), type]),
 );
 
 const TYPES: ReadonlySet<string> = new Set(MESSAGE_TYPES.names);
@@ -112,28 +112,38 @@ export function isRemark(name: string): boolean {
 /** Expands the shorthand in a message. Anything else is left for the codec to accept or reject. */
 export function expandShorthand(message: unknown): unknown {
   if (!isObject(message) || typeof message.type !== "string") return message;
-  const type = message.type.replace(/^AppendEntries/, "Append").replace(/(?:Reply|Result)$/, "Response").replace(
-    /(?:Args|Request|RPC)$/,
-    "",
-  );
+  const type = message.type
+    .replace(/^AppendEntries/, "Append")
+    .replace(/(?:Reply|Result)$/, "Response")
+    .replace(/(?:Args|Request|RPC)$/, "");
   if (!TYPES.has(type)) return message; // the error must quote the type as it was written
   const expanded: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
-    const position = POSITION_FIELDS.get(name);
-    if (position !== undefined) {
-      const [field, part] = position;
-      expanded[field] = { index: 0, term: 0, ...Object(expanded[field]), [part]: value };
-    } else if (name === "success" && type === "AppendResponse" && typeof value === "boolean") {
-      if (value) continue;
-      expanded.hint ??= { index: 0, term: 0 };
-      expanded.index ??= 0;
-    } else if (name === "command" && type === "Propose") expanded.entries = [commandText(value)];
-    else if (name === "entries" && Array.isArray(value)) expanded.entries = value.map(expandEntry);
-    else if (name === "__proto__") return message;
-    else expanded[FIELD_NAMES.get(name) ?? name] = value;
+    if (name === "__proto__") return message; // assigning it would hide it from the codec
+    expandField(expanded, type, name, value);
   }
   expanded.type = type;
   return expanded;
+}
+
+/** Adds one field of a message of this `type` to `expanded`, under the name and in the form that the codec reads. */
+function expandField(expanded: Record<string, unknown>, type: string, name: string, value: unknown): void {
+  const position = POSITION_FIELDS.get(name);
+  if (position !== undefined) {
+    const [field, part] = position;
+    expanded[field] = { index: 0, term: 0, ...Object(expanded[field]), [part]: value };
+  } else if (name === "success" && type === "AppendResponse" && typeof value === "boolean") {
+    // A response accepts unless it has a hint.
+    if (value) return;
+    expanded.hint ??= { index: 0, term: 0 };
+    expanded.index ??= 0;
+  } else if (name === "command" && type === "Propose") {
+    expanded.entries = [commandText(value)];
+  } else if (name === "entries" && Array.isArray(value)) {
+    expanded.entries = value.map(expandEntry);
+  } else {
+    expanded[FIELD_NAMES.get(name) ?? name] = value;
+  }
 }
 
 /** Expands an entry that is, or contains, a command other than a string. */
@@ -150,6 +160,7 @@ export function expandEntry(entry: unknown): unknown {
     : { ...position, data: commandText(data) };
 }
 
+/** Whether an object is one of the forms in which JSON holds bytes, such as a serialized `Buffer` or `Uint8Array`. */
 function isEncodedBytes(data: Json): boolean {
   return "base64" in data || "length" in data || data.type === "Buffer" ||
     Object.keys(data).every((key) => /^\d+$/.test(key));

@@ -1,4 +1,5 @@
-// Parses all given logs, each with the reader that it needs, and says what kind of log each has turned out to be.
+// Parses all given logs without numbered lines, each with the reader that it needs: `LogReader` for raftfold's own
+// ("native") format, and `ForeignReader` for other Rafts. The predicates at the end classify the results.
 import { LazyList } from "../../base/collections/lazy_list.ts";
 import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { NodeNames } from "../events/log_event.ts";
@@ -7,6 +8,7 @@ import { StatedLogs } from "../native/stated_logs.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
 import { type ParsedFile, parseForeign, parseNative } from "./parse_log.ts";
 
+/** A file without any message. `error` is thrown later unless other files excuse it. */
 interface EmptyFile {
   readonly log: SavedLog;
   readonly error: NoMessages;
@@ -18,6 +20,7 @@ export interface ParsedFiles {
   readonly names: NodeNames;
 }
 
+/** With `isStrict`, a file counts as native only if it has no unknown fields and no quoted ids. */
 export function* parseFiles(
   logs: readonly SavedLog[],
   isStrict: boolean,
@@ -30,9 +33,8 @@ export function* parseFiles(
   for (const log of logs) {
     try {
       const choice = yield* chooseReader(log, isStrict);
-      parsed.push(
-        choice.kind === "native" ? yield* parseNative(log, choice, context) : [yield* parseForeign(log, choice, names)],
-      );
+      if (choice.kind === "native") parsed.push(yield* parseNative(log, choice, context));
+      else parsed.push([yield* parseForeign(log, choice, names)]);
     } catch (error) {
       if (!(error instanceof NoMessages) || error.hasDamagedMessage) throw error;
       empty.push({ log, error });
@@ -43,6 +45,10 @@ export function* parseFiles(
   return { files, empty, names };
 }
 
+/**
+ * Validates each file's `raftfold: applied` and `raftfold: voters` statements against all files, and updates its
+ * events.
+ */
 export function reviewStatements(files: readonly ParsedFile[], names: NodeNames): void {
   const all = LazyList.concat(files.map(({ events }) => events));
   for (const file of files) {
@@ -55,6 +61,7 @@ export function isNative({ reader }: ParsedFile): boolean {
   return reader instanceof LogReader;
 }
 
+/** Whether `recordLog` wrote the file, and its header is there. */
 export function isRecorded({ reader }: ParsedFile): boolean {
   return reader instanceof LogReader && reader.isRecorded && !reader.lacksHeader;
 }
@@ -66,6 +73,7 @@ export function isExcerpt({ reader }: ParsedFile): boolean {
 
 /** A file without messages joins no run, but its statements or its nodes' states may still contradict each other. */
 export function hasOnlyClaims({ reader }: ParsedFile): boolean {
-  return reader instanceof LogReader && reader.messages === 0 &&
-    (reader.hasStatements || reader.headers.some(({ states }) => states.filter(({ term }) => term > 0).length > 1));
+  if (!(reader instanceof LogReader) || reader.messages > 0) return false;
+  const hasSeveralStoredStates = reader.headers.some(({ states }) => states.filter(({ term }) => term > 0).length > 1);
+  return reader.hasStatements || hasSeveralStoredStates;
 }

@@ -1,4 +1,8 @@
-// Gives the lines of one saved log to its reader, and keeps the events in a packed form.
+// Feeds the lines of one saved log to its reader, and keeps the resulting events in packed form.
+//
+// `parseForeign` reads another Raft's log. `parseNative` reads raftfold's own format without numbers. A collector such
+// as Docker Compose may have mixed the output of several processes in one log. Each line then has a "source", and
+// `parseNative` returns one `ParsedFile` for each source.
 import type { NodeId } from "../../../core/entry.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
@@ -102,90 +106,145 @@ class SourceTracker {
   }
 
   add(node: NodeId, { certainSource = "", source }: SavedLine): void {
-    const own = entryOf(this.#sources, node, () => []);
-    if (this.#hasReturned || own.at(-1) === source) return;
-    this.#hasReturned = own.includes(source);
-    own.push(source);
+    const earlier = entryOf(this.#sources, node, () => []);
+    if (this.#hasReturned || earlier.at(-1) === source) return;
+    this.#hasReturned = earlier.includes(source);
+    earlier.push(source);
     this.#certainSources.add(certainSource);
   }
 }
 
-/** The lines of one process, and the positions of their events among those of the log. */
-interface Source {
-  readonly reader: LogReader;
-  /** Null while the log has no other source. */
-  positions: number[] | null;
-}
+type NativeChoice = Extract<ReaderChoice, { readonly kind: "native" }>;
 
 export function* parseNative(
   log: SavedLog,
-  choice: Extract<ReaderChoice, { readonly kind: "native" }>,
-  { maxPayloadBytes, names, statedLogs }: ParseContext,
+  choice: NativeChoice,
+  context: ParseContext,
 ): Passes<readonly ParsedFile[]> {
-  const { isRecorded, skipsText } = choice;
-  const newReader = (): LogReader => new LogReader(log.name, { statedLogs, skipsText, locate: log.locate });
-  const packer = new EventPacker(maxPayloadBytes === undefined ? null : new MessageStore(maxPayloadBytes));
-  const sources = new Map<string, Source>();
-  const output = new TestReader(newReader(), names);
-  const losses: Interruption[] = [];
-  /** Half a line can end within a character, so a recorded log is decoded strictly only if another line may be invalid. */
-  const suspects = new Set<number>();
-  let count = 0;
-  let skippedLines = 0;
-  const addSource = (): Source => {
-    if (sources.size === 1) {
-      for (const one of sources.values()) one.positions = [...Array(count).keys()];
-    }
-    return { reader: newReader(), positions: sources.size === 0 ? null : [] };
-  };
+  const parser = new NativeParser(log, choice, context);
+  // A killed process can end its last line within a character, so a recorded log is first decoded leniently.
+  const isStrict = !choice.isRecorded;
   const lines = yield* log.read((saved) => {
-    const { interruption, isTooLong, line, text } = saved;
-    const source = skipsText ? saved.source ?? "" : "";
-    if (interruption !== undefined) {
-      if (isTooLong || (interruption.isCertain && !isRecorded)) throw refusal(log, interruption, isTooLong);
-      if (interruption.isCertain) losses.push(interruption);
-      const affected = saved.source === null ? sources.values() : [entryOf(sources, source, addSource)];
-      if (isRecorded) { for (const { reader } of affected) reader.interrupt(interruption); }
-      return true;
-    }
-    // Most sources in a system's log are other programs.
-    if (skipsText && !sources.has(source) && !isRecordedLine(text) && !/^raftfold:/i.test(text)) {
-      skippedLines += Number(text.trim() !== "");
-      return true;
-    }
-    if (isRecorded && text.includes(REPLACEMENT_CHARACTER) && (!skipsText || isRecordedLine(text))) suspects.add(line);
-    const { positions, reader } = entryOf(sources, source, addSource);
-    for (const event of reader.take(text, saved)) {
-      packer.push(event);
-      positions?.push(count);
-      count++;
-      if (event.happened.kind === "applied") output.statements.addNativeStatement();
-    }
+    parser.take(saved);
     return true;
-  }, !isRecorded);
-  const readers = [...sources.values()].map(({ reader }) => reader);
-  for (const reader of readers) reader.finish();
-  readers[0].skippedLines += skippedLines;
-  const cutLines = readers.flatMap(({ halfLines, interruptions }) => [...halfLines, ...interruptions.map(lineOf)]);
-  if (suspects.size > 0 && !cutLines.some((line) => suspects.has(line))) yield* log.read(() => true, true);
-  const { events } = packer;
-  return [...sources.values()].map(({ positions, reader }, i) => ({
-    log,
-    choice,
-    reader,
-    lines,
-    isInterleaved: false,
-    output: i === 0 ? output : new TestReader(reader, names),
-    events: positions === null ? events : events.select(positions),
-    losses: [...new Set([...i === 0 ? losses : [], ...reader.interruptions.filter(({ isCertain }) => isCertain)])],
-  }));
+  }, isStrict);
+  const files = parser.finish(lines);
+  // A second, strict pass throws the error for the invalid text.
+  if (parser.mayHaveInvalidText) yield* log.read(() => true, true);
+  return files;
 }
 
-function lineOf({ line }: Interruption): number {
-  return line;
+/** The lines of one process. */
+interface Source {
+  readonly reader: LogReader;
+  /** The positions of its events among those of the log. Null while the log has no other source. */
+  positions: number[] | null;
 }
 
-export function refusal(log: SavedLog, { cause, line }: Interruption, isTooLong: boolean = false): BadInput {
-  const remedy = isTooLong ? '"Limits" in docs/reference/message-logs.md says how to raise that' : "Save the log again";
+class NativeParser {
+  readonly #packer: EventPacker;
+  readonly #output: TestReader;
+  readonly #sources = new Map<string, Source>();
+  readonly #losses: Interruption[] = [];
+  /** The lines of a recorded log that have a replacement character. */
+  readonly #suspectLines = new Set<number>();
+  #eventCount = 0;
+  #skippedLines = 0;
+
+  constructor(readonly log: SavedLog, readonly choice: NativeChoice, readonly context: ParseContext) {
+    const { maxPayloadBytes, names } = context;
+    this.#packer = new EventPacker(maxPayloadBytes === undefined ? null : new MessageStore(maxPayloadBytes));
+    this.#output = new TestReader(this.#newReader(), names);
+  }
+
+  /** Whether the log has replacement characters that no unfinished or interrupted line explains. */
+  get mayHaveInvalidText(): boolean {
+    const cutLines = [...this.#sources.values()]
+      .flatMap(({ reader }) => [...reader.halfLines, ...reader.interruptions.map(({ line }) => line)]);
+    return this.#suspectLines.size > 0 && !cutLines.some((line) => this.#suspectLines.has(line));
+  }
+
+  take(saved: SavedLine): void {
+    const { isRecorded, skipsText } = this.choice;
+    const { interruption, line, text } = saved;
+    const name = skipsText ? saved.source ?? "" : "";
+    if (interruption !== undefined) return this.#interrupt(saved, interruption, name);
+
+    // Most sources in a system's log are other programs.
+    const isOtherProgram = skipsText && !this.#sources.has(name) && !isRecordedLine(text) && !/^raftfold:/i.test(text);
+    if (isOtherProgram) {
+      if (text.trim() !== "") this.#skippedLines++;
+      return;
+    }
+    const isSuspect = isRecorded && text.includes(REPLACEMENT_CHARACTER) && (!skipsText || isRecordedLine(text));
+    if (isSuspect) this.#suspectLines.add(line);
+
+    const { positions, reader } = this.#sources.get(name) ?? this.#addSource(name);
+    for (const event of reader.take(text, saved)) {
+      this.#packer.push(event);
+      positions?.push(this.#eventCount);
+      this.#eventCount++;
+      if (event.happened.kind === "applied") this.#output.statements.addNativeStatement();
+    }
+  }
+
+  /** Returns a file for each source. The first one also gets what belongs to the whole log. */
+  finish(lines: number): readonly ParsedFile[] {
+    const { choice, context: { names }, log } = this;
+    const sources = [...this.#sources.values()];
+    for (const { reader } of sources) reader.finish();
+    sources[0].reader.skippedLines += this.#skippedLines;
+
+    const { events } = this.#packer;
+    return sources.map(({ positions, reader }, i) => {
+      const ownLosses = reader.interruptions.filter(({ isCertain }) => isCertain);
+      return {
+        log,
+        choice,
+        reader,
+        lines,
+        isInterleaved: false,
+        output: i === 0 ? this.#output : new TestReader(reader, names),
+        events: positions === null ? events : events.select(positions),
+        losses: [...new Set(i === 0 ? [...this.#losses, ...ownLosses] : ownLosses)],
+      };
+    });
+  }
+
+  /** A recorded log can be replayed again from its next header. Any other is refused if it has lost a line. */
+  #interrupt({ isTooLong, source }: SavedLine, interruption: Interruption, name: string): void {
+    const { isRecorded } = this.choice;
+    if (isTooLong) throw lineTooLongError(this.log, interruption);
+    if (interruption.isCertain && !isRecorded) throw lostLineError(this.log, interruption);
+    if (interruption.isCertain) this.#losses.push(interruption);
+
+    const affected = source === null ? this.#sources.values() : [this.#sources.get(name) ?? this.#addSource(name)];
+    if (!isRecorded) return;
+    for (const { reader } of affected) reader.interrupt(interruption);
+  }
+
+  #addSource(name: string): Source {
+    if (this.#sources.size === 1) {
+      // All events so far are from the first source.
+      const [first] = this.#sources.values();
+      first.positions = [...Array(this.#eventCount).keys()];
+    }
+    const source = { reader: this.#newReader(), positions: this.#sources.size === 0 ? null : [] };
+    this.#sources.set(name, source);
+    return source;
+  }
+
+  #newReader(): LogReader {
+    const { choice: { skipsText }, context: { statedLogs }, log } = this;
+    return new LogReader(log.name, { statedLogs, skipsText, locate: log.locate });
+  }
+}
+
+export function lineTooLongError(log: SavedLog, { cause, line }: Interruption): BadInput {
+  const remedy = '"Limits" in docs/reference/message-logs.md says how to raise that';
   return new BadInput(`${log.describe(line)}: ${cause}. ${remedy}.`);
+}
+
+function lostLineError(log: SavedLog, { cause, line }: Interruption): BadInput {
+  return new BadInput(`${log.describe(line)}: ${cause}. Save the log again.`);
 }

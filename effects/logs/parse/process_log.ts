@@ -1,4 +1,6 @@
-// The log of one process: the lines from a header of `recordLog` up to the next header or the end of the file.
+// `ProcessLog` is the unit that `runs/` and `join/` work with: what one process has recorded, from a header of
+// `recordLog` up to the next header or the end of the file. It can be replayed, because it begins with its nodes'
+// states. Steps whose states are unknown form an `Excerpt` instead. A `Seam` is a place where lines may have been lost.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -39,6 +41,7 @@ export interface MarkedRun {
   readonly isParallel?: boolean;
 }
 
+/** What the numbered lines of one call of `recordLog` show about its process. */
 export interface Recorder {
   /** The same for all processes whose lines share files. */
   readonly group: number;
@@ -98,40 +101,61 @@ export function processLogsOf(
   events: Events,
   { headers, interruptions, isRelayed }: Pick<LogReader, "headers" | "interruptions" | "isRelayed">,
 ): ProcessLogs {
-  const countBefore = (some: Events, line: number): number => countUpTo(some.length, (i) => some.get(i).line, line - 1);
-  const positions = headers.map(({ line, states }) => {
-    // A line that lacks only its line break is followed by the next header.
-    const first = countBefore(events, line);
-    return first + events.slice(first).findIndex((event) => stateOf(event) === states[0]);
-  });
+  const positions = headers.map((header) => positionOfHeader(events, header));
   const opening = events.slice(0, positions[0]);
   const hasExcerpt = opening.some(({ happened }) => happened.kind === "message");
   const excerpts: Excerpt[] = hasExcerpt ? [{ file, events: opening, isContinuation: false }] : [];
-  const interruptionsUpTo = (line: number): number =>
-    countUpTo(interruptions.length, (i) => interruptions[i].line, line);
-  const logs = headers.flatMap(({ line, starts, states }, i): readonly ProcessLog[] => {
-    if (starts.size === 0) return [];
-    const end = positions[i] + states.length;
-    const header = events.slice(positions[i], end);
-    const isUsed = (event: LogEvent): boolean => starts.get(event.node) === stateOf(event);
-    const statements = opening.slice(0, i === 0 && !hasExcerpt ? opening.length : 0);
-    const own = LazyList.concat([statements, header.filter(isUsed), events.slice(end, positions[i + 1])]);
-    const relay = { line, cause: "a collector, which may drop lines", isCertain: false, isEverywhere: true };
-    const seams: readonly Seam[] = [
-      ...isRelayed ? [{ ...relay, position: countBefore(own, line + 1) }] : [],
-      ...interruptions.slice(interruptionsUpTo(line), interruptionsUpTo(headers[i + 1]?.line ?? Infinity))
-        .map((one) => ({ ...one, position: countBefore(own, one.line) })),
-    ].filter(({ position }) => position < own.length);
+  const logs: ProcessLog[] = [];
+
+  for (const [i, { line, starts, states }] of headers.entries()) {
+    if (starts.size === 0) continue;
+    const headerEnd = positions[i] + states.length;
+    const header = events.slice(positions[i], headerEnd);
+    const own = LazyList.concat([
+      // Statements may precede the first header.
+      i === 0 && !hasExcerpt ? opening : LazyList.of([]),
+      header.filter((event) => starts.get(event.node) === stateOf(event)),
+      events.slice(headerEnd, positions[i + 1]),
+    ]);
+    const ownInterruptions = interruptionsBetween(interruptions, line, headers[i + 1]?.line ?? Infinity);
+    const seams = seamsIn(own, ownInterruptions, isRelayed ? line : null);
     const isResumed = header.some(({ happened }) => happened.kind === "state" && happened.isRepeated);
     const implied = isResumed ? [] : [...header].filter(({ node }) => !starts.has(node));
     const log = { file, headerLine: line, starts, events: own, implied, seams, isResumed };
+
     const loss = seams.find(({ isCertain }) => isCertain);
-    if (loss === undefined) return [log];
-    const parts = truncatedAt(log, loss.position);
+    const parts = loss === undefined ? { logs: [log], excerpts: [] } : truncatedAt(log, loss.position);
+    logs.push(...parts.logs);
     excerpts.push(...parts.excerpts);
-    return parts.logs;
-  });
+  }
   return { logs, excerpts };
+}
+
+function countBefore(events: Events, line: number): number {
+  return countUpTo(events.length, (i) => events.get(i).line, line - 1);
+}
+
+/** A header may share its line with the last step of the previous process, if that lacks its line break. */
+function positionOfHeader(events: Events, { line, states }: LogReader["headers"][number]): number {
+  const first = countBefore(events, line);
+  return first + events.slice(first).findIndex((event) => stateOf(event) === states[0]);
+}
+
+/** The interruptions after line `from`, up to and including line `to`. */
+function interruptionsBetween(all: readonly Interruption[], from: number, to: number): readonly Interruption[] {
+  const upTo = (line: number): number => countUpTo(all.length, (i) => all[i].line, line);
+  return all.slice(upTo(from), upTo(to));
+}
+
+/** `relayedFrom` is the header's line if the log has passed a collector, which can drop any line after it. */
+function seamsIn(events: Events, interruptions: readonly Interruption[], relayedFrom: number | null): readonly Seam[] {
+  const seams: Seam[] = interruptions.map((one) => ({ ...one, position: countBefore(events, one.line) }));
+  if (relayedFrom !== null) {
+    const cause = "a collector, which may drop lines";
+    const position = countBefore(events, relayedFrom + 1);
+    seams.unshift({ line: relayedFrom, cause, isCertain: false, isEverywhere: true, position });
+  }
+  return seams.filter(({ position }) => position < events.length);
 }
 
 /** Ends a log where it has lost lines. It then resembles that of a process that was killed there. */
@@ -167,5 +191,6 @@ export function dataDigestOf(message: PeerMessage): number {
   if (message.type !== "Append" || message.entries.every(({ data }) => data.length === 0)) return 0;
   hasher.reset();
   for (const { data } of message.entries) hasher.word(payloadHash(data, payloadHasher).low);
+  // Never 0, and small enough for V8 to store without an allocation.
   return hasher.low() >>> 2 | 1;
 }

@@ -1,4 +1,6 @@
-// Prepares what all logs in this library's format have in common, with or without numbers.
+// Builds the `PreparedLog` of files in raftfold's own ("native") format. `numbered.ts` and `unnumbered.ts` call this,
+// and add what differs between the two. Most of the work is to decide the log's origin (recorded, joined from several
+// processes, or handwritten), which determines how strictly it is replayed.
 import { LazyList } from "../../base/collections/lazy_list.ts";
 import type { ParsedLog } from "../check/checked_log.ts";
 import { type Events, peerMessageOf } from "../events/log_event.ts";
@@ -31,6 +33,9 @@ const CREATED_AGAIN = "Most nodes begin anew in these files, so the cluster was 
 const MAY_BE_CREATED_AGAIN = "These files seem to have several runs, or the missing lines hide that they have one. " +
   "Each part is checked separately.";
 
+const INFERRED_DISK = "The log has Persisted messages, so it must also list each node's own votes and " +
+  'acknowledgements. Put "disk":"instant" in the header to have them added.';
+
 export function prepareNative(
   { files, holes = [], merged = null, uncheckedMessages = 0 }: FileSet,
   { placeOf, sections }: CombinedFiles,
@@ -41,7 +46,7 @@ export function prepareNative(
   const places = placesIn(files, placeOf);
   const events = LazyList.concat(sections.map(({ events }) => events));
   const readers = files.flatMap(({ reader }) => reader instanceof LogReader ? reader : []);
-  const { notes, origin } = describeNative(readers, events, isJoined);
+  const { notes, origin } = inferOrigin(readers, events, isJoined);
   const losses = describeLosses(files, holes);
   return {
     files,
@@ -86,7 +91,7 @@ function describeUnmarkedRuns(runs: MergedFiles["runs"], { hasLostNumbers }: Par
 }
 
 /** How to replay a log in this library's format, and remarks on what its author may have forgotten. */
-function describeNative(
+function inferOrigin(
   readers: readonly LogReader[],
   events: Events,
   isJoined: boolean,
@@ -97,27 +102,29 @@ function describeNative(
       "Add one to see the reducer's replies to each line.";
     return { origin: { kind: "foreign", exactTerms: true }, notes: reader.skipsText ? [] : [note] };
   }
-  const notes: string[] = [];
-  const has = (...types: readonly string[]): boolean =>
-    events.some(({ happened }) => happened.kind === "message" && types.includes(happened.message.type));
-  const disk = reader.disk ?? (has("Persisted") ? "logged" : "instant");
-  const vote = has("Campaign", "Tick")
-    ? undefined
-    : events.map(peerMessageOf).find((message) => message?.type === "RequestVoteResponse");
-  if (vote !== undefined) {
-    notes.push(
-      `No line starts an election, so the reducer elects no leader. Add {"node":${vote.to},"type":"Campaign"} before the votes for node ${vote.to}.`,
-    );
-  }
-  if (disk === "logged" && reader.disk === null) {
-    notes.push(
-      'The log has Persisted messages, so it must also list each node\'s own votes and acknowledgements. Put "disk":"instant" in the header to have them added.',
-    );
-  }
+  const disk = reader.disk ?? (hasMessage(events, ["Persisted"]) ? "logged" : "instant");
+  const notes = describeMissingCampaign(events);
+  if (disk === "logged" && reader.disk === null) notes.push(INFERRED_DISK);
+
   const hasStatements = readers.some(({ hasStatements }) => hasStatements);
   const isPartial = readers.every(({ isPartial }) => isPartial);
   const nodes = readers.flatMap(({ nodes }) => [...nodes]);
   const details = { disk, isPartial, hasStatements, nodes };
   if (reader.isRecorded) return { origin: { ...details, kind: isJoined ? "joined" : "recorded" }, notes };
   return { origin: { ...details, kind: "handwritten", isStartAssumed: reader.isStartAssumed }, notes };
+}
+
+/** A person who writes an election by hand often forgets the timeout that starts it. */
+function describeMissingCampaign(events: Events): string[] {
+  if (hasMessage(events, ["Campaign", "Tick"])) return [];
+  const vote = events.map(peerMessageOf).find((message) => message?.type === "RequestVoteResponse");
+  if (vote === undefined) return [];
+  return [
+    "No line starts an election, so the reducer elects no leader. " +
+    `Add {"node":${vote.to},"type":"Campaign"} before the votes for node ${vote.to}.`,
+  ];
+}
+
+function hasMessage(events: Events, types: readonly string[]): boolean {
+  return events.some(({ happened }) => happened.kind === "message" && types.includes(happened.message.type));
 }

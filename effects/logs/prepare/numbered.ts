@@ -1,4 +1,6 @@
-// Prepares files with numbered lines for the check. The numbers show exactly which lines are missing.
+// Prepares files with numbered lines of `recordLog` for the check. `native.ts` does the work that they share with
+// unnumbered files. The difference is that numbers show exactly which lines are missing, so the report need not warn of
+// losses that left no trace.
 import type { NodeNames } from "../events/log_event.ts";
 import { combineNumbered, combineRuns, type FileSet } from "../join/combine_files.ts";
 import { isExcerpt } from "../parse/parse_files.ts";
@@ -26,7 +28,7 @@ export function prepareNumbered(set: FileSet, names: NodeNames, isApart: boolean
     ...prepared,
     isRenumbered: true,
     describe: (result) => [
-      ...describeJointRestart(result.checked.groups, true, result.log.describeLine),
+      ...describeJointRestart(result.checked.groups, "numbered", result.log.describeLine),
       ...prepared.describe(result),
       // A run may also have processes without numbers, whose lines can be lost without a trace.
       ...files.every(hasNumbers) ? [] : describeUnnoticedLoss(result),

@@ -1,4 +1,5 @@
-// The one form to which every kind of log is brought before `replay_files.ts` checks it.
+// `PreparedLog` is the common form of every kind of log (numbered, unnumbered or another Raft's), which
+// `replay_files.ts` checks and reports on. This file also has the helpers that the preparations of all kinds share.
 import type { CheckedLog, LogLines, ParsedLog } from "../check/checked_log.ts";
 import type { ReplayHooks } from "../check/group_options.ts";
 import type { Note } from "../events/notes.ts";
@@ -37,12 +38,14 @@ export interface Places extends Pick<LogLines, "describeLine" | "locate">, Pick<
   readonly describePlace: (place: ReturnType<LogLines["locate"]>) => string;
 }
 
+/** `placeOf` maps the line of an event to a log and a line in it. A place names its file only if there are several. */
 export function placesIn(files: readonly ParsedFile[], placeOf: Places["placeOf"]): Places {
   const byIndex = new Map(files.map(({ log }) => [log.index, log]));
   const logs = [...byIndex.values()];
   const logOf = (index: number): SavedLog => byIndex.get(index) ?? logs[0];
-  const fileNames = [...new Map(logs.flatMap(({ parts }) => parts).map(({ file, name }) => [file, name]))]
-    .sort(([a], [b]) => a - b).map(([, name]) => name);
+  const namesByFile = new Map(logs.flatMap(({ parts }) => parts).map(({ file, name }) => [file, name]));
+  const fileNames = [...namesByFile].sort(([a], [b]) => a - b).map(([, name]) => name);
+
   const locate: Places["locate"] = (number) => {
     const { file, line } = placeOf(number);
     return logOf(file).locate(line);

@@ -1,4 +1,6 @@
-// Prepares native logs without numbers for the check. They are handwritten, or come from `recordLog`.
+// Prepares logs in raftfold's own format that have no numbers: handwritten ones, and those of `recordLog` without
+// `numbered: true`. `native.ts` does the work that they share with numbered logs. The difference is that lines can be
+// lost without a trace, so the report warns if such a loss could explain its findings.
 import type { NodeNames } from "../events/log_event.ts";
 import { combineFiles, combineRuns, type FileSet } from "../join/combine_files.ts";
 import { describeJointRestart } from "../report/test_notes.ts";
@@ -18,7 +20,7 @@ export function prepareUnnumbered(set: FileSet, names: NodeNames): PreparedLog {
     ...prepared,
     isRenumbered: prepared.log.isReordered || files[0].log.isRotated,
     describe: (result) => [
-      ...describeJointRestart(result.checked.groups, false, result.log.describeLine),
+      ...describeJointRestart(result.checked.groups, "unnumbered", result.log.describeLine),
       ...prepared.describe(result),
       ...describeUnnoticedLoss(result),
     ],

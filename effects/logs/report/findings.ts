@@ -1,4 +1,8 @@
-// What the check of a log has found, as data. `report.ts` turns it into English, and nothing reads that English back.
+// Collects the results of checking a log into one `Findings` value. This is plain data: `report.ts` turns it into
+// English.
+//
+// The check returns a result for each group, which is one cluster in one run or test. This file flattens those results,
+// limits the number of violations, and records which rules were skipped and why.
 import { groupBy } from "../../base/group_by.ts";
 import {
   COMPLETE_LOG_RULES,
@@ -46,7 +50,7 @@ export interface Findings {
   readonly skippedRules: readonly ReportedSkip[];
   /** Remarks on how the log was interpreted. They are only printed. */
   readonly notes: readonly string[];
-  /** Those of them that say what was not checked. */
+  /** The notes that say that a part of the log was not checked. */
   readonly omissions: readonly Note[];
   /** Whether other files may belong to the same run, but are checked separately. */
   readonly isApart: boolean;
@@ -64,75 +68,87 @@ const MIXED_TESTS: ReportedSkip = {
   omission: "unchecked-lines",
 };
 
-export function collectFindings(
-  log: ParsedLog,
-  checked: CheckedLog,
-  story: LogStory,
-  { remarks, ...read }: Pick<Findings, "isApart" | "messages" | "numbering" | "skippedLines"> & {
-    readonly remarks: readonly Note[];
-  },
-): Findings {
-  const { groups, hasMixedTests, hints } = checked;
+/** What the stages before the check have learned about the log. */
+interface Reading extends Pick<Findings, "isApart" | "messages" | "numbering" | "skippedLines"> {
+  readonly remarks: readonly Note[];
+}
+
+export function collectFindings(log: ParsedLog, checked: CheckedLog, story: LogStory, reading: Reading): Findings {
+  const { remarks, ...counts } = reading;
+  const { groups, hints } = checked;
   const violations = keptViolations(checked);
-  const skipped: readonly ReportedSkip[] = [
-    ...hasMixedTests ? [MIXED_TESTS] : [],
-    ...groups.flatMap((group) =>
-      group.result.skippedRules.map((one) => ({
-        ...one,
-        test: group.test,
-        omission: omissionOf(one.gap.kind, group, log),
-      }))
-    ),
-  ];
-  // A single line, such as a panic, can prove a violation of a rule that is otherwise off.
-  const violated = groupBy(violations, ({ test }) => test);
-  const skippedRules = skipped.map((one) => ({
-    ...one,
-    rules: one.rules.filter((rule) => !violated.get(one.test)?.some((found) => found.rule === rule)),
-  }));
   const limit = violations.length >= MAX_VIOLATIONS ? [`The report stops after ${MAX_VIOLATIONS} violations.`] : [];
   return {
     log,
     story,
-    ...read,
+    ...counts,
     ...countStatements(checked, log),
     leaders: groups.flatMap(({ result }) => result.leaders),
     violations,
     hints,
-    skippedRules: skippedRules.filter(({ rules }) => rules.length > 0),
+    skippedRules: withoutViolatedRules(collectSkips(checked, log), violations),
     notes: [...remarks.map(({ text }) => text), ...checked.notes, ...limit],
     omissions: [
       ...remarks.filter(({ omission }) => omission !== undefined),
-      ...groups.flatMap((group) =>
-        group.result.omissions.map((text) => ({ text, omission: omissionOfMissingSteps(group, log) }))
-      ),
+      ...groups.flatMap((group) => missingStepNotes(group, log)),
     ],
   };
+}
+
+function missingStepNotes(group: CheckedGroup, log: ParsedLog): readonly Note[] {
+  return group.result.omissions.map((text) => ({ text, omission: omissionOfMissingSteps(group, log) }));
+}
+
+function collectSkips({ groups, hasMixedTests }: CheckedLog, log: ParsedLog): readonly ReportedSkip[] {
+  const skips: ReportedSkip[] = hasMixedTests ? [MIXED_TESTS] : [];
+  for (const group of groups) {
+    for (const skip of group.result.skippedRules) {
+      skips.push({ ...skip, test: group.test, omission: omissionOf(skip.gap.kind, group, log) });
+    }
+  }
+  return skips;
+}
+
+/** A single line, such as a panic, can prove a violation of a skipped rule. That rule is then not listed as skipped. */
+function withoutViolatedRules(
+  skips: readonly ReportedSkip[],
+  violations: readonly ReportedViolation[],
+): readonly ReportedSkip[] {
+  const violationsByTest = groupBy(violations, ({ test }) => test);
+  return skips.flatMap((skip) => {
+    const violated = new Set(violationsByTest.get(skip.test)?.map(({ rule }) => rule));
+    const rules = skip.rules.filter((rule) => !violated.has(rule));
+    return rules.length === 0 ? [] : [{ ...skip, rules }];
+  });
 }
 
 /** The lines that a report of the findings quotes. */
 export function citedLines({ hints, violations }: Findings): ReadonlySet<number> {
   const cited = [
-    ...violations.flatMap((one) => [one, ...one.evidence, ...one.diagnosis.proof]),
+    ...violations.flatMap((violation) => [violation, ...violation.evidence, ...violation.diagnosis.proof]),
     ...hints.flatMap(({ evidence }) => evidence),
   ];
   return new Set(cited.map(({ line }) => line));
 }
 
-/** The violations that fit into the report. Only repeats of a rule are dropped, those of failed tests last. */
+/** Keeps the first violation of each rule in each test. Any remaining room goes to repeats, in failed tests first. */
 function keptViolations({ groups }: CheckedLog): readonly ReportedViolation[] {
   const all = groups.flatMap((group) =>
-    group.result.violations.map((one) => ({ ...one, test: group.test, group, diagnosis: NO_DIAGNOSIS }))
+    group.result.violations.map((violation) => ({ ...violation, test: group.test, group, diagnosis: NO_DIAGNOSIS }))
   );
+  const kept = new Set<ReportedViolation>();
+  for (const ofTest of groupBy(all, ({ test }) => test).values()) {
+    for (const [first] of groupBy(ofTest, ({ rule }) => rule).values()) kept.add(first);
+  }
+
   const rank = ({ test }: ReportedViolation): number => test === null || hasFailed(test) ? 0 : 1;
-  const firsts = [...groupBy(all, ({ test }) => test).values()].flatMap((own) =>
-    [...groupBy(own, ({ rule }) => rule).values()].map(([first]) => first)
-  );
-  const kept = new Set(firsts);
-  for (const one of all.toSorted((a, b) => rank(a) - rank(b))) if (kept.size < MAX_VIOLATIONS) kept.add(one);
-  return all.filter((one) => kept.has(one));
+  for (const violation of all.toSorted((a, b) => rank(a) - rank(b))) {
+    if (kept.size < MAX_VIOLATIONS) kept.add(violation);
+  }
+  return all.filter((violation) => kept.has(violation));
 }
 
+/** Counts the lines `raftfold: voters` and `raftfold: applied`, with which a program states facts to the checker. */
 function countStatements({ groups }: CheckedLog, log: ParsedLog): Pick<Findings, "statements"> {
   const statements = { voters: 0, applied: 0 };
   for (const { events } of groups) {

@@ -1,4 +1,5 @@
-// Names the stated voters whose files are missing from another Raft's run with one file per node.
+// Warns if a user has passed one file per node of another Raft implementation, but has left out the file of a voter.
+// The voters are known from the program's `raftfold: voters` lines. A file's "owners" are the nodes that wrote it.
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesInWords } from "../../base/words.ts";
 import type { Note } from "../events/notes.ts";
@@ -7,42 +8,61 @@ import type { ParsedFile } from "../parse/parse_log.ts";
 import { writersOf } from "../events/event_nodes.ts";
 import { withoutDebugOutput } from "../foreign/formats/debug_output.ts";
 
+/** What the events of all files show about the cluster. */
+interface Survey {
+  /** The stated voters that own no file. */
+  readonly missing: ReadonlySet<NodeId>;
+  readonly senders: ReadonlySet<NodeId>;
+  /** Whether all events are RPCs from one node. That node handles no call, so it may never have created a file. */
+  readonly hasSoleCaller: boolean;
+}
+
 /** `otherFiles` have no messages. A leader's file may be among them, because a leader need not handle any call. */
 export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: readonly string[]): readonly Note[] {
   if (files.length < 2 || files[0].choice.kind === "native") return [];
   const logs = withoutDebugOutput(files.map(({ events }) => events));
   const owners = logs.map(ownersOf);
   if (owners.some(({ length }) => length > 1)) return [];
-  const present = new Set(owners.flat());
+  const { hasSoleCaller, missing, senders } = survey(logs, new Set(owners.flat()));
+
+  // Each file without a known owner may belong to one of the missing voters.
+  const extensions = new Set(files.map(({ log }) => extensionOf(log.name)));
+  const ownerlessFiles = owners.filter(({ length }) => length === 0).length +
+    otherFiles.filter((name) => extensions.has(extensionOf(name))).length;
+  if (missing.size <= ownerlessFiles) return [];
+
+  // A voter that has sent nothing may never have run, in which case no lines are lost.
+  const missingSenders = [...missing].filter((id) => senders.has(id));
+  const hasLostLines = !hasSoleCaller && missingSenders.length > ownerlessFiles;
+  return [{
+    text: `No file beside ${files[0].log.name} has the lines of ${nodesInWords([...missing])}. ` +
+      "Pass the logs of all stated voters together.",
+    omission: hasLostLines ? "missing-lines" : undefined,
+    namesFile: true,
+  }];
+}
+
+function survey(logs: readonly Events[], owners: ReadonlySet<NodeId>): Survey {
   const missing = new Set<NodeId>();
-  const senders = new Set<NodeId | undefined>();
-  /** A node that only makes calls has nothing to log, and may never have created its file. */
+  const senders = new Set<NodeId>();
   let hasOnlyCalls = true;
   for (const events of logs) {
     for (const event of events) {
       const { happened } = event;
       const message = peerMessageOf(event);
-      senders.add(happened.kind === "rpc" ? happened.rpc.from : message?.from);
-      hasOnlyCalls &&= message === null && happened.kind !== "applied";
-      // Unless two of its voters have files, one file may hold the whole cluster.
-      if (happened.kind !== "voters" || happened.voters.filter((id) => present.has(id)).length < 2) continue;
-      for (const id of happened.voters) if (!present.has(id)) missing.add(id);
+      const sender = happened.kind === "rpc" ? happened.rpc.from : message?.from;
+      if (sender !== undefined) senders.add(sender);
+      if (message !== null || happened.kind === "applied") hasOnlyCalls = false;
+      if (happened.kind === "voters") votersWithoutFile(happened.voters, owners).forEach((id) => missing.add(id));
     }
   }
-  const extensions = new Set(files.map(({ log }) => extensionOf(log.name)));
-  const unattributed = owners.filter(({ length }) => length === 0).length +
-    otherFiles.filter((name) => extensions.has(extensionOf(name))).length;
-  if (missing.size <= unattributed) return [];
-  senders.delete(undefined);
-  const hasSoleCaller = hasOnlyCalls && senders.size === 1;
-  // A voter that has sent nothing may never have run.
-  const hasRun = !hasSoleCaller && [...missing].filter((id) => senders.has(id)).length > unattributed;
-  return [{
-    text: `No file beside ${files[0].log.name} has the lines of ${nodesInWords([...missing])}. ` +
-      "Pass the logs of all stated voters together.",
-    omission: hasRun ? "missing-lines" : undefined,
-    namesFile: true,
-  }];
+  return { missing, senders, hasSoleCaller: hasOnlyCalls && senders.size === 1 };
+}
+
+function votersWithoutFile(voters: readonly NodeId[], owners: ReadonlySet<NodeId>): readonly NodeId[] {
+  // Unless two of the voters have files, one file may hold the whole cluster.
+  const hasFilePerNode = voters.filter((id) => owners.has(id)).length >= 2;
+  return hasFilePerNode ? voters.filter((id) => !owners.has(id)) : [];
 }
 
 function ownersOf(events: Events): readonly NodeId[] {

@@ -1,9 +1,12 @@
-// Decides whether a gap in a log means that lines are lost, or only that the log cannot support some rules.
+// Classifies the reasons for which a check skips rules. The checker reports a "gap": a specific thing that the log does
+// not show. The verdict needs the coarser `Omission`, because lost or unreadable lines make a check incomplete, while a
+// format that cannot support a rule does not.
 import type { GapKind } from "../../checks/mod.ts";
 import type { CheckedGroup, ParsedLog } from "../check/checked_log.ts";
 import { type Events, isDamagedMessage } from "../events/log_event.ts";
 import type { Omission } from "../events/notes.ts";
 
+/** The usual class of each gap. `describe_gap.ts` explains the gaps. */
 const OMISSIONS: Readonly<Record<GapKind, Omission>> = {
   defaultLog: "limited-format",
   trace: "limited-format",
@@ -60,6 +63,7 @@ const OMISSIONS: Readonly<Record<GapKind, Omission>> = {
   strayMessage: "unchecked-lines",
 };
 
+/** Classifies a gap in `group`. A few gaps depend on the kind of log. */
 export function omissionOf(gap: GapKind, group: CheckedGroup, log: ParsedLog): Omission {
   if (gap === "unreadable" || gap === "unreadableUpToTerm") return omissionOfUnreadable(group.events);
   // The log has the start of the test, so the program does not log its elections.
@@ -73,8 +77,8 @@ export function omissionOfUnreadable(events: Events): Omission {
 }
 
 /**
- * Some logs never had every step. A person leaves out what is not of interest, a unit test makes up messages, and an
- * export has only what its recordings have.
+ * Missing steps mean lost lines only in a log that should have every step. A handwritten log leaves out what is not of
+ * interest, a unit test makes up messages, and an export has only what its recordings have.
  */
 export function omissionOfMissingSteps({ isUnit }: CheckedGroup, { origin }: ParsedLog): Omission {
   const isPartial = origin.kind === "foreign" ? isUnit : origin.kind === "handwritten" || origin.isPartial;

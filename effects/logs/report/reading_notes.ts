@@ -1,4 +1,5 @@
-// Says what the readers have left out of a run's files, or have read only in part.
+// Words the notes of a report about reading its files: lines that were lost, ignored, or only partly understood.
+// `prepare/` picks the notes that apply to its kind of log.
 import { previewJson } from "../../json/struct.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { many } from "../../describe/describe.ts";
@@ -25,31 +26,33 @@ type DescribePlace = (place: { readonly file: string; readonly line: number }) =
 
 /** Says where the saved files have lost lines. */
 export function describeLosses(files: readonly ParsedFile[], holes: readonly Hole[]): readonly string[] {
-  const ofHoles = holes.map(({ end, file, line, seam, symptom }) => {
-    const describe = (line: number): string | undefined =>
-      files.find(({ log }) => log.index === file)?.log.describe(line);
-    const [suspicion, remedy] = seam.isEverywhere
-      ? [`The log has passed ${seam.cause}.`, "save the lines of each node in a file of its own, without prefixes"]
-      : [`At ${describe(seam.line)}, ${seam.cause}, and copytruncate can lose lines.`, "concatenate the files"];
-    return `Lines seem to be lost or repeated before ${describe(line)}: ${symptom}. ${suspicion} ` +
-      `From ${describe(end.line)} to the next header, the steps are checked ${ONLY_MESSAGES}. ` +
-      `A mistake of the host can look the same. If the log is intact, ${remedy}.`;
-  });
-  const ofNumbers = files.flatMap(({ numbered }) => numbered?.losses ?? []);
-  return [
-    ...new Set([
-      ...ofNumbers,
-      ...files.flatMap(describeMissingHeader),
-      ...files.flatMap(describeInterruptions),
-      ...ofHoles,
-    ]),
+  const notes = [
+    ...files.flatMap(({ numbered }) => numbered?.losses ?? []),
+    ...files.flatMap(describeMissingHeader),
+    ...files.flatMap(describeInterruptions),
+    ...holes.map((hole) => describeHole(hole, files)),
   ];
+  return [...new Set(notes)];
+}
+
+/** A hole is a loss that is only inferred, from a symptom in the steps after a place where lines can get lost. */
+function describeHole({ end, file, line, seam, symptom }: Hole, files: readonly ParsedFile[]): string {
+  const log = files.find(({ log }) => log.index === file)?.log;
+  const suspicion = seam.isEverywhere
+    ? `The log has passed ${seam.cause}.`
+    : `At ${log?.describe(seam.line)}, ${seam.cause}, and copytruncate can lose lines.`;
+  const remedy = seam.isEverywhere
+    ? "save the lines of each node in a file of its own, without prefixes"
+    : "concatenate the files";
+  return `Lines seem to be lost or repeated before ${log?.describe(line)}: ${symptom}. ${suspicion} ` +
+    `From ${log?.describe(end.line)} to the next header, the steps are checked ${ONLY_MESSAGES}. ` +
+    `A mistake of the host can look the same. If the log is intact, ${remedy}.`;
 }
 
 /** The hints that a missing or repeated report of the host can cause. */
 const REPORT_HINTS: readonly string[] = ["host-rule-2", "host-rule-3", "host-rule-4", "host-rule-5", "host-rule-7"];
 
-/** Says if a log of `recordLog` that was damaged without a trace could have the same results. */
+/** Adds a caveat if undetected damage to a log of `recordLog` could have caused the same findings. */
 export function describeLookalikes(results: readonly GroupResult[]): readonly Note[] {
   const hasLookalike = results.some(({ hasObjection, hostHints, violations }) =>
     hasObjection || hostHints.some(({ kind }) => REPORT_HINTS.includes(kind)) ||
@@ -71,7 +74,9 @@ function describeInterruptions({ choice, log, losses }: ParsedFile): readonly st
 function describeMissingHeader({ log, reader }: ParsedFile): readonly string[] {
   if (!(reader instanceof LogReader) || !reader.skipsText) return [];
   const { firstMessageLine, headers: [header], interruptions, lacksHeader } = reader;
-  if (firstMessageLine === 0 || firstMessageLine >= (header?.line ?? Infinity)) return [];
+  const hasMessageBeforeHeader = firstMessageLine > 0 && (header === undefined || firstMessageLine < header.line);
+  if (!hasMessageBeforeHeader) return [];
+
   const effect = lacksHeader
     ? `No header remains, so its steps are checked ${ONLY_MESSAGES}.`
     : `The steps are replayed from ${log.describe(header.line)} on.`;
@@ -84,30 +89,29 @@ function describeMissingHeader({ log, reader }: ParsedFile): readonly string[] {
   ];
 }
 
-/** The remarks of the readers. */
+/** The notes about what the readers ignored or could not read. */
 export function describeReading(
   files: readonly ParsedFile[],
   checked: ParsedLog,
   describePlace: DescribePlace,
 ): readonly Note[] {
-  const remarks = files.flatMap(({ choice, log, output: { statements }, reader }): readonly Note[] => {
-    const describeLine = (line: number): string => describePlace(log.locate(line));
-    return [
-      ...choice.kind === "foreign" && choice.note !== null
-        ? [{
-          text: choice.note,
-          namesFile: true,
-          ...choice.hasRecordedLines && { omission: "unchecked-lines" as const },
-        }]
-        : [],
-      ...reader instanceof LogReader ? describeIgnored(reader, describeLine) : [],
-      ...statements.notes(describeLine).map((text, i): Note => ({
-        text,
-        omission: i === 0 && statements.hasIgnored ? "unreadable-lines" : undefined,
-      })),
-    ];
-  });
-  return [...remarks, ...checked.origin.kind === "foreign" ? describeUnreadable(files, checked) : []];
+  const notes = files.flatMap((file) => describeFile(file, describePlace));
+  return checked.origin.kind === "foreign" ? [...notes, ...describeUnreadable(files, checked)] : notes;
+}
+
+function describeFile({ choice, log, output, reader }: ParsedFile, describePlace: DescribePlace): readonly Note[] {
+  const describeLine = (line: number): string => describePlace(log.locate(line));
+  const notes: Note[] = [];
+  if (choice.kind === "foreign" && choice.note !== null) {
+    const note = { text: choice.note, namesFile: true };
+    notes.push(choice.hasRecordedLines ? { ...note, omission: "unchecked-lines" } : note);
+  }
+  if (reader instanceof LogReader) notes.push(...describeIgnored(reader, describeLine));
+  for (const [i, text] of output.statements.notes(describeLine).entries()) {
+    // If statements were ignored, the first note says so.
+    notes.push({ text, omission: i === 0 && output.statements.hasIgnored ? "unreadable-lines" : undefined });
+  }
+  return notes;
 }
 
 function describeIgnored(
@@ -131,17 +135,22 @@ function describeUnreadable(
   { describeLine, events, format, isReordered }: ParsedLog,
 ): readonly Note[] {
   const lines = events.filter(isUnreadable).map(({ line }) => line);
-  if (lines.length <= files.reduce((sum, { losses }) => sum + losses.length, 0)) return [];
+  // Each lost line is also an unreadable event, but already has a note.
+  const lostLines = files.reduce((sum, { losses }) => sum + losses.length, 0);
+  if (lines.length <= lostLines) return [];
+
   const hasNames = isReordered || files[0].log.isRotated;
   const listed = [...lines.slice(0, MAX_LINES_LISTED)].map((line) => hasNames ? describeLine(line) : line).join(", ");
   const where = `${lines.length === 1 ? "line" : "lines"} ${listed}${lines.length > MAX_LINES_LISTED ? ", …" : ""}`;
-  const [width] = files.flatMap(({ reader }) => (reader instanceof ForeignReader ? reader.cutWidth : null) ?? []);
-  const advice = width !== undefined
-    ? ` ${describeCut(width)}`
-    : FORMATS[format].hasWholeCalls
-    ? ` ${LINE_TO_ADD}.`
-    : "";
+  const advice = adviseOnUnreadable(files, format);
   const messages = many(lines.length, "message");
   const text = `${messages} could be read only in part (${where}), so no hint argues from a missing one.`;
   return [{ text: text + advice, omission: omissionOfUnreadable(events) }];
+}
+
+function adviseOnUnreadable(files: readonly ParsedFile[], format: ParsedLog["format"]): string {
+  for (const { reader } of files) {
+    if (reader instanceof ForeignReader && reader.cutWidth !== null) return ` ${describeCut(reader.cutWidth)}`;
+  }
+  return FORMATS[format].hasWholeCalls ? ` ${LINE_TO_ADD}.` : "";
 }

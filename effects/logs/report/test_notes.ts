@@ -1,4 +1,6 @@
-// What a report says about tests that share an output.
+// Words the notes of a report on a log that several tests have written to. Each test starts a new cluster, so its lines
+// must be checked as a run of their own. A program marks the start of a test with the line `raftfold: test NAME`. These
+// notes say how the log was divided, or why it could not be.
 import { listInWords } from "../../base/words.ts";
 import { many } from "../../describe/describe.ts";
 import type { CheckedGroup, LogLines } from "../check/checked_log.ts";
@@ -15,12 +17,13 @@ const MAX_NAMED_TESTS = 5;
 /** Says what to do if a finding may only follow from taking two tests for one run. */
 export function describeJointRestart(
   groups: readonly CheckedGroup[],
-  isNumbered: boolean,
+  lines: "numbered" | "unnumbered",
   describeLine: LogLines["describeLine"],
 ): readonly Note[] {
   const [line] = groups.flatMap(({ result }) =>
     hasFinding(result) || result.omissions.length > 0 ? result.jointRestartLine ?? [] : []
   );
+  const isNumbered = lines === "numbered";
   return line === undefined ? [] : [{
     text: `All nodes restart together with other states (${describeLine(line)}), so these may be separate tests. ` +
       `If they are, ${isNumbered ? "" : "record with numbered: true, and "}write the line ${TEST_LINE} to the same ` +
@@ -30,11 +33,11 @@ export function describeJointRestart(
 
 /** Says into how many runs the tests' lines divide the log, and which tests have findings. */
 export function describeMarkedRuns(runs: MergedFiles["runs"], groups: readonly CheckedGroup[]): readonly Note[] {
-  const count = new Set(runs.flatMap(({ marked }) => marked?.tests.length ? marked : [])).size;
-  if (count === 0 || new Set(runs.map(({ marked }) => marked)).size === 1) return [];
-  const lines = groups.flatMap(({ events, result }) => hasFinding(result) ? events.get(0).line : []);
-  const names = runs.filter(({ events }) => lines.some((line) => events.at(0)?.line === line))
-    .flatMap(({ marked }) => marked === undefined ? [] : quotedNames(marked));
+  const markedRuns = new Set(runs.map(({ marked }) => marked));
+  const count = [...markedRuns].filter((marked) => marked !== undefined && marked.tests.length > 0).length;
+  if (count === 0 || markedRuns.size === 1) return [];
+
+  const names = testsWithFindings(runs, groups);
   const more = names.length > MAX_NAMED_TESTS ? [`${names.length - MAX_NAMED_TESTS} more`] : [];
   const listed = listInWords([...names.slice(0, MAX_NAMED_TESTS), ...more]);
   const division = runs.some(({ marked }) => marked?.isParallel)
@@ -46,6 +49,14 @@ export function describeMarkedRuns(runs: MergedFiles["runs"], groups: readonly C
   }];
 }
 
+/** A group is matched with its run by their first line. */
+function testsWithFindings(runs: MergedFiles["runs"], groups: readonly CheckedGroup[]): readonly string[] {
+  const firstLines = groups.filter(({ result }) => hasFinding(result)).map(({ events }) => events.get(0).line);
+  return runs
+    .filter(({ events }) => firstLines.some((line) => events.at(0)?.line === line))
+    .flatMap(({ marked }) => marked === undefined ? [] : quotedNames(marked));
+}
+
 /** If several tests had begun before a recorder wrote its first line, it may belong to any of them. */
 function quotedNames({ isParallel, tests }: MarkedRun): readonly string[] {
   const names = tests.map((name) => `"${name}"`);
@@ -54,20 +65,23 @@ function quotedNames({ isParallel, tests }: MarkedRun): readonly string[] {
   return [[...names.slice(0, MAX_NAMED_TESTS), ...earlier].join(" or ")];
 }
 
+/** Explains the first test line that could not begin a run, and counts the others. */
 export function describeIgnoredTests(
   ignored: readonly IgnoredTestLine[],
   describeLine: (line: number) => string,
 ): readonly Note[] {
   if (ignored.length === 0) return [];
   const { line, name, reason } = ignored.reduce((a, b) => b.line < a.line ? b : a);
-  const why = reason.kind === "running"
-    ? `node ${reason.node} keeps running across it`
-    : reason.kind === "message"
-    ? "a message that was sent before it arrives after it"
-    : "the numbered lines of that file are out of order";
+  const why = describeReason(reason);
   const more = ignored.length === 1 ? "" : ` ${many(ignored.length - 1, "more such line")} had no effect either.`;
   const text = `The line of the test "${name}" at ${describeLine(line)} does not begin a run, because ${why}.${more}`;
   return [{ text, namesFile: true }];
+}
+
+function describeReason(reason: IgnoredTestLine["reason"]): string {
+  if (reason.kind === "running") return `node ${reason.node} keeps running across it`;
+  if (reason.kind === "message") return "a message that was sent before it arrives after it";
+  return "the numbered lines of that file are out of order";
 }
 
 /** Says why the tests of one output are checked only in part, and what to do about it. */

@@ -1,4 +1,9 @@
-// Divides the ordered files of one rotation into chains, in which each file continues the file before it.
+// Divides the files of one rotation, oldest first, into chains. In a chain, each file continues the one before it, so a
+// chain is read as one log.
+//
+// Names such as `raft.log.1` and `raft.log.2` may also be the files of different nodes, or of separate runs. For
+// raftfold's own format, the first lines of each file decide. For another Raft, the files must be read to see whether
+// their terms and indexes continue each other. Where a split is only a guess, a "doubt" is recorded for the report.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Opening, opensAsNative } from "../classify/opening.ts";
 import { writersOf } from "../events/event_nodes.ts";
@@ -8,6 +13,7 @@ import type { LogPart, Passes, SavedLog } from "../lines/saved_log.ts";
 import { RECORDED_STEP } from "../native/log_line.ts";
 import { type Content, contentOf, isSeparateRun, RunProgress } from "./foreign_content.ts";
 
+/** A file of the rotation, with what its first lines show. */
 export interface Candidate extends Generation {
   readonly opening: Opening;
 }
@@ -60,16 +66,18 @@ function* foreignChains(candidates: readonly Candidate[], logOf: LogOf): Passes<
     return [...ids].filter((id) => id !== 0);
   });
   if (areOfDifferentNodes(writers)) return unchained(candidates);
+
   const builder = new ChainBuilder();
   let progress = new RunProgress();
   for (const [i, file] of candidates.entries()) {
     if (builder.addIfCopy(file)) continue;
     const { events, hasTitle } = contents[i];
     const isOfOneNode = writers[i].length <= 1;
+    // A test's title begins a run in the output of a whole cluster. In one node's file, it is part of the same log.
     const beginsRun = hasTitle && writers[i].length > 0 ? !isOfOneNode : progress.isAheadOf(events, isOfOneNode);
-    if (beginsRun && !isSeparateRun(contents.slice(i - builder.current.length, i), contents[i])) {
-      builder.noteDoubt(file);
-    }
+    const currentChain = contents.slice(i - builder.current.length, i);
+    if (beginsRun && !isSeparateRun(currentChain, contents[i])) builder.noteDoubt(file);
+
     const peerKey = isOfOneNode ? `${patternOf(file.name)} ${file.number} ${file.date}` : undefined;
     builder.add({ ...file, beginsRun, isForeign: true, peerKey });
     if (builder.current.length === 1) progress = new RunProgress();
@@ -94,7 +102,10 @@ class ChainBuilder implements Chains {
   /** The chain that the next file may continue. */
   current: (Candidate & Part)[] = [];
 
-  /** Gives a file a chain of its own if it is the same generation as the previous one. `gunzip --keep` leaves both. */
+  /**
+   * A file of the same generation as the previous one is a copy, as `gunzip --keep` leaves it. It gets a chain of its
+   * own.
+   */
   addIfCopy(file: Candidate): boolean {
     const previous = this.current.at(-1);
     const isCopy = previous !== undefined && previous.number === file.number && previous.date === file.date;

@@ -44,9 +44,10 @@ export function* contentOf(log: SavedLog, names: NodeNames): Passes<Content> {
 /** Whether a file would also begin a new run if it were appended to the files before it. */
 export function isSeparateRun(before: readonly Content[], { events, hasTitle, hasVoters }: Content): boolean {
   if (hasTitle || hasVoters) return true;
-  const { runs } = resolveRpcs([...before.map(({ events }) => events), events]);
-  const count = (some: readonly Events[]): number => splitRuns(LazyList.concat(some)).length;
-  return count(runs) >= count(runs.slice(0, -1)) + count(runs.slice(-1));
+  const resolved = resolveRpcs([...before.map(({ events }) => events), events]).runs;
+  const countRuns = (files: readonly Events[]): number => splitRuns(LazyList.concat(files)).length;
+  // If appending the file continued the last run, there would be one run fewer than in the two parts.
+  return countRuns(resolved) >= countRuns(resolved.slice(0, -1)) + countRuns(resolved.slice(-1));
 }
 
 /** What a message, or a node's report of its role, shows of a run. */
@@ -71,9 +72,11 @@ const PHASES: Partial<Record<Message["type"], Milestone["phase"]>> = {
 
 /** How far a run has come. */
 export class RunProgress {
+  /** The highest term outside of pre-votes, the highest that had a leader, and the highest commit index. */
   #term = 0;
   #leaderTerm = 0;
   #commit = 0;
+  /** The highest term in which a node has reported being a candidate or the leader. */
   #reportedTerm = 0;
 
   add(events: Events): void {
@@ -99,7 +102,8 @@ export class RunProgress {
 
   #hasPassed({ index, phase, term }: Milestone): boolean {
     if (phase === "preVote" || phase === "election") return term < this.#term || term <= this.#leaderTerm;
-    return term < this.#term || (term === this.#term && index <= 1 && index < this.#commit);
+    const isBackAtLogStart = term === this.#term && index <= 1 && index < this.#commit;
+    return term < this.#term || isBackAtLogStart;
   }
 }
 

@@ -18,24 +18,22 @@ export function isUnitTest(format: LogFormat, events: Events): boolean {
   return FORMATS[format].hasUnitTests === true && !isStore;
 }
 
-/** Splits a unit test where it builds its nodes again. */
+/** Splits a table-driven unit test into its rows, each of which builds its nodes again. */
 export function splitRows(events: Events): readonly Events[] {
   const starts = [0];
   /** The highest term that each node has shown in this row. */
   const terms = new Map<NodeId, number>();
   events.forEach((event, i) => {
     const { happened, node } = event;
-    const isCampaign = happened.kind === "message" && happened.message.type === "Campaign";
-    const request = isCampaign ? events.slice(i + 1, i + MAX_LOOKAHEAD).map(peerMessageOf).find(Boolean) : null;
-    const repeatsTerm = (request?.type === "RequestVote" || request?.type === "RequestPreVote") &&
-      request.from === node && request.term <= (terms.get(node) ?? 0);
-    if (
-      repeatsTerm || (isStart(event) && terms.has(node)) ||
-      (happened.kind === "marker" && happened.marker === "newCluster")
-    ) {
+    const isNewCluster = happened.kind === "marker" && happened.marker === "newCluster";
+    const startsAgain = isStart(event) && terms.has(node);
+    const soughtTerm = termOfCampaign(event, events, i);
+    const repeatsTerm = soughtTerm !== null && soughtTerm <= (terms.get(node) ?? 0);
+    if (isNewCluster || startsAgain || repeatsTerm) {
       starts.push(i);
       terms.clear();
     }
+
     const message = peerMessageOf(event);
     if (isStart(event)) terms.set(node, 0);
     if (message === null || message.type === "RequestPreVote" || message.type === "RequestPreVoteResponse") return;
@@ -43,6 +41,14 @@ export function splitRows(events: Events): readonly Events[] {
     terms.set(node, terms.get(node) ?? 0);
   });
   return splitAt(events, starts);
+}
+
+/** If `event`, at `position`, is a node's timeout: the term of the vote request that follows it. Otherwise null. */
+function termOfCampaign({ happened, node }: LogEvent, events: Events, position: number): number | null {
+  if (happened.kind !== "message" || happened.message.type !== "Campaign") return null;
+  const request = events.slice(position + 1, position + MAX_LOOKAHEAD).map(peerMessageOf).find(Boolean);
+  const isVoteRequest = request?.type === "RequestVote" || request?.type === "RequestPreVote";
+  return isVoteRequest && request.from === node ? request.term : null;
 }
 
 export function splitAt(events: Events, starts: readonly number[]): readonly Events[] {
@@ -59,13 +65,20 @@ export const MAX_LOOKAHEAD = 32;
 export function splitDeployments(events: Events): readonly Events[] {
   const starts = [0];
   const active = new Set<NodeId>();
+  /** The nodes that have started afresh, since position `at`, while no other active node has done anything. */
   let pending: { readonly at: number; readonly restarted: Set<NodeId> } | null = null;
   for (let i = 0; i < events.length; i++) {
     const event = events.get(i);
     const { node } = event;
-    if (isFreshStart(event) && active.has(node)) (pending ??= { at: i, restarted: new Set() }).restarted.add(node);
-    else if (active.has(node) && !pending?.restarted.has(node) && !mayPrecedeStart(event)) pending = null;
-    if (node !== 0 && !isStart(event) && !mayPrecedeStart(event) && pending === null) active.add(node);
+    if (active.has(node) && isFreshStart(event)) {
+      pending ??= { at: i, restarted: new Set() };
+      pending.restarted.add(node);
+    } else if (active.has(node) && !pending?.restarted.has(node) && !mayPrecedeStart(event)) {
+      pending = null; // this node has stayed up
+    }
+
+    const isActivity = node !== 0 && !isStart(event) && !mayPrecedeStart(event);
+    if (isActivity && pending === null) active.add(node);
     if (pending !== null && 2 * pending.restarted.size > active.size) {
       starts.push(pending.at);
       active.clear();
@@ -100,12 +113,9 @@ export function isStart({ happened }: LogEvent): boolean {
 }
 
 /** A start that does not show an earlier term. A restore from a backup starts in term 1. */
-function isFreshStart(event: LogEvent): boolean {
-  const { happened } = event;
-  return isStart(event) &&
-    (happened.kind === "status"
-      ? (happened.status.term ?? 0) <= 1
-      : happened.kind === "marker" && happened.marker === "start");
+function isFreshStart({ happened }: LogEvent): boolean {
+  if (happened.kind === "marker") return happened.marker === "start";
+  return happened.kind === "status" && happened.status.isStart === true && (happened.status.term ?? 0) <= 1;
 }
 
 /**
@@ -113,39 +123,64 @@ function isFreshStart(event: LogEvent): boolean {
  * nobody is a group only if it leads. If the log `hidesLinks`, all applied commands stay together.
  */
 export function splitGroups(events: Events, hidesLinks: boolean): readonly Events[] {
-  const parents = new Map<NodeId, NodeId>();
-  const rootOf = (node: NodeId): NodeId => {
-    let root = node;
-    for (let parent; (parent = parents.get(root) ?? root) !== root;) root = parent;
-    if (root !== node) parents.set(node, root);
-    return root;
-  };
-  const linked = new Set<NodeId>();
-  for (const event of events) {
-    if (event.happened.kind === "voters") {
-      for (const id of event.happened.voters) parents.set(rootOf(id), rootOf(event.happened.voters[0]));
-    }
-    const [first, ...others] = nodesOf(event);
-    if (event.happened.kind === "status" && event.happened.status.role === "leader") linked.add(first);
-    for (const other of others.filter((id) => id !== first)) {
-      linked.add(first).add(other);
-      parents.set(rootOf(other), rootOf(first));
-    }
-  }
-  const roots = new Set([...linked].map(rootOf));
+  const graph = new NodeGraph();
+  for (const event of events) graph.add(event);
+  const roots = graph.roots();
   if (roots.size <= 1) return [events];
-  const groups = new Map<NodeId, number[]>();
-  events.forEach(({ happened, node: own }, i) => {
-    const node = happened.kind === "voters"
-      ? happened.voters[0]
-      : happened.kind === "applied"
-      ? happened.applied.node
-      : own;
-    // An unreadable line may belong to any group.
-    if (node === 0) { for (const root of roots) pushTo(groups, root, i); }
-    else pushTo(groups, hidesLinks && happened.kind === "applied" ? 0 : rootOf(node), i);
+
+  const groups = new Map<NodeId | "applied", number[]>();
+  events.forEach((event, i) => {
+    const node = subjectOf(event);
+    if (node === 0) {
+      // An unreadable line may belong to any group.
+      for (const root of roots) pushTo(groups, root, i);
+    } else {
+      pushTo(groups, hidesLinks && event.happened.kind === "applied" ? "applied" : graph.rootOf(node), i);
+    }
   });
   return [...groups.values()].map((indexes) => events.select(indexes));
+}
+
+/** The node that determines the group of an event. */
+function subjectOf({ happened, node }: LogEvent): NodeId {
+  if (happened.kind === "voters") return happened.voters[0];
+  return happened.kind === "applied" ? happened.applied.node : node;
+}
+
+/** A union-find structure over the nodes that events connect. */
+class NodeGraph {
+  readonly #parents = new Map<NodeId, NodeId>();
+  /** The nodes that talk to another one, or lead. */
+  readonly #active = new Set<NodeId>();
+
+  add(event: LogEvent): void {
+    const { happened } = event;
+    if (happened.kind === "voters") {
+      for (const id of happened.voters) this.#unite(happened.voters[0], id);
+    }
+    const [first, ...others] = nodesOf(event);
+    if (happened.kind === "status" && happened.status.role === "leader") this.#active.add(first);
+    for (const other of others.filter((id) => id !== first)) {
+      this.#active.add(first).add(other);
+      this.#unite(first, other);
+    }
+  }
+
+  /** One node for each set that has an active one. */
+  roots(): ReadonlySet<NodeId> {
+    return new Set([...this.#active].map((node) => this.rootOf(node)));
+  }
+
+  rootOf(node: NodeId): NodeId {
+    let root = node;
+    while ((this.#parents.get(root) ?? root) !== root) root = this.#parents.get(root) ?? root;
+    if (root !== node) this.#parents.set(node, root);
+    return root;
+  }
+
+  #unite(a: NodeId, b: NodeId): void {
+    this.#parents.set(this.rootOf(b), this.rootOf(a));
+  }
 }
 
 /** The nodes that send messages in a unit test and never receive one. The test itself may be playing them. */

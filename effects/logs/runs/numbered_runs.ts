@@ -1,5 +1,8 @@
-// What numbered lines add to the rules that separate runs. Two tests in one output begin with the same messages, so lost
-// lines could make a process of one seem to belong to the other.
+// The rules that separate runs if the lines are numbered. README.md has all rules, and `find_clusters.ts` applies them.
+//
+// Processes are normally tied together by their messages. But two tests in one output begin with the same messages, so
+// lost lines could make a process of one seem to belong to the other. Numbered lines offer more evidence: when each
+// process ran. An `Outline` summarizes one process, and a `Life` one of its nodes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../base/group_by.ts";
@@ -13,7 +16,8 @@ export function isNumbered(lives: readonly Life[]): boolean {
   return lives.some(({ outline }) => outline.log.recorder !== undefined);
 }
 
-function chainsOf(outlines: readonly Outline[]): readonly (readonly Life[])[] {
+/** For each node, its lives in the numbered processes, oldest first. */
+function livesByNode(outlines: readonly Outline[]): readonly (readonly Life[])[] {
   const lives = outlines.flatMap(({ lives, log }) => log.recorder === undefined ? [] : [...lives.values()]);
   return [...groupBy(lives, ({ start }) => start.id).values()].map((own) => orderOfProcesses(own).lives);
 }
@@ -25,25 +29,31 @@ export function mayHideRuns(outlines: readonly Outline[]): boolean {
   if (!hasLostLines && !hasUnsent) return false;
   if (hasLostLines && outlines.some(({ log }) => log.recorder?.mayHaveRivals)) return true;
   if (hasUnrelatedNodes(outlines)) return true;
-  return chainsOf(outlines).some((lives) => {
-    const isFirstOfProcess = (i: number): boolean =>
-      lives[i].outline.log.recorder !== lives[i - 1].outline.log.recorder;
-    const isLikeFirst = (i: number): boolean => lives[0].hasWritten && compareStarts(lives[0], lives[i]) === 0;
+  return livesByNode(outlines).some((lives) => {
+    // Without lost lines, a node may start empty several times before it first stores something.
     const from = hasLostLines ? 0 : lives.findIndex(({ hasWritten, start }) => hasWritten || !isEmpty(start));
-    return lives.some(({ outline, start }, i) =>
-      from >= 0 && i > from && isFirstOfProcess(i) && (outline.log.isResumed || isEmpty(start) || isLikeFirst(i))
-    );
+    return from >= 0 && lives.some((life, i) => i > from && mayBeginRun(life, lives[i - 1], lives[0]));
   });
+}
+
+/** Whether a later life of a node may belong to another run than its `first` one. */
+function mayBeginRun(life: Life, previous: Life, first: Life): boolean {
+  const { isResumed, recorder } = life.outline.log;
+  if (recorder === previous.outline.log.recorder) return false;
+  const startsLikeFirst = first.hasWritten && compareStarts(first, life) === 0;
+  return isResumed || isEmpty(life.start) || startsLikeFirst;
 }
 
 /** Whether one file has nodes that receive messages, but that no chain of logged messages connects. */
 function hasUnrelatedNodes(outlines: readonly Outline[]): boolean {
   const sets = new DisjointSets(outlines.map((one) => [one]));
-  for (const lives of chainsOf(outlines)) for (const { outline } of lives) sets.unite(lives[0].outline, outline);
+  for (const lives of livesByNode(outlines)) {
+    for (const { outline } of lives) sets.unite(lives[0].outline, outline);
+  }
   const receivers = outlines.filter(({ log, received }) => log.recorder !== undefined && received.length > 0);
   for (const one of receivers) {
-    for (const { senders: [sender = one] } of one.received) {
-      if (sets.of(one) !== sets.of(sender)) sets.unite(one, sender);
+    for (const { senders: [sender] } of one.received) {
+      if (sender !== undefined && sets.of(one) !== sets.of(sender)) sets.unite(one, sender);
     }
   }
   return [...groupBy(receivers, ({ log }) => groupOf(log)).values()]
@@ -54,9 +64,11 @@ function hasUnrelatedNodes(outlines: readonly Outline[]): boolean {
 export function uninterruptedRuns(outlines: readonly Outline[]): readonly (readonly Outline[])[] {
   const sets = new DisjointSets(outlines.map((one) => [one]));
   outlines.forEach((a, i) => {
-    for (const b of outlines.slice(0, i)) if (sets.of(a) !== sets.of(b) && haveRunTogether(a, b)) sets.unite(a, b);
+    for (const b of outlines.slice(0, i)) {
+      if (sets.of(a) !== sets.of(b) && haveRunTogether(a, b)) sets.unite(a, b);
+    }
   });
-  return sets.all.filter((run) => chainsOf(run).every((lives) => orderOfProcesses(lives).isCertain));
+  return sets.all.filter((run) => livesByNode(run).every((lives) => orderOfProcesses(lives).isCertain));
 }
 
 /**
@@ -68,11 +80,11 @@ export function consecutiveRuns(file: readonly Outline[]): readonly (readonly Ou
   const sorted = inOrderOfStarts(file);
   const runs: Outline[][] = [[]];
   sorted.forEach((one, i) => {
-    if (i > 0 && [...one.log.starts.values()].every(isEmpty) && areSeparate(runs[runs.length - 1], sorted.slice(i))) {
-      runs.push([]);
-    }
+    const startsEmpty = [...one.log.starts.values()].every(isEmpty);
+    if (i > 0 && startsEmpty && areSeparate(runs[runs.length - 1], sorted.slice(i))) runs.push([]);
     runs[runs.length - 1].push(one);
   });
+  // Each run keeps the order of `file`.
   const positions = new Map(file.map((one, i) => [one, i]));
   return runs.map((run) => run.sort((a, b) => Number(positions.get(a)) - Number(positions.get(b))));
 }
@@ -83,9 +95,10 @@ function areSeparate(earlier: readonly Outline[], later: readonly Outline[]): bo
   const before = firstStatesIn(earlier);
   const after = firstStatesIn(later);
   // A single node that begins anew may just as well have lost its disk.
-  return before.size + after.size > 2 && [...after.values()].every(isEmpty) &&
-    [...after.keys()].some((id) => before.has(id)) &&
-    [before, after].every(hasMajority) && [earlier, later].every(isClosed);
+  if (before.size + after.size <= 2) return false;
+  const reusesIds = [...after.keys()].some((id) => before.has(id));
+  if (!reusesIds || ![...after.values()].every(isEmpty)) return false;
+  return hasMajority(before) && hasMajority(after) && isClosed(earlier) && isClosed(later);
 }
 
 function firstStatesIn(outlines: readonly Outline[]): ReadonlyMap<NodeId, Node> {

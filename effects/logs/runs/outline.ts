@@ -1,4 +1,8 @@
-// Folds the log of each process on its own, to learn what it stored and which other logs received its messages.
+// Summarizes each process's log as an `Outline`: what its nodes stored, and which other processes sent the messages
+// that it received. `find_clusters.ts` uses these to decide which processes belong to one run.
+//
+// A log has only the received messages. So a sample of those is taken first. Then each log is folded through the
+// reducer on its own, and every message that the reducer sends is looked up among the samples.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
@@ -27,7 +31,7 @@ export class Life {
     this.storedIndex = outline.log.isResumed ? 0 : start.commit;
   }
 
-  /** Orders the lives of a correct node, because none of these values falls while the earlier ones stay equal. */
+  /** Sorts the lives of a correct node from oldest to newest, if compared lexicographically. */
   get rank(): readonly number[] {
     const { commit, log: { last }, term, vote } = this.start;
     return [term, Number(O.isSome(vote)), commit, last.term, last.index];
@@ -64,44 +68,70 @@ const SAMPLED_EVENTS = 2_000;
 /** If no node has two logs, a sender's fold ends once this many samples of each receiver are confirmed. */
 const SUFFICIENT_SAMPLES = 100;
 
-export function outlinesOf(logs: readonly ProcessLog[], { onMerged, step }: JoinHooks): readonly Outline[] {
+export function outlinesOf(logs: readonly ProcessLog[], hooks: JoinHooks): readonly Outline[] {
   const outlines = logs.map((log) => new Outline(log));
-  const keys = new MessageKeys();
-  const keyOf = (message: PeerMessage): number => keys.hashOf(message, message.to) + dataDigestOf(message);
-  const samples = new Map<number, Sample>();
-  for (const { log: { events, starts }, received } of outlines) {
+  const samples = new Samples();
+  for (const outline of outlines) samples.takeFrom(outline);
+
+  // If a node has several logs, each must be folded to its end, to compare that state with the next start.
+  const nodes = logs.flatMap(({ starts }) => [...starts.keys()]);
+  const mayStopEarly = new Set(nodes).size === nodes.length;
+  for (const outline of outlines) {
+    foldOutline(outline, samples, hooks, () => mayStopEarly && samples.areConfirmedFrom(outline));
+  }
+  return outlines;
+}
+
+/** Folds the log, until `isDone`. Updates its lives, and marks the samples that its reducers send. */
+function foldOutline(outline: Outline, samples: Samples, { onMerged, step }: JoinHooks, isDone: () => boolean): void {
+  const { events, starts } = outline.log;
+  const fold = new LogFold("logged", step);
+  for (let i = 0; i < events.length; i++) {
+    if (i % EVENTS_PER_CALL === 0) {
+      if (isDone()) return;
+      onMerged(0);
+    }
+    for (const stepped of fold.take(events.get(i))) {
+      outline.lives.get(stepped.after.id)?.take(stepped);
+      forEachSent(stepped.outbox, (message) => {
+        if (isFromPeer(message) && !starts.has(message.to)) samples.find(message)?.senders.add(outline);
+      });
+    }
+  }
+}
+
+/** The sampled messages of all logs. */
+class Samples {
+  readonly #keys = new MessageKeys();
+  readonly #byKey = new Map<number, Sample>();
+  /** For each sending node, one list of samples per receiving process. */
+  readonly #bySender = new Map<NodeId, (readonly Sample[])[]>();
+
+  /** Fills `received` with samples of the messages from other processes. */
+  takeFrom({ log: { events, starts }, received }: Outline): void {
+    // An odd stride does not keep hitting the same one of two alternating kinds of event.
     const stride = Math.ceil(events.length / SAMPLED_EVENTS) | 1;
     for (let i = 0; i < events.length; i += i < SAMPLED_EVENTS ? 1 : stride) {
       const message = peerMessageOf(events.get(i));
       if (message === null || starts.has(message.from)) continue;
-      received.push(entryOf(samples, keyOf(message), () => ({ from: message.from, senders: new Set() })));
+      received.push(entryOf(this.#byKey, this.#keyOf(message), () => ({ from: message.from, senders: new Set() })));
     }
+    for (const [sender, samples] of groupBy(received, ({ from }) => from)) pushTo(this.#bySender, sender, samples);
   }
-  const nodes = logs.flatMap(({ starts }) => [...starts.keys()]);
-  const hasOneLogPerNode = new Set(nodes).size === nodes.length;
-  /** By sender, the samples of each receiver. */
-  const samplesFrom = new Map<NodeId, (readonly Sample[])[]>();
-  for (const { received } of outlines) {
-    for (const [id, some] of groupBy(received, ({ from }) => from)) pushTo(samplesFrom, id, some);
+
+  find(message: PeerMessage): Sample | undefined {
+    return this.#byKey.get(this.#keyOf(message));
   }
-  for (const outline of outlines) {
-    const { events, starts } = outline.log;
-    const expected = hasOneLogPerNode ? [...starts.keys()].flatMap((id) => samplesFrom.get(id) ?? []) : [];
-    const isConfirmed = (some: readonly Sample[]): boolean =>
-      some.filter(({ senders }) => senders.size > 0).length >= Math.min(some.length, SUFFICIENT_SAMPLES);
-    const fold = new LogFold("logged", step);
-    for (let i = 0; i < events.length; i++) {
-      if (i % EVENTS_PER_CALL === 0) {
-        if (hasOneLogPerNode && expected.every(isConfirmed)) break;
-        onMerged(0);
-      }
-      for (const stepped of fold.take(events.get(i))) {
-        outline.lives.get(stepped.after.id)?.take(stepped);
-        forEachSent(stepped.outbox, (message) => {
-          if (isFromPeer(message) && !starts.has(message.to)) samples.get(keyOf(message))?.senders.add(outline);
-        });
-      }
-    }
+
+  /** Whether each receiver has enough samples from this process's nodes that are known to have been sent. */
+  areConfirmedFrom({ log }: Outline): boolean {
+    return [...log.starts.keys()].flatMap((id) => this.#bySender.get(id) ?? []).every((samples) => {
+      const confirmed = samples.filter(({ senders }) => senders.size > 0);
+      return confirmed.length >= Math.min(samples.length, SUFFICIENT_SAMPLES);
+    });
   }
-  return outlines;
+
+  #keyOf(message: PeerMessage): number {
+    return this.#keys.hashOf(message, message.to) + dataDigestOf(message);
+  }
 }

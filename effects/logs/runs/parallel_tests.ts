@@ -1,8 +1,11 @@
-// Notices tests that have run in parallel and share an output. Their lines `raftfold: test NAME` then do not separate
-// them, but the ids of their recorders may. `separate_recorders.ts` does that.
+// Detects tests that have run in parallel and share an output. Their lines `raftfold: test NAME` then do not separate
+// them, but the ids of their recorders (calls of `recordLog`) may. `separate_recorders.ts` does that.
 //
-// Checking recorders alone would hide a violation between the processes of one test. So that counts as a complete check
-// only if no message passes between them, and each follows a test's line of its own.
+// There are three signs of parallel tests: two clusters run at the same time, one recorder has the interleaved steps of
+// several tests, or a cluster begins after a "spare" test line, which could not begin a run.
+//
+// Checking each recorder alone would hide a violation between the processes of one test. So that counts as a complete
+// check only if no message passes between the recorders, and each follows a test's line of its own.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
@@ -41,17 +44,18 @@ export function findParallelTests(
 ): ParallelTests | null {
   const allTests = spans.all.flatMap(({ line, name }) => name === null ? [] : { line, name });
   if (allTests.length < 2) return null;
-  const all = recordersOf(logs);
-  const overlapping = overlappingClusters(all);
-  const shared = all.filter(({ logs }) => logs.some((log) => marked.interleaved.has(log)));
-  const suspects = [...overlapping, ...shared, ...lateClusters(all, marked, spans)];
+  const allRecorders = recordersOf(logs);
+  const overlapping = overlappingClusters(allRecorders);
+  const shared = allRecorders.filter(({ logs }) => logs.some((log) => marked.interleaved.has(log)));
+  const suspects = [...overlapping, ...shared, ...lateClusters(allRecorders, marked, spans)];
   if (suspects.length === 0) return null;
 
   const groups = new Set(suspects.map(({ group }) => group));
-  const recorders = all.filter(({ group }) => groups.has(group));
+  const recorders = allRecorders.filter(({ group }) => groups.has(group));
   const outputs = new Set(recorders.map(({ place }) => spans.at(place.first).output));
   const isInOutputs = (line: number): boolean => outputs.has(spans.at(line).output);
   const tests = allTests.filter(({ line }) => isInOutputs(line));
+
   // If some tests have no recorder, one that starts from stored states may continue another, instead of using a fixture.
   const mayHaveRestarts = tests.length > recorders.length && !recorders.every(startsEmpty);
   const areSeparable = overlapping.length > 0 && shared.length === 0 && !mayHaveRestarts &&
@@ -67,8 +71,8 @@ export function countTestsUpTo(tests: readonly TestLine[], line: number): number
   return countUpTo(tests.length, (i) => tests[i].line, line);
 }
 
-function recordersOf(all: readonly ProcessLog[]): readonly RecorderLogs[] {
-  return [...groupBy(all, ({ recorder }) => recorder)].flatMap(([recorder, logs]) => {
+function recordersOf(allRecorders: readonly ProcessLog[]): readonly RecorderLogs[] {
+  return [...groupBy(allRecorders, ({ recorder }) => recorder)].flatMap(([recorder, logs]) => {
     if (!recorder?.place) return [];
     const starts = logs.flatMap(({ starts }) => [...starts.values()]);
     const nodes = [...new Set(starts.map(({ id }) => id))];

@@ -1,4 +1,12 @@
-// Orders the processes of a node whose lines are numbered: by time, or else by their places in the files.
+// Orders the processes in which one node has run, if their lines are numbered. A wrong order would make a correct
+// restart look like a loss of state. There are three kinds of evidence, and each can mislead:
+//
+// - the times of the steps, but a clock may be set back or be simulated
+// - the places of the lines in the files, but files may be concatenated in any order
+// - the stored states in which the processes start, but those assume that the host is correct
+//
+// Times and places are preferred, unless they would have the node gain state that it never had.
+import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { DisjointSets } from "../../base/collections/disjoint_sets.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
@@ -11,7 +19,7 @@ import { MIN_UNIX_MS } from "../events/log_event.ts";
 interface Process {
   readonly lives: readonly Life[];
   readonly place: Recorder["place"];
-  /** The times of its first and its last step, or NaN. */
+  /** The times of its first and its last step. NaN if unknown, so that every comparison is false. */
   readonly start: number;
   readonly end: number;
 }
@@ -27,19 +35,25 @@ export interface ProcessOrder {
 export function orderOfProcesses(lives: readonly Life[]): ProcessOrder {
   const processes = processesOf(lives);
   if (processes.length === 1) return { lives, isCertain: true };
+
   const byTime = inTimeOrder(processes);
   const byPlace = inOrder(processes, isPlacedBefore);
   const hasDates = processes.every(({ start }) => start >= MIN_UNIX_MS);
-  const stated = (hasDates ? byTime : null) ?? byPlace;
-  const byState = (stated ?? byTime ?? processes).toSorted(({ lives: [a] }, { lives: [b] }) =>
-    compareStarts(a, b) || Number(a.hasWritten) - Number(b.hasWritten)
-  );
-  // Other times may count from the start of each process, so they only confirm an order.
-  if (stated === null) return { lives: livesOf(byState), isCertain: isSame(byState, byTime) };
-  // A clock may be set back, and files may be concatenated in any order. A faulty host loses state, but gains none.
-  const isMisleading = !isSame(stated, byState) && !(hasDates && isSame(byTime, byPlace)) && hasGain(stated) &&
-    isUnbroken(livesOf(byState));
-  return { lives: livesOf(isMisleading ? byState : stated), isCertain: !isMisleading };
+  const stated = hasDates && byTime !== null ? byTime : byPlace;
+  const byState = (stated ?? byTime ?? processes).toSorted(compareStoredStates);
+
+  // Times that are not dates may count from the start of each process, so they only confirm an order.
+  if (stated === null) return { lives: livesOf(byState), isCertain: isSameOrder(byState, byTime) };
+
+  const isConfirmed = isSameOrder(stated, byState) || (hasDates && isSameOrder(byTime, byPlace));
+  // A faulty host loses state, but gains none.
+  const isMisleading = !isConfirmed && gainsState(stated) && isUnbroken(livesOf(byState));
+  return isMisleading ? { lives: livesOf(byState), isCertain: false } : { lives: livesOf(stated), isCertain: true };
+}
+
+/** Of two processes that start alike, the one that has written nothing comes first. */
+function compareStoredStates({ lives: [a] }: Process, { lives: [b] }: Process): number {
+  return compareStarts(a, b) || Number(a.hasWritten) - Number(b.hasWritten);
 }
 
 function processesOf(lives: readonly Life[]): readonly Process[] {
@@ -63,7 +77,11 @@ function isPlacedBefore({ place: a }: Process, { place: b }: Process): boolean {
   return a !== null && b !== null && a.files.precedes(a.last, b.first);
 }
 
-/** Each process may be compared with every other. */
+function beginsAtEarlierPlace({ place: a }: Process, { place: b }: Process): boolean {
+  return a !== null && b !== null && (a === b || a.files.precedes(a.first, b.first));
+}
+
+/** A cache, because each process may be compared with every other. */
 const PROCESSES = new WeakMap<Outline, Process>();
 
 function processOf(outline: Outline): Process {
@@ -75,10 +93,7 @@ function processOf(outline: Outline): Process {
 /** Sorts the processes of one file by their places if the file is in order, and otherwise by their times. */
 export function inOrderOfStarts(outlines: readonly Outline[]): readonly Outline[] {
   const processes = outlines.map(processOf);
-  const byPlace = inOrder(
-    processes,
-    ({ place: a }, { place: b }) => !!a && !!b && (a === b || a.files.precedes(a.first, b.first)),
-  );
+  const byPlace = inOrder(processes, beginsAtEarlierPlace);
   return (byPlace ?? processes.sort((a, b) => a.start - b.start)).map(({ lives: [{ outline }] }) => outline);
 }
 
@@ -118,12 +133,12 @@ function inOrder(
   return sorted.every((one, i) => i === 0 || precedes(sorted[i - 1], one)) ? sorted : null;
 }
 
-function isSame(a: readonly Process[] | null, b: readonly Process[] | null): boolean {
+function isSameOrder(a: readonly Process[] | null, b: readonly Process[] | null): boolean {
   return a !== null && b !== null && a.every((one, i) => one === b[i]);
 }
 
 /** Whether a process starts with a term or an entry that none before it has had. */
-function hasGain(processes: readonly Process[]): boolean {
+function gainsState(processes: readonly Process[]): boolean {
   let term = 0;
   let index = 0;
   let commit = 0;
@@ -144,18 +159,28 @@ function hasGain(processes: readonly Process[]): boolean {
  */
 export function byFiles(outlines: readonly Outline[]): readonly (readonly Outline[])[] {
   const files = new DisjointSets([...groupBy(outlines, ({ log }) => groupOf(log)).values()]);
-  const lives = outlines.flatMap(({ lives, log }) => log.recorder === undefined ? [] : [...lives.values()]);
-  const dated = new Map<number, Process[]>();
-  for (const [id, own] of groupBy(lives, ({ start }) => start.id)) {
-    for (const one of inTimeOrder(processesOf(own)) ?? []) if (one.start >= MIN_UNIX_MS) pushTo(dated, id, one);
-  }
+  const dated = datedProcessesByNode(outlines);
   for (const [id, processes] of dated) {
-    processes.slice(1).forEach(({ lives: [next], start }, i) => {
-      const { end, lives: [previous] } = processes[i];
-      if (files.of(previous.outline) === files.of(next.outline)) return;
+    for (let i = 1; i < processes.length; i++) {
+      const { end: stoppedAt, lives: [previous] } = processes[i - 1];
+      const { start: restartedAt, lives: [next] } = processes[i];
+      if (files.of(previous.outline) === files.of(next.outline)) continue;
       const peers = previous.end.configuration.voters.flatMap((peer) => peer === id ? [] : dated.get(peer) ?? []);
-      if (peers.some((peer) => peer.start < end && peer.end > start)) files.unite(previous.outline, next.outline);
-    });
+      const peerKeptRunning = peers.some(({ end, start }) => start < stoppedAt && end > restartedAt);
+      if (peerKeptRunning) files.unite(previous.outline, next.outline);
+    }
   }
   return files.all;
+}
+
+/** The numbered processes that have dates, oldest first, of each node whose processes do not overlap in time. */
+function datedProcessesByNode(outlines: readonly Outline[]): ReadonlyMap<NodeId, readonly Process[]> {
+  const lives = outlines.flatMap(({ lives, log }) => log.recorder === undefined ? [] : [...lives.values()]);
+  const dated = new Map<NodeId, Process[]>();
+  for (const [id, own] of groupBy(lives, ({ start }) => start.id)) {
+    for (const process of inTimeOrder(processesOf(own)) ?? []) {
+      if (process.start >= MIN_UNIX_MS) pushTo(dated, id, process);
+    }
+  }
+  return dated;
 }

@@ -7,9 +7,9 @@ import { chooseReader, NoMessages } from "../classify/choose_reader.ts";
 import { isWholeHandwrittenLog } from "../classify/handwritten.ts";
 import { openingOf } from "../classify/opening.ts";
 import { MIN_UNIX_MS } from "../events/log_event.ts";
-import { isCurrent, rotationsIn } from "../lines/file_names.ts";
+import { type Generation, isCurrent, rotationsIn } from "../lines/file_names.ts";
 import { type LogPart, type Passes, SavedLog } from "../lines/saved_log.ts";
-import { type Candidate, type Chain, chainsOf, type LogOf } from "./chains.ts";
+import { type Candidate, type Chain, type Chains, chainsOf, type LogOf } from "./chains.ts";
 
 export interface FoundLogs {
   /** In the order of the given files. */
@@ -40,22 +40,35 @@ export function* findLogs(
     const generations = rotation.filter(({ file }) => unnumbered.get(file) !== null);
     if (generations.length === 1) chains.push(generations);
     if (generations.length <= 1) continue;
-    const candidates: Candidate[] = [];
-    for (const one of generations) candidates.push({ ...one, opening: yield* openingOf(logOf([one])) });
-    const omitted = yield* findUnrelated(inOrder(candidates), logOf);
-    unrelated.push(...omitted);
-    const ordered = yield* withHandwritten(inOrder(candidates, omitted), logOf);
-    const found = yield* chainsOf(ordered, logOf);
+
+    const found = yield* examineRotation(generations, logOf);
+    unrelated.push(...found.unrelated);
     chains.push(...found.chains);
     for (const [file, doubt] of found.doubts) doubts.set(file, doubt);
   }
+
   const split = splitWithPeers(chains).toSorted(([a], [b]) => a.file - b.file);
   const logs = split.map(logOf);
   const assumed = new Set(logs.filter((log, i) => log.isRotated && split[i][0].isForeign));
   return { logs, doubts, assumed, unrelated };
 }
 
-/** The names of the files that add nothing to the others. A part of a line, or a test's failure, adds something. */
+/** Reads the start of each file of one rotation, and divides the files into chains. */
+function* examineRotation(
+  generations: readonly Generation[],
+  logOf: LogOf,
+): Passes<Chains & { readonly unrelated: ReadonlySet<string> }> {
+  const candidates: Candidate[] = [];
+  for (const file of generations) candidates.push({ ...file, opening: yield* openingOf(logOf([file])) });
+  const unrelated = yield* findUnrelated(inOrder(candidates), logOf);
+  const ordered = yield* withHandwritten(inOrder(candidates, unrelated), logOf);
+  const { chains, doubts } = yield* chainsOf(ordered, logOf);
+  return { chains, doubts, unrelated };
+}
+
+/**
+ * The names of the files that have only unrelated text. A part of a split line, or a test's failure, is not unrelated.
+ */
 function* findUnrelated(
   ordered: readonly Candidate[],
   logOf: LogOf,
@@ -112,27 +125,29 @@ function splitWithPeers(chains: readonly Chain[]): readonly Chain[] {
   });
 }
 
-/**
- * Leaves out the empty files and the `omitted` ones. Some programs number their files upwards, so times decide if all are
- * from one clock.
- */
+/** Sorts the files from oldest to newest, marks where one is missing, and leaves out the empty and `omitted` ones. */
 function inOrder(byName: readonly Candidate[], omitted?: ReadonlySet<string>): readonly Candidate[] {
-  const rotated = byName.filter((one) => !isCurrent(one));
-  const hasDates = rotated.every(({ opening: { at, clock } }) =>
-    Number(at) >= MIN_UNIX_MS && clock === rotated[0].opening.clock
-  );
-  const byTime = hasDates ? rotated.toSorted((a, b) => Number(a.opening.at) - Number(b.opening.at)) : rotated;
-  const ordered = [...byTime, ...byName.filter(isCurrent)];
+  const rotated = byName.filter((file) => !isCurrent(file));
+  const ordered = [...sortedByTime(rotated), ...byName.filter(isCurrent)];
   const lowest = Math.min(...rotated.map(({ number }) => number ?? Infinity));
+
   const kept: Candidate[] = [];
   let followsGap = false;
-  ordered.forEach((one, i) => {
+  for (const [i, file] of ordered.entries()) {
     const previous = ordered[i - 1]?.number ?? null;
     // The current file has no number. It follows the file with the number 0 or 1.
-    if (previous !== null) followsGap ||= one.number === null ? lowest > 1 : Math.abs(one.number - previous) > 1;
-    if (one.opening.kind === "empty" || omitted?.has(one.name)) return;
-    kept.push({ ...one, followsGap });
+    if (previous !== null) followsGap ||= file.number === null ? lowest > 1 : Math.abs(file.number - previous) > 1;
+    if (file.opening.kind === "empty" || omitted?.has(file.name)) continue;
+    kept.push({ ...file, followsGap });
     followsGap = false;
-  });
+  }
   return kept.length > 0 ? kept : ordered.slice(-1);
+}
+
+/** Some programs number their files upwards, so the times overrule the names if all are dates from one clock. */
+function sortedByTime(files: readonly Candidate[]): readonly Candidate[] {
+  const hasDates = files.every(({ opening: { at, clock } }) =>
+    Number(at) >= MIN_UNIX_MS && clock === files[0].opening.clock
+  );
+  return hasDates ? files.toSorted((a, b) => Number(a.opening.at) - Number(b.opening.at)) : files;
 }

@@ -18,34 +18,55 @@ interface PlacedViolation {
 /** Returns the violations in some logs, or null if they cannot be read. */
 type Trial = (logs: readonly SavedLog[]) => Passes<readonly PlacedViolation[] | null>;
 
-/** `names` are those of all given files. */
+/** The reason for a separate check, by the index of a log. */
+type Doubts = ReadonlyMap<number, string>;
+
+/** Splits the assumed rotations in `found` into their files, unless joining them is safe. `names` has all given files. */
 export function* withSeparateRuns(found: FoundLogs, names: readonly string[], violationsIn: Trial): Passes<FoundLogs> {
-  const { assumed, doubts, logs } = found;
+  const { assumed, logs } = found;
   if (assumed.size === 0) return found;
   const apart = logs.flatMap((log) => assumed.has(log) ? log.split() : [log]).sort((a, b) => a.index - b.index);
+  const doubts = yield* doubtsAboutJoining(found, apart, names, violationsIn);
+  if (doubts.size === 0) return found;
+  return { ...found, logs: apart, assumed: new Set(), doubts: new Map([...found.doubts, ...doubts]) };
+}
+
+/** Checks the files both apart and joined, and compares the violations. */
+function* doubtsAboutJoining(
+  { assumed, logs }: FoundLogs,
+  apart: readonly SavedLog[],
+  names: readonly string[],
+  violationsIn: Trial,
+): Passes<Doubts> {
   const certain = yield* violationsIn(apart);
-  if (certain === null) return found;
-  const separate = (reasons: readonly (readonly [index: number, text: string])[]): FoundLogs => (
-    { ...found, logs: apart, assumed: new Set(), doubts: new Map([...doubts, ...reasons]) }
-  );
+  if (certain === null) return new Map();
   const joined = yield* violationsIn(logs);
-  if (joined === null) return separate([...assumed].map((log) => [log.index, describeUnjoined(log)]));
-  if (joined.length === 0 && certain.length > 0) {
-    return separate(
+  if (joined === null) return new Map([...assumed].map((log) => [log.index, describeUnjoined(log)]));
+
+  const joiningHidesViolations = joined.length === 0 && certain.length > 0;
+  if (joiningHidesViolations) {
+    return new Map(
       certain.map(({ file }) => [names.indexOf(file), describeDoubt(`no rule would be broken in ${file}`)]),
     );
   }
-  let doubtful = inOtherFiles(joined, certain);
+
+  let onlyIfJoined = inOtherFiles(joined, certain);
   // The files that a cluster's nodes wrote at the same time are one run in either case.
-  const ages = new Map(rotationsIn(names).flat().map(({ date, file, number }) => [file, `${number} ${date}`]));
-  for (const peers of groupBy(apart, ({ index }) => ages.get(index)).values()) {
-    if (doubtful.length > 0 && peers.length > 1) doubtful = inOtherFiles(doubtful, (yield* violationsIn(peers)) ?? []);
+  for (const peers of groupByAge(apart, names)) {
+    if (onlyIfJoined.length === 0 || peers.length === 1) continue;
+    onlyIfJoined = inOtherFiles(onlyIfJoined, (yield* violationsIn(peers)) ?? []);
   }
-  if (doubtful.length === 0) return found;
-  return separate(
-    [...groupBy(doubtful, ({ file }) => names.indexOf(file))]
-      .map(([index, [{ file, line, rule }]]) => [index, describeDoubt(`${file}:${line} would break the rule ${rule}`)]),
-  );
+  const doubts = new Map<number, string>();
+  for (const [index, [{ file, line, rule }]] of groupBy(onlyIfJoined, ({ file }) => names.indexOf(file))) {
+    doubts.set(index, describeDoubt(`${file}:${line} would break the rule ${rule}`));
+  }
+  return doubts;
+}
+
+/** Groups the files of the same generation, such as `n1.log.2` and `n2.log.2`. */
+function groupByAge(logs: readonly SavedLog[], names: readonly string[]): Iterable<readonly SavedLog[]> {
+  const ages = new Map(rotationsIn(names).flat().map(({ date, file, number }) => [file, `${number} ${date}`]));
+  return groupBy(logs, ({ index }) => ages.get(index)).values();
 }
 
 function inOtherFiles(

@@ -1,10 +1,15 @@
-// Splits the log of a recorder that several tests have shared, so that each part resembles the log of another process.
+// Splits the log of a recorder (one call of `recordLog`) that several tests have shared, into one part for each run.
+//
+// Later stages expect each `ProcessLog` to stand alone. So every part begins with the states of its nodes, which are
+// computed by folding the log where the recorder did not write them, and gets a `Recorder` with its own place and
+// times.
 import type { NodeId } from "../../../core/entry.ts";
+import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { LazyList } from "../../base/collections/lazy_list.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import type { LogEvent } from "../events/log_event.ts";
+import type { Events, LogEvent } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 import { LogFold } from "../fold/log_fold.ts";
 import {
@@ -17,27 +22,40 @@ import {
   stateOf,
 } from "../parse/process_log.ts";
 
+/** The run to which a line belongs. */
 type RunAt = (line: number) => MarkedRun;
 
 export function splitLogs(logs: readonly ProcessLog[], runAt: RunAt, hooks: JoinHooks): readonly ProcessLog[] {
   const parts = logs.flatMap((log) => splitLog(log, runAt, hooks));
+  const recorders = narrowedRecorders(parts);
+  // A node may apply stored commands before its first step, and those lines then follow an earlier test's recorder.
+  // They form a part without nodes, which is appended to the first real part of its run.
+  const strayStatements = groupBy(parts.filter((part) => !hasNodes(part)), ({ run }) => run);
+  return parts.filter(hasNodes).map((part) => {
+    const strays = strayStatements.get(part.run)?.splice(0) ?? [];
+    const events = strays.length === 0 ? part.events : LazyList.concat([part, ...strays].map(({ events }) => events));
+    const recorder = recorders.get(part);
+    return recorder === undefined ? { ...part, events } : { ...part, events, recorder };
+  });
+}
+
+function hasNodes({ starts }: ProcessLog): boolean {
+  return starts.size > 0;
+}
+
+/** A new recorder for the parts of each run, if their original one spans several runs. */
+function narrowedRecorders(parts: readonly ProcessLog[]): ReadonlyMap<ProcessLog, Recorder> {
   const recorders = new Map<ProcessLog, Recorder>();
-  for (const [recorder, own] of groupBy(parts, ({ recorder }) => recorder)) {
-    const byRun = groupBy(own.filter(({ starts }) => starts.size > 0), ({ run }) => run);
+  for (const [recorder, ofRecorder] of groupBy(parts, ({ recorder }) => recorder)) {
+    const byRun = groupBy(ofRecorder.filter(hasNodes), ({ run }) => run);
     if (recorder === undefined || byRun.size < 2) continue;
-    for (const some of byRun.values()) {
-      const narrowed = narrowedTo(some, recorder, some.includes(own[own.length - 1]));
-      for (const part of some) recorders.set(part, narrowed);
+    for (const ofRun of byRun.values()) {
+      const hasEnd = ofRun.includes(ofRecorder[ofRecorder.length - 1]);
+      const narrowed = narrowedTo(ofRun, recorder, hasEnd);
+      for (const part of ofRun) recorders.set(part, narrowed);
     }
   }
-  // A node may apply stored commands before its first step, and those lines then follow an earlier test's recorder.
-  const statements = groupBy(parts.filter(({ starts }) => starts.size === 0), ({ run }) => run);
-  return parts.filter(({ starts }) => starts.size > 0).map((part) => {
-    const recorder = recorders.get(part);
-    const more = statements.get(part.run)?.splice(0) ?? [];
-    const events = more.length === 0 ? part.events : LazyList.concat([part, ...more].map(({ events }) => events));
-    return { ...part, events, ...recorder && { recorder } };
-  });
+  return recorders;
 }
 
 export function splitExcerpt(excerpt: Excerpt, runAt: RunAt): readonly Excerpt[] {
@@ -54,12 +72,38 @@ interface Part {
   readonly rows: (number | LogEvent)[];
 }
 
-function splitLog(log: ProcessLog, runAt: RunAt, { onMerged, step }: JoinHooks): readonly ProcessLog[] {
-  const { events, headerLine } = log;
-  const firstRun = runAt(headerLine);
-  if (events.every(({ line }) => runAt(line) === firstRun)) return [{ ...log, run: firstRun }];
+function splitLog(log: ProcessLog, runAt: RunAt, hooks: JoinHooks): readonly ProcessLog[] {
+  const firstRun = runAt(log.headerLine);
+  if (log.events.every(({ line }) => runAt(line) === firstRun)) return [{ ...log, run: firstRun }];
+
+  const { header, parts } = divideEvents(log, runAt, hooks);
+  return [...parts].map(([run, part]): ProcessLog => {
+    const rows = LazyList.of([...part.header, ...part.rows]);
+    const events = rows.map((row) => typeof row === "number" ? log.events.get(row) : row);
+    const starts = firstStatesIn(events);
+    const headerStates = run === firstRun && !log.isResumed ? [...log.implied, ...header.values()] : [];
+    const implied = headerStates.filter(({ node }) => !starts.has(node));
+    return { ...log, run, starts, events, implied, isResumed: log.isResumed && part.header.length > 0 };
+  });
+}
+
+function firstStatesIn(events: Events): ReadonlyMap<NodeId, Node> {
+  const states = new Map<NodeId, Node>();
+  for (const state of events.map(stateOf)) {
+    if (state !== null && !states.has(state.id)) states.set(state.id, state);
+  }
+  return states;
+}
+
+/** Assigns the events to their runs, and adds a node's state wherever its next step is in another run. */
+function divideEvents(
+  { events, headerLine }: ProcessLog,
+  runAt: RunAt,
+  { onMerged, step }: JoinHooks,
+): { readonly header: ReadonlyMap<NodeId, LogEvent>; readonly parts: ReadonlyMap<MarkedRun, Part> } {
   const parts = new Map<MarkedRun, Part>();
   const header = new Map<NodeId, LogEvent>();
+  /** The part that has each node's latest event. */
   const latest = new Map<NodeId, Part>();
   const fold = new LogFold("logged", step);
   events.forEach((event, i) => {
@@ -81,21 +125,7 @@ function splitLog(log: ProcessLog, runAt: RunAt, { onMerged, step }: JoinHooks):
     part.rows.push(happened.kind === "state" && part.rows.length === 0 ? { ...event, at: null } : i);
     latest.set(node, part);
   });
-  return [...parts].map(([run, part]): ProcessLog => {
-    const rows = LazyList.of([...part.header, ...part.rows]);
-    const own = rows.map((row) => typeof row === "number" ? events.get(row) : row);
-    const states = [...own.map(stateOf)].filter((state) => state !== null);
-    const starts = new Map([...groupBy(states, ({ id }) => id)].map(([id, [first]]) => [id, first]));
-    const implied = run !== firstRun || log.isResumed ? [] : [...log.implied, ...header.values()];
-    return {
-      ...log,
-      run,
-      starts,
-      events: own,
-      implied: implied.filter(({ node }) => !starts.has(node)),
-      isResumed: log.isResumed && part.header.length > 0,
-    };
-  });
+  return { header, parts };
 }
 
 /** The recorder as if it had written only these parts. */

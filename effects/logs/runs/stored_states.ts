@@ -1,16 +1,25 @@
-// Compares the states in which the processes of a node start and end.
+// Compares the states in which a node starts and ends in its different processes. A `Life` is one node from a start to
+// the end of that process. A correct node restarts with everything that it had stored, so these comparisons show in
+// which order its lives came, and whether two of them can belong to the same run.
 import { entriesMatch } from "../../checks/entries.ts";
 import type { Life } from "./outline.ts";
 
+/** Negative if `a` starts from an older state than `b`, and 0 if their states are alike. */
 export function compareStarts(a: Life, b: Life): number {
-  const others = b.rank;
-  return a.rank.map((value, i) => value - others[i]).find((difference) => difference !== 0) ?? 0;
+  const otherRank = b.rank;
+  for (const [i, value] of a.rank.entries()) {
+    if (value !== otherRank[i]) return value - otherRank[i];
+  }
+  return 0;
 }
 
-/** Whether both lives have the same entry at an index. Null if one of them has compacted it. */
-export function haveSameEntry({ end: { log: a } }: Life, { start: { log: b } }: Life, index: number): boolean | null {
-  if (index === 0 || !a.knows(index) || !b.knows(index)) return null;
-  return entriesMatch(a.at(index) ?? a.snapshot, b.at(index) ?? b.snapshot);
+/** Whether `later` starts with the entry at `index` with which `earlier` has ended. Null if either lacks that index. */
+export function haveSameEntry(earlier: Life, later: Life, index: number): boolean | null {
+  const before = earlier.end.log;
+  const after = later.start.log;
+  if (index === 0 || !before.knows(index) || !after.knows(index)) return null;
+  // At the index of its snapshot, a log has only a term.
+  return entriesMatch(before.at(index) ?? before.snapshot, after.at(index) ?? after.snapshot);
 }
 
 /** Whether a life starts with everything that the previous one had stored. */
@@ -20,6 +29,7 @@ export function keepsState(previous: Life, life: Life): boolean {
     haveSameEntry(previous, life, previous.storedIndex) !== false;
 }
 
+/** Whether each life, in this order, starts with everything that the one before it had stored. */
 export function isUnbroken(lives: readonly Life[]): boolean {
   return lives.every((life, i) => i === 0 || keepsState(lives[i - 1], life));
 }

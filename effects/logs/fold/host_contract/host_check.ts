@@ -1,4 +1,8 @@
-// Names the rules of the contract that a host has broken, from a log with every input of its nodes.
+// Checks the host: the program that feeds the reducer and carries out its effects. A log of `recordLog` has every input
+// of its nodes, so it shows whether the host has kept the contract in docs/reference/reducer.md.
+//
+// `HostCheck` passes each start and each step to several watchers, one for each group of rules. At the end, it turns
+// their findings into hints. It checks rule 1 itself: that the host always steps the latest state of a node.
 import type { Node } from "../../../../core/node.ts";
 import { describeDiagnosis, type Diagnosis } from "../../../checks/mod.ts";
 import type { Hint } from "../../events/log_event.ts";
@@ -8,12 +12,13 @@ import { breachOf, describeMistake, diagnoseMistake } from "./mistakes.ts";
 import { OverdueReports } from "./overdue.ts";
 import { RecentSteps } from "./recent_steps.ts";
 import { Restarts } from "./restarts.ts";
-import { hintKindOf } from "./rules.ts";
+import { type Breach, hintKindOf } from "./rules.ts";
 import { Ticks } from "./ticks.ts";
 import { type Finding, type HostStep, isJustStarted, type Watcher } from "./watcher.ts";
 import { WrongReports } from "./wrong_reports.ts";
 import type { LostSteps } from "./lost_steps.ts";
 
+/** After this many consecutive steps from a freshly started state, the host is taken to drop the results of `step`. */
 const MIN_LOST_STEPS = 10;
 /** The later mistakes usually follow from the first. */
 const MAX_HINTS = 3;
@@ -50,6 +55,7 @@ export class HostCheck {
     return this.#oldState !== null;
   }
 
+  /** Call for each state in the log. `isRepeated` means that the recorder has only repeated it in a later header. */
   started(node: Node, line: number, isRepeated: boolean = false): void {
     if (this.#isStopped) return;
     const isResumed = isRepeated || !isJustStarted(node);
@@ -74,21 +80,23 @@ export class HostCheck {
   finish(): readonly HostHint[] {
     const findings = this.#oldState === null ? this.#watchers.flatMap((one) => one.finish()) : [this.#oldState];
     const ordered = findings.filter((one) => !this.lostSteps?.explains(one)).sort((a, b) => lineOf(a) - lineOf(b));
-    const breaches = ordered.map(({ mistake }) => breachOf(mistake));
-    return ordered.flatMap((finding, i): readonly HostHint[] => {
+
+    const hints = new Map<Breach, HostHint>();
+    for (const [i, finding] of ordered.entries()) {
       const { mistake, quotes } = finding;
-      const breach = breaches[i];
-      if (breach === null || breaches.indexOf(breach) < i) return [];
+      const breach = breachOf(mistake);
+      if (breach === null || hints.has(breach)) continue;
       const diagnosis = i === 0 ? this.#diagnoseFirst(mistake) : diagnoseSubsequent(finding, ordered);
-      return [{
+      hints.set(breach, {
         kind: hintKindOf(breach),
         message: describeMistake(mistake),
         evidence: evidenceOf(quotes),
         cause: describeDiagnosis(diagnosis),
         diagnosis,
         finding,
-      }];
-    }).slice(0, MAX_HINTS);
+      });
+    }
+    return [...hints.values()].slice(0, MAX_HINTS);
   }
 
   /** If nothing else is wrong with a node that objects to a message, and the sender has no log, either may be at fault. */
@@ -108,6 +116,7 @@ export class HostCheck {
       recent.every(({ before }, i) => isJustStarted(before) && before !== recent[i - 1]?.after);
   }
 
+  /** If the node was recently in this state, reports the step that the host has lost by returning to it. */
   #findOldState(node: Node, line: number): Finding | null {
     const found = this.#recent.find(node);
     if (found === null) return null;

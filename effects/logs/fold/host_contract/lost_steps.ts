@@ -1,6 +1,8 @@
-// Withdraws the findings about a host that lost lines, a missing process or another order of its processes explain.
+// Withdraws the findings about a host that an incomplete log could also explain.
 //
-// Numbers prove that nothing is missing between two lines of a recorder. They cannot prove that for its end.
+// Line numbers prove that nothing is missing between two lines of a recorder. They cannot prove that for its end, that
+// no whole process is missing, or in which order a node's processes ran. For example, a write that is never reported as
+// durable looks like a bug of the host, but the report may just have been in the lost end of the file.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Finding } from "./watcher.ts";
@@ -42,10 +44,12 @@ export class LostSteps {
 
   constructor(readonly run: NumberedRun) {}
 
+  /** Whether anything suggests that the log lacks steps. */
   get hasAny(): boolean {
     return this.run.hasLostLines || this.#signs.size > 0;
   }
 
+  /** Notes that `line` shows that earlier steps of `node` are missing, such as a message that the node never sent. */
   addSign(node: NodeId, line: number): void {
     this.#signs.set(node, line);
   }
@@ -55,6 +59,7 @@ export class LostSteps {
     return this.run.truncated.has(node) || (this.#signs.get(node) ?? 0) > line;
   }
 
+  /** Whether the finding must be withdrawn. A withdrawn restart adds its node to `doubted`. */
   explains({ mistake, since = 0 }: Finding): boolean {
     const { kind, node } = mistake;
     if (RESTART_MISTAKES.includes(kind) && this.run.unordered.has(node)) {

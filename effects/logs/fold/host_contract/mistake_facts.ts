@@ -1,4 +1,8 @@
-// What a log or a run of `fuzzRaft` can show about a host. `mistakes.ts` maps these facts to the rules of the contract.
+// The mistakes that a host (the program around the reducer) can make, as data. Each kind lists the facts that are
+// needed to describe it and to name its likely causes. `unknown` means that a kind has no facts besides its node.
+//
+// The watchers in this directory find them in a message log, and `fuzzRaft` in its own runs. `mistakes.ts` words them,
+// and maps them to the rules of the contract for hosts.
 import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
@@ -6,7 +10,7 @@ import type { FaultReason, RefusedReason } from "../../../../core/outbox.ts";
 import type { MachineEvent } from "../../../checks/mod.ts";
 import type { ErrorType } from "./rules.ts";
 
-/** What a host owes a node after an effect. */
+/** The inputs with which a host must answer an effect, such as `Persisted` after a `Persist`. */
 export type Report =
   | "persisted"
   | "ownVote"

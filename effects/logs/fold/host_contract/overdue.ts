@@ -1,4 +1,6 @@
-// Finds effects that a host never answers (rules 2 to 5 and 7), and ticks that only make an answer look late (rule 6).
+// Watches for effects that a host never answers (rules 2 to 5 and 7 of its contract). Each such effect is a request for
+// a report, such as `Persisted` after a write. A wait is measured in the node's ticks, so ticks that come too fast can
+// make a report look late. That is reported as a mistake of its own (rule 6).
 //
 // A slow disk looks like a forgotten report until the report arrives. So an effect counts only if it is still
 // unanswered at the end of the log, or if the node restarts and never gets a report of that kind at all.
@@ -20,10 +22,13 @@ const LEADER_REPORTS: readonly Report[] = ["newSnapshot", "snapshotStatus"];
 /** Only the oldest unanswered request is reported, so a host that never answers need not fill the memory. */
 const MAX_OPEN_REQUESTS = 1_000;
 
+/** An effect that awaits the host's report. */
 interface Request {
+  /** 0 if the report has no term. */
   readonly term: number;
   /** The index that the report must reach, or the peer that it must name. */
   readonly subject: number;
+  /** When the node asked: the line, the number of its ticks so far, and the time. */
   readonly line: number;
   readonly tick: number;
   readonly at: number | null;
@@ -56,7 +61,7 @@ export class OverdueReports implements Watcher {
     const given = previous?.given ?? new Set();
     const life: Life = { node, clock: new TickClock(), at: null, open: new Map(), given };
     this.#lives.set(node.id, life);
-    if (!isResumed && node.applied < node.commit) open(life, "applied", 0, node.commit, line);
+    if (!isResumed && node.applied < node.commit) addRequest(life, "applied", { term: 0, subject: node.commit, line });
   }
 
   stepped({ after, at, before, line, message, outbox }: HostStep): void {
@@ -94,8 +99,9 @@ function takeReport(life: Life, message: Message): void {
     case "SnapshotStatus":
       return close(life, "snapshotStatus", ({ subject }) => subject === message.peer);
     default: {
-      const report = "from" in message && message.from === message.to ? ownReportOf(message) : null;
-      if (report !== null && "from" in message) closeUpTo(life, report, message.term, indexOf(message));
+      if (!("from" in message) || message.from !== message.to) return;
+      const report = ownReportOf(message);
+      if (report !== null) closeUpTo(life, report, message.term, indexOf(message));
     }
   }
 }
@@ -103,8 +109,12 @@ function takeReport(life: Life, message: Message): void {
 function close(life: Life, report: Report, isAnswered: (request: Request) => boolean): void {
   life.given.add(report);
   const requests = life.open.get(report) ?? [];
-  if (LEADER_REPORTS.includes(report)) life.open.set(report, requests.filter((one) => !isAnswered(one)));
-  else while (requests.length > 0 && isAnswered(requests[0])) requests.shift();
+  if (LEADER_REPORTS.includes(report)) {
+    life.open.set(report, requests.filter((one) => !isAnswered(one)));
+  } else {
+    // The other reports arrive in order.
+    while (requests.length > 0 && isAnswered(requests[0])) requests.shift();
+  }
 }
 
 /** A host may merge reports, so each one also answers the earlier requests. */
@@ -113,40 +123,52 @@ function closeUpTo(life: Life, report: Report, term: number, index: number): voi
 }
 
 function takeEffect(life: Life, effect: Effect, line: number): void {
-  const openOnce = (report: Report, peer: NodeId): void => {
-    if (!life.open.get(report)?.some(({ subject }) => subject === peer)) open(life, report, 0, peer, line);
+  const addOnce = (report: Report, peer: NodeId): void => {
+    const isOpen = life.open.get(report)?.some(({ subject }) => subject === peer);
+    if (!isOpen) addRequest(life, report, { term: 0, subject: peer, line });
   };
   switch (effect.type) {
     case "Persist":
-      if (O.isSome(effect.snapshot)) {
-        life.open.delete("applied");
-        life.open.delete("restored");
-      }
-      for (const message of effect.then) {
-        if (message.type === "Persisted") open(life, "persisted", message.term, message.last.index, line);
-        else if (message.to === message.from) {
-          const report = ownReportOf(message);
-          if (report !== null) open(life, report, message.term, indexOf(message), line);
-        }
-      }
-      return;
+      return takePersist(life, effect, line);
     case "Apply":
-      return open(life, "applied", 0, effect.entries.at(-1)?.index ?? 0, line);
+      return addRequest(life, "applied", { term: 0, subject: effect.entries.at(-1)?.index ?? 0, line });
     case "RestoreSnapshot":
-      return open(life, "restored", 0, effect.snapshot.index, line);
+      return addRequest(life, "restored", { term: 0, subject: effect.snapshot.index, line });
     case "SnapshotWanted":
-      return openOnce("newSnapshot", effect.to);
+      return addOnce("newSnapshot", effect.to);
     case "Send":
-      if (effect.message.type === "InstallSnapshot") openOnce("snapshotStatus", effect.message.to);
+      if (effect.message.type === "InstallSnapshot") addOnce("snapshotStatus", effect.message.to);
   }
 }
 
-function open(life: Life, report: Report, term: number, subject: number, line: number): void {
+function takePersist(life: Life, { snapshot, then }: Extract<Effect, { type: "Persist" }>, line: number): void {
+  // A snapshot supersedes whatever the state machine still had to do.
+  if (O.isSome(snapshot)) {
+    life.open.delete("applied");
+    life.open.delete("restored");
+  }
+  for (const message of then) {
+    if (message.type === "Persisted") {
+      addRequest(life, "persisted", { term: message.term, subject: message.last.index, line });
+    } else if (message.to === message.from) {
+      const report = ownReportOf(message);
+      if (report !== null) addRequest(life, report, { term: message.term, subject: indexOf(message), line });
+    }
+  }
+}
+
+function addRequest(life: Life, report: Report, asked: Pick<Request, "line" | "subject" | "term">): void {
+  const { line, subject, term } = asked;
   const requests = entryOf(life.open, report, (): Request[] => []);
   let request = { term, subject, line, tick: life.clock.ticks, at: life.at };
-  // The new request stands for those of the same tick, which bounds the list, and for those whose entries it replaces.
-  for (let last = requests.at(-1); last?.term === term && !LEADER_REPORTS.includes(report); last = requests.at(-1)) {
-    if (last.tick !== life.clock.ticks && last.subject <= subject) break;
+
+  // The new request absorbs those of the same tick, which bounds the list, and those whose entries it replaces. It keeps
+  // the line and the time of the oldest.
+  const canMerge = !LEADER_REPORTS.includes(report);
+  while (canMerge && requests.length > 0) {
+    const last = requests[requests.length - 1];
+    const isAbsorbed = last.term === term && (last.tick === life.clock.ticks || last.subject > subject);
+    if (!isAbsorbed) break;
     request = { ...last, subject };
     requests.pop();
   }

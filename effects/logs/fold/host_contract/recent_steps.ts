@@ -1,4 +1,5 @@
-// Recognizes a state that a node has had shortly before, to which a host has returned by mistake (rule 1).
+// Remembers each node's latest steps, to recognize a host that returns to an earlier state by mistake. That breaks rule
+// 1 of the contract for hosts. It happens if a host calls `step` from inside an effect, and then overwrites the result.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
@@ -14,7 +15,9 @@ export class RecentSteps<Step extends Pick<HostStep, "after" | "before"> = HostS
 
   add(step: Step): void {
     const recent = entryOf(this.#steps, step.after.id, () => []);
-    if (step.after !== step.before && recent.push(step) > MAX_RECENT_STEPS) recent.shift();
+    if (step.after === step.before) return;
+    recent.push(step);
+    if (recent.length > MAX_RECENT_STEPS) recent.shift();
   }
 
   /** Oldest first. */

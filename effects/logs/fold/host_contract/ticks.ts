@@ -1,4 +1,7 @@
-// Finds nodes whose host does not advance their timers, or gives them no randomness (rule 6).
+// Watches for a host that gives a node no ticks, or always the same random number in them (rule 6 of its contract).
+//
+// A log need not have times, so this keeps a logical clock that advances with the ticks of whichever node gets the
+// most. A node that keeps receiving other inputs while that clock advances, but no tick of its own, has been forgotten.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -8,20 +11,22 @@ import type { Finding, HostStep, Watcher } from "./watcher.ts";
 
 /** No sensible tick is this long. */
 const MAX_TICK_MS = 30_000;
+/** Fewer equal timeouts, or rejected requests, may be a coincidence. */
 const MIN_REPEATS = 3;
 
 /** One node between two starts. */
 interface Life {
   readonly start: Node;
-  /** The node's position on the clock of the log. */
+  /** The logical time of its latest tick. */
   time: number;
   /** The line of its latest tick, or of its start. */
   tickLine: number;
   /** The time of that tick, or of its first step. */
   tickAt: number | null;
   ticks: number;
-  /** How many ticks of other nodes it has been active for since then, and when it last was. */
+  /** The logical time for which it has been receiving other inputs since that tick. */
   missed: number;
+  /** Its latest input of any kind. */
   active: { readonly time: number; readonly line: number; readonly at: number | null } | null;
   /** The number of requests that found no leader before the first tick. */
   rejections: number;
@@ -31,7 +36,7 @@ interface Life {
 
 export class Ticks implements Watcher {
   readonly #lives = new Map<NodeId, Life>();
-  /** Counts the ticks of whichever node gets most. */
+  /** The logical clock. */
   #time = 0;
   #hasElection = false;
 
@@ -56,14 +61,9 @@ export class Ticks implements Watcher {
     this.#hasElection ||= after.role !== "follower" || after.term !== before.term || O.isSome(after.lead);
     life.tickAt ??= at;
     if (message.type === "Tick") {
-      life.time = Math.max(life.time + 1, this.#time);
-      this.#time = life.time;
-      life.ticks++;
-      life.tickAt = at;
-      life.tickLine = line;
-      life.missed = 0;
-      if (message.random !== life.constant.random) life.constant = { random: message.random, line, campaigns: 0 };
-      if (outbox.some(({ type }) => type === "Persist") && after.role !== "leader") life.constant.campaigns++;
+      const isTimeout = after.role !== "leader" && outbox.some(({ type }) => type === "Persist");
+      this.#tick(life, message.random, line, at);
+      if (isTimeout) life.constant.campaigns++;
     } else if (message.type === "Heartbeat" && O.isNone(message.read) && !this.#lives.get(message.from)?.active) {
       // The log of a single process shows time only through its leader's heartbeats.
       life.missed += heartbeatTick;
@@ -90,6 +90,16 @@ export class Ticks implements Watcher {
       const began = ticks === 0 ? "its start" : "its last tick";
       return [{ mistake, quotes: [[tickLine, began], [active.line, "its last input"]], since: tickLine }];
     });
+  }
+
+  #tick(life: Life, random: number, line: number, at: number | null): void {
+    life.time = Math.max(life.time + 1, this.#time);
+    this.#time = life.time;
+    life.ticks++;
+    life.tickAt = at;
+    life.tickLine = line;
+    life.missed = 0;
+    if (random !== life.constant.random) life.constant = { random, line, campaigns: 0 };
   }
 
   /** `ms` is the time for which the node has been active without a tick. */

@@ -1,4 +1,6 @@
-// Decides whether a node has waited too long, by its ticks and, where the log has them, by its times.
+// Decides whether a node has waited too long for its host, for the watchers in this directory. A wait is measured in
+// the node's ticks, and also in milliseconds if the log has times. Both must be long, because a busy disk is slow in
+// ticks and a test's loop is fast in milliseconds.
 import type { Node } from "../../../../core/node.ts";
 
 /** A correct host may be this many election timeouts late with any report. */
@@ -33,7 +35,9 @@ export function toleratedTicks({ options }: Node): number {
 }
 
 export function isTooLong({ ms, ticks }: Wait, node: Node): boolean {
-  return ticks > toleratedTicks(node) && (ms === null || ms >= TOLERATED_MS || ms < ticks * MIN_TIMER_MS);
+  if (ticks <= toleratedTicks(node)) return false;
+  const hasRealTimes = ms !== null && ms >= ticks * MIN_TIMER_MS;
+  return !hasRealTimes || ms >= TOLERATED_MS;
 }
 
 /** The ticks of one node since its start. */
@@ -67,7 +71,10 @@ export class TickClock {
     return ms !== null && MIN_SPEEDUP * ms < ticks * usualMs && ms < toleratedTicks(node) * usualMs;
   }
 
-  /** Whether the node has had far more ticks than its usual pace allows. A host that makes up for a pause gives it none. */
+  /**
+   * Whether the node has had far more ticks in total than its usual pace allows. A burst that only makes up for a pause
+   * does not count.
+   */
   isAhead(node: Node): boolean {
     const dueTicks = (msBetween(this.#firstAt, this.at) ?? Infinity) / this.usualMs;
     return this.ticks - dueTicks > toleratedTicks(node);

@@ -1,4 +1,5 @@
-// What the checks of a host's duties share.
+// The interface of the watchers that `HostCheck` runs over a message log. Each watcher follows the steps of all nodes,
+// and reports where the host (the program around the reducer) has broken certain rules of its contract.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -8,6 +9,7 @@ import type { Observation } from "./mistake_facts.ts";
 import { breachOf } from "./mistakes.ts";
 import type { Breach } from "./rules.ts";
 
+/** One call of the reducer, with the time and the line of its message. */
 export interface HostStep {
   readonly before: Node;
   readonly message: Message;

@@ -1,4 +1,6 @@
-// Finds inputs that contradict what the node has asked of its host, or that the reducer objects to.
+// Watches for inputs from a host that contradict what the node has asked of it: a `Persisted` for a write that was
+// never requested or that overtakes an earlier one, an `Applied` or a snapshot beyond the committed entries, and a
+// reused read context. It also reports every input that the reducer itself objects to, with `Refused` or `Fault`.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Applied, Persisted, ReadIndex, SnapshotAvailable } from "../../../../core/message.ts";
@@ -29,10 +31,11 @@ interface Read {
 interface Life {
   readonly startLine: number;
   readonly isResumed: boolean;
-  /** The line that asks for each `Persisted`, oldest first. */
+  /** By the key of each expected `Persisted`, the line that asks for it. Oldest first. */
   readonly writes: Map<string, number>;
+  /** The writes up to this line have been dropped from `writes`. */
   forgottenUpTo: number;
-  /** The latest of those lines whose `Persisted` has arrived, and the line on which it did. */
+  /** The line that asked for the latest reported write, and the line of that report. */
   persisted: { readonly request: number; readonly line: number };
   /** The highest index that the state machine was given. */
   offered: number;
@@ -119,12 +122,7 @@ export class WrongReports implements Watcher {
       );
     } else {
       life.persisted = { request, line };
-      if (request < life.forgottenUpTo + 2 * REMEMBERED_LINES) return;
-      life.forgottenUpTo = request - REMEMBERED_LINES;
-      for (const [key, asked] of writes) {
-        if (asked > life.forgottenUpTo) break;
-        writes.delete(key);
-      }
+      forgetOldWrites(life, request);
     }
   }
 
@@ -133,11 +131,14 @@ export class WrongReports implements Watcher {
     if (index > offered) {
       this.#findings.add({ kind: "applied-too-far", node: id, index, offered }, [line, "the report"]);
     } else if (index < applied.index) {
-      this.#findings.add({ kind: "applied-out-of-order", node: id, index, previous: applied.index }, [
-        applied.line,
-        "the later entry",
-      ], [line, "the earlier entry"]);
-    } else life.applied = { index, line };
+      this.#findings.add(
+        { kind: "applied-out-of-order", node: id, index, previous: applied.index },
+        [applied.line, "the later entry"],
+        [line, "the earlier entry"],
+      );
+    } else {
+      life.applied = { index, line };
+    }
   }
 
   #takeSnapshot({ offered }: Life, { id, log }: Node, { index, term }: SnapshotAvailable, line: number): void {
@@ -153,15 +154,29 @@ export class WrongReports implements Watcher {
   #takeForwardedRead(life: Life, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
     const { isResumed, startLine } = life;
     const reads = entryOf(this.#reads, id, () => new Map<string, Read>());
-    if (reads.size === 3 * REMEMBERED_READS) {
-      for (const key of [...reads.keys()].slice(REMEMBERED_READS, -REMEMBERED_READS)) reads.delete(key);
-    }
+    forgetMiddleReads(reads);
     const first = entryOf(reads, context.join(), () => ({ startLine, ticket, line }));
     // With the same ticket, it may be a retry. Tickets begin again after a restart, which no request survives.
     if (first.ticket === ticket && (first.startLine === startLine || isResumed)) return;
     const mistake = { kind: "read-context-reused", node: id } as const;
     this.#findings.add(mistake, [first.line, "the first read"], [line, "the second read"]);
   }
+}
+
+/** Works in batches, so it keeps between one and two times `REMEMBERED_LINES`. */
+function forgetOldWrites(life: Life, latestRequest: number): void {
+  if (latestRequest < life.forgottenUpTo + 2 * REMEMBERED_LINES) return;
+  life.forgottenUpTo = latestRequest - REMEMBERED_LINES;
+  for (const [key, line] of life.writes) {
+    if (line > life.forgottenUpTo) break;
+    life.writes.delete(key);
+  }
+}
+
+/** Keeps the first and the latest `REMEMBERED_READS`, once as many lie between them. */
+function forgetMiddleReads(reads: Map<string, Read>): void {
+  if (reads.size !== 3 * REMEMBERED_READS) return;
+  for (const key of [...reads.keys()].slice(REMEMBERED_READS, -REMEMBERED_READS)) reads.delete(key);
 }
 
 function keyOf({ last, term }: Persisted): string {

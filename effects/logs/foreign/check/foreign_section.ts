@@ -1,5 +1,8 @@
 // Checks one section of a log whose nodes must be inferred: another implementation's, or a native one without a header.
-// Such a section may hold several clusters, one after the other or at once, so it is first put in order and split.
+//
+// A section is the output of one test, or the whole log if it has no tests. It may hold several clusters, one after the
+// other or at once. So its events are first put in causal order, then split in time into clusters, and each cluster
+// into Raft groups. `checkGroup` applies the safety rules to each group.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Gap } from "../../../checks/mod.ts";
 import { many } from "../../../describe/describe.ts";
@@ -7,7 +10,7 @@ import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { RecordingError } from "../../../base/input/recording_error.ts";
 import { nodesOf } from "../../events/event_nodes.ts";
 import { FORMATS } from "../../events/format_traits.ts";
-import { type Events, messageOf } from "../../events/log_event.ts";
+import { type Events, type LogEvent, messageOf } from "../../events/log_event.ts";
 import { showsUnsentEntry, withOrderChecked } from "../formats/call_order.ts";
 import type { DrivenRun } from "../test_output/driven_run.ts";
 import { mergeConcatenated, mergeInterleaved } from "../join/foreign_merge.ts";
@@ -56,6 +59,7 @@ const UNTITLED_TESTS =
 
 const CREATED_AGAIN = "The cluster is created again in this log. Each one is checked separately.";
 
+/** Returns the result of each Raft group. Remarks on how the section was interpreted are added to `notes`. */
 export function checkForeignSection(
   log: ForeignLog,
   section: FilledSection,
@@ -69,10 +73,10 @@ export function checkForeignSection(
   const events = log.isReordered || isOneRun ? section.events : inCausalOrder(section.events, log);
   const isRegrouped = events !== section.events;
   const context = { log, section, hooks, notes, gap, driven, isUnit, isReordered: log.isReordered || isRegrouped };
-  if (isOneRun) return checkPart(events, context);
+  if (isOneRun) return checkRaftGroup(events, context);
   if (hasMixedTests(log, section)) {
     if (log.hasTestOutput) notes.add(MIXED_TESTS);
-    return checkPart(section.events.filter(({ happened }) => happened.kind === "step"), context);
+    return checkRaftGroup(section.events.filter(({ happened }) => happened.kind === "step"), context);
   }
   if (isRegrouped) {
     const order = log.isInterleaved ? "come from several processes" : "are grouped by node";
@@ -91,9 +95,13 @@ export function hasMixedTests({ format, hasTestOutput }: ParsedLog, { events, is
 
 function gapOf(log: ParsedLog, { events, gap, test }: FilledSection): Gap | null {
   // A follower whose snapshot is not logged seems to acknowledge entries that it never received.
-  const lacksSnapshots = FORMATS[log.format].hasWholeCalls === true && SNAPSHOT_TEST.test(test?.name ?? "") &&
-    !log.events.some((event) => messageOf(event)?.type === "InstallSnapshot") && showsUnsentEntry(events);
+  const isSnapshotTest = FORMATS[log.format].hasWholeCalls === true && SNAPSHOT_TEST.test(test?.name ?? "");
+  const lacksSnapshots = isSnapshotTest && !log.events.some(isSnapshot) && showsUnsentEntry(events);
   return log.gap ?? gap ?? (lacksSnapshots ? { kind: "noSnapshots" } : null);
+}
+
+function isSnapshot(event: LogEvent): boolean {
+  return messageOf(event)?.type === "InstallSnapshot";
 }
 
 /** Merges the lines of several nodes or processes. Returns `events` itself if they keep their order. */
@@ -113,9 +121,9 @@ function checkClusters(clusters: readonly Events[], context: SectionContext): re
   const { isUnit, log: { format }, notes, section: { isUntitled, test } } = context;
   const isDefaultLog = FORMATS[format].isDefaultLog === true;
   let doubts: Events = LazyList.of([]);
-  return clusters.flatMap((own, i) => {
+  return clusters.flatMap((cluster, i) => {
     // A doubt about the order also holds for the clusters that follow.
-    const events = LazyList.concat([doubts, own]);
+    const events = LazyList.concat([doubts, cluster]);
     doubts = events.filter(({ happened }) => happened.kind === "doubt");
     if (!isUnit && !isUntitled && i === 1) notes.add(CREATED_AGAIN);
     const groups = splitGroups(events, isDefaultLog);
@@ -126,24 +134,23 @@ function checkClusters(clusters: readonly Events[], context: SectionContext): re
         : many(groups.length, "Raft group");
       notes.add(`${test === null ? "The log" : test.name} has ${parts}, each checked separately.`);
     }
-    return groups.flatMap((group) => checkPart(group, context));
+    return groups.flatMap((group) => checkRaftGroup(group, context));
   });
 }
 
 /** Checks the events of one Raft group. Returns no group if they hold nothing to check. */
-function checkPart(all: Events, context: SectionContext): readonly CheckedGroup[] {
-  const { driven, gap, hooks, isReordered, isUnit, log, notes, section: { numbered, test, unfolded } } = context;
+function checkRaftGroup(all: Events, context: SectionContext): readonly CheckedGroup[] {
+  const { driven, gap, hooks, isReordered, isUnit, log } = context;
+  const { numbered, test, unfolded } = context.section;
   const nodes = sortedNodesOf(all);
-  const related = withoutStrayVoters(all, nodes, log);
-  const events = withoutUnclearVoters(related, nodes, log, notes);
-  const hadStrayVoters = related !== all;
-  const isOutsideTests = test === null && log.tests.length > 0;
-  if (hadStrayVoters && (nodes.length > 0 || isOutsideTests)) notes.add(STRAY_VOTERS);
+  const events = withUsableVoters(all, nodes, context);
   if (!hasAnythingToCheck(events, nodes)) return [];
   if (nodes.length > MAX_NODES) {
     const place = { file: log.name, at: 1, unit: "line" } as const;
     throw new RecordingError(place, `the log has more than ${MAX_NODES} nodes. Filter it to one Raft group`);
   }
+
+  // The nodes whose messages a unit test makes up.
   const played = isUnit ? playedNodes(events) : new Set<NodeId>();
   // A unit test that passes expects the panic that it provokes.
   const checked = isUnit && test?.outcome === "passed"
@@ -160,6 +167,16 @@ function checkPart(all: Events, context: SectionContext): readonly CheckedGroup[
   const options = { ...log, ...hooks, origin, gap, unfolded, numbered, isReordered };
   const result = checkGroup(hasCalls ? withOrderChecked(checked) : checked, options);
   return [checkedGroupOf(log, { test, events, nodes, played, isUnit, driven, result })];
+}
+
+/** Drops the statements of voters that belong to another group, or that are ambiguous. */
+function withUsableVoters(all: Events, nodes: readonly NodeId[], { log, notes, section }: SectionContext): Events {
+  const related = withoutStrayVoters(all, nodes, log);
+  const events = withoutUnclearVoters(related, nodes, log, notes);
+  const hadStrayVoters = related !== all;
+  const isOutsideTests = section.test === null && log.tests.length > 0;
+  if (hadStrayVoters && (nodes.length > 0 || isOutsideTests)) notes.add(STRAY_VOTERS);
+  return events;
 }
 
 function sortedNodesOf(events: Events): readonly NodeId[] {

@@ -1,8 +1,11 @@
-// Detects calls that are missing or logged out of order, as they are if the caller logs them without saying so.
+// Detects that a log of whole calls (a request and its response on one line) lacks calls, or has them out of order.
 //
-// Such a log shows a follower that acknowledges entries before it gets them. A leader that merely sends entries again
-// is harmless: the follower has received them before.
+// That happens if the leader logs each call when it returns, instead of the follower when it handles it. If the call
+// with entry 5 returns after the call with entry 6, the follower seems to acknowledge entry 5 before it has received
+// it. The rules that need a complete log would blame the follower, so a gap is added that turns them off. A leader that
+// merely sends entries again is harmless: the follower has received them before.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import type { Append } from "../../../../core/message.ts";
 import type { GapKind } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { HeldEntries } from "../../events/held_entries.ts";
@@ -12,11 +15,16 @@ import { endOf } from "./pair_responses.ts";
 
 /** What one follower has shown in one leader's term. */
 interface Progress {
-  /** The highest index that it acknowledged as a previous entry, and that was sent to it in a successful call. */
+  /** The highest index that it has accepted as the previous entry of an append. */
   confirmed: number;
+  /** The highest index that a successful call has carried to it. */
   received: number;
-  /** The lowest index after `received` that a failed call carried. */
+  /** The lowest index after `received` that a failed call carried. That call may or may not have arrived. */
   uncertain: number;
+}
+
+function noProgress(): Progress {
+  return { confirmed: 0, received: 0, uncertain: Infinity };
 }
 
 /** Returns the events of one group, followed by a gap if their order shows one. */
@@ -37,8 +45,10 @@ class CallOrder {
   readonly #progress = new Map<string, Progress>();
   /** The entries that have reached each node. */
   readonly #held = new HeldEntries();
+  /** The index of each node's latest snapshot. */
   readonly #snapshots = new Map<NodeId, number>();
   readonly #events: Events;
+  /** The `node term` pairs of all leaders. Computed on demand. */
   #leaders: ReadonlySet<string> | undefined;
   /** The highest index that any append or snapshot carries. Index 1 may be a bootstrap entry, which is never sent. */
   #maxIndex = 1;
@@ -55,38 +65,46 @@ class CallOrder {
     return this.#leaders.has(`${node} ${term}`);
   }
 
+  /** Returns the kind of gap that this event reveals, if any. */
   take(event: LogEvent): GapKind | null {
-    const { happened } = event;
     const message = messageOf(event);
     if (message?.type !== "Append" && message?.type !== "InstallSnapshot") return null;
     const { from, term, to } = message;
-    const progress = entryOf(
-      this.#progress,
-      `${term} ${from} ${to}`,
-      () => ({ confirmed: 0, received: 0, uncertain: Infinity }),
-    );
+    const progress = entryOf(this.#progress, `${term} ${from} ${to}`, noProgress);
     const prev = message.type === "Append" ? message.prev.index : 0;
     const last = endOf(message);
     if (last > prev) this.#maxIndex = Math.max(this.#maxIndex, last);
+
+    const firstNew = Math.max(prev, progress.received) + 1;
+    const hasNewEntries = last >= firstNew;
+    if (event.happened.kind === "sent" && hasNewEntries) progress.uncertain = Math.min(progress.uncertain, firstNew);
+
     const reply = handlerReplyOf(event);
-    if (happened.kind === "sent" && last > Math.max(prev, progress.received)) {
-      progress.uncertain = Math.min(progress.uncertain, Math.max(prev, progress.received) + 1);
-    }
     if (!reply?.isPositive || !reply.isOnSameLine) return null;
-    if (message.type === "InstallSnapshot") this.#snapshots.set(to, Math.max(last, this.#snapshots.get(to) ?? 0));
-    else {
-      if (Math.min(message.commit, prev) > this.#maxIndex) return "neverSent";
-      if (prev >= progress.uncertain) return "failedCall";
-      for (const entry of message.entries) {
-        const isLate = entry.index <= progress.confirmed && entry.index > (this.#snapshots.get(to) ?? 0);
-        if (isLate && !this.#held.has(to, entry) && !this.#leads(to, entry.term)) return "outOfOrder";
-        this.#held.add(to, entry);
-      }
+    if (message.type === "Append") {
+      const gap = this.#takeAcceptedAppend(message, progress);
+      if (gap !== null) return gap;
+    } else {
+      this.#snapshots.set(to, Math.max(last, this.#snapshots.get(to) ?? 0));
     }
+
     progress.confirmed = Math.max(progress.confirmed, prev);
-    if (last > Math.max(prev, progress.received)) {
+    if (hasNewEntries) {
       progress.received = last;
       progress.uncertain = Infinity;
+    }
+    return null;
+  }
+
+  #takeAcceptedAppend({ commit, entries, prev, to }: Append, progress: Progress): GapKind | null {
+    // The follower holds a committed entry that no call has carried.
+    if (Math.min(commit, prev.index) > this.#maxIndex) return "neverSent";
+    // The follower holds an entry that only a failed call has carried.
+    if (prev.index >= progress.uncertain) return "failedCall";
+    for (const entry of entries) {
+      const isAlreadyConfirmed = entry.index <= progress.confirmed && entry.index > (this.#snapshots.get(to) ?? 0);
+      if (isAlreadyConfirmed && !this.#held.has(to, entry) && !this.#leads(to, entry.term)) return "outOfOrder";
+      this.#held.add(to, entry);
     }
     return null;
   }

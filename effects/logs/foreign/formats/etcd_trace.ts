@@ -1,4 +1,8 @@
-// Translates the events that etcd-io/raft passes to a `TraceLogger` when it is built with the `with_tla` tag.
+// Translates the events that etcd-io/raft passes to a `TraceLogger` when it is built with the `with_tla` tag, such as
+//
+//   {"name":"ReceiveAppendEntriesRequest","nid":"2","state":{"term":1,…},"msg":{"type":"MsgApp","entries":1,…}}
+//
+// `nid` is the node that writes the event. `msg` is a raftpb message, but with a count in place of its entries.
 import * as O from "fp-ts/lib/Option.js";
 import { entryAt, NO_BYTES, type NodeId, proposal } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
@@ -26,10 +30,8 @@ export function translateTraceEvent(
   if (name === "BecomeLeader") {
     // To the checker, a heartbeat without a receiver is just a claim to lead.
     const term = integerField(state, "term");
-    return {
-      node,
-      happened: { kind: "sent", sent: { type: "Heartbeat", from: node, to: 0, term, commit: 0, read: O.none } },
-    };
+    const heartbeat: Message = { type: "Heartbeat", from: node, to: 0, term, commit: 0, read: O.none };
+    return { node, happened: { kind: "sent", sent: heartbeat } };
   }
   const message = fields === undefined ? null : messageOf(fields, idOf);
   if (message === null || !("to" in message)) return null;
@@ -41,9 +43,12 @@ export function translateTraceEvent(
 function messageOf(fields: Fields, idOf: (text: string) => NodeId): Message | null {
   const count = integerField(fields, "entries");
   // For a snapshot, `entries` holds its index.
-  const metadata: Fields = new Map([["index", [String(count)]]]);
-  const message = translateMessage(new Map(fields).set("entries", []).set("metadata", [metadata]), idOf)?.message;
+  const snapshotMetadata: Fields = new Map([["index", [String(count)]]]);
+  const raftpbFields: Fields = new Map(fields).set("entries", []).set("metadata", [snapshotMetadata]);
+  const message = translateMessage(raftpbFields, idOf)?.message;
   if (message?.type !== "Append") return message ?? null;
+
+  // Placeholders, without data and with an unknown term.
   const entries = Array.from(
     { length: Math.min(count, MAX_ENTRIES) },
     (_, i) => entryAt(proposal(NO_BYTES), message.prev.index + 1 + i, 0),

@@ -16,10 +16,15 @@ const SNAPSHOT = /^\s*Snapshot: Index:(\d+) Term:(\d+)/;
 /** A Ready lists the snapshot that its node must store. That line is no message. */
 const STORED_SNAPSHOT = /^\s*Snapshot Index:\d+ Term:\d+ ConfState:/;
 
+const DAMAGED_MESSAGE = /\w->\w+ Msg[A-Z].{0,60}\b(?:Term|Log):\d/;
+
+/** An event, with the first line of its message. */
+type LineReading = Reading & { readonly line: number };
+
 /** A message whose entries or snapshot continue on the next lines. */
 interface OpenMessage {
   readonly fields: Fields;
-  readonly fate: "sent" | "dropped" | "delivered";
+  readonly outcome: "sent" | "dropped" | "delivered";
   readonly line: number;
   readonly awaits: "entries" | "snapshot" | null;
 }
@@ -41,40 +46,60 @@ export class TranscriptReader {
     return this.#open !== null;
   }
 
-  /** Returns null if the line is no part of a message. A reading names the message's first line. */
-  read(text: string, line: number): readonly (Reading & { readonly line: number })[] | null {
+  /** Returns null if the line is not part of a message. Throws {@linkcode MALFORMED}. */
+  read(text: string, line: number): readonly LineReading[] | null {
     if (this.#open !== null) return this.#continue(this.#open, text);
     const match = text.includes("->") ? MESSAGE.exec(text) : null;
     const isNested = this.#isInResponses;
     if (text.trimEnd().endsWith("Responses:[")) this.#isInResponses = true;
     else if (match === null) this.#followScript(text, line);
-    if (match === null && /\w->\w+ Msg[A-Z].{0,60}\b(?:Term|Log):\d/.test(text)) throw MALFORMED;
-    if (match === null) return STORED_SNAPSHOT.test(text) ? [] : null;
-    const [whole, from, to, type, term, logterm, index] = match;
-    if (isNested || type.startsWith("MsgStorage")) return [];
-    const prefix = text.slice(0, match.index);
-    const suffix = text.slice(match.index + whole.length);
+
+    if (match !== null) return isNested ? [] : this.#readMessage(text, match, line);
+    if (DAMAGED_MESSAGE.test(text)) throw MALFORMED;
+    return STORED_SNAPSHOT.test(text) ? [] : null;
+  }
+
+  #readMessage(text: string, match: RegExpExecArray, line: number): readonly LineReading[] {
+    const [head, from, to, type, term, logterm, index] = match;
+    if (type.startsWith("MsgStorage")) return [];
+    const suffix = text.slice(match.index + head.length);
     if (MESSAGE.test(suffix) && !suffix.includes("Responses:[")) throw MALFORMED;
+
     const [details = "", rejecthint = "0", commit = "0"] = DETAILS.exec(suffix) ?? [];
     const reject = String(details.includes("Rejected"));
-    const values = { type, from, to, term, logterm, index, commit, reject, rejecthint };
-    const fields: Fields = new Map(Object.entries(values).map(([name, value]) => [name, [value]]));
-    const fate = /\bdrop/.test(prefix) ? "dropped" : this.#isListingSends || saysSent(prefix) ? "sent" : "delivered";
-    const rest = suffix.slice(details.length).trim();
-    if (type === "MsgSnap") {
-      this.#open = { fields, fate, line, awaits: "snapshot" };
+    const fields = fieldsOf({ type, from, to, term, logterm, index, commit, reject, rejecthint });
+    const outcome = this.#outcomeOf(text.slice(0, match.index));
+    return this.#readPayload({ fields, outcome, line, awaits: null }, suffix.slice(details.length).trim());
+  }
+
+  #outcomeOf(prefix: string): OpenMessage["outcome"] {
+    if (/\bdrop/.test(prefix)) return "dropped";
+    return this.#isListingSends || saysSent(prefix) ? "sent" : "delivered";
+  }
+
+  /** Reads the snapshot or the entries in `rest`, the end of the message's first line. */
+  #readPayload(message: OpenMessage, rest: string): readonly LineReading[] {
+    if (message.fields.get("type")?.[0] === "MsgSnap") {
+      this.#open = { ...message, awaits: "snapshot" };
       return rest === "" ? [] : this.#continue(this.#open, rest);
     }
     if (!rest.startsWith("Entries:[")) {
-      if (/^[A-Z]\w*:?/.test(rest)) throw MALFORMED;
-      return this.#finish({ fields, fate, line, awaits: null });
+      const hasUnknownField = /^[A-Z]\w*:?/.test(rest);
+      if (hasUnknownField) throw MALFORMED;
+      return this.#finish(message);
     }
-    fields.set("entries", entriesIn(rest));
-    if (rest !== "Entries:[" && !rest.includes("]")) throw MALFORMED;
-    this.#open = { fields, fate, line, awaits: "entries" };
-    return rest === "Entries:[" ? [] : this.#finish(this.#open);
+    message.fields.set("entries", entriesIn(rest));
+    if (rest === "Entries:[") {
+      this.#open = { ...message, awaits: "entries" };
+      return [];
+    }
+    if (!rest.includes("]")) throw MALFORMED;
+    return this.#finish(message);
   }
 
+  /**
+   * Follows the commands and headings of the test script, which say whether the next messages are sent or delivered.
+   */
   #followScript(text: string, line: number): void {
     const trimmed = text.trim();
     if (trimmed === "]") this.#isInResponses = false;
@@ -86,12 +111,12 @@ export class TranscriptReader {
     else if (/^log-level none/i.test(text)) this.gap ??= { kind: "outputOff", line };
   }
 
-  #continue(open: OpenMessage, text: string): readonly (Reading & { readonly line: number })[] {
+  #continue(open: OpenMessage, text: string): readonly LineReading[] {
     this.#open = null;
     if (open.awaits === "snapshot") {
       const [, index, term] = SNAPSHOT.exec(text) ?? [];
       if (index === undefined) throw MALFORMED;
-      open.fields.set("metadata", [new Map([["index", [index]], ["term", [term]]])]);
+      open.fields.set("metadata", [fieldsOf({ index, term })]);
       return this.#finish(open);
     }
     if (text.trim().startsWith("]")) return this.#finish(open);
@@ -102,27 +127,25 @@ export class TranscriptReader {
     return [];
   }
 
-  #finish({ fate, fields, line }: OpenMessage): readonly (Reading & { readonly line: number })[] {
+  #finish({ outcome, fields, line }: OpenMessage): readonly LineReading[] {
     this.#open = null;
     const found = translateMessage(fields, (text) => text === "None" ? 0 : this.#idOfHex(text));
     if (found === null) return [];
     const { message, node } = found;
-    if (fate === "delivered") return [{ node, line, happened: { kind: "message", message } }];
+    if (outcome === "delivered") return [{ node, line, happened: { kind: "message", message } }];
     if (!isFromPeer(message)) return [];
-    return [{
-      node: message.from,
-      line,
-      happened: { kind: "sent", sent: message, ...fate === "dropped" && { isDropped: true } },
-    }];
+    const sent = { kind: "sent", sent: message } as const;
+    return [{ node: message.from, line, happened: outcome === "dropped" ? { ...sent, isDropped: true } : sent }];
   }
 }
 
 function entriesIn(text: string): FieldValue[] {
   return Array.from(
     text.matchAll(ENTRY),
-    ([, term, index, type, data = ""]): Fields =>
-      new Map<string, FieldValue[]>([["term", [term]], ["index", [index]], ["type", [type]], ["data", [
-        unescape(data),
-      ]]]),
+    ([, term, index, type, data = ""]) => fieldsOf({ term, index, type, data: unescape(data) }),
   );
+}
+
+function fieldsOf(values: Readonly<Record<string, FieldValue>>): Fields {
+  return new Map(Object.entries(values).map(([name, value]) => [name, [value]]));
 }

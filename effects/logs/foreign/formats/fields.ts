@@ -1,4 +1,6 @@
-// The syntax-independent form of a logged struct, and what the readers of all formats make of a line.
+// `Fields` is the common form of a struct that another Raft has logged, whether as JSON (`struct_json.ts`) or as the
+// debug text of Go, Rust or Python (`struct_text.ts`). The readers of all formats take their values from it with the
+// accessors in this file.
 import { cached } from "../../../base/collections/cached.ts";
 import type { LogEvent } from "../../events/log_event.ts";
 
@@ -10,7 +12,7 @@ export type FieldValue = string | Uint8Array | Fields;
 
 /** The values of each field by normalized name. A repeated field has several values. */
 export interface Fields extends Map<string, FieldValue[]> {
-  /** Set by the first `pick` in `rpc_fields.ts`, after which the fields must not change. */
+  /** A cache that `pick` in `rpc_fields.ts` fills on first use. The fields must not change after that. */
   byMeaning?: readonly (readonly FieldValue[] | undefined)[];
 }
 
@@ -31,16 +33,16 @@ export const normalizeName: (name: string) => string = cached((name) => name.rep
 
 const UTF_8 = new TextEncoder();
 
-/** The bytes are shared. */
+/** Encodes a text. The result is cached, so the caller must not change it. */
 export const utf8Of: (text: string) => Uint8Array = cached((text) =>
   /^[ -~]*$/.test(text) ? bytesOfCodes(text) : UTF_8.encode(text)
 );
 
-/** Short payloads share a buffer, because a buffer of its own would double the size of each. */
+/** Short payloads are slices of a shared buffer, because a separate buffer would double the memory of each. */
 const POOL_BYTES = 8_192;
 let pool = { bytes: new Uint8Array(POOL_BYTES), used: 0 };
 
-/** One byte for each character. */
+/** Converts a string of character codes below 256, such as the result of `atob`, to one byte per character. */
 export function bytesOfCodes(text: string): Uint8Array {
   if (pool.used + text.length > POOL_BYTES) {
     pool = { bytes: new Uint8Array(Math.max(POOL_BYTES, text.length)), used: 0 };

@@ -1,4 +1,10 @@
-// Reads the RPC on one line of any implementation's log, by the fields of the Raft paper's Figure 2.
+// Reads the RPC on one line of any implementation's log, by the field names of the Raft paper's Figure 2. For example:
+//
+//   {"from":"a","to":"b","request":{"term":2,"candidateId":"a",…},"response":{"term":2,"voteGranted":true}}
+//   S1 -> S2 RequestVote {Term:2 CandidateId:1 …} reply {Term:2 VoteGranted:true} ok=true
+//
+// The line is already parsed into structs. A "part" is a struct that is a request or a response (`find_parts.ts`), and
+// its "envelopes" are the structs around it. A line has a request, a response, or both, which makes it a whole call.
 import { type Fields, MALFORMED, type Struct, textField } from "./fields.ts";
 import type { LoggedRpc, RpcForm } from "../../events/logged_rpc.ts";
 import { isNull, lookUp, NAMES, type Names, natural, pick } from "./rpc_fields.ts";
@@ -12,6 +18,8 @@ import { partsOf } from "./find_parts.ts";
 /** A line with one of these words may be an RPC in any form. The test keeps unrelated lines cheap. */
 export const FIGURE_2_WORDS =
   /log[_-]?term|(?:prev|last|snapshot|included?)[_-]?term|grant|succe|reply[_-]?to|append[_-]?entries|request[_-]?vote|install[_-]?snap|"(?:response|reply)":/i;
+
+/** How a caller logs the result of the call itself: a nil response, an error, or Go's `ok` before or after the RPC. */
 const FAILED_CALL = /\} (?:\w{1,20}[=:] ?)?(?:<nil>|null|None)|\berr(?:or)?[=:] ?(?!<nil>)\S/;
 const OK_BEFORE = /\bok[=:] ?(true|false)\b/;
 const OK_AFTER = /\} ok[=:] ?(true|false)\b/;
@@ -24,7 +32,7 @@ const MAX_PREFIX_CHARS = 500;
  * `termOffset` is added to every term.
  */
 export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, termOffset: number): LoggedRpc | null {
-  if (structs.length === 0 || structs.some(({ fields }) => isOtherCall(fields))) return null;
+  if (structs.length === 0 || structs.some(({ fields }) => isClientCall(fields))) return null;
   const { start } = structs[0];
   const prefix = text.slice(Math.max(0, start - MAX_PREFIX_CHARS), start).replace(TIMESTAMP, "");
   const parts = partsOf(structs, prefix);
@@ -32,13 +40,18 @@ export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, te
   const responses = parts.filter(({ kind }) => kind === "response");
   if (requests.length > 1 || responses.length > 1) throw MALFORMED;
   if (parts.length === 0) {
-    const isCall = structs.length > 1 && RPC_NAME.test(text) && pick(structs[0].fields, NAMES.term) !== undefined;
-    if (isCall || structs.some(({ fields }) => holdsRpc(fields, 0))) throw MALFORMED;
+    if (looksLikeRpc(text, structs)) throw MALFORMED;
     return null;
   }
   const route = routeOf(requests[0] ?? responses[0], prefix, idOf, structs.length === 1);
   const line = { text, structs, prefix, route, termOffset };
   return requests.length === 0 ? readLoneResponse(line, responses[0]) : readRequest(line, requests[0], responses.at(0));
+}
+
+/** Whether a line without a recognized part still claims to be an RPC. It must then not be skipped silently. */
+function looksLikeRpc(text: string, structs: readonly Struct[]): boolean {
+  const isCall = structs.length > 1 && RPC_NAME.test(text) && pick(structs[0].fields, NAMES.term) !== undefined;
+  return isCall || structs.some(({ fields }) => holdsRpc(fields, 0));
 }
 
 /** What is known about a line before its request or response is read. */
@@ -110,9 +123,8 @@ function callOf(
   if (response?.verdict === null && kind !== "snapshot" && kind !== "heartbeat") throw MALFORMED;
 
   const form = responseField !== undefined && envelopes.length > 1 ? "envelope" : "call";
-  // A caller in Go logs whether the call has returned. If it has not, the response still has its zero values.
-  const ok = envelopes.map((one) => textField(one, "ok")).find(Boolean) ??
-    OK_BEFORE.exec(text.slice(0, start))?.[1] ?? OK_AFTER.exec(text)?.[1];
+  const ok = okOf(text, request);
+  // If a Go call has failed, its response still has its zero values.
   const looksFailed = response === null
     ? (responseField !== undefined && isNull(responseField[0])) || FAILED_CALL.test(text)
     : route.isFromSender && response.term <= termOffset && !response.verdict;
@@ -123,40 +135,47 @@ function callOf(
   return null;
 }
 
+/** The text of the `ok` with which a caller in Go logs whether the call has returned. */
+function okOf(text: string, { envelopes, start }: Part): string | undefined {
+  const field = envelopes.map((envelope) => textField(envelope, "ok")).find(Boolean);
+  return field ?? OK_BEFORE.exec(text.slice(0, start))?.[1] ?? OK_AFTER.exec(text)?.[1];
+}
+
 function hasRequestField(envelopes: readonly Fields[]): boolean {
   return envelopes.some((one) => pick(one, NAMES.request) !== undefined);
 }
 
 /** The form that the outer fields of a line announce, even if the rest is not understood. */
 export function formOf(structs: readonly Struct[]): RpcForm | null {
-  const has = (names: Names): boolean => structs.some(({ fields }) => holds(fields, names, 0));
+  const has = (names: Names): boolean => structs.some(({ fields }) => hasFieldNearTop(fields, names));
   if (has(NAMES.request) && has(NAMES.response)) return "envelope";
-  return (has(NAMES.from) && (has(NAMES.to) || has(NAMES.self))) || (has(NAMES.to) && has(NAMES.sender))
-    ? "message"
-    : null;
+  const hasSenderAndReceiver = has(NAMES.from) && (has(NAMES.to) || has(NAMES.self));
+  return hasSenderAndReceiver || (has(NAMES.to) && has(NAMES.sender)) ? "message" : null;
 }
 
-function holds(fields: Fields, names: Names, depth: number): boolean {
-  return pick(fields, names) !== undefined ||
-    (depth < 1 && [...fields.values()].some(([value]) => value instanceof Map && holds(value, names, depth + 1)));
+/** Whether the struct, or one directly inside it, has a field with one of these names. */
+function hasFieldNearTop(fields: Fields, names: Names): boolean {
+  if (pick(fields, names) !== undefined) return true;
+  return [...fields.values()].some(([value]) => value instanceof Map && pick(value, names) !== undefined);
 }
 
 /** A transport that logs every call also logs those of clients, whose responses may have a term and a verdict. */
-function isOtherCall(envelope: Fields): boolean {
+function isClientCall(envelope: Fields): boolean {
   const [request] = pick(envelope, NAMES.request) ?? [];
-  const hasRaftField = (fields: Fields): boolean =>
-    fields.has("term") ||
-    [...fields].some(([name, [value]]) =>
-      /term|prev|last|leader|candidate|entries/.test(name) || (value instanceof Map && hasRaftField(value))
-    );
   return request instanceof Map && pick(envelope, NAMES.response) !== undefined && !hasRaftField(request);
+}
+
+function hasRaftField(fields: Fields): boolean {
+  return [...fields].some(([name, [value]]) =>
+    /term|prev|last|leader|candidate|entries/.test(name) || (value instanceof Map && hasRaftField(value))
+  );
 }
 
 /** Whether an envelope calls its content a Raft RPC, or has a response with a term. */
 function holdsRpc(fields: Fields, depth: number): boolean {
+  if (RPC_NAME.test(lookUp([fields], NAMES.type) ?? "")) return true;
   const response = pick(fields, NAMES.response)?.[0];
-  return RPC_NAME.test(lookUp([fields], NAMES.type) ?? "") ||
-    (response instanceof Map && response.has("term") && pick(fields, NAMES.request) !== undefined) ||
-    (depth < MAX_ENVELOPES &&
-      [...fields.values()].some(([value]) => value instanceof Map && holdsRpc(value, depth + 1)));
+  if (response instanceof Map && response.has("term") && pick(fields, NAMES.request) !== undefined) return true;
+  if (depth >= MAX_ENVELOPES) return false;
+  return [...fields.values()].some(([value]) => value instanceof Map && holdsRpc(value, depth + 1));
 }

@@ -1,4 +1,8 @@
-// Finds the requests and responses among the structs of a line, at any depth of envelopes.
+// Finds the "parts" of a logged line: the structs that are a Raft request or response, at any depth of envelopes.
+//
+// Implementations name their types and fields freely, so a struct is classified by the fields that it has. That is
+// first tried with the usual field names (`NAMES`), and only if it fails with the rarer `LATER_NAMES`. The main risk is
+// to mistake debug output for a message, such as a dump of a node's state, which also has a term and a last index.
 import type { Fields, Struct } from "./fields.ts";
 import { laterVerdictOf, withFlatSnapshot, withLaterTerm } from "./later_names.ts";
 import { isNull, LATER_NAMES, lookUp, NAMES, type Names, pick } from "./rpc_fields.ts";
@@ -9,7 +13,14 @@ import { hasRoute } from "./rpc_route.ts";
 const RESPONSE_NAME = /(?:append|vote|snapshot|heartbeat|log)\w{0,9}?[_-]?(?:res(?:p|ponse|ult)?|reply|ack|ok)\b/i;
 const VOTE_REQUEST_NAME = /request[_-]?vote|vote[_-]?req/i;
 
-/** The parts on a line. One that needs later names yields to one that does not, and must say where it goes. */
+/** The fields that a message without any log position may have. */
+const BARE_FIELDS = [NAMES.term, NAMES.sender, NAMES.from, NAMES.to, NAMES.type, NAMES.id, NAMES.commit];
+const VERDICT_FIELDS = [NAMES.granted, NAMES.success, NAMES.reject, NAMES.match];
+
+/**
+ * Returns the parts on a line. `prefix` is the text before the first struct. A part that needs `LATER_NAMES` counts
+ * only if no usual part has the same role (request or response), and if the line shows its sender and receiver.
+ */
 export function partsOf(structs: readonly Struct[], prefix: string): readonly Part[] {
   const parts: Part[] = [];
   structs.forEach(({ fields, start }, i) => parts.push(...findParts(fields, [], start, i === 0 ? prefix : "")));
@@ -25,6 +36,9 @@ function haveSameRole(a: Part, b: Part): boolean {
   return (a.kind === "response") === (b.kind === "response");
 }
 
+/**
+ * Searches a struct and the structs in it. `outer` are its envelopes, and `label` is the text or field name before it.
+ */
 function findParts(raw: Fields, outer: readonly Fields[], start: number, label: string): readonly Part[] {
   const fields = withFlatPositions(withFlatArguments(raw));
   const envelopes = [...outer, fields];
@@ -63,10 +77,8 @@ function laterPart(usual: Fields, outer: readonly Fields[], start: number, label
 /** Whether only the name of its type can show that a part is a message. */
 function isVague({ fields, kind }: Part): boolean {
   if (kind !== "response") return kind === "heartbeat";
-  return [NAMES.granted, NAMES.success, NAMES.reject, NAMES.match].every((names) =>
-    pick(fields, names) === undefined
-  ) &&
-    verdictOf(fields) === null && laterVerdictOf(fields) === null;
+  const hasVerdictField = VERDICT_FIELDS.some((names) => pick(fields, names) !== undefined);
+  return !hasVerdictField && verdictOf(fields) === null && laterVerdictOf(fields) === null;
 }
 
 /** Reads `{from, to, term, args: {…}}`, in which only the envelope has the term, as one struct. */
@@ -91,46 +103,77 @@ function withFlatPositions(fields: Fields): Fields {
   return fields;
 }
 
+/** Classifies a struct, from the clearest signs to the weakest. `name` computes the name of its type on demand. */
 function kindOf(fields: Fields, name: () => string): Kind | null {
-  const has = (names: Names): boolean => pick(fields, names) !== undefined;
-  // JSON omits an undefined field, such as the term of an entry that does not exist.
-  const hasOnly = (...others: readonly Names[]): boolean =>
-    [...fields.keys()].every((field) => [...BARE_FIELDS, ...others].some((names) => names.has(field)));
-  const hasPosition = (index: Names, term: Names): boolean =>
-    has(index) && (has(term) || /^(?:0|-1)$/.test(lookUp([fields], index) ?? ""));
   // Other programs also report a success, but not a vote.
-  if (fields.has("votegranted") || (fields.has("inreplyto") && (has(NAMES.term) || has(NAMES.success)))) {
-    return "response";
-  }
-  if (!has(NAMES.term) || pick(fields, NAMES.request)?.[0] instanceof Map) return null;
-  if (has(NAMES.granted) || has(NAMES.success)) return "response";
-  if (hasPosition(NAMES.prevIndex, NAMES.prevTerm)) return "append";
-  // A dump of a node's state has such fields too, and also a vote or a commit index.
+  if (fields.has("votegranted")) return "response";
+  if (fields.has("inreplyto") && (has(fields, NAMES.term) || has(fields, NAMES.success))) return "response";
+  const isEnvelope = pick(fields, NAMES.request)?.[0] instanceof Map;
+  if (!has(fields, NAMES.term) || isEnvelope) return null;
+  if (has(fields, NAMES.granted) || has(fields, NAMES.success)) return "response";
+  if (hasPosition(fields, NAMES.prevIndex, NAMES.prevTerm)) return "append";
+
+  // A dump of a node's state may have the remaining signs too, but also has a vote or a commit index.
   if (fields.has("votedfor")) return null;
-  if (fields.has("snapshotversion") || (has(NAMES.snapshotIndex) && has(NAMES.snapshotTerm))) return "snapshot";
+  const hasSnapshotEnd = has(fields, NAMES.snapshotIndex) && has(fields, NAMES.snapshotTerm);
+  if (hasSnapshotEnd || fields.has("snapshotversion")) return "snapshot";
   if (verdictOf(fields) !== null || RESPONSE_NAME.test(name())) return "response";
-  const hasLast = hasPosition(NAMES.lastIndex, NAMES.lastTerm);
-  if (hasLast && has(NAMES.entries) && has(NAMES.commit) && has(NAMES.sender)) return "append";
-  const isCandidate = fields.has("candidateid") || fields.has("candidate") || fields.has("cid") || isHashicorp(fields);
-  // An undefined position, as at the start of a log, is omitted too.
-  const hasEntries = pick(fields, NAMES.entries)?.[0] instanceof Map;
-  if (hasEntries && has(NAMES.commit) && hasOnly(NAMES.entries) && /append/i.test(name())) return "append";
-  if (has(NAMES.commit) && !isCandidate && !has(NAMES.sender)) return null;
-  if (hasLast) {
-    const isPlain = fields.size === 3 ||
-      (has(NAMES.from) && !has(NAMES.sender) && !has(NAMES.type) && hasOnly(NAMES.lastIndex, NAMES.lastTerm));
-    return !/snap/i.test(name()) && (isCandidate || /vote/i.test(name()) || isPlain) ? "vote" : null;
-  }
-  // A Raft that only elects leaders has no log positions. An unknown field could be one under another name.
-  const isBare = [...fields].every(([field, values]) =>
-    BARE_FIELDS.some((names) => names.has(field)) || (NAMES.entries.has(field) && isNull(values[0]))
-  );
-  if (!isBare) return null;
-  if (REJECTION_NAME.test(name()) && has(NAMES.from)) return "response";
-  if (isCandidate || (has(NAMES.from) && VOTE_REQUEST_NAME.test(name()))) return "vote";
-  return /heartbeat|append/i.test(name()) || (has(NAMES.sender) && /^(?:request|args|req) /.test(name()))
-    ? "heartbeat"
-    : null;
+  if (isAppendWithoutPrev(fields, name)) return "append";
+  if (has(fields, NAMES.commit) && !namesCandidate(fields) && !has(fields, NAMES.sender)) return null;
+
+  if (hasLastEntry(fields)) return isVoteRequest(fields, name()) ? "vote" : null;
+  return isBare(fields) ? kindOfBare(fields, name()) : null;
 }
 
-const BARE_FIELDS = [NAMES.term, NAMES.sender, NAMES.from, NAMES.to, NAMES.type, NAMES.id, NAMES.commit];
+/** An append may call its previous entry the last one, or omit it at the start of the log. */
+function isAppendWithoutPrev(fields: Fields, name: () => string): boolean {
+  if (!has(fields, NAMES.entries) || !has(fields, NAMES.commit)) return false;
+  if (hasLastEntry(fields) && has(fields, NAMES.sender)) return true;
+  const hasEntries = pick(fields, NAMES.entries)?.[0] instanceof Map;
+  return hasEntries && hasOnlyBareFieldsAnd(fields, [NAMES.entries]) && /append/i.test(name());
+}
+
+/** For a struct with a term and a last entry. */
+function isVoteRequest(fields: Fields, name: string): boolean {
+  if (/snap/i.test(name)) return false;
+  const hasNoOtherField = fields.size === 3;
+  if (hasNoOtherField || namesCandidate(fields) || /vote/i.test(name)) return true;
+  const isUntyped = has(fields, NAMES.from) && !has(fields, NAMES.sender) && !has(fields, NAMES.type);
+  return isUntyped && hasOnlyBareFieldsAnd(fields, [NAMES.lastIndex, NAMES.lastTerm]);
+}
+
+/** A Raft that only elects leaders has no log positions. An unknown field could be a position under another name. */
+function isBare(fields: Fields): boolean {
+  return [...fields].every(([field, values]) =>
+    BARE_FIELDS.some((names) => names.has(field)) || (NAMES.entries.has(field) && isNull(values[0]))
+  );
+}
+
+function kindOfBare(fields: Fields, name: string): Kind | null {
+  if (REJECTION_NAME.test(name) && has(fields, NAMES.from)) return "response";
+  if (namesCandidate(fields) || (has(fields, NAMES.from) && VOTE_REQUEST_NAME.test(name))) return "vote";
+  const isLeadersRequest = has(fields, NAMES.sender) && /^(?:request|args|req) /.test(name);
+  return isLeadersRequest || /heartbeat|append/i.test(name) ? "heartbeat" : null;
+}
+
+function namesCandidate(fields: Fields): boolean {
+  return fields.has("candidateid") || fields.has("candidate") || fields.has("cid") || isHashicorp(fields);
+}
+
+function hasLastEntry(fields: Fields): boolean {
+  return hasPosition(fields, NAMES.lastIndex, NAMES.lastTerm);
+}
+
+/** The position of an empty log needs no term, because JSON omits an undefined field. */
+function hasPosition(fields: Fields, index: Names, term: Names): boolean {
+  return has(fields, index) && (has(fields, term) || /^(?:0|-1)$/.test(lookUp([fields], index) ?? ""));
+}
+
+function hasOnlyBareFieldsAnd(fields: Fields, others: readonly Names[]): boolean {
+  const allowed = [...BARE_FIELDS, ...others];
+  return [...fields.keys()].every((field) => allowed.some((names) => names.has(field)));
+}
+
+function has(fields: Fields, names: Names): boolean {
+  return pick(fields, names) !== undefined;
+}

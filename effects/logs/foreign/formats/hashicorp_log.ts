@@ -3,7 +3,7 @@
 // Only the lines about a new role name their node, by its address. Any other line belongs to the node that the same
 // source named last. A source is a logger, together with the host or container in front of the line.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { NodeNames, RefusalReason, Remark } from "../../events/log_event.ts";
+import type { NodeNames, NodeStatus, RefusalReason, Remark } from "../../events/log_event.ts";
 import type { Reading } from "./fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
 
@@ -49,6 +49,19 @@ const PEER_REMARKS = [
   ["unsent", "failedSnapshot"],
 ] as const;
 
+/** Bounds the memory of a source that many nodes share. */
+const MAX_CANDIDATES = 100;
+
+/** A line that matches `MESSAGE`. */
+interface MessageLine {
+  readonly groups: Readonly<Record<string, string>>;
+  /** The text from the start of the message. */
+  readonly rest: string;
+  readonly servers: readonly NodeId[];
+  /** 0 if the line has none. */
+  readonly term: number;
+}
+
 interface Source {
   /** What to call its node until a line names it. */
   readonly label: string;
@@ -80,47 +93,71 @@ export class HashicorpLogReader {
   read(text: string): readonly Reading[] | null {
     const match = MESSAGE.exec(text);
     if (match?.groups === undefined || !LOGGER.test(text)) return null;
-    const { excluded, granted, quorum, refusal, role, self, start, won } = match.groups;
+    const { groups } = match;
     const source = this.#sourceOf(text, match.index);
     const rest = text.slice(match.index);
-    const servers = Array.from(rest.matchAll(SERVER), ([, a, b, id = a, address = b]) => {
-      this.#servers.set(id, this.#idOf(address));
-      return this.#idOf(address);
-    });
+    const servers = this.#learnServers(rest);
     const term = Number(TERM.exec(rest)?.[1] ?? 0);
-    if (role !== undefined) return this.#readRole(source, role.toLowerCase(), text, term);
-    if (start !== undefined) {
+
+    if (groups.role !== undefined) return this.#readRole(source, groups.role.toLowerCase(), text, term);
+    if (groups.start !== undefined) {
       source.starting = /Nonvoter|Staging/.test(rest) ? [] : servers;
       return [];
     }
+    const line = { groups, rest, servers, term };
+    const remark = this.#remarkOf(line);
+    if (remark === null) return this.#readElection(source, line);
+    return [{ node: this.#nodeOf(source), happened: { kind: "remark", remark } }];
+  }
+
+  /** Returns the servers that a line lists, and remembers the address of each id. */
+  #learnServers(text: string): readonly NodeId[] {
+    return Array.from(text.matchAll(SERVER), ([, oldId, oldAddress, id = oldId, address = oldAddress]) => {
+      const node = this.#idOf(address);
+      this.#servers.set(id, node);
+      return node;
+    });
+  }
+
+  /** The other node that a line mentions. This adds an unknown name to the log's nodes, so call it only if needed. */
+  #peerOf({ rest, servers }: MessageLine): NodeId | null {
+    if (servers.length > 0) return servers[0];
     const [, labelled, inSentence] = PEER.exec(rest) ?? [];
     const name = labelled ?? inSentence;
-    const peer = (): NodeId => servers[0] ?? this.#servers.get(name) ?? this.#idOf(name);
-    const hasPeer = servers.length > 0 || name !== undefined;
-    const remark = (remark: Remark): readonly Reading[] => {
-      return [{ node: this.#nodeOf(source), happened: { kind: "remark", remark } }];
-    };
-    if (excluded !== undefined) return remark({ type: "notVoter" });
-    if (quorum !== undefined) return remark({ type: "lostQuorum" });
-    if (refusal !== undefined && hasPeer) {
-      return remark({ type: "refusedVote", peer: peer(), why: REFUSALS[refusal.toLowerCase()] });
+    return name === undefined ? null : this.#servers.get(name) ?? this.#idOf(name);
+  }
+
+  #remarkOf(line: MessageLine): Remark | null {
+    const { excluded, quorum, refusal } = line.groups;
+    if (excluded !== undefined) return { type: "notVoter" };
+    if (quorum !== undefined) return { type: "lostQuorum" };
+    if (refusal !== undefined) {
+      const peer = this.#peerOf(line);
+      return peer === null ? null : { type: "refusedVote", peer, why: REFUSALS[refusal.toLowerCase()] };
     }
-    const [, reported] = PEER_REMARKS.find(([group]) => match.groups?.[group] !== undefined) ?? [];
-    if (reported !== undefined && hasPeer) return remark({ type: reported, peer: peer() });
-    // The remaining lines can prove a violation, so they are used only if their node is certain.
-    const candidates = [...source.candidates].filter(([, own]) => own === term);
+    const [, type] = PEER_REMARKS.find(([group]) => line.groups[group] !== undefined) ?? [];
+    if (type === undefined) return null;
+    const peer = this.#peerOf(line);
+    return peer === null ? null : { type, peer };
+  }
+
+  /** Votes and victories can prove a violation, so they are used only if their node is certain. */
+  #readElection(source: Source, line: MessageLine): readonly Reading[] {
+    const { groups: { granted, self, won }, rest, term } = line;
+    const candidates = [...source.candidates.keys()].filter((node) => source.candidates.get(node) === term);
     if (candidates.length !== 1 || term === 0) return [];
-    const [[node]] = candidates;
-    if (won !== undefined && !source.isShared) {
-      return [{ node, happened: { kind: "status", status: { role: "leader", term } } }];
-    }
-    const id = self === undefined ? undefined : /\bid"?[=:]"?([^\s",]{1,255})/.exec(rest)?.[1];
-    if (id !== undefined) this.#servers.set(id, node);
-    if (granted === undefined || !hasPeer) return [];
+    const [node] = candidates;
+    if (won !== undefined && !source.isShared) return [statusOf(node, { role: "leader", term })];
+
+    const ownId = self === undefined ? undefined : /\bid"?[=:]"?([^\s",]{1,255})/.exec(rest)?.[1];
+    if (ownId !== undefined) this.#servers.set(ownId, node);
+
+    const voter = granted === undefined ? null : this.#peerOf(line);
+    if (voter === null) return [];
     const isPreVote = /^pre/i.test(granted);
-    if (peer() === node) return isPreVote ? [] : [{ node, happened: { kind: "status", status: { term, vote: node } } }];
+    if (voter === node) return isPreVote ? [] : [statusOf(node, { term, vote: node })];
     const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
-    return [{ node, happened: { kind: "message", message: { type, from: peer(), to: node, term, granted: true } } }];
+    return [{ node, happened: { kind: "message", message: { type, from: voter, to: node, term, granted: true } } }];
   }
 
   #readRole(source: Source, role: string, text: string, term: number): readonly Reading[] {
@@ -130,22 +167,29 @@ export class HashicorpLogReader {
     const node = address === undefined ? this.#nodeOf(source) : this.#idOf(address);
     source.isShared ||= source.node !== 0 && source.node !== node;
     source.node = node;
-    const wonTerm = source.candidates.get(node) ?? 0;
+    const soughtTerm = source.candidates.get(node) ?? 0;
     source.candidates.delete(node);
+
     if (role === "candidate") {
-      if (address !== undefined && source.candidates.size < 100) source.candidates.set(node, term);
+      if (address !== undefined && source.candidates.size < MAX_CANDIDATES) source.candidates.set(node, term);
       // The line also announces a pre-vote, so the node may never enter that term.
-      return [{ node, happened: { kind: "status", status: term === 0 ? { role } : { role, soughtTerm: term } } }];
+      return [statusOf(node, term === 0 ? { role } : { role, soughtTerm: term })];
     }
-    if (role === "leader") {
-      return [{ node, happened: { kind: "status", status: wonTerm === 0 ? { role } : { role, term: wonTerm } } }];
-    }
+    if (role === "leader") return [statusOf(node, soughtTerm === 0 ? { role } : { role, term: soughtTerm })];
+    return [statusOf(node, this.#followerStatus(source, text))];
+  }
+
+  /** A node that has just started names itself for the first time in its follower line. */
+  #followerStatus(source: Source, text: string): NodeStatus {
+    let status: NodeStatus = { role: "follower" };
     const voters = source.starting;
     source.starting = null;
-    const started = voters === null ? {} : { isStart: true as const, ...voters.length > 0 && { voters } };
+    if (voters !== null) status = { ...status, isStart: true };
+    if (voters !== null && voters.length > 0) status = { ...status, voters };
+
     const leader = /\bleader(?:-address)?(?:"?[=:] ?"?)([^\s",)]{1,255})/i.exec(text)?.[1];
-    const follows = leader === undefined || leader.includes("=") ? {} : { leader: this.#idOf(leader) };
-    return [{ node, happened: { kind: "status", status: { role: "follower", ...started, ...follows } } }];
+    // If the leader is empty, the pattern matches the next field instead.
+    return leader === undefined || leader.includes("=") ? status : { ...status, leader: this.#idOf(leader) };
   }
 
   #nodeOf(source: Source): NodeId {
@@ -168,4 +212,8 @@ export class HashicorpLogReader {
     this.#sources.set(key, source);
     return source;
   }
+}
+
+function statusOf(node: NodeId, status: NodeStatus): Reading {
+  return { node, happened: { kind: "status", status } };
 }

@@ -1,13 +1,15 @@
-// Finds the acknowledgements that may be duplicates, although no link has more responses than requests.
+// Finds the acknowledgements that may be network duplicates, although no link has more responses than requests.
 //
-// If a rejection is lost and an earlier `{term, success}` arrives again, the copy seems to accept the rejected append.
+// Suppose a follower accepts append A and rejects append B. The rejection is lost, and A's `{term, success: true}`
+// arrives twice. The copy is paired with B, so the follower seems to have accepted entries that it had to reject.
+//
 // Doubting every repeated response would hide most bugs in such a log. So a response is doubted only if the log shows
 // why a correct follower would have rejected the append, and if that one duplicate explains the follower's whole term.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Append, RequestVote } from "../../../../core/message.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
-import type { LoggedRpc } from "../../events/logged_rpc.ts";
+import type { LoggedRpc, RpcRequest } from "../../events/logged_rpc.ts";
 import { endOf, type Pairing } from "./pair_responses.ts";
 
 /** What one follower did in one term. */
@@ -20,43 +22,71 @@ interface FollowerTerm {
   readonly suspects: number[];
 }
 
-/** Returns positions of responses. One order must hold for all nodes. */
+/**
+ * Returns the positions in `rpcs` of the doubted responses. `pairings` has the request of each response. The RPCs of all
+ * nodes must be in their true order.
+ */
 export function hiddenDuplicates(
   rpcs: LazyList<LoggedRpc>,
   pairings: readonly (Pairing | undefined)[],
 ): ReadonlySet<number> {
   if (!pairings.some((pairing) => pairing?.isRepeated)) return new Set();
-  const campaigns = campaignsIn(rpcs);
-  const followers = new Map<string, FollowerTerm>();
+  const model = new FollowerModel(campaignsIn(rpcs));
+  rpcs.forEach((rpc, position) => model.take(rpc, position, pairings[position]));
+  return new Set(model.soleSuspects().filter((position) => pairings[position]?.isRepeated));
+}
+
+/** Follows what correct followers would have done with the delivered requests. */
+class FollowerModel {
+  /** By `node term`. */
+  readonly #followers = new Map<string, FollowerTerm>();
   /** A lower bound on each node's term. */
-  const terms = new Map<NodeId, number>();
-  const raise = (node: NodeId, term: number): unknown => terms.set(node, Math.max(term, terms.get(node) ?? 0));
+  readonly #terms = new Map<NodeId, number>();
   /** The positions of the appends that a correct follower rejects. */
-  const rejected = new Set<number>();
-  rpcs.forEach(({ from, request, response, stage, to }, at) => {
-    if (stage !== "delivered" || request?.type === "RequestPreVote" || response?.answers === "preVote") return;
-    raise(from, (request ?? response)?.term ?? 0);
-    const pairing = pairings[at];
+  readonly #rejected = new Set<number>();
+  readonly #campaigns: ReadonlyMap<string, RequestVote>;
+
+  constructor(campaigns: ReadonlyMap<string, RequestVote>) {
+    this.#campaigns = campaigns;
+  }
+
+  take({ from, request, response, stage, to }: LoggedRpc, position: number, pairing: Pairing | undefined): void {
+    const isPreVote = request?.type === "RequestPreVote" || response?.answers === "preVote";
+    if (stage !== "delivered" || isPreVote) return;
+    this.#raiseTerm(from, (request ?? response)?.term ?? 0);
+
     if (pairing !== undefined && response?.verdict && response.answers !== "vote") {
-      const sender = followers.get(`${from} ${response.term}`);
-      if (rejected.has(pairing.at) || pairing.index > (sender?.reach ?? 0)) sender?.suspects.push(at);
+      const follower = this.#followers.get(`${from} ${response.term}`);
+      const isSuspect = this.#rejected.has(pairing.at) || pairing.index > (follower?.reach ?? 0);
+      if (isSuspect) follower?.suspects.push(position);
     }
-    if (request === null) return;
-    raise(to, request.term);
-    const follower = entryOf(followers, `${to} ${request.term}`, () => ({ reach: 0, hasLeft: false, suspects: [] }));
+    if (request !== null) this.#takeRequest(to, request, position);
+  }
+
+  /** The suspect of each follower's term that has exactly one. */
+  soleSuspects(): readonly number[] {
+    return [...this.#followers.values()].flatMap(({ suspects }) => suspects.length === 1 ? suspects : []);
+  }
+
+  #takeRequest(node: NodeId, request: RpcRequest, position: number): void {
+    const { term } = request;
+    this.#raiseTerm(node, term);
+    const follower = entryOf(this.#followers, `${node} ${term}`, () => ({ reach: 0, hasLeft: false, suspects: [] }));
     if (request.type === "Append") {
-      const lacksPrev = request.prev.term === request.term && request.prev.index > follower.reach;
-      follower.hasLeft ||= terms.get(to) !== request.term ||
-        hasTimedOut(request, follower.reach, campaigns.get(`${to} ${request.term + 1}`));
+      const lacksPrev = request.prev.term === term && request.prev.index > follower.reach;
+      const nextCampaign = this.#campaigns.get(`${node} ${term + 1}`);
+      follower.hasLeft ||= this.#terms.get(node) !== term || hasTimedOut(request, follower.reach, nextCampaign);
       if (lacksPrev || follower.hasLeft) {
-        rejected.add(at);
+        this.#rejected.add(position);
         return;
       }
     }
     follower.reach = Math.max(follower.reach, endOf(request));
-  });
-  const sole = [...followers.values()].flatMap(({ suspects }) => suspects.length === 1 ? suspects : []);
-  return new Set(sole.filter((at) => pairings[at]?.isRepeated));
+  }
+
+  #raiseTerm(node: NodeId, term: number): void {
+    this.#terms.set(node, Math.max(term, this.#terms.get(node) ?? 0));
+  }
 }
 
 /** The vote requests by candidate and term. */

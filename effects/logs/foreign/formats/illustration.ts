@@ -5,7 +5,7 @@
 // safety checker does not use it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { entryAt, NO_BYTES, type NodeId, ORIGIN, proposal } from "../../../../core/entry.ts";
+import { entryAt, type EntryId, NO_BYTES, type NodeId, ORIGIN, proposal } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
 import type { Append, Message, PeerMessage } from "../../../../core/message.ts";
 import type { Follower, Node } from "../../../../core/node.ts";
@@ -26,17 +26,24 @@ const MAX_INVENTED_ENTRIES = 100_000;
 /** The states at the first line. Every node starts at the first log position that a message mentions. */
 export function initialStates({ nodes, opening }: Survey): readonly Node[] {
   const voters = [...nodes].sort((a, b) => a - b);
-  const position = opening === null ? ORIGIN : opening.type === "Append" ? opening.prev : opening.last;
+  const position = startingPosition(opening);
   const log = Log.after(position.term === 0 ? ORIGIN : position);
   return voters.map((id) => {
-    if (opening?.type !== "Append" || opening.from !== id || opening.term === 0) {
-      return follower(id, voters, position.term, log);
-    }
-    const { term } = opening;
-    const votes = voters.map((from): Message => ({ type: "RequestVoteResponse", from, to: id, term, granted: true }));
-    const [candidate] = step(follower(id, voters, term - 1, log), { type: "Campaign" });
-    return votes.reduce((node, vote) => step(node, vote)[0], candidate);
+    const leadsAtStart = opening?.type === "Append" && opening.from === id && opening.term !== 0;
+    return leadsAtStart ? electedLeader(id, voters, opening.term, log) : follower(id, voters, position.term, log);
   });
+}
+
+function startingPosition(opening: Survey["opening"]): EntryId {
+  if (opening === null) return ORIGIN;
+  return opening.type === "Append" ? opening.prev : opening.last;
+}
+
+/** Makes a node the leader of `term`, by running an election that it wins. */
+function electedLeader(id: NodeId, voters: readonly NodeId[], term: number, log: Log): Node {
+  const [candidate] = step(follower(id, voters, term - 1, log), { type: "Campaign" });
+  const votes = voters.map((from): Message => ({ type: "RequestVoteResponse", from, to: id, term, granted: true }));
+  return votes.reduce((node, vote) => step(node, vote)[0], candidate);
 }
 
 /** The reducer inputs that stand for the delivery of `message` to `node`. */
@@ -62,27 +69,31 @@ export function inputsFor(
 
 /** The unlogged timeout or proposal that made `sender` send `message`. */
 function inferCause(sender: Node, message: PeerMessage): readonly Input[] {
-  const { commit, configuration, id, log, role, term } = sender;
-  if (message.type === "RequestVote" && message.term > term) {
-    const campaign: Input = { node: id, happened: { kind: "message", message: { type: "Campaign" } } };
-    if (role !== "leader" && message.term === term + 1) return [campaign];
-    // The node stepped down or passed through terms that left no trace.
-    const first = Math.max(log.first, log.last.index - MAX_ENTRIES);
-    const tail = Log.of({ index: first - 1, term: log.termAt(first - 1) }, log.slice(first, log.last.index));
-    const state = {
-      ...follower(id, configuration.voters, message.term - 1, tail),
-      commit: Math.max(commit, first - 1),
-    };
-    return [{ node: id, happened: { kind: "state", state, isInferred: true } }, campaign];
-  }
-  if (message.type !== "Append" || role !== "leader" || message.term !== term) return [];
-  const length = message.prev.index + message.entries.length - log.last.index;
+  if (message.type === "RequestVote" && message.term > sender.term) return inferTimeout(sender, message.term);
+  const isFromLeader = sender.role === "leader" && message.term === sender.term;
+  return message.type === "Append" && isFromLeader ? inferProposal(sender, message) : [];
+}
+
+/** The inputs that make `sender` a candidate in `newTerm`. */
+function inferTimeout({ commit, configuration, id, log, role, term }: Node, newTerm: number): readonly Input[] {
+  const campaign: Input = { node: id, happened: { kind: "message", message: { type: "Campaign" } } };
+  if (role !== "leader" && newTerm === term + 1) return [campaign];
+
+  // The node stepped down or passed through terms that left no trace, so it is replaced by a follower with its log.
+  const first = Math.max(log.first, log.last.index - MAX_ENTRIES);
+  const tail = Log.of({ index: first - 1, term: log.termAt(first - 1) }, log.slice(first, log.last.index));
+  const state = { ...follower(id, configuration.voters, newTerm - 1, tail), commit: Math.max(commit, first - 1) };
+  return [{ node: id, happened: { kind: "state", state, isInferred: true } }, campaign];
+}
+
+/** The proposal that extends the leader's log to the end of `append`. Entries that it does not carry are empty. */
+function inferProposal({ id, log }: Node, append: Append): readonly Input[] {
+  const missing = append.prev.index + append.entries.length - log.last.index;
   const maxInvented = log.length < MAX_INVENTED_ENTRIES ? MAX_ENTRIES : 0;
-  if (length <= 0 || length > maxInvented + message.entries.length) return [];
-  const entries = Array.from(
-    { length },
-    (_, i) => proposal(message.entries[message.entries.length - length + i]?.data ?? NO_BYTES),
-  );
+  if (missing <= 0 || missing > maxInvented + append.entries.length) return [];
+
+  const offset = append.entries.length - missing;
+  const entries = Array.from({ length: missing }, (_, i) => proposal(append.entries[offset + i]?.data ?? NO_BYTES));
   return [{ node: id, happened: { kind: "message", message: { type: "Propose", ticket: 0, entries } } }];
 }
 
@@ -130,6 +141,7 @@ function termInLog({ log }: Node, index: number, fallback: number): number {
   return log.knows(index) ? log.termAt(index) : fallback;
 }
 
+/** A follower in `term` whose whole `log` is durable, and committed up to its snapshot. */
 export function follower(id: NodeId, voters: readonly NodeId[], term: number, log: Log): Follower {
   const fresh = bootstrap({ id, options: DEFAULT_OPTIONS }, voters);
   if (E.isLeft(fresh)) throw new Error(`Cannot bootstrap node ${id}: ${fresh.left.type}`);

@@ -1,8 +1,8 @@
-// Infers how a log numbers its entries, and renumbers them from 1, as the paper and the checker do.
+// Infers how another Raft's log numbers its entries, and renumbers them from 1, as the paper and the checker do.
 //
-// An implementation whose log is an array starts at 0, and often mixes indexes with lengths. So the previous index, the
-// last index and the commit index each get their own offset. Where the lines allow two readings, the one that blames
-// nobody is chosen.
+// An implementation whose log is an array starts at 0, and often mixes indexes with lengths. Another keeps a
+// placeholder of term 0 at index 0. So the previous index of an append, the last index of a vote request and the commit
+// index each get their own offset. Where the lines allow two readings, the one that blames nobody is chosen.
 import type { EntryId } from "../../../../core/entry.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { HeldEntries } from "../../events/held_entries.ts";
@@ -25,45 +25,76 @@ export interface IndexBase {
 
 type Requests = LazyList<RpcRequest | null>;
 
+/** The positions that the requests mention. Only the lowest indexes differ between conventions, so a few samples do. */
+interface Samples {
+  /** The previous entries of all appends, and of those that carry entries. */
+  readonly prevs: EntryId[];
+  readonly prevsWithEntries: EntryId[];
+  /** The last entries of vote requests. */
+  readonly lasts: EntryId[];
+  hasNegativeCommit: boolean;
+}
+
 /** `runs` has the requests of each test. */
 export function inferIndexBase(runs: readonly Requests[], stated: StatedBase): IndexBase {
-  // Only the lowest indexes tell the conventions apart, so one position of each kind stands for all.
-  const prevs: EntryId[] = [];
-  const prevsWithEntries: EntryId[] = [];
-  const lasts: EntryId[] = [];
-  let hasNegativeCommit = false;
+  const samples = sample(runs);
+  const isZeroBased = stated.firstIndex === undefined ? seemsZeroBased(samples) : stated.firstIndex === 0;
+  if (isZeroBased) return zeroBased(runs, samples, stated);
+  return { prev: 0, last: lastOffsetIfOneBased(runs, samples), commit: 0, isCommitAmbiguous: false };
+}
+
+function sample(runs: readonly Requests[]): Samples {
+  const samples: Samples = { prevs: [], prevsWithEntries: [], lasts: [], hasNegativeCommit: false };
   for (const request of LazyList.concat(runs)) {
-    if (request !== null && "last" in request) addKind(lasts, request.last);
+    if (request !== null && "last" in request) addKind(samples.lasts, request.last);
     if (request?.type !== "Append") continue;
-    addKind(prevs, request.prev);
-    if (request.entries.length > 0) addKind(prevsWithEntries, request.prev);
-    hasNegativeCommit ||= request.commit < 0;
+    addKind(samples.prevs, request.prev);
+    if (request.entries.length > 0) addKind(samples.prevsWithEntries, request.prev);
+    samples.hasNegativeCommit ||= request.commit < 0;
   }
+  return samples;
+}
+
+function seemsZeroBased({ lasts, prevs, prevsWithEntries }: Samples): boolean {
   // A placeholder of term 0 at index 0 makes the first real entry number 1, even if an empty log is -1.
   const hasPlaceholder = prevsWithEntries.some(({ index, term }) => index === 0 && term === 0) &&
-    !prevs.some(({ index, term }) => index === 0 && term > 0);
-  const isZeroBased = stated.firstIndex === undefined
-    ? !hasPlaceholder && (startsAtZero(prevs) || (!prevs.some(({ term }) => term === 0) && startsAtZero(lasts)))
-    : stated.firstIndex === 0;
-  if (!isZeroBased) {
-    // With a placeholder at index 0, the length of the log is one more than its last index.
-    const countsPlaceholder = lasts.some(({ index, term }) => index === 1 && term === 0) &&
-      lasts.every(({ index }) => index > 0) && prevsWithEntries.some(({ index }) => index === 0);
-    const isArrayIndex = startsAtZero(lasts) && lastEntriesFit(runs, 0, 1) >= lastEntriesFit(runs, 0, 0);
-    // An entry at index 0 that all nodes start with is never sent, and so acts as a placeholder too.
-    const countsFirstEntry = prevs.some(({ index, term }) => index === 0 && term > 0) &&
-      lasts.every(({ index }) => index > 0) && lastEntriesFit(runs, 0, -1) >= lastEntriesFit(runs, 0, 0);
-    const last = isArrayIndex ? 1 : countsPlaceholder || countsFirstEntry ? -1 : 0;
-    return { prev: 0, last, commit: 0, isCommitAmbiguous: false };
-  }
-  const isIndex = stated.commit === undefined ? hasNegativeCommit : stated.commit === "index";
-  const isCount = (): boolean => stated.commit === "count" || runs.some(commitsItsLength);
+    !prevs.some(isRealEntryAtZero);
+  if (hasPlaceholder) return false;
+  // The vote requests decide only if no append shows the start of the log.
+  const showsStart = prevs.some(({ term }) => term === 0);
+  return startsAtZero(prevs) || (!showsStart && startsAtZero(lasts));
+}
+
+/** Even if the appends count from 1, a vote request may give an array index or a length as its last index. */
+function lastOffsetIfOneBased(runs: readonly Requests[], { lasts, prevs, prevsWithEntries }: Samples): number {
+  const fitsWith = (offset: number): boolean => lastEntriesFit(runs, 0, offset) >= lastEntriesFit(runs, 0, 0);
+  const isArrayIndex = startsAtZero(lasts) && fitsWith(1);
+  if (isArrayIndex) return 1;
+  if (lasts.some(({ index }) => index <= 0)) return 0;
+
+  // With a placeholder at index 0, the length of the log is one more than its last index.
+  const countsPlaceholder = lasts.some(({ index, term }) => index === 1 && term === 0) &&
+    prevsWithEntries.some(({ index }) => index === 0);
+  // An entry at index 0 that all nodes start with is never sent, and so acts as a placeholder too.
+  const countsFirstEntry = prevs.some(isRealEntryAtZero) && fitsWith(-1);
+  return countsPlaceholder || countsFirstEntry ? -1 : 0;
+}
+
+/** An index needs the offset 1. A length, or a count of committed entries, is already right. */
+function zeroBased(runs: readonly Requests[], samples: Samples, stated: StatedBase): IndexBase {
+  const isLastAnIndex = startsAtZero(samples.lasts) || lastEntriesFit(runs, 1, 1) >= lastEntriesFit(runs, 1, 0);
+  const isCommitAnIndex = stated.commit === undefined ? samples.hasNegativeCommit : stated.commit === "index";
+  const isCommitKnown = isCommitAnIndex || stated.commit === "count" || runs.some(commitsItsLength);
   return {
     prev: 1,
-    last: startsAtZero(lasts) || lastEntriesFit(runs, 1, 1) >= lastEntriesFit(runs, 1, 0) ? 1 : 0,
-    commit: isIndex ? 1 : 0,
-    isCommitAmbiguous: !isIndex && !isCount() && prevsWithEntries.length > 0,
+    last: isLastAnIndex ? 1 : 0,
+    commit: isCommitAnIndex ? 1 : 0,
+    isCommitAmbiguous: !isCommitKnown && samples.prevsWithEntries.length > 0,
   };
+}
+
+function isRealEntryAtZero({ index, term }: EntryId): boolean {
+  return index === 0 && term > 0;
 }
 
 /**
@@ -93,37 +124,47 @@ function commitsItsLength(run: Requests): boolean {
 }
 
 /**
- * How well the last entries in vote requests fit the appends, with these offsets for both fields. A candidate must have
- * received its last entry, unless it wrote it. If it wins, its own entries start right after it.
+ * Scores how well the last entries in vote requests fit the appends, with these offsets for both fields. A candidate
+ * must have received its last entry, unless it wrote it. If it wins, its own entries start right after it.
  */
-function lastEntriesFit(runs: readonly Requests[], prevOffset: number, offset: number): number {
+function lastEntriesFit(runs: readonly Requests[], prevOffset: number, lastOffset: number): number {
   let score = 0;
   for (const run of runs) {
-    const received = new HeldEntries();
-    const bases = new Set<string>();
-    const led = new Set<string>();
-    for (const { entries, from, prev, term, to } of run.filter((one) => one?.type === "Append")) {
-      led.add(`${from} ${term}`);
-      entries.forEach((entry, i) => {
-        received.add(to, entry);
-        if (entry.term === term && (entries[i - 1] ?? prev).term < term) {
-          bases.add(`${from} ${term} ${entry.index - 1}`);
-        }
-      });
-    }
+    const { leaders, received, takeovers } = surveyAppends(run);
     const requests = [...run.filter((one) => one?.type === "RequestVote")];
     const initial = requests.reduce((min, { last }) => Math.min(min, last.index), Infinity);
     for (const { from, last, term } of requests) {
-      const index = last.index + offset - prevOffset;
       if (last.term === 0) continue;
+      const index = last.index + lastOffset - prevOffset;
       // An entry of the term that a candidate seeks is one that all nodes start with, and not the first that it writes.
-      if (last.term < term && bases.has(`${from} ${term} ${index}`)) score++;
+      if (last.term < term && takeovers.has(`${from} ${term} ${index}`)) score++;
       // The nodes may start with entries that no append carries.
       if (last.index === initial) continue;
-      if (!led.has(`${from} ${last.term}`) && !received.has(from, { index, term: last.term })) score--;
+      if (!leaders.has(`${from} ${last.term}`) && !received.has(from, { index, term: last.term })) score--;
     }
   }
   return score;
+}
+
+interface AppendSurvey {
+  /** `node term` for each leader. */
+  readonly leaders: Set<string>;
+  /** `node term index` for each leader, with the index before the first entry of its own term. */
+  readonly takeovers: Set<string>;
+  readonly received: HeldEntries;
+}
+
+function surveyAppends(run: Requests): AppendSurvey {
+  const survey: AppendSurvey = { leaders: new Set(), takeovers: new Set(), received: new HeldEntries() };
+  for (const { entries, from, prev, term, to } of run.filter((one) => one?.type === "Append")) {
+    survey.leaders.add(`${from} ${term}`);
+    entries.forEach((entry, i) => {
+      survey.received.add(to, entry);
+      const isFirstOfTerm = entry.term === term && (entries[i - 1] ?? prev).term < term;
+      if (isFirstOfTerm) survey.takeovers.add(`${from} ${term} ${entry.index - 1}`);
+    });
+  }
+  return survey;
 }
 
 /** The request with its indexes counted from 1. */

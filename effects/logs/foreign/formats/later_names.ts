@@ -1,17 +1,21 @@
-// The field names that were added after 0.8.0. A log may use any of them for something else, as in an envelope with the
-// receiver's `myTerm`. So they only supply a field that a struct lacks, and never compete with the names in `NAMES`.
+// Reads the fields of a logged RPC that have one of the ambiguous `LATER_NAMES`, such as `myTerm` or `isOk`.
+//
+// A log may use such a name for something else, as in an envelope with the receiver's `myTerm`. So these names are a
+// fallback: they only supply a field that a struct lacks, and never compete with the usual `NAMES`. The `with…`
+// functions return a copy of the fields under the usual names.
 import type { Fields } from "./fields.ts";
 import { LATER_NAMES, lookUp, NAMES, pick } from "./rpc_fields.ts";
 
-/** Renames a term that has a later name to `term`. It drops such a term beside one with a usual name. */
+/** Renames a field such as `myTerm` to `term`. If the struct already has a term, that field is dropped instead. */
 export function withLaterTerm(fields: Fields): Fields {
   const term = pick(fields, LATER_NAMES.term);
   if (term === undefined) return fields;
   const others = [...fields].filter(([name]) => !LATER_NAMES.term.has(name));
-  return new Map(pick(fields, NAMES.term) === undefined ? [["term", [...term]], ...others] : others);
+  if (pick(fields, NAMES.term) !== undefined) return new Map(others);
+  return new Map([["term", [...term]], ...others]);
 }
 
-/** Reads `snapshot: {index, term}` as the last included entry. */
+/** Reads `snapshot: {index, term}` or `snapshot: {metadata: {index, term}}` as `snapshotIndex` and `snapshotTerm`. */
 export function withFlatSnapshot(fields: Fields): Fields {
   const snapshot = pick(fields, LATER_NAMES.snapshot)?.[0];
   if (!(snapshot instanceof Map)) return fields;
@@ -23,8 +27,9 @@ export function withFlatSnapshot(fields: Fields): Fields {
   return new Map([["snapshotindex", [...index]], ["snapshotterm", [...term]], ...fields]);
 }
 
-/** The boolean under a later name of a verdict, or null. */
+/** Whether a response accepts its request, according to a field such as `isOk`. Null if it has no such boolean. */
 export function laterVerdictOf(fields: Fields): boolean | null {
-  const consent = lookUp([fields], LATER_NAMES.consent) ?? "";
-  return /^(?:true|false)$/i.test(consent) ? /^t/i.test(consent) : null;
+  const text = lookUp([fields], LATER_NAMES.consent)?.toLowerCase();
+  if (text === "true") return true;
+  return text === "false" ? false : null;
 }

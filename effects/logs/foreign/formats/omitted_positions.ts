@@ -1,8 +1,12 @@
-// Decides what it means that a logged request lacks a position in the log, or the term of that position.
-import type { EntryId } from "../../../../core/entry.ts";
-import { type Events, isUnreadable, unreadable } from "../../events/log_event.ts";
+// Decides what it means that a logged request lacks its position in the log (the previous entry of an append, or the
+// last entry of a vote request), or the term of that position. Either the sender's log is empty, or the program does
+// not log that field. One line cannot show which, so `resolveRpcs` calls these functions with the whole log.
+import type { EntryId, NodeId } from "../../../../core/entry.ts";
+import type { Append } from "../../../../core/message.ts";
+import type { LazyList } from "../../../base/collections/lazy_list.ts";
+import { type Events, isUnreadable, type LogEvent, unreadable } from "../../events/log_event.ts";
 import type { StatedBase } from "./index_base.ts";
-import { type RpcRequest, withoutPosition } from "../../events/logged_rpc.ts";
+import { type LoggedRpc, withoutPosition } from "../../events/logged_rpc.ts";
 import { rpcOf, rpcsIn } from "./rpc_lists.ts";
 
 /**
@@ -13,26 +17,33 @@ export function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: Sta
   const rpcs = rpcsIn(runs);
   const hasUnreadable = runs.some((events) => events.some(isUnreadable)) ||
     rpcs.some(({ isIncomplete, request }) => isIncomplete && request?.type === "Heartbeat");
-  const isUnknownIn = (positionOf: (request: RpcRequest | null) => EntryId | null): boolean => {
-    const positions = rpcs.map(({ request }) => positionOf(request)).filter((one) => one !== null);
-    return positions.some(({ index }) => index < 0) ||
-      ((hasUnreadable || firstIndex === 0) && positions.every(({ term }) => term === 0));
+  const mayHideTerms = hasUnreadable || firstIndex === 0;
+  const prevs = rpcs.map(({ request }) => request?.type === "Append" ? request.prev : null);
+  const lasts = rpcs.map(({ request }) => request !== null && "last" in request ? request.last : null);
+  const isUnknownIn = (all: LazyList<EntryId | null>): boolean => {
+    const positions = all.filter((position) => position !== null);
+    // If an empty log is written as -1, index 0 is a real entry.
+    if (positions.some(({ index }) => index < 0)) return true;
+    return mayHideTerms && positions.every(({ term }) => term === 0);
   };
-  const hidesPrev = isUnknownIn((request) => request?.type === "Append" ? request.prev : null);
-  const hidesLast = isUnknownIn((request) => request !== null && "last" in request ? request.last : null);
-  return runs.map((events) =>
-    events.map((event) => {
-      const rpc = rpcOf(event);
-      if (!rpc?.omitsTerm) return event;
-      const { request } = rpc;
-      if (request?.type === "Append") {
-        return hidesPrev
-          ? { ...event, happened: { kind: "rpc", rpc: { ...rpc, ...withoutPosition(request) } } }
-          : event;
-      }
-      return hidesLast ? { ...event, happened: { kind: "rpc", rpc: { ...rpc, gap: "noLastEntry" } } } : event;
-    })
-  );
+  const hidesPrev = isUnknownIn(prevs);
+  const hidesLast = isUnknownIn(lasts);
+
+  const resolve = (event: LogEvent): LogEvent => {
+    const rpc = rpcOf(event);
+    if (!rpc?.omitsTerm) return event;
+    if (rpc.request?.type !== "Append") return hidesLast ? withRpc(event, { ...rpc, gap: "noLastEntry" }) : event;
+    return hidesPrev ? withRpc(event, { ...rpc, ...withoutPosition(rpc.request) }) : event;
+  };
+  return runs.map((events) => events.map(resolve));
+}
+
+/** What is known about the log to which a test belongs. */
+interface LogTraits {
+  /** Whether any append in the log shows its previous entry. */
+  readonly showsPrev: boolean;
+  /** Whether `fuzz` ran the test, which starts all nodes with empty logs. */
+  readonly isDriven: boolean;
 }
 
 /**
@@ -40,21 +51,34 @@ export function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: Sta
  * An append starts at the first index if other appends show theirs. A candidate's log is empty if the test starts with
  * empty logs, and no append of an earlier term involves the candidate.
  */
-export function resolveOmissions(events: Events, showsPrev: boolean, isDriven: boolean): Events {
+export function resolveOmissions(events: Events, { isDriven, showsPrev }: LogTraits): Events {
   const appends = events.map((event) => rpcOf(event)?.request).filter((request) => request?.type === "Append");
   const startsEmpty = appends.length === 0 ? isDriven : showsPrev && appends.at(0)?.prev.term === 0;
-  const firstTerms = new Map<number, number>();
-  for (const { entries, from, prev, term, to } of appends) {
-    const holders = entries.length > 0 ? [from, to] : prev.term > 0 ? [from] : [];
-    for (const id of holders) firstTerms.set(id, Math.min(term, firstTerms.get(id) ?? term));
-  }
+  const firstTerms = firstTermsWithEntries(appends);
   return events.map((event) => {
     const rpc = rpcOf(event);
     if (rpc?.omitsPrev && !showsPrev) return unreadable(event.line);
     if (rpc?.gap !== "noLastEntry" || rpc.request === null || !startsEmpty) return event;
-    const { gap: _, ...whole } = rpc;
-    return (firstTerms.get(rpc.from) ?? Infinity) < rpc.request.term
-      ? event
-      : { ...event, happened: { kind: "rpc", rpc: whole } };
+    const mayHaveEntries = (firstTerms.get(rpc.from) ?? Infinity) < rpc.request.term;
+    if (mayHaveEntries) return event;
+    const { gap: _, ...withoutGap } = rpc;
+    return withRpc(event, withoutGap);
   });
+}
+
+/** For each node, the first term in which an append shows that it may hold an entry. */
+function firstTermsWithEntries(appends: Iterable<Append>): ReadonlyMap<NodeId, number> {
+  const firstTerms = new Map<NodeId, number>();
+  const note = (node: NodeId, term: number): void => {
+    firstTerms.set(node, Math.min(term, firstTerms.get(node) ?? term));
+  };
+  for (const { entries, from, prev, term, to } of appends) {
+    if (entries.length > 0 || prev.term > 0) note(from, term);
+    if (entries.length > 0) note(to, term);
+  }
+  return firstTerms;
+}
+
+function withRpc(event: LogEvent, rpc: LoggedRpc): LogEvent {
+  return { ...event, happened: { kind: "rpc", rpc } };
 }

@@ -1,6 +1,11 @@
 // Finds the responses to pre-votes in a log where only the requests say that they are pre-votes.
+//
+// Such an implementation answers both kinds of request with `{term, voteGranted}`. A node may grant any number of
+// pre-votes in a term, so taking them for votes would accuse it of voting twice. This file tracks the open requests on
+// each link (from one node to another), and marks every response that a pre-vote could explain.
+import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
-import type { LoggedRpc } from "../../events/logged_rpc.ts";
+import type { LoggedRpc, RpcResponse } from "../../events/logged_rpc.ts";
 
 /** The number of requests on one link that are considered for a response. */
 const MAX_OPEN = 64;
@@ -18,64 +23,101 @@ interface Link {
  * `isOrdered` means that one order holds for all nodes.
  */
 export function withPreVotesMarked(rpcs: LazyList<LoggedRpc>, isOrdered: boolean): LazyList<LoggedRpc> {
-  if (
-    !rpcs.some(({ request }) => request?.type === "RequestPreVote") ||
-    rpcs.some(({ response }) => response?.answers === "preVote")
-  ) return rpcs;
-  const requests = rpcs.filter(isRequest);
-  const asked = new Set(requests.map(({ from, request, to }) => `${from} ${to} ${request?.term}`));
-  const echoesTerms = rpcs.filter(isResponse).every(({ from, response, to }) =>
-    !response?.verdict || asked.has(`${to} ${from} ${response.term}`)
-  );
-  const links = new Map<string, Link>();
-  const linkOf = (key: string): Link => links.get(key) ?? { preVotes: [], votes: [], unanswered: 0 };
-  const addRequest = ({ from, request, to }: LoggedRpc): void => {
-    // A log may show each response twice, as sent and as delivered.
-    for (const key of [`${from} ${to} sent`, `${from} ${to} delivered`]) {
-      const link = linkOf(key);
-      const terms = request?.type === "RequestVote" ? link.votes : link.preVotes;
-      if (terms.push(request?.term ?? 0) > MAX_OPEN && isOrdered) terms.shift();
-      link.unanswered++;
-      links.set(key, link);
-    }
-  };
-  const isCountable = !hasDuplicates(rpcs, isOrdered);
-  if (!isOrdered) requests.forEach(addRequest);
-  /** The `mayVoteIn` of each marked response, by its position. */
-  const marks = new Map<number, readonly number[]>();
-  rpcs.forEach((rpc, at) => {
-    const { from, response, stage, to } = rpc;
-    if (isOrdered && isRequest(rpc)) addRequest(rpc);
-    if (response === null || !isResponse(rpc)) return;
-    const link = linkOf(`${to} ${from} ${stage}`);
-    const fits = (term: number): boolean =>
-      !response.verdict || (echoesTerms ? term === response.term : term >= response.term);
-    const preVotes = link.preVotes.filter(fits);
-    const votes = link.votes.filter(fits);
-    if (isCountable && --link.unanswered === 0) {
-      link.preVotes = [];
-      link.votes = [];
-    }
-    if (preVotes.length === 0 || (!response.verdict && votes.includes(response.term))) return;
-    // One pre-vote explains only one grant. The oldest one could explain the fewest others.
-    const oldest = preVotes.reduce((a, b) => Math.min(a, b));
-    const isUsed = isCountable && response.verdict &&
-      (echoesTerms || (isOrdered && votes.length === 0));
-    if (isUsed && link.unanswered !== 0) link.preVotes.splice(link.preVotes.indexOf(oldest), 1);
-    marks.set(at, response.verdict ? votes.filter((term) => isOrdered || term === response.term) : []);
+  const hasPreVotes = rpcs.some(({ request }) => request?.type === "RequestPreVote");
+  if (!hasPreVotes || rpcs.some(({ response }) => response?.answers === "preVote")) return rpcs;
+
+  const open = new OpenRequests({
+    isOrdered,
+    echoesTerms: grantsEchoTerms(rpcs),
+    isCountable: !hasDuplicates(rpcs, isOrdered),
   });
-  return rpcs.map((rpc, at) => {
+  // Without an order, a response may answer any request of its link.
+  if (!isOrdered) rpcs.filter(isVoteRequest).forEach((rpc) => open.add(rpc));
+
+  const mayVoteInAt = new Map<number, readonly number[]>();
+  rpcs.forEach((rpc, position) => {
+    if (isOrdered && isVoteRequest(rpc)) open.add(rpc);
+    const terms = rpc.response !== null && isVoteResponse(rpc) ? open.answer(rpc, rpc.response) : null;
+    if (terms !== null) mayVoteInAt.set(position, terms);
+  });
+
+  return rpcs.map((rpc, position) => {
     const { response } = rpc;
-    const mayVoteIn = marks.get(at);
+    const mayVoteIn = mayVoteInAt.get(position);
     return response && mayVoteIn ? { ...rpc, response: { ...response, answers: "preVote", mayVoteIn } } : rpc;
   });
 }
 
-function isRequest({ request, response, stage }: LoggedRpc): boolean {
+interface LogTraits {
+  readonly isOrdered: boolean;
+  /** Whether a grant always has the term of its request. Otherwise it may have the voter's lower term. */
+  readonly echoesTerms: boolean;
+  /** Whether each request has at most one response, so that counting shows when all are answered. */
+  readonly isCountable: boolean;
+}
+
+class OpenRequests {
+  /** By `candidate voter stage`. */
+  readonly #links = new Map<string, Link>();
+  readonly #traits: LogTraits;
+
+  constructor(traits: LogTraits) {
+    this.#traits = traits;
+  }
+
+  add({ from, request, to }: LoggedRpc): void {
+    // A log may show each response twice, as sent and as delivered.
+    for (const key of [`${from} ${to} sent`, `${from} ${to} delivered`]) {
+      const link = entryOf(this.#links, key, newLink);
+      const terms = request?.type === "RequestVote" ? link.votes : link.preVotes;
+      terms.push(request?.term ?? 0);
+      if (terms.length > MAX_OPEN && this.#traits.isOrdered) terms.shift();
+      link.unanswered++;
+    }
+  }
+
+  /** Returns null if the response is for a real vote. Otherwise returns the terms of the real votes that also fit it. */
+  answer({ from, stage, to }: LoggedRpc, { term, verdict }: RpcResponse): readonly number[] | null {
+    const { echoesTerms, isCountable, isOrdered } = this.#traits;
+    const link = this.#links.get(`${to} ${from} ${stage}`) ?? newLink();
+    const fits = (requested: number): boolean => !verdict || (echoesTerms ? requested === term : requested >= term);
+    const preVotes = link.preVotes.filter(fits);
+    const votes = link.votes.filter(fits);
+
+    if (isCountable) link.unanswered--;
+    if (isCountable && link.unanswered === 0) {
+      link.preVotes = [];
+      link.votes = [];
+    }
+    if (preVotes.length === 0) return null;
+    if (!verdict) return votes.includes(term) ? null : [];
+
+    // One pre-vote explains only one grant. The oldest is used up, because it could explain the fewest others.
+    const usesUpPreVote = isCountable && (echoesTerms || (isOrdered && votes.length === 0));
+    if (usesUpPreVote && link.unanswered !== 0) {
+      const oldest = preVotes.reduce((a, b) => Math.min(a, b));
+      link.preVotes.splice(link.preVotes.indexOf(oldest), 1);
+    }
+    return isOrdered ? votes : votes.filter((requested) => requested === term);
+  }
+}
+
+function newLink(): Link {
+  return { preVotes: [], votes: [], unanswered: 0 };
+}
+
+function grantsEchoTerms(rpcs: LazyList<LoggedRpc>): boolean {
+  const requests = new Set(rpcs.filter(isVoteRequest).map(({ from, request, to }) => `${from} ${to} ${request?.term}`));
+  return rpcs.filter(isVoteResponse).every(({ from, response, to }) =>
+    !response?.verdict || requests.has(`${to} ${from} ${response.term}`)
+  );
+}
+
+function isVoteRequest({ request, response, stage }: LoggedRpc): boolean {
   return request !== null && "last" in request && response === null && stage === "delivered";
 }
 
-function isResponse({ request, response }: LoggedRpc): boolean {
+function isVoteResponse({ request, response }: LoggedRpc): boolean {
   return request === null && response?.answers === "vote";
 }
 

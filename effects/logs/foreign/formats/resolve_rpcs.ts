@@ -1,5 +1,8 @@
-// Turns the logged RPCs of all files into messages. This needs the whole log: it shows which lines are debug output,
-// how indexes are counted, and which request a response answers.
+// Turns the logged RPCs of all files into messages. This needs the whole log, and has three steps:
+//
+// 1. Remove the lines that are debug output, or leftovers of an earlier test.
+// 2. Infer how the log counts its indexes (`index_base.ts`).
+// 3. Pair each response with its request, and translate both (`translate_rpcs.ts`).
 import type { NodeId } from "../../../../core/entry.ts";
 import type { GapKind } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
@@ -25,7 +28,10 @@ export interface ResolvedRpcs {
   readonly ignored: { readonly messages: number; readonly lines: number; readonly matches: number };
 }
 
-/** `runs` has the events of each test, one file after the other. `isDriven` marks the complete logs of `fuzz`. */
+/**
+ * `logged` has the events of each test, one file after the other. `isGo` means that `go test` wrote them, and `isDriven`
+ * marks the tests that are complete logs of `fuzz`.
+ */
 export function resolveRpcs(
   logged: readonly Events[],
   stated: StatedBase = {},
@@ -34,26 +40,17 @@ export function resolveRpcs(
 ): ResolvedRpcs {
   const written = rpcsIn(logged);
   if (written.length === 0) {
-    return {
-      runs: logged,
-      base: inferIndexBase([], {}),
-      hasInexactTerms: false,
-      gap: null,
-      ignored: { messages: 0, lines: 0, matches: 0 },
-    };
+    const ignored = { messages: 0, lines: 0, matches: 0 };
+    return { runs: logged, base: inferIndexBase([], {}), hasInexactTerms: false, gap: null, ignored };
   }
+
+  // Each pass over the RPCs is expensive, so the lists are reused unless a step changes them.
   const writtenKinds = kindsOf(written);
   const runs = writtenKinds.some(({ omitsTerm }) => omitsTerm) ? withoutUnknownTerms(logged, stated) : logged;
   const all = runs === logged ? written : rpcsIn(runs);
   const kinds = runs === logged ? writtenKinds : kindsOf(all);
-  const withoutDebugLines = messageFilter(kinds);
-  const showsPrev = kinds.some(({ omitsPrev, request }) => request?.type === "Append" && !omitsPrev);
-  const hasOmissions = kinds.some(({ gap, omitsPrev }) => omitsPrev || gap === "noLastEntry");
-  const leftOvers = new LeftOvers(isGo);
-  const kept = runs.map(withoutDebugLines).map((events, i) => {
-    const own = hasOmissions ? resolveOmissions(events, showsPrev, isDriven[i] ?? false) : events;
-    return own.length >= MIN_CONCATENATED_EVENTS && isGroupedByNode(own) ? own : leftOvers.remove(own);
-  });
+
+  const kept = withoutLeftOvers(usableEvents(runs, kinds, isDriven), new LeftOvers(isGo));
   const rpcs = kept.map((events) => rpcsIn([events]));
   const base = inferIndexBase(rpcs.map((some) => some.map(({ request }) => request)), stated);
   const packer = new EventPacker();
@@ -62,6 +59,7 @@ export function resolveRpcs(
     const { events: translated, hasInexactTerms } = new Translation(events, base, packer);
     return { events: translated, hasInexactTerms };
   });
+
   const used = LazyList.concat(rpcs);
   const voters = LazyList.concat(runs).map(({ happened }) => happened.kind === "voters" ? happened.voters : null);
   const isAllUsed = used.length === all.length;
@@ -76,6 +74,26 @@ export function resolveRpcs(
       matches: isAllUsed ? 0 : countMatches(all) - countMatches(used),
     },
   };
+}
+
+/** Removes debug output, and resolves the requests that lack a position. `kinds` are samples of all RPCs. */
+function usableEvents(
+  runs: readonly Events[],
+  kinds: readonly LoggedRpc[],
+  isDriven: readonly boolean[],
+): readonly Events[] {
+  const filtered = runs.map(messageFilter(kinds));
+  if (!kinds.some(({ gap, omitsPrev }) => omitsPrev || gap === "noLastEntry")) return filtered;
+  const showsPrev = kinds.some(({ omitsPrev, request }) => request?.type === "Append" && !omitsPrev);
+  return filtered.map((events, i) => resolveOmissions(events, { showsPrev, isDriven: isDriven[i] ?? false }));
+}
+
+/** Leftovers are recognized by their order, which the concatenated files of several nodes do not have. */
+function withoutLeftOvers(runs: readonly Events[], leftOvers: LeftOvers): readonly Events[] {
+  return runs.map((events) => {
+    const isConcatenated = events.length >= MIN_CONCATENATED_EVENTS && isGroupedByNode(events);
+    return isConcatenated ? events : leftOvers.remove(events);
+  });
 }
 
 function countMatches(rpcs: Rpcs): number {
@@ -100,20 +118,26 @@ export function countsTermsFromZero(files: readonly Events[]): boolean {
   return hasNegativeTerm && hasLeaderInTermZero(kindsOf(rpcsIn(files)));
 }
 
+/** Why the way in which these RPCs were logged cannot show every delivery, or null if it can. */
 function gapOf(rpcs: readonly LoggedRpc[], statedVoters: readonly (readonly NodeId[])[]): GapKind | null {
   if (rpcs.length === 0) return null;
   if (rpcs.every(({ stage }) => stage === "sent")) return "onlySends";
   if (hasLeaderInTermZero(rpcs)) return "termZero";
   // A program either prints an empty list of entries or omits it. If a log has both, an append has lost its entries.
   if (new Set(rpcs.flatMap(({ noEntries }) => noEntries ?? [])).size > 1) return "noEntries";
+  if (namesLeadersDifferently(rpcs, statedVoters)) return "otherNames";
+
+  // Only one node's handler was logged, unless the cluster has just two nodes.
+  const callees = new Set(rpcs.filter((rpc) => messagesIn(rpc) === 2).map(({ to }) => to));
+  const isPair = statedVoters.some(({ length }) => length === 2);
+  return callees.size === 1 && !isPair ? "oneReceiver" : null;
+}
+
+/** Whether no leader is ever a receiver, as when senders are logged by id and receivers by address. */
+function namesLeadersDifferently(rpcs: readonly LoggedRpc[], statedVoters: readonly (readonly NodeId[])[]): boolean {
   const leaders = new Set(rpcs.flatMap(({ from, request }) => request?.type === "Append" ? [from] : []));
   const receivers = new Set(rpcs.flatMap(({ request, to }) => request === null ? [] : [to]));
-  const peers = new Set([
-    ...receivers,
-    ...statedVoters.filter((voters) => voters.some((id) => receivers.has(id))).flat(),
-  ]);
-  if (leaders.size > 1 && receivers.size > 1 && ![...leaders].some((id) => peers.has(id))) return "otherNames";
-  const isPair = statedVoters.some(({ length }) => length === 2);
-  const calls = rpcs.filter((rpc) => messagesIn(rpc) === 2);
-  return new Set(calls.map(({ to }) => to)).size === 1 && !isPair ? "oneReceiver" : null;
+  const fellowVoters = statedVoters.filter((voters) => voters.some((id) => receivers.has(id))).flat();
+  const peers = new Set([...receivers, ...fellowVoters]);
+  return leaders.size > 1 && receivers.size > 1 && ![...leaders].some((id) => peers.has(id));
 }

@@ -1,4 +1,7 @@
-// Reads the entries of a logged AppendEntries request.
+// Reads the entries of an AppendEntries request that another Raft has logged.
+//
+// Each entry needs a term, an index and a payload. If the terms or indexes are implausible, the entries are replaced by
+// placeholders and a gap is reported, so that the rules about entries are skipped instead of raising a false alarm.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, entryAt, type EntryId, NO_ENTRIES, proposal } from "../../../../core/entry.ts";
 import type { Append } from "../../../../core/message.ts";
@@ -19,48 +22,81 @@ const CHANGE_COMMAND =
 /** A payload that the log does not show. It matches any other payload. */
 const UNKNOWN_PAYLOAD: Bytes = new LeftOut(0, O.none);
 
-export function entriesOf(
-  values: readonly FieldValue[],
-  written: EntryId,
-  leaderTerm: number,
-  hasEntryTypes: boolean,
-  termOffset: number,
-): Pick<Append, "entries" | "prev"> & Pick<LoggedRpc, "entryKinds" | "gap"> {
+/** What the rest of the append, and of its log, says about its entries. */
+interface AppendContext {
+  /** The previous entry, as the line has it. */
+  readonly written: EntryId;
+  readonly leaderTerm: number;
+  /** Whether the entries have the types of hashicorp/raft. */
+  readonly hasEntryTypes: boolean;
+  /** Is added to every term. */
+  readonly termOffset: number;
+}
+
+type Entries = Pick<Append, "entries" | "prev"> & Pick<LoggedRpc, "entryKinds" | "gap">;
+
+/** hashicorp/raft's `LogConfiguration`, as a number or by name. */
+const HASHICORP_CONF_CHANGE = /^5$|Configuration/;
+
+/** Throws {@linkcode MALFORMED} if the list is damaged. */
+export function entriesOf(values: readonly FieldValue[], context: AppendContext): Entries {
+  const { hasEntryTypes, leaderTerm, termOffset, written } = context;
   if (values.length === 0) return { prev: written, entries: NO_ENTRIES };
-  const structs = values.filter((value) => value instanceof Map).map(withNamedFields);
-  const isElided = values.some((value) => !(value instanceof Map) && ELIDED.test(canonical(value)));
-  // A brace in an unquoted command breaks the list into pieces.
-  if (structs.length > 0 && structs.length < values.length) throw MALFORMED;
-  if (isElided && values.some((value) => value !== "Object")) throw MALFORMED;
+  const structs = structsIn(values);
   const terms = structs.map((entry) => natural(entry, NAMES.entryTerm, termOffset));
   const indexes = structs.map((entry) => natural(entry, NAMES.entryIndex));
   // A log that counts from 1 may still say -1 or null for "none".
   const prev = written.index < 0 && indexes[0] === 1 ? { ...written, index: 0 } : written;
-  // Some logs begin with a placeholder of term 0, and send it like any other entry.
-  if (prev.term === 0 && terms[0] === 0 && pick(structs[0], NAMES.entryTerm) !== undefined && prev.index <= 0) {
-    return entriesOf(values.slice(1), { index: prev.index + 1, term: 0 }, leaderTerm, hasEntryTypes, termOffset);
-  }
   const first = prev.index + 1;
-  // If the request shares memory with the log, a later leader's entries may have replaced the ones that were sent.
-  const isIntact = terms.length === values.length &&
-    terms.every((term, i) => term > 0 && term <= leaderTerm && term >= (terms[i - 1] ?? 0));
-  // The handler may have trimmed the entries, or their index may count something else.
-  const isInPlace = indexes.every((index, i) => index === 0 || index === first + i);
-  if (!isIntact || !isInPlace) {
-    const entries = values.map((_, i) => entryAt(proposal(UNKNOWN_PAYLOAD), first + i, 0));
-    // An index that never changes counts something else.
-    const { size } = new Set(indexes);
-    const isRepeated = indexes[0] === first && size < indexes.length && (size > 1 || first > 1);
-    const misplaced = isRepeated ? "repeatedEntries" : "misplacedEntries";
-    const hasPlaceholder = structs.some((entry) => /^-\d/.test(lookUp([entry], NAMES.entryTerm) ?? ""));
-    return { prev, entries, gap: hasPlaceholder ? "negativeEntryTerm" : isInPlace ? "noEntryTerms" : misplaced };
+
+  // Some logs begin with a placeholder of term 0, and send it like any other entry.
+  const isAtLogStart = prev.term === 0 && prev.index <= 0;
+  if (isAtLogStart && terms[0] === 0 && pick(structs[0], NAMES.entryTerm) !== undefined) {
+    return entriesOf(values.slice(1), { ...context, written: { index: first, term: 0 } });
   }
+
+  if (terms.length < values.length || !arePlausibleTerms(terms, leaderTerm) || !areInPlace(indexes, first)) {
+    const placeholders = values.map((_, i) => entryAt(proposal(UNKNOWN_PAYLOAD), first + i, 0));
+    return { prev, entries: placeholders, gap: gapOf(structs, indexes, first) };
+  }
+
   const entries = structs.map((entry, i) => {
-    const isConfChange = hasEntryTypes && /^5$|Configuration/.test(textField(entry, "type") ?? "");
+    const isConfChange = hasEntryTypes && HASHICORP_CONF_CHANGE.test(textField(entry, "type") ?? "");
     return entryAt(proposal(payloadOf(entry), isConfChange ? "confChange" : "normal"), first + i, terms[i]);
   });
   const entryKinds = hasEntryTypes ? [] : structs.map(entryKindOf);
-  return { prev, entries, ...entryKinds.some((kind) => kind !== null) && { entryKinds } };
+  return entryKinds.some((kind) => kind !== null) ? { prev, entries, entryKinds } : { prev, entries };
+}
+
+/** The entries as structs. Empty if they are all scalars, such as bare commands. */
+function structsIn(values: readonly FieldValue[]): readonly Fields[] {
+  const structs = values.filter((value) => value instanceof Map).map(withNamedFields);
+  // A brace in an unquoted command breaks the list into pieces.
+  if (structs.length > 0 && structs.length < values.length) throw MALFORMED;
+  // `[Object]` stands for exactly one entry, but the other marks hide how many there are.
+  const isElided = values.some((value) => !(value instanceof Map) && ELIDED.test(canonical(value)));
+  if (isElided && values.some((value) => value !== "Object")) throw MALFORMED;
+  return structs;
+}
+
+/** If the request shares memory with the log, a later leader's entries may have replaced the ones that were sent. */
+function arePlausibleTerms(terms: readonly number[], leaderTerm: number): boolean {
+  return terms.every((term, i) => term > 0 && term <= leaderTerm && term >= (terms[i - 1] ?? 0));
+}
+
+/** The handler may have trimmed the entries, or their index may count something else. A missing index is 0. */
+function areInPlace(indexes: readonly number[], first: number): boolean {
+  return indexes.every((index, i) => index === 0 || index === first + i);
+}
+
+/** Why the entries cannot be used. */
+function gapOf(structs: readonly Fields[], indexes: readonly number[], first: number): LoggedRpc["gap"] {
+  if (structs.some((entry) => /^-\d/.test(lookUp([entry], NAMES.entryTerm) ?? ""))) return "negativeEntryTerm";
+  if (areInPlace(indexes, first)) return "noEntryTerms";
+  // An index that is always 1 counts something else.
+  const distinct = new Set(indexes).size;
+  const isRepeated = indexes[0] === first && distinct < indexes.length && (distinct > 1 || first > 1);
+  return isRepeated ? "repeatedEntries" : "misplacedEntries";
 }
 
 function entryKindOf(entry: Fields): "change" | number | null {
@@ -71,17 +107,19 @@ function entryKindOf(entry: Fields): "change" | number | null {
 
 const namesChange = cached((name) => CHANGE_NAME.test(name) || CHANGE_COMMAND.test(name));
 
+/** Whether any field that is set, at any depth, has a word for a membership change. */
 function suggestsChange(fields: Fields): boolean {
   for (const [name, [value]] of fields) {
-    if (isNull(value) || (typeof value === "string" && /^(?:false|0|)$/i.test(value))) continue;
-    if (namesChange(name)) return true;
-    if (value instanceof Map) {
-      if (suggestsChange(value)) return true;
-    } else if (
-      CHANGE_COMMAND.test(canonical(value)) || (NAMES.entryType.has(name) && CHANGE_NAME.test(canonical(value)))
-    ) return true;
+    const isUnset = isNull(value) || (typeof value === "string" && /^(?:false|0|)$/i.test(value));
+    if (!isUnset && (namesChange(name) || valueSuggestsChange(name, value))) return true;
   }
   return false;
+}
+
+function valueSuggestsChange(name: string, value: FieldValue): boolean {
+  if (value instanceof Map) return suggestsChange(value);
+  const text = canonical(value);
+  return CHANGE_COMMAND.test(text) || (NAMES.entryType.has(name) && CHANGE_NAME.test(text));
 }
 
 /** Reads the tuple `(term, command)` as an entry. With a second number in it, the term could be either one. */

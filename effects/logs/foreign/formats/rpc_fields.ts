@@ -1,4 +1,8 @@
-// The names that implementations give to the fields of Figure 2, and how their values are read.
+// The names that Raft implementations give to the fields of the paper's Figure 2, and how their values are read.
+//
+// `NAMES` has a set of spellings for each meaning. For example, `NAMES.prevIndex` covers `prevLogIndex`, `prev_idx` and
+// `prefixLen`. Names are compared after `normalizeName`, so in lowercase and without separators. `pick(fields,
+// NAMES.prevIndex)` returns the field of a struct that has this meaning.
 import { pushTo } from "../../../base/collections/push_to.ts";
 import { type Fields, type FieldValue, MALFORMED } from "./fields.ts";
 
@@ -11,14 +15,23 @@ export interface Names extends ReadonlySet<string> {
 const MEANINGS = new Map<string, { readonly meaning: number; readonly rank: number }[]>();
 let meaningCount = 0;
 
-/** A pattern is a sequence of parts, and `|` separates the alternatives for one part. */
+/**
+ * Defines a meaning. A pattern is a sequence of parts that spaces separate, and `|` separates the alternatives for one
+ * part, which may be empty. So `"prev|pre log| term"` stands for `prevlogterm`, `prevterm`, `prelogterm` and `preterm`.
+ */
 function names(...patterns: readonly string[]): Names {
-  const expand = (pattern: string): readonly string[] =>
-    pattern.split(" ").reduce((heads, part) => heads.flatMap((head) => part.split("|").map((end) => head + end)), [""]);
   const ranks = new Map(patterns.flatMap(expand).map((name, rank) => [name, rank]));
   const meaning = meaningCount++;
   ranks.forEach((rank, name) => pushTo(MEANINGS, name, { meaning, rank }));
   return Object.assign(new Set(ranks.keys()), { meaning });
+}
+
+function expand(pattern: string): readonly string[] {
+  let spellings = [""];
+  for (const part of pattern.split(" ")) {
+    spellings = spellings.flatMap((start) => part.split("|").map((alternative) => start + alternative));
+  }
+  return spellings;
 }
 
 /** The length of a log is the index of its last entry, counted from 1. */
@@ -84,8 +97,9 @@ export const LATER_NAMES = {
   metadata: names("metadata|meta"),
 } as const;
 
+/** The values of the field with this meaning, or undefined if the struct has none. */
 export function pick(fields: Fields, { meaning }: Names): readonly FieldValue[] | undefined {
-  // Reading one RPC asks about a hundred such questions.
+  // Reading one RPC takes about a hundred lookups, so the struct is indexed once.
   return (fields.byMeaning ??= byMeaning(fields))[meaning];
 }
 
@@ -138,7 +152,7 @@ export function signed(fields: Fields, names: Names): number {
   throw MALFORMED;
 }
 
-/** `offset` is added unless the field is missing. */
+/** Like {@linkcode signed}, but at least 0. `offset` is added unless the field is missing. */
 export function natural(fields: Fields, names: Names, offset = 0): number {
   return pick(fields, names) === undefined ? 0 : Math.max(0, signed(fields, names) + offset);
 }

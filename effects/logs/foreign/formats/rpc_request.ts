@@ -1,4 +1,8 @@
-// Reads the request of a Figure 2 RPC.
+// Converts a request that another Raft has logged (RequestVote, AppendEntries or InstallSnapshot) to raftfold's
+// message.
+//
+// Indexes stay as they were written, so they may count from 0. Where a field is missing, the result says so with a flag
+// of `LoggedRpc`, and `resolve_rpcs.ts` later decides from the whole log what that means.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
 import { type EntryId, NO_BYTES } from "../../../../core/entry.ts";
@@ -16,6 +20,10 @@ type Content =
     "entryKinds" | "gap" | "hasNegativeTerm" | "isChunk" | "isIncomplete" | "noEntries" | "omitsPrev" | "omitsTerm"
   >;
 
+/**
+ * `header` has the sender, receiver and term. `prefix` is the text before the struct. `termOffset` is added to each
+ * term.
+ */
 export function requestOf(part: Part, header: Header, prefix: string, termOffset: number): Content {
   switch (part.kind) {
     case "vote":
@@ -30,15 +38,17 @@ export function requestOf(part: Part, header: Header, prefix: string, termOffset
 }
 
 function voteRequestOf({ envelopes, fields }: Part, header: Header, prefix: string, termOffset: number): Content {
+  // hashicorp/raft's pre-vote request is a vote request without these two fields.
   const isPreVote = saysPreVote(envelopes, prefix) ||
     (isHashicorp(fields) && !fields.has("candidate") && !fields.has("leadershiptransfer"));
   const last = positionIn(fields, LAST, termOffset);
   const lacksLastEntry = pick(fields, LAST.index) === undefined || hidesTerm(fields, LAST);
+  const request = { type: isPreVote ? "RequestPreVote" : "RequestVote", ...header, last, transfer: false } as const;
   return {
-    request: { type: isPreVote ? "RequestPreVote" : "RequestVote", ...header, last, transfer: false },
-    ...lacksLastEntry && { gap: "noLastEntry" },
+    request,
+    gap: lacksLastEntry ? "noLastEntry" : undefined,
     omitsTerm: omitsTerm(fields, LAST),
-    ...signed(fields, LAST.term) < 0 && { hasNegativeTerm: true },
+    hasNegativeTerm: signed(fields, LAST.term) < 0 ? true : undefined,
   };
 }
 
@@ -63,20 +73,30 @@ function appendOf(fields: Fields, header: Header, termOffset: number): Content {
   // Without a position, only the commit index shows whether "none" is -1 or 0.
   const written = names === undefined ? { index: Math.min(commit, 0), term: 0 } : positionIn(fields, names, termOffset);
   const listed = pick(fields, NAMES.entries)?.filter((value) => !isNull(value));
-  const { entries, entryKinds, gap, prev } = entriesOf(listed ?? [], written, term, isHashicorp(fields), termOffset);
+  const context = { written, leaderTerm: term, hasEntryTypes: isHashicorp(fields), termOffset };
+  const { entries, entryKinds, gap, prev } = entriesOf(listed ?? [], context);
+
   // The heartbeat of hashicorp/raft is an append that has nothing but a term.
   if (isHashicorp(fields) && written.index + entries.length + commit === 0) return heartbeatOf(fields, header);
-  const hasOtherStruct = (): boolean =>
-    [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
   return {
     request: { type: "Append", from, to, term, prev, entries, commit },
-    isIncomplete: pick(fields, NAMES.commit) === undefined || (listed === undefined && hasOtherStruct()),
-    noEntries: listed === undefined ? "omitted" : listed.length === 0 ? "printed" : undefined,
+    isIncomplete: pick(fields, NAMES.commit) === undefined || (listed === undefined && mayHideEntries(fields)),
+    noEntries: emptinessOf(listed),
     gap,
     omitsPrev: names === undefined,
     omitsTerm: omitsTerm(fields, PREV),
     entryKinds,
   };
+}
+
+/** A nested struct under an unknown name may be the entries. */
+function mayHideEntries(fields: Fields): boolean {
+  return [...fields].some(([name, [value]]) => value instanceof Map && name !== "rpcheader");
+}
+
+function emptinessOf(entries: readonly unknown[] | undefined): LoggedRpc["noEntries"] {
+  if (entries === undefined) return "omitted";
+  return entries.length === 0 ? "printed" : undefined;
 }
 
 /** The names of the two fields that give a position in the log. */

@@ -1,4 +1,6 @@
-// Reads the response of a Figure 2 RPC.
+// Reads a response that another Raft has logged: its term, its verdict (whether it grants the vote or accepts the
+// entries), the kind of request that it answers, and any index that it reports. `NAMES` has the spellings of the
+// fields.
 import { type Fields, type FieldValue, MALFORMED } from "./fields.ts";
 import { laterVerdictOf, withLaterTerm } from "./later_names.ts";
 import type { RpcResponse } from "../../events/logged_rpc.ts";
@@ -8,17 +10,21 @@ import { saysPreVote } from "./rpc_part.ts";
 /** Some implementations answer any message of an old term with a message that has nothing but their own term. */
 export const REJECTION_NAME = /reject|(?:invalid|stale|old)[_-]?term/i;
 
-/** A handler may also return the tuple `(term, verdict)`, or only its verdict. */
-export function structOfResponse(slot: readonly FieldValue[] = []): Fields | undefined {
-  const [first] = slot;
+/**
+ * Returns the value of a `response` field as a struct. A handler may also return the tuple `(term, verdict)`, or only
+ * its verdict, which become `{term, success}`. Returns undefined for anything else.
+ */
+export function structOfResponse(values: readonly FieldValue[] = []): Fields | undefined {
+  const [first] = values;
   // A struct keeps the values that have no field name under the empty key.
-  const items = first instanceof Map ? first.get("") : slot;
+  const items = first instanceof Map ? first.get("") : values;
   if (items === undefined) return first instanceof Map ? first : undefined;
   const verdict = items.filter((item) => booleanOf(String(item)) !== null);
   const term = items.filter((item) => /^\d+$/.test(String(item)));
   return verdict.length === 1 && term.length <= 1 ? new Map([["success", verdict], ["term", term]]) : undefined;
 }
 
+/** The verdict that a field states directly, or null if there is none. Throws {@linkcode MALFORMED}. */
 export function verdictOf(fields: Fields): boolean | null {
   const named = pick(fields, NAMES.granted) ?? pick(fields, NAMES.success);
   if (named === undefined) return booleanOf(lookUp([fields], NAMES.consent));

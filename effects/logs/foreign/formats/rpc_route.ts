@@ -1,4 +1,9 @@
-// Finds the sender and the receiver of a logged RPC, in its fields, its envelopes or the text before it.
+// Finds the sender and the receiver of an RPC that another Raft has logged. In order of preference, they come from:
+//
+// 1. the fields `from` and `to` of the RPC or its envelopes
+// 2. fields for the node that writes the line and for its peer, together with the direction of the message
+// 3. an arrow in the text before the RPC, as in `S1 -> S2`
+// 4. other names in that text, and the RPC's own `leaderId` or `candidateId`
 import type { NodeId } from "../../../../core/entry.ts";
 import { NodeNames } from "../../events/log_event.ts";
 import { cached } from "../../../base/collections/cached.ts";
@@ -16,44 +21,82 @@ export interface Route {
   readonly to: NodeId;
   /** Whether the text around the RPC shows that its sender wrote the line. */
   readonly isFromSender: boolean;
+  /** Whether the line shows the message being sent or dropped, rather than delivered. */
   readonly isSent: boolean;
 }
 
 export type IdOf = (name: string) => NodeId;
 
+/** The names of both ends, as far as they are known. */
+interface Ends {
+  from: string | undefined;
+  to: string | undefined;
+}
+
+/**
+ * `prefix` is the text before the RPC. `isOneWay` means that the line has a single message, and not a whole call. Throws
+ * {@linkcode MALFORMED} if an end is unknown.
+ */
 export function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf: IdOf, isOneWay: boolean): Route {
-  const sender = lookUp([fields], kind === "response" ? NAMES.responder : NAMES.sender);
-  const isSent = saysSent(prefix) || /\bdrop/i.test(prefix) ||
-    /^(?:sen[dt]|out|tx$|drop)/i.test(lookUp(envelopes, NAMES.direction) ?? "");
-  const [, left, arrow, right] = ARROW.exec(prefix) ?? [];
-  const outer = envelopes.length > 1 ? envelopes.slice(0, -1) : envelopes;
-  const self = lookUp(outer, NAMES.self) ?? NAMED_NODE.exec(prefix)?.[1];
-  const peer = lookUp(outer, NAMES.peer);
-  const named = lookUp(envelopes, NAMES.from);
+  const fromField = lookUp(envelopes, NAMES.from);
   // Maelstrom's envelope always names both ends, and the ids in its body may differ from those names.
-  if (named === undefined && envelopes.some((one) => one.has("dest") && one.has("body"))) throw MALFORMED;
-  let from: string | undefined = named ?? (isSent ? self : peer) ?? (arrow === "<-" ? right : left);
-  let to: string | undefined = lookUp(envelopes, NAMES.to) ?? (isSent ? peer : self) ?? (arrow === "<-" ? left : right);
-  let isFromSender = arrow !== undefined && arrow !== "<-";
-  // `S2` in the prefix and `LeaderId:2` in the request are the same node.
-  const isNumbered = /^\d+$/.test(sender ?? "") && named === undefined;
-  if (to === undefined) {
-    const names = namesBeforeRpc(prefix, isNumbered);
-    to = names.find((name) => name !== sender) ?? names[0];
-    isFromSender = names.length > 1 && names[0] === sender;
-  }
-  from ??= isHashicorp(fields) ? hashicorpSender(fields) : sender;
-  if (isNumbered) [from, to] = [from, to].map((name) => name?.replace(/^[A-Za-z]+[-_]?(\d+):?$/, "$1"));
-  const group = lookUp(envelopes, NAMES.group);
-  const nodeOf = (name: string | undefined): NodeId => {
-    if (name === undefined) throw MALFORMED;
-    return idOf(group === undefined ? nodeName(name) : `${group.replace(/\W/g, "")}/${nodeName(name)}`);
+  if (fromField === undefined && envelopes.some((one) => one.has("dest") && one.has("body"))) throw MALFORMED;
+
+  const isSent = isOutgoing(envelopes, prefix);
+  const { peer, self } = writerAndPeer(envelopes, prefix);
+  const arrow = arrowIn(prefix);
+  const ends: Ends = {
+    from: fromField ?? (isSent ? self : peer) ?? arrow?.from,
+    to: lookUp(envelopes, NAMES.to) ?? (isSent ? peer : self) ?? arrow?.to,
   };
-  const route = { from: nodeOf(from), to: nodeOf(to), isFromSender, isSent };
+  let isFromSender = arrow?.pointsRight === true;
+
+  // `S2` in the prefix and `LeaderId:2` in the request are the same node.
+  const senderId = lookUp([fields], kind === "response" ? NAMES.responder : NAMES.sender);
+  const isNumbered = /^\d+$/.test(senderId ?? "") && fromField === undefined;
+  if (ends.to === undefined) {
+    const names = namesBeforeRpc(prefix, isNumbered);
+    ends.to = names.find((name) => name !== senderId) ?? names[0];
+    isFromSender = names.length > 1 && names[0] === senderId;
+  }
+  ends.from ??= isHashicorp(fields) ? hashicorpSender(fields) : senderId;
+
+  const group = lookUp(envelopes, NAMES.group);
+  const from = idOf(qualifiedName(isNumbered ? numberIn(ends.from) : ends.from, group));
+  const to = idOf(qualifiedName(isNumbered ? numberIn(ends.to) : ends.to, group));
   // A sender that never sets its id appears to call itself. One that names both ends may really do so.
-  const namesBothEnds = named !== undefined || (isOneWay && arrow !== undefined);
-  if (route.from === route.to && !namesBothEnds) throw MALFORMED;
-  return route;
+  const namesBothEnds = fromField !== undefined || (isOneWay && arrow !== null);
+  if (from === to && !namesBothEnds) throw MALFORMED;
+  return { from, to, isFromSender, isSent };
+}
+
+function isOutgoing(envelopes: readonly Fields[], prefix: string): boolean {
+  if (saysSent(prefix) || /\bdrop/i.test(prefix)) return true;
+  return /^(?:sen[dt]|out|tx$|drop)/i.test(lookUp(envelopes, NAMES.direction) ?? "");
+}
+
+/** The node that writes the line, and the other end. Inside an envelope, the RPC's own fields do not count. */
+function writerAndPeer(envelopes: readonly Fields[], prefix: string): Record<"peer" | "self", string | undefined> {
+  const outer = envelopes.length > 1 ? envelopes.slice(0, -1) : envelopes;
+  return { self: lookUp(outer, NAMES.self) ?? NAMED_NODE.exec(prefix)?.[1], peer: lookUp(outer, NAMES.peer) };
+}
+
+function arrowIn(prefix: string): Ends & { readonly pointsRight: boolean } | null {
+  const match = ARROW.exec(prefix);
+  if (match === null) return null;
+  const [, left, arrow, right] = match;
+  return arrow === "<-" ? { from: right, to: left, pointsRight: false } : { from: left, to: right, pointsRight: true };
+}
+
+/** Reduces `S2` or `node-2:` to `2`. */
+function numberIn(name: string | undefined): string | undefined {
+  return name?.replace(/^[A-Za-z]+[-_]?(\d+):?$/, "$1");
+}
+
+/** Nodes of different Raft groups may have the same name, so the group becomes a part of it. */
+function qualifiedName(name: string | undefined, group: string | undefined): string {
+  if (name === undefined) throw MALFORMED;
+  return group === undefined ? nodeName(name) : `${group.replace(/\W/g, "")}/${nodeName(name)}`;
 }
 
 /** The nodes that a line's free text names: all numbered ones such as `S2`, or else the word before the RPC's name. */
@@ -66,7 +109,7 @@ function namesBeforeRpc(prefix: string, isNumbered: boolean): readonly string[] 
   return word !== undefined && isName.test(word) ? [word] : [];
 }
 
-/** It uses ids of its own, because the log's `idOf` would add a node for each name. */
+/** Whether `routeOf` would succeed. It uses temporary ids, because the log's `idOf` would add a node for each name. */
 export function hasRoute(part: Part, prefix: string, isOneWay: boolean): boolean {
   const names = new NodeNames();
   return orNull(() => routeOf(part, prefix, names.idOf, isOneWay)) !== null;

@@ -16,6 +16,9 @@ import {
 /** A log prefix may contain objects of its own. */
 const MAX_OBJECTS = 4;
 
+/** How the messages of etcd and TinyKV, a logged call, and Maelstrom's envelopes begin. */
+const MESSAGE_START = /^\{\s*"(?:(?:msg_?)?type":\s*(?:\d|"Msg)|request":\s*\{"term"|src":\s*"\w+",\s*"dest")/i;
+
 /** Parses the JSON objects in `line`. Throws {@linkcode MALFORMED} for invalid JSON that looks like a message. */
 export function parseJsonObjects(line: string): readonly Struct[] {
   const structs: Struct[] = [];
@@ -24,15 +27,16 @@ export function parseJsonObjects(line: string): readonly Struct[] {
   for (let i = 0; i < MAX_OBJECTS; i++) {
     const start = starts.exec(line)?.index;
     if (start === undefined) break;
-    // Usually the first object ends the line, and parsing it proves that.
-    const rest = i === 0 && line.endsWith("}") && !line.includes("} ", start) ? parse(line.slice(start)) : null;
-    starts.lastIndex = (rest === null ? valueEnd(line, start) : null) ?? line.length;
-    const text = line.slice(start, starts.lastIndex);
-    const json = rest ?? parse(text);
+    // Fast path: the first object usually ends the line, so its end need not be searched.
+    const mayEndLine = i === 0 && line.endsWith("}") && !line.includes("} ", start);
+    const wholeRest = mayEndLine ? tryParse(line.slice(start)) : null;
+    const end = wholeRest === null ? valueEnd(line, start) ?? line.length : line.length;
+    starts.lastIndex = end;
+
+    const text = line.slice(start, end);
+    const json = wholeRest ?? tryParse(text);
     if (isObject(json)) structs.push({ start, fields: toFields(json, 0) });
-    else if (/^\{\s*"(?:(?:msg_?)?type":\s*(?:\d|"Msg)|request":\s*\{"term"|src":\s*"\w+",\s*"dest")/i.test(text)) {
-      throw MALFORMED;
-    }
+    else if (MESSAGE_START.test(text)) throw MALFORMED;
   }
   return structs;
 }
@@ -50,15 +54,19 @@ export function elementsOf(line: string): readonly string[] | null {
   return elements;
 }
 
-function parse(text: string): unknown {
+/** Returns null for invalid JSON. */
+function tryParse(text: string): unknown {
   try {
-    // Node ids are 64-bit integers, which JSON.parse would round.
-    return parseJson(
-      /:\s*\d{16}/.test(text) ? text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"') : text,
-    );
+    return parseJson(withQuotedIds(text));
   } catch {
     return null;
   }
+}
+
+/** Node ids may be 64-bit integers, which JSON.parse would round. */
+function withQuotedIds(text: string): string {
+  if (!/:\s*\d{16}/.test(text)) return text;
+  return text.replace(/("(?:to|from|src|dest)":\s*)(\d{16,20})\b/gi, '$1"$2"');
 }
 
 function toFields(json: Readonly<Record<string, unknown>>, depth: number): Fields {
@@ -76,6 +84,7 @@ function toFields(json: Readonly<Record<string, unknown>>, depth: number): Field
 
 function toValue(json: unknown, depth: number): FieldValue {
   if (!Array.isArray(json)) return isObject(json) ? toFields(json, depth + 1) : `${json}`;
+  // A nested array becomes a struct with unnamed values, like a tuple.
   return new Map([["", depth > MAX_DEPTH ? [] : json.map((one) => toValue(one, depth + 1))]]);
 }
 

@@ -1,5 +1,6 @@
-// What `fuzz` knows about a run beyond its messages. It writes these facts among the comments of its log, so that
-// `replay` reaches the same verdict.
+// `fuzz` drives another Raft implementation, and so knows more about a run than its messages show: when a node crashes,
+// compacts its log or restores a snapshot. It writes these facts as comments into its log, such as `# 120 ms: node 2
+// crashes`, so that `replay` reaches the same verdict. This file words those comments, and reads them back.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { isUnreadable, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
@@ -63,52 +64,95 @@ export function withLine(
   line: number,
   events: readonly LogEvent[],
 ): DrivenRun | undefined {
-  for (const [kind, pattern] of text.startsWith("# ") ? PATTERNS : []) {
-    const found = pattern.exec(text);
-    if (found === null) continue;
-    if (kind === "start") {
-      return {
-        facts: [],
-        isComplete: true,
-        unknownLine: 0,
-        hasExactTerms: true,
-        terms: new Map(),
-        lines: new Map(),
-        requests: new Map(),
-      };
-    }
-    run?.facts.push({ kind, line, node: Number(found.groups?.node ?? 0), index: Number(found.groups?.index ?? 0) });
+  const fact = readFact(text, line);
+  if (fact?.kind === "start") return emptyRun();
+  if (run === undefined) return undefined;
+  if (fact !== null) run.facts.push(fact);
+
+  const match = DELIVERY.exec(text);
+  if (match === null) return run;
+  const [, receiver, id, inReplyTo] = match;
+  const delivery = { text, line, events, receiver: Number(receiver), id, inReplyTo };
+  if (isOwnDelivery(text)) addOwnDelivery(run, delivery);
+  else addForeignDelivery(run, delivery);
+  return run;
+}
+
+function emptyRun(): DrivenRun {
+  return {
+    facts: [],
+    isComplete: true,
+    unknownLine: 0,
+    hasExactTerms: true,
+    terms: new Map(),
+    lines: new Map(),
+    requests: new Map(),
+  };
+}
+
+function readFact(text: string, line: number): Fact | null {
+  if (!text.startsWith("# ")) return null;
+  for (const [kind, pattern] of PATTERNS) {
+    const match = pattern.exec(text);
+    if (match === null) continue;
+    return { kind, line, node: Number(match.groups?.node ?? 0), index: Number(match.groups?.index ?? 0) };
   }
-  const delivery = run && DELIVERY.exec(text);
-  if (run === undefined || !delivery) return run;
-  const [, receiver, id, request] = delivery;
-  if (isOwnDelivery(text)) {
-    const isOpaque = events.some(isUnreadable);
-    if (isOpaque) markUnknown(run, line);
-    // An adapter that reports no snapshots need not number its commands like the log.
-    const isSilent = events.some((event) => peerMessageOf(event)?.type === "InstallSnapshot") &&
-      !run.facts.some(({ kind }) => kind === "reportsSnapshots");
-    if (isOpaque || isSilent) run.facts.push({ kind: "possibleSnapshot", line, node: Number(receiver), index: 0 });
-    return run;
-  }
-  const requestLine = run.lines.get(request);
+  return null;
+}
+
+/** A line that delivers a message. */
+interface Delivery {
+  readonly text: string;
+  readonly line: number;
+  readonly events: readonly LogEvent[];
+  readonly receiver: NodeId;
+  /** The id of this message, and of the request that it answers. */
+  readonly id: string | undefined;
+  readonly inReplyTo: string | undefined;
+}
+
+/** Adds a delivery of raftfold's own messages. */
+function addOwnDelivery(run: DrivenRun, delivery: Delivery): void {
+  const { events, line } = delivery;
+  const isOpaque = events.some(isUnreadable);
+  if (isOpaque) markUnknown(run, line);
+  // An adapter that reports no snapshots need not number its commands like the log.
+  const isUnreportedSnapshot = events.some((event) => peerMessageOf(event)?.type === "InstallSnapshot") &&
+    !run.facts.some(({ kind }) => kind === "reportsSnapshots");
+  if (isOpaque || isUnreportedSnapshot) addPossibleSnapshot(run, delivery);
+}
+
+function addForeignDelivery(run: DrivenRun, delivery: Delivery): void {
+  const { events, line, text } = delivery;
+  linkToRequest(run, delivery);
+
+  const isUnknown = events.every(isUnreadable);
+  // Only a forwarded command is harmless. Even a bare `true` may be a vote or an acknowledgement.
+  const isForwardedCommand = isUnknown && COMMAND.test(text) && !/term/i.test(text);
+  if (isUnknown && !isForwardedCommand) markUnknown(run, line);
+
+  const isAppend = events.some(({ happened }) => happened.kind === "rpc" && "commit" in (happened.rpc.request ?? {}));
+  if (isUnknown || (isAppend && SNAPSHOT_FIELD.test(text))) addPossibleSnapshot(run, delivery);
+}
+
+/** Remembers the message under its id, and compares a response with the request that it names. */
+function linkToRequest(run: DrivenRun, { events, id, inReplyTo, line }: Delivery): void {
+  const requestLine = inReplyTo === undefined ? undefined : run.lines.get(inReplyTo);
   if (requestLine !== undefined) run.requests.set(line, requestLine);
   if (id !== undefined) run.lines.set(id, line);
+
   for (const message of events.flatMap((event) => peerMessageOf(event) ?? [])) {
+    const requestTerm = inReplyTo === undefined ? undefined : run.terms.get(inReplyTo);
     const isPositive = message.type === "AppendResponse"
       ? O.isNone(message.hint)
       : "granted" in message && message.granted;
-    if (isPositive && message.term < (run.terms.get(request) ?? Infinity)) run.hasExactTerms = false;
+    if (isPositive && (requestTerm === undefined || message.term < requestTerm)) run.hasExactTerms = false;
     if (id !== undefined) run.terms.set(id, message.term);
   }
-  const isUnknown = events.every(isUnreadable);
-  const isAppend = events.some(({ happened }) => happened.kind === "rpc" && "commit" in (happened.rpc.request ?? {}));
-  // Even a bare `true` may be a vote or an acknowledgement.
-  if (isUnknown && (/term/i.test(text) || !COMMAND.test(text))) markUnknown(run, line);
-  if (isUnknown || (isAppend && SNAPSHOT_FIELD.test(text))) {
-    run.facts.push({ kind: "possibleSnapshot", line, node: Number(receiver), index: 0 });
-  }
-  return run;
+}
+
+function addPossibleSnapshot(run: DrivenRun, { line, receiver }: Delivery): void {
+  run.facts.push({ kind: "possibleSnapshot", line, node: receiver, index: 0 });
 }
 
 function markUnknown(run: DrivenRun, line: number): void {

@@ -1,4 +1,8 @@
-// Finds the errors that a program prints itself, and the place in its own code that each one comes from.
+// Finds the errors that a tested program prints itself (exceptions, panics and failed assertions), and the place in its
+// own code that each one comes from. A report shows such an error as the likely cause of a failed test.
+//
+// Languages differ in their order. JavaScript and Java print the message and then the stack. Python and Rust print the
+// place first. Go's goroutine dumps are read at the end of this file.
 import { many } from "../../../describe/describe.ts";
 import type { Hint } from "../../events/log_event.ts";
 
@@ -12,9 +16,22 @@ const MAX_ERROR_CHARS = 400;
 /** How many lines may lie between an error and its first frame. Assertions print their values there. */
 const MAX_LINES_TO_FRAME = 60;
 
-/** The first line of an error in JavaScript, Python, Java, pytest, Jest and TAP. */
-const ERROR =
-  /^\s{0,40}(?:error: )?(?:Uncaught (?:\(in promise\) )?|Exception in thread "[^"]{0,99}" )?((?:[\w$]{1,99}\.){0,20}\w{0,99}(?:Error|Exception)\b(?: \[\w{1,99}\])?(?:: .*| at \S+)?)$|^E {3,80}(\S.*)|^ {4}(expect\(.*|thrown: .*)|^ {2,40}error: ['"](.*)['"]$/;
+/** Longer lines are data, and are not searched. */
+const MAX_LINE_CHARS = 10 * MAX_ERROR_CHARS;
+
+/** The first line of an error. Each alternative captures the message. */
+const ERROR = new RegExp(
+  [
+    // JavaScript, Python and Java
+    /^\s{0,40}(?:error: )?(?:Uncaught (?:\(in promise\) )?|Exception in thread "[^"]{0,99}" )?((?:[\w$]{1,99}\.){0,20}\w{0,99}(?:Error|Exception)\b(?: \[\w{1,99}\])?(?:: .*| at \S+)?)$/,
+    // pytest
+    /^E {3,80}(\S.*)/,
+    // Jest
+    /^ {4}(expect\(.*|thrown: .*)/,
+    // TAP
+    /^ {2,40}error: ['"](.*)['"]$/,
+  ].map(({ source }) => source).join("|"),
+);
 const HAS_PLACE = /^\S+:\d+: /;
 const VALUES = /^\s{1,40}(?:Expected|Received|left|right)\b.{0,20}: /;
 const RUST_PANIC = /thread '.{0,300}'(?: \(\d+\))? panicked at (?:'(.*)', )?(\S{1,500}?:\d+):\d+:?$/;
@@ -37,29 +54,44 @@ export class ErrorReader {
 
   /** Returns an error that starts on this line. Its text grows while the following lines are taken. */
   take(text: string, line: number): ProgramError | null {
-    if (text.length > 10 * MAX_ERROR_CHARS) return null;
+    if (text.length > MAX_LINE_CHARS) return null;
     if (this.#place?.isPanic) return this.#begin(text, line);
-    const [, file, number] = PYTHON_FRAME.exec(text) ?? [];
-    if (file !== undefined && !LIBRARY.test(file)) this.#place = { text: `${file}:${number}`, isPanic: false };
-    const [, message, place] = text.includes("panicked") ? RUST_PANIC.exec(text) ?? [] : [];
-    if (place !== undefined) {
+
+    const [, file, fileLine] = PYTHON_FRAME.exec(text) ?? [];
+    if (file !== undefined && !LIBRARY.test(file)) this.#place = { text: `${file}:${fileLine}`, isPanic: false };
+
+    const panic = text.includes("panicked") ? RUST_PANIC.exec(text) : null;
+    if (panic !== null) {
+      const [, message, place] = panic;
       this.#place = { text: LIBRARY.test(place) ? "" : place, isPanic: true };
+      // Newer versions of Rust print the message on the next line.
       return message === undefined ? null : this.#begin(message, line);
     }
+
     const ruby = RUBY_ERROR.exec(text);
-    if (ruby !== null) this.#place = { text: ruby[1], isPanic: false };
+    if (ruby !== null) {
+      const [, place, message] = ruby;
+      this.#place = { text: place, isPanic: false };
+      return this.#begin(message, line);
+    }
+
     const open = this.#open !== null && line - this.#open.line < MAX_LINES_TO_FRAME ? this.#open : null;
     // pytest marks every line of one error.
-    const error = ruby?.[2] ??
-      (open !== null && text.startsWith("E  ") ? undefined : ERROR.exec(text)?.findLast(Boolean));
-    if (error !== undefined) return this.#begin(error, line);
-    if (open === null) return null;
-    if (VALUES.test(text)) open.text = `${open.text} ${text.trim()}`.slice(0, MAX_ERROR_CHARS);
-    const frame = LIBRARY.test(text) || /^\s*location:/.test(text) ? undefined : FRAME.exec(text)?.findLast(Boolean);
-    if (frame === undefined) return null;
-    if (!HAS_PLACE.test(open.text)) open.text = `${shortPath(frame)}: ${open.text}`;
-    this.#open = null;
+    const continuesPytestError = open !== null && text.startsWith("E  ");
+    const message = continuesPytestError ? undefined : captureOf(ERROR, text);
+    if (message !== undefined) return this.#begin(message, line);
+    if (open !== null) this.#extend(open, text);
     return null;
+  }
+
+  /** Adds an assertion's values to the open error, or closes it with the first frame in the user's code. */
+  #extend(error: ProgramError, text: string): void {
+    if (VALUES.test(text)) error.text = `${error.text} ${text.trim()}`.slice(0, MAX_ERROR_CHARS);
+    if (LIBRARY.test(text) || /^\s*location:/.test(text)) return;
+    const frame = captureOf(FRAME, text);
+    if (frame === undefined) return;
+    if (!HAS_PLACE.test(error.text)) error.text = `${shortPath(frame)}: ${error.text}`;
+    this.#open = null;
   }
 
   #begin(text: string, line: number): ProgramError | null {
@@ -69,6 +101,11 @@ export class ErrorReader {
     this.#place = null;
     return NETWORK.test(text) || text.endsWith("Test failed") ? null : error;
   }
+}
+
+/** What the matching alternative of `pattern` has captured. */
+function captureOf(pattern: RegExp, text: string): string | undefined {
+  return pattern.exec(text)?.findLast(Boolean);
 }
 
 function shortPath(place: string): string {
@@ -115,11 +152,14 @@ interface Goroutine {
 }
 
 const MAX_GOROUTINES = 10_000;
+const MAX_PLACES_LISTED = 3;
 
 /** The stacks that Go prints after a timeout. */
 export class GoroutineDump {
   readonly #goroutines: Goroutine[] = [];
+  /** The state of the current goroutine, such as `chan send`. Null once its frame is found. */
   #state: string | null = null;
+  /** The line before a frame names its function. */
   #previous = "";
 
   take(text: string, line: number): void {
@@ -140,7 +180,7 @@ export class GoroutineDump {
     const holder = this.#goroutines.find(({ receiver, state }) =>
       state.startsWith("chan send") && waiting.some((one) => one.receiver === receiver)
     );
-    const places = [...new Map(waiting.map((one) => [one.frame, one])).values()].slice(0, 3);
+    const places = [...new Map(waiting.map((one) => [one.frame, one])).values()].slice(0, MAX_PLACES_LISTED);
     const blocked = holder === undefined
       ? ""
       : `, while another one of the same object is blocked in a channel send at ${holder.frame}`;

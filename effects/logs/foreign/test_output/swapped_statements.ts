@@ -1,4 +1,8 @@
-// Recognizes `applied INDEX NODE`. If nodes are numbered, each such line is valid, and only many together show the swap.
+// Detects that a program prints `raftfold: applied INDEX NODE …` instead of `applied NODE INDEX …`.
+//
+// If nodes are numbered, each such line is valid by itself, but together they look like nodes that apply different
+// commands at one index. Diverged replicas print that pattern too. So the pattern only raises a suspicion, which must
+// be confirmed: by the entries in the messages, by an impossible number of nodes, or by the order of the lines.
 import type { NodeId } from "../../../../core/entry.ts";
 import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
@@ -21,8 +25,13 @@ interface Sample {
   readonly line: number;
 }
 
-/** Diverged replicas can print the same pattern as a swap, so the pattern alone is only a suspicion. */
 export type Swap = "none" | "suspected" | "confirmed";
+
+/** A command's text, and the digest of the entry that the swapped reading assigns to it, if that is known. */
+interface TextAndPayload {
+  readonly text: string;
+  readonly payload: number | null;
+}
 
 /** `evidence` has the messages and the voters. `testLines` has the line after which each test starts, and a leading 0. */
 export function findSwap(
@@ -31,53 +40,82 @@ export function findSwap(
   testLines: readonly number[],
   nameOf: (id: NodeId) => string,
 ): Swap {
-  const texts = new CommandTexts(evidence, nameOf);
-  const samples: Sample[] = [];
-  for (const { happened, line } of events) {
-    if (happened.kind !== "applied") continue;
-    if (!/^\d+$/.test(nameOf(happened.applied.node))) return "none";
-    samples.push({ applied: happened.applied, line });
-    if (samples.length === MAX_SAMPLES) break;
-  }
-  const names = new Set<string>();
-  let hasVoters = false;
-  for (const event of evidence) {
-    hasVoters ||= event.happened.kind === "voters";
-    for (const id of namedNodesOf(event)) names.add(nameOf(id));
-  }
+  const samples = sampleStatements(events, nameOf);
+  if (samples === null) return "none";
+  // After a swap, every supposed index is the name of a node.
+  const names = nodeNamesIn(evidence, nameOf);
   if (names.size > 0 && !samples.every(({ applied }) => names.has(String(applied.index)))) return "none";
+
+  const texts = new CommandTexts(evidence, nameOf);
   const testOf = (line: number): number => lastUpTo(testLines.length, (i) => testLines[i], line - 1);
   const tests = new Map<number, AppliedCommand[]>();
   for (const { applied, line } of samples) {
     pushTo(tests, testOf(line), { ...applied, text: texts.commandOf(applied) });
   }
+  const hasVoters = evidence.some(({ happened }) => happened.kind === "voters");
   const maxNodes = hasVoters ? names.size : Math.max(names.size, ASSUMED_NODES);
   const suspects = [...tests].filter(([, commands]) => showsSwap(commands, maxNodes));
   if (suspects.length === 0) return "none";
 
   const commands = [...tests.values()].flat();
+  const fit = fitToEntries(commands, texts, names, nameOf);
+  if (fit !== "unclear") return fit === "swapped" ? "confirmed" : "none";
+
+  const nodeCount = new Set(commands.map(({ node }) => node)).size;
+  if (nodeCount > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES)) return "confirmed";
+
+  for (const [test] of suspects.slice(0, MAX_TESTS_SEARCHED)) {
+    if (orderShowsSwap(events.filter(({ line }) => testOf(line) === test), nameOf)) return "confirmed";
+  }
+  return "suspected";
+}
+
+/** The first `applied` statements. Null if one of them names its node by anything but a number. */
+function sampleStatements(events: Events, nameOf: (id: NodeId) => string): readonly Sample[] | null {
+  const samples: Sample[] = [];
+  for (const { happened, line } of events) {
+    if (happened.kind !== "applied") continue;
+    if (!/^\d+$/.test(nameOf(happened.applied.node))) return null;
+    samples.push({ applied: happened.applied, line });
+    if (samples.length === MAX_SAMPLES) break;
+  }
+  return samples;
+}
+
+function nodeNamesIn(events: Events, nameOf: (id: NodeId) => string): ReadonlySet<string> {
+  const names = new Set<string>();
+  for (const event of events) {
+    for (const id of namedNodesOf(event)) names.add(nameOf(id));
+  }
+  return names;
+}
+
+/** Which reading of the commands matches the entries that the messages carry. */
+function fitToEntries(
+  commands: readonly AppliedCommand[],
+  texts: CommandTexts,
+  nodeNames: ReadonlySet<string>,
+  nameOf: (id: NodeId) => string,
+): "asWritten" | "swapped" | "unclear" {
+  const swappedIndexOf = ({ node }: AppliedCommand): number => Number(nameOf(node));
   const fitAsWritten = commands.filter(({ index, text }) => texts.isEntry(index, text));
-  const fitSwapped = commands.filter(({ node, text }) => texts.isEntry(Number(nameOf(node)), text));
-  if (fitAsWritten.length > 0 && fitAsWritten.length >= fitSwapped.length) return "none";
-  const hasUnknownNumber = commands.some(({ index, node }) =>
-    !names.has(nameOf(node)) || texts.digestAt(index) === null
+  const fitSwapped = commands.filter((command) => texts.isEntry(swappedIndexOf(command), command.text));
+  if (fitAsWritten.length > 0 && fitAsWritten.length >= fitSwapped.length) return "asWritten";
+  if (new Set(fitSwapped.map(({ text }) => text)).size > 1) return "swapped";
+
+  // The payloads may be an encoding of the texts. That counts only if the written reading has an impossible number.
+  const isImpossible = commands.some(({ index, node }) =>
+    !nodeNames.has(nameOf(node)) || texts.digestAt(index) === null
   );
-  const matchesEntries = new Set(fitSwapped.map(({ text }) => text)).size > 1 ||
-    (hasUnknownNumber && isEncoding(commands.map(({ node, text }) => [text, texts.digestAt(Number(nameOf(node)))])));
-  const hasTooManyNodes =
-    new Set(commands.map(({ node }) => node)).size > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES);
-  const isConfirmed = matchesEntries || hasTooManyNodes ||
-    suspects.slice(0, MAX_TESTS_SEARCHED).some(([test]) =>
-      orderShowsSwap(events.filter(({ line }) => testOf(line) === test), nameOf)
-    );
-  return isConfirmed ? "confirmed" : "suspected";
+  const pairs = commands.map((command) => ({ text: command.text, payload: texts.digestAt(swappedIndexOf(command)) }));
+  return isImpossible && isEncoding(pairs) ? "swapped" : "unclear";
 }
 
 /** Whether the nodes of one test apply an entry before it was sent, unless the numbers are swapped. */
 function orderShowsSwap(events: Events, nameOf: (id: NodeId) => string): boolean {
   const texts = new CommandTexts(events, nameOf);
   const sent = new Set<number>();
-  const pairs: [text: string, payload: number | null][] = [];
+  const pairs: TextAndPayload[] = [];
   let isEarlyAsWritten = false;
   for (const event of events) {
     for (const { index } of entriesIn(event)) sent.add(index);
@@ -86,19 +124,22 @@ function orderShowsSwap(events: Events, nameOf: (id: NodeId) => string): boolean
     const swappedIndex = Number(nameOf(applied.node));
     if (!sent.has(swappedIndex)) return false;
     isEarlyAsWritten ||= !sent.has(applied.index);
-    pairs.push([texts.commandOf(applied), texts.digestAt(swappedIndex)]);
+    pairs.push({ text: texts.commandOf(applied), payload: texts.digestAt(swappedIndex) });
   }
-  return isEarlyAsWritten && (pairs.every(([, payload]) => payload === null) || isEncoding(pairs));
+  return isEarlyAsWritten && (pairs.every(({ payload }) => payload === null) || isEncoding(pairs));
 }
 
 /** Whether each text has a payload, and two texts are equal exactly if their payloads are. */
-function isEncoding(pairs: readonly (readonly [text: string, payload: number | null])[]): boolean {
-  const payloads = new Map(pairs);
+function isEncoding(pairs: readonly TextAndPayload[]): boolean {
+  const payloads = new Map(pairs.map(({ payload, text }) => [text, payload]));
   return new Set(payloads.values()).size === payloads.size &&
-    pairs.every(([text, payload]) => payload !== null && payloads.get(text) === payload);
+    pairs.every(({ payload, text }) => payload !== null && payloads.get(text) === payload);
 }
 
-/** A real conflict must stay one, so it is not enough that the swapped reading has fewer. */
+/**
+ * Whether the commands of one test have the pattern of a swap. Fewer conflicts in the swapped reading are not enough,
+ * because that would hide a real conflict.
+ */
 function showsSwap(commands: readonly AppliedCommand[], maxNodes: number): boolean {
   const textsByIndex = distinct(commands, "index", "text");
   const textsByNode = distinct(commands, "node", "text");
@@ -113,6 +154,7 @@ function showsSwap(commands: readonly AppliedCommand[], maxNodes: number): boole
 
 type Values = ReadonlyMap<number, ReadonlySet<number | string>>;
 
+/** Groups the commands by `key`, and collects the different values of `field` in each group. */
 function distinct(commands: readonly AppliedCommand[], key: "index" | "node", field: "index" | "text"): Values {
   const values = new Map<number, Set<number | string>>();
   for (const command of commands) entryOf(values, command[key], () => new Set()).add(command[field]);

@@ -1,12 +1,19 @@
-// Recognizes the lines with which test runners other than Go's begin and end a test.
+// Recognizes the lines with which test runners other than Go's begin and end a test: cargo, pytest, unittest, Deno,
+// Vitest, JUnit, Node, Jest, Mocha and Bun. `TestReader` uses them to divide a log into tests, and to learn which
+// failed.
 import type { TestOutcome } from "../../events/log_event.ts";
 
 /** What a line says about a test. Without a name, it concerns the current one. */
 export interface RunnerLine {
   readonly name?: string | undefined;
   /**
-   * `start`: the test's output follows. `resume`: the same, but the runner repeats this title. `marker`: the program
-   * says so itself. `title`: Deno prints `output` next if the test has any. `details`: the test's errors follow.
+   * - `start`: the test's output follows.
+   * - `resume`: the same, but the runner may repeat this title.
+   * - `marker`: the program's own line `raftfold: test NAME`.
+   * - `title`, `output`: Deno names a test, and then announces its output if it has any.
+   * - `result`: the test has ended.
+   * - `details`: the test's errors follow.
+   * - `count`, `summary`: a line about the whole suite.
    */
   readonly role: "start" | "resume" | "marker" | "title" | "output" | "result" | "details" | "count" | "summary";
   readonly outcome?: TestOutcome | undefined;

@@ -1,5 +1,8 @@
-// Reads the lines `raftfold: applied` in a file of numbered lines. They have neither a number nor a checksum, so the
-// numbered lines beside them must show whose they are, and what their logger appends to a line.
+// Reads the lines `raftfold: applied NODE INDEX TEXT` in a file of numbered lines.
+//
+// The program prints these itself, so they have neither a recorder, a number nor a checksum. Each is attached to the
+// latest numbered line of its node, its "neighbor". The neighbor gives it a recorder and a position, and shows which
+// suffix the logger appends to every line, so that this can be removed from the command's text.
 import type { NodeId } from "../../../../core/entry.ts";
 import { type AppliedCommand, detached } from "../../events/log_event.ts";
 import { statementOf } from "../../events/statements.ts";
@@ -9,6 +12,7 @@ import type { RecorderLines } from "./recorder_lines.ts";
 export interface Neighbor {
   readonly recorder: RecorderLines;
   readonly number: number;
+  /** What the logger has appended to it. */
   readonly suffix: string;
 }
 
@@ -22,13 +26,15 @@ export interface AppliedLine {
 export class AppliedLines {
   /** The lines that cannot be read. */
   readonly ignored: number[] = [];
-  /** By node. Under 0 are the headers. */
+  /** The first and the latest numbered line of each node. Headers count as node 0. */
   readonly #first = new Map<NodeId, Neighbor>();
   readonly #latest = new Map<NodeId, Neighbor>();
   readonly #found: (Omit<AppliedLine, "after"> & { readonly after: Neighbor | undefined })[] = [];
 
   addNumbered(node: NodeId, neighbor: Neighbor): void {
-    if (this.#latest.set(node, neighbor).size > this.#first.size) this.#first.set(node, neighbor);
+    this.#latest.set(node, neighbor);
+    // Comparing the sizes saves a lookup for each line.
+    if (this.#latest.size > this.#first.size) this.#first.set(node, neighbor);
   }
 
   add(text: string, line: number): void {
@@ -42,23 +48,35 @@ export class AppliedLines {
     this.#found.push({ applied, line, after: after?.suffix ? { ...after, suffix: detached(after.suffix) } : after });
   }
 
-  /** The lines from `truncatedFrom` on may lack their ends. */
+  /** Returns the readable lines. Those from line `truncatedFrom` on may lack their ends. */
   finish(truncatedFrom: number): readonly AppliedLine[] {
-    const [anyLine] = this.#first.values();
-    return this.#found.splice(0).flatMap(({ applied, line, after = this.#first.get(applied.node) ?? anyLine }) => {
+    const [firstNumbered] = this.#first.values();
+    const lines: AppliedLine[] = [];
+    for (const { applied, line, after: neighbor } of this.#found.splice(0)) {
+      // A node may apply its stored commands before its first numbered line.
+      const after = neighbor ?? this.#first.get(applied.node) ?? firstNumbered;
       const text = after === undefined ? null : withoutSuffix(applied.text, after.suffix);
       if (text === null) this.ignored.push(line);
-      return text === null ? [] : { line, after, applied: { ...applied, text, mayBeTruncated: line >= truncatedFrom } };
-    });
+      else lines.push({ line, after, applied: { ...applied, text, mayBeTruncated: line >= truncatedFrom } });
+    }
+    return lines;
   }
 }
 
 /** Removes an ending that differs from `suffix` only in its words and numbers. Returns null if there is none. */
 export function withoutSuffix(text: string, suffix: string): string | null {
   if (suffix.trim() === "") return text;
-  const tokensOf = (some: string): string[] => some.match(/[\w.]+|\s+|[^]/g) ?? [];
-  const shapeOf = (tokens: readonly string[]): string => tokens.join("").replace(/[\w.]+/g, "w").replace(/\s+/g, " ");
   const tokens = tokensOf(` ${text}`);
   const expected = tokensOf(suffix.trimEnd());
-  return shapeOf(tokens.splice(-expected.length)) === shapeOf(expected) ? tokens.join("").trim() : null;
+  const ending = tokens.slice(-expected.length);
+  return shapeOf(ending) === shapeOf(expected) ? tokens.slice(0, -expected.length).join("").trim() : null;
+}
+
+/** Words and numbers, runs of spaces, and single other characters. */
+function tokensOf(text: string): readonly string[] {
+  return text.match(/[\w.]+|\s+|[^]/g) ?? [];
+}
+
+function shapeOf(tokens: readonly string[]): string {
+  return tokens.join("").replace(/[\w.]+/g, "w").replace(/\s+/g, " ");
 }

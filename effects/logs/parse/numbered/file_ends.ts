@@ -1,5 +1,6 @@
-// Restores the lines that begin in one file and end in another, because the log was rotated by size or between the
-// parts of a long line. The end of each file is tried with the starts of the others, and the checksum shows which fits.
+// Restores the numbered lines that begin in one file and end in another, because the log was rotated by size or between
+// the parts of a long line. The order of the files is unknown at this point. So the end of each file is tried with the
+// starts of the likeliest others, and the line's checksum shows which one fits.
 import { detached } from "../../events/log_event.ts";
 import { LineRestorer } from "../../lines/restore_lines.ts";
 import type { Passes } from "../../lines/saved_log.ts";
@@ -12,6 +13,9 @@ const MAX_END_CHARS = 2 ** 22;
 /** The number of files that are tried after each file, the most likely first. */
 const MAX_CANDIDATES = 8;
 
+/** The distance between the numbers around one split line. */
+const SPLIT_LINE_DISTANCE = 2;
+
 /** The saved lines before the first numbered line of a file, and after its last. */
 export class FileEnds {
   head: readonly string[] = [];
@@ -20,7 +24,7 @@ export class FileEnds {
   readonly numbers = new Map<string, { readonly first: number; last: number }>();
   #tailChars = 0;
 
-  /** Sees the lines of `passes` before they are restored. */
+  /** Runs `passes`, and collects the raw lines that they read. */
   *watch<A>(passes: Passes<A>): Passes<A> {
     let next = passes.next();
     for (; !next.done; next = passes.next()) {
@@ -39,8 +43,10 @@ export class FileEnds {
     return next.value;
   }
 
+  /** Call for each intact numbered line. It ends the head, and begins the tail anew. */
   addIntact(id: string, number: number): void {
     const known = this.numbers.get(id);
+    // The last collected line is the intact one itself.
     if (this.numbers.size === 0) this.head = this.tail.slice(0, -1).map(detached);
     if (known === undefined) this.numbers.set(id, { first: number, last: number });
     else known.last = number;
@@ -48,34 +54,41 @@ export class FileEnds {
     this.#tailChars = 0;
   }
 
-  /** How far the numbers in `next` are from continuing those in this file. */
+  /** How far the numbers in `next` are from continuing those in this file. The likeliest successor is the nearest. */
   distanceTo(next: FileEnds): number {
+    // A file without a whole line may be the middle of a long one. It ranks just after an exact continuation.
+    if (next.numbers.size === 0) return SPLIT_LINE_DISTANCE + 1;
     let nearest = Number.MAX_SAFE_INTEGER;
     for (const [id, { first }] of next.numbers) {
-      // The missing line may be a header, or the last line of its process.
-      const distance = first - (this.numbers.get(id)?.last ?? -2);
+      const last = this.numbers.get(id)?.last;
+      // If the recorder is new, the split line may be its header, or the last line of the process before it.
+      const distance = last === undefined ? first + SPLIT_LINE_DISTANCE : first - last;
       if (distance > 0) nearest = Math.min(nearest, distance);
     }
-    return next.numbers.size === 0 ? 3 : nearest;
+    return nearest;
   }
 }
 
-/** Yields each such line with the file in which it begins. */
+/** Yields each restored line with the file in which it begins. */
 export function* linesAcrossFiles<File extends { readonly ends: FileEnds }>(
   files: readonly File[],
   maxChars: number,
 ): Generator<readonly [File, NumberedLine]> {
   const starts = files.map(({ ends }) => ends).filter(({ head }) => head.length > 0);
   for (const file of files.filter(({ ends }) => ends.tail.length > 0)) {
-    const { ends, ends: { tail } } = file;
+    const { ends } = file;
     const candidates = starts.filter((one) => one !== ends).sort((a, b) => ends.distanceTo(a) - ends.distanceTo(b));
     for (const { head } of candidates.slice(0, MAX_CANDIDATES)) {
       // The file may end with a line break, or within a line.
-      const found = firstLineIn([...tail, ...head], maxChars) ??
-        firstLineIn([...tail.slice(0, -1), tail[tail.length - 1] + head[0], ...head.slice(1)], maxChars);
+      const found = firstLineIn([...ends.tail, ...head], maxChars) ?? firstLineIn(glued(ends.tail, head), maxChars);
       if (found !== undefined) yield [file, found];
     }
   }
+}
+
+/** Concatenates two lists of lines without a line break between them. */
+function glued(tail: readonly string[], head: readonly string[]): readonly string[] {
+  return [...tail.slice(0, -1), tail[tail.length - 1] + head[0], ...head.slice(1)];
 }
 
 function firstLineIn(saved: readonly string[], maxChars: number): NumberedLine | undefined {

@@ -1,4 +1,8 @@
-// The files that have numbered lines. Their lines are counted through all of them, in the order in which they are read.
+// Finds the files that have numbered lines, and keeps track of them while they are read.
+//
+// With `numbered: true`, `recordLog` begins each line with a marker: the field `raftfold`, which has the recorder's id,
+// the line's number and a checksum. Elsewhere in this directory, a `line` is not that number. It is a position that
+// counts through all files, in the order in which they are read, and `NumberedFiles` maps it back to its file.
 import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type LogPart, MAX_SAVED_LINE_CHARS, type Passes, SavedLog } from "../../lines/saved_log.ts";
@@ -17,19 +21,29 @@ export function* hasMarker(
   maxChars: number = MAX_SAVED_LINE_CHARS,
   maxLines: number = Infinity,
 ): Passes<boolean> {
-  // Every log takes this pass, so it only searches.
+  return (yield* mayHaveMarker(part, maxChars, maxLines)) && (yield* hasNumberedLine(part, maxChars));
+}
+
+/** A cheap search of the raw lines, because every log takes this pass. */
+function* mayHaveMarker(part: LogPart, maxChars: number, maxLines: number): Passes<boolean> {
   let count = 0;
-  let mayHaveMarker = false;
   let isFound = false;
   const take = (line: string): boolean => {
-    mayHaveMarker = line.includes("raftfold")
+    isFound = line.includes("raftfold")
       ? MARKER_START.test(line) || ANY_MARKER.test(line)
       : line.includes(MARKER_BYTES);
-    return !mayHaveMarker && ++count < maxLines;
+    return !isFound && ++count < maxLines;
   };
   yield { file: part.file, decoding: { fatal: false, longest: maxChars, mayBeEmpty: true }, take };
-  if (!mayHaveMarker) return false;
-  // A program may have a field of that name too. A recorder gives each line another number.
+  return isFound;
+}
+
+/**
+ * An intact line is proof. A damaged one is not, because another program may have a field named `raftfold` too. But that
+ * field would repeat its value, whereas a recorder gives each line another number.
+ */
+function* hasNumberedLine(part: LogPart, maxChars: number): Passes<boolean> {
+  let isFound = false;
   const claims = new Set<string>();
   let damagedLines = 0;
   const scanner = new LineScanner({
@@ -62,6 +76,7 @@ export class NumberedFiles {
   readonly #reordered = new Set<NumberedFile>();
   /** The files in which a recorder continues after each file. */
   readonly #next = new Map<NumberedFile, Set<NumberedFile>>();
+  /** Caches the transitive closure of `#next`. */
   readonly #later = new Map<NumberedFile, ReadonlySet<NumberedFile>>();
   readonly #offsetAt = (i: number): number => this.all[i].offset;
 
@@ -110,7 +125,10 @@ export class NumberedFiles {
   #filesAfter(file: NumberedFile): ReadonlySet<NumberedFile> {
     return entryOf(this.#later, file, () => {
       const later = new Set(this.#next.get(file));
-      for (const one of later) for (const next of this.#next.get(one) ?? []) later.add(next);
+      // The loop also visits the files that it adds.
+      for (const one of later) {
+        for (const next of this.#next.get(one) ?? []) later.add(next);
+      }
       return later;
     });
   }

@@ -1,4 +1,5 @@
-// Presents the files that share recorders as one saved log, for the passes that quote its lines.
+// Presents the files that share recorders as one `SavedLog`. A report reads it once more to quote lines, and `shrink`
+// to copy them. Unlike a plain saved log, it yields only the numbered lines, without their markers.
 import { plainLine, type SavedLine } from "../../lines/saved_line.ts";
 import { type Passes, SavedLog } from "../../lines/saved_log.ts";
 import { LineScanner } from "../../lines/line_scanner.ts";
@@ -34,13 +35,14 @@ export class NumberedLog extends SavedLog {
     const last = this.parts[this.parts.length - 1];
     const positions = new Uint32Array(last.offset + last.lines - offset + 1);
     let count = 0;
-    const add = ({ line }: { readonly line: number }): void => {
+    // Several events may come from one line, which keeps its first position.
+    const assignPosition = (line: number): void => {
       positions[line - offset] ||= ++count;
     };
-    for (const { events } of excerpts) events.forEach(add);
+    for (const { events } of excerpts) events.forEach(({ line }) => assignPosition(line));
     for (const { events, headerLine } of logs) {
-      add({ line: headerLine });
-      events.forEach(add);
+      assignPosition(headerLine);
+      events.forEach(({ line }) => assignPosition(line));
     }
     return (line) => positions[line - offset] ?? 0;
   }
@@ -51,18 +53,18 @@ export class NumberedLog extends SavedLog {
     let last = 0;
     for (const part of this.parts) {
       if (!wantsMore) break;
-      const give = (text: string, line: number): void => {
+      const emit = (text: string, line: number): void => {
         wantsMore &&= take(plainLine(text, part.offset + line));
       };
       const scanner = new LineScanner({
-        intact: ({ text }, { line }) => give(text, line),
-        applied: (text, { line }) => give(text, line),
+        intact: ({ text }, { line }) => emit(text, line),
+        applied: (text, { line }) => emit(text, line),
       }, this.maxLineChars);
       const lines = yield* new SavedLog([part], this.maxLineChars).read((line) => {
         scanner.take(line);
         return wantsMore;
       });
-      for (const { text } of part.lastLines) give(text, lines);
+      for (const { text } of part.lastLines) emit(text, lines);
       last = part.offset + lines;
     }
     return last;

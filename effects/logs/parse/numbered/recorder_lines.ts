@@ -1,6 +1,8 @@
-// Collects the lines of one recorder in any order, and returns them as stretches of consecutive numbers.
+// Collects the numbered lines of one recorder in any order, and returns them sorted, as stretches of consecutive
+// numbers.
 //
-// Each line is decoded and packed when it is found, and only its row is sorted later. No order needs the text again.
+// A log can have millions of lines. So each is decoded when it is found, and its event is stored as a "row" of the
+// `EventPacker`. This class keeps only a few integers per line, in parallel arrays, and sorts those.
 import type { NodeId } from "../../../../core/entry.ts";
 import { PackedNumbers } from "../../../base/collections/packed_numbers.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
@@ -43,15 +45,19 @@ export interface OrderListener {
   conflict(number: number, line: number, other: number): never;
 }
 
+/** Stands for the node of a header. */
+const HEADER: NodeId = 0;
+
 export class RecorderLines {
-  /** By line, in the order of arrival. A header has the node 0, and no row of its own. */
+  /** One element for each line, in the order of arrival. The row of a header is unused. */
   readonly #numbers = new PackedNumbers();
   readonly #checksums = new PackedNumbers();
   readonly #lines = new PackedNumbers();
   readonly #nodes = new PackedNumbers();
   readonly #rows = new PackedNumbers();
+  /** The states of each header, by its position in those arrays. */
   readonly #headers = new Map<number, readonly LogEvent[]>();
-  /** By number. */
+  /** The numbers of the lines that hold a state instead of a message. */
   readonly #states = new Set<number>();
   /** By number, the rows of the statements that follow the line. */
   readonly #statements = new Map<number, number[]>();
@@ -83,8 +89,8 @@ export class RecorderLines {
     const isRedundant = this.#followsHeader && text.endsWith(REPEATED_HEADER_END);
     if (!isRedundant) this.#headers.set(this.#nodes.length, decoder.header(text, line));
     this.#followsHeader = true;
-    this.#nodes.push(0);
-    return 0;
+    this.#nodes.push(HEADER);
+    return HEADER;
   }
 
   addStatement(afterNumber: number, event: LogEvent): void {
@@ -93,13 +99,12 @@ export class RecorderLines {
     this.#statementCount++;
   }
 
+  /** Sorts the lines, drops exact copies, and finds the gaps. `fileOf` identifies the file of a line. */
   inOrder(fileOf: (line: number) => unknown, listener: OrderListener): OrderedLines {
     const numbers = this.#numbers;
     const sorted = this.#isSorted ? null : this.#sortedPositions(fileOf);
-    const rows = new Uint32Array(numbers.length + this.#statementCount);
-    const starts: { header: Stretch["header"]; firstRows: Map<NodeId, number>; start: number }[] = [];
+    const stretches = new StretchBuilder(numbers.length + this.#statementCount);
     const gaps: Gap[] = [];
-    let count = 0;
     let messages = 0;
     let lastNumber = 0;
     let lastLine = 0;
@@ -113,29 +118,22 @@ export class RecorderLines {
         continue;
       }
       listener.follows(lastLine, line);
-      const node = this.#nodes.get(i);
-      const header = node === 0 ? this.#headers.get(i) ?? null : null;
+
       const followsGap = number > lastNumber + 1;
       if (followsGap) gaps.push({ first: lastNumber + 1, last: number - 1, line });
-      const wasFolded = starts.length > 0 && starts[starts.length - 1].header !== null;
-      if (starts.length === 0 || (wasFolded ? followsGap : header !== null)) {
-        starts.push({ header, firstRows: new Map(), start: count });
-      }
-      if (node !== 0) {
-        const { firstRows } = starts[starts.length - 1];
-        rows[count++] = this.#rows.get(i);
-        if (!firstRows.has(node)) firstRows.set(node, rows[count - 1]);
+      const node = this.#nodes.get(i);
+      stretches.beginIfNeeded(node === HEADER ? this.#headers.get(i) ?? null : null, followsGap);
+      if (node !== HEADER) {
+        stretches.addEvent(node, this.#rows.get(i));
         if (!this.#states.has(number)) messages++;
       }
-      if (this.#statementCount > 0) { for (const row of this.#statements.get(number) ?? []) rows[count++] = row; }
+      if (this.#statementCount > 0) stretches.addStatements(this.#statements.get(number) ?? []);
+
       lastNumber = number;
       lastLine = line;
       lastChecksum = this.#checksums.get(i);
     }
-    const stretches = starts.map(({ start, ...rest }, i) => (
-      { ...rest, rows: rows.subarray(start, starts[i + 1]?.start ?? count) }
-    ));
-    return { stretches, gaps, lastNumber, messages };
+    return { stretches: stretches.finish(), gaps, lastNumber, messages };
   }
 
   /**
@@ -160,5 +158,40 @@ export class RecorderLines {
     }
     return runOf.map((_, i) => i)
       .sort((a, b) => numbers.get(a) - numbers.get(b) || runLengths[runOf[b]] - runLengths[runOf[a]] || a - b);
+  }
+}
+
+/** Divides rows into stretches, which share one array. */
+class StretchBuilder {
+  readonly #rows: Uint32Array;
+  #length = 0;
+  readonly #stretches: { header: Stretch["header"]; firstRows: Map<NodeId, number>; start: number }[] = [];
+
+  constructor(maxRows: number) {
+    this.#rows = new Uint32Array(maxRows);
+  }
+
+  /** Call for each line. A stretch with a header ends at a gap, and one without ends at the next header. */
+  beginIfNeeded(header: Stretch["header"], followsGap: boolean): void {
+    const current = this.#stretches.at(-1);
+    const begins = current === undefined || (current.header === null ? header !== null : followsGap);
+    if (begins) this.#stretches.push({ header, firstRows: new Map(), start: this.#length });
+  }
+
+  addEvent(node: NodeId, row: number): void {
+    const { firstRows } = this.#stretches[this.#stretches.length - 1];
+    if (!firstRows.has(node)) firstRows.set(node, row);
+    this.#rows[this.#length++] = row;
+  }
+
+  addStatements(rows: readonly number[]): void {
+    for (const row of rows) this.#rows[this.#length++] = row;
+  }
+
+  finish(): readonly Stretch[] {
+    return this.#stretches.map(({ firstRows, header, start }, i) => {
+      const end = this.#stretches[i + 1]?.start ?? this.#length;
+      return { header, firstRows, rows: this.#rows.subarray(start, end) };
+    });
   }
 }

@@ -1,10 +1,15 @@
-// Reads each file once, and gives its numbered lines to their recorders.
+// Reads the files that have numbered lines, and hands each such line to the `RecorderLines` of the recorder that wrote
+// it. A recorder's lines may be spread over several files.
+//
+// A `FileScan` listens to the `LineScanner` of one file. It also notes what else the file has: damaged lines, the
+// program's own statements (`raftfold: applied` and `raftfold: test`), and lines of `recordLog` without numbers, which
+// are read later by `unnumbered_logs.ts`.
 import type { NodeId } from "../../../../core/entry.ts";
 import { detached, type Interruption } from "../../events/log_event.ts";
 import { MessageStore } from "../../events/message_store.ts";
 import { isRecordedLine } from "../../native/log_line.ts";
 import { EventPacker } from "../../events/packed_events.ts";
-import { type ParseContext, refusal } from "../parse_log.ts";
+import { lineTooLongError, type ParseContext } from "../parse_log.ts";
 import type { SavedLine } from "../../lines/saved_line.ts";
 import { type LogPart, type Passes, SavedLog } from "../../lines/saved_log.ts";
 import { type AppliedLine, AppliedLines, type Neighbor, withoutSuffix } from "./applied_lines.ts";
@@ -37,7 +42,8 @@ export function* scanFiles(parts: readonly LogPart[], context: ScanContext): Pas
   const scans: FileScan[] = [];
   let offset = 0;
   for (const part of parts) {
-    const file = files.all[files.all.push({ ...part, offset }) - 1];
+    const file = { ...part, offset };
+    files.all.push(file);
     const decoder = new LineDecoder({ statedLogs: context.statedLogs, locate: files.locate });
     const scan = new FileScan(file, recorders, decoder, context);
     offset += yield* scan.read();
@@ -59,7 +65,10 @@ export class FileScan implements ScanListener {
   readonly ends = new FileEnds();
   /** The lines that begin in this file and end in another. */
   readonly lastLines: NumberedLine[] = [];
-  /** The lines of this file alone at which it changes to `recordLog` without numbers, back, and so on. */
+  /**
+   * The lines, counted within this file, at which it switches from numbered to unnumbered lines of `recordLog` or back.
+   * The first switch is to unnumbered ones.
+   */
   readonly changes: number[] = [];
   /** The first line of `recordLog` that cannot be read because it has no number, or 0. */
   unreadLine = 0;
@@ -67,7 +76,7 @@ export class FileScan implements ScanListener {
   tests: TestLine[] = [];
   skippedLines = 0;
   lines = 0;
-  readonly #all: Map<string, RecorderLines>;
+  readonly #allRecorders: Map<string, RecorderLines>;
   readonly #decoder: LineDecoder;
   readonly #packer: EventPacker;
   readonly #maxLineChars: number;
@@ -76,11 +85,11 @@ export class FileScan implements ScanListener {
 
   constructor(
     readonly file: NumberedFile,
-    all: Map<string, RecorderLines>,
+    allRecorders: Map<string, RecorderLines>,
     decoder: LineDecoder,
     { maxLineChars, maxPayloadBytes }: ScanContext,
   ) {
-    this.#all = all;
+    this.#allRecorders = allRecorders;
     this.#decoder = decoder;
     this.#maxLineChars = maxLineChars;
     this.#packer = new EventPacker(maxPayloadBytes === undefined ? null : new MessageStore(maxPayloadBytes));
@@ -99,26 +108,17 @@ export class FileScan implements ScanListener {
   *read(): Passes<number> {
     const log = new SavedLog([this.file], this.#maxLineChars);
     const scanner = new LineScanner(this, this.#maxLineChars);
-    // Statements may precede the first numbered line, which shows how the file quotes them.
-    let isFound = false;
-    const opening = new LineScanner({
-      intact: () => {
-        isFound = true;
-      },
-    }, this.#maxLineChars);
-    yield* log.read((saved) => {
-      opening.take(saved);
-      return !isFound;
-    });
-    scanner.quoting = opening.quoting;
+    scanner.quoting = yield* this.#detectQuoting(log);
     this.lines = yield* this.ends.watch(log.read((saved) => {
       const { interruption, isTooLong } = saved;
       if (interruption === undefined) scanner.take(saved);
-      else if (isTooLong) throw refusal(log, interruption, true);
+      else if (isTooLong) throw lineTooLongError(log, interruption);
       else if (interruption.isCertain) this.#addLoss(interruption);
       return true;
     }));
     scanner.finish();
+
+    // The last line may always be unfinished. If any line is damaged, every statement may be truncated too.
     const isBroken = scanner.hasBrokenLines || this.damage.length > 0;
     this.statements = this.#applied.finish(isBroken ? 0 : this.file.offset + this.lines);
     const suffix = this.#latest?.suffix ?? "";
@@ -126,6 +126,21 @@ export class FileScan implements ScanListener {
     return this.lines;
   }
 
+  /** Reads up to the first numbered line, which shows how the file quotes its lines. Statements may precede that. */
+  *#detectQuoting(log: SavedLog): Passes<LineScanner["quoting"]> {
+    let isFound = false;
+    const intact = (): void => {
+      isFound = true;
+    };
+    const scanner = new LineScanner({ intact }, this.#maxLineChars);
+    yield* log.read((saved) => {
+      scanner.take(saved);
+      return !isFound;
+    });
+    return scanner.quoting;
+  }
+
+  /** Adds a line that begins at the end of this file, and ends in another. */
   addLastLine(found: NumberedLine): void {
     this.lastLines.push(found);
     this.#recorderOf(found).add(found, this.file.offset + this.lines, this.#decoder);
@@ -174,8 +189,8 @@ export class FileScan implements ScanListener {
 
   #recorderOf({ id }: LineId): RecorderLines {
     if (this.#latest?.recorder.id === id) return this.#latest.recorder;
-    const recorder = this.#all.get(id) ?? new RecorderLines(detached(id), this.#packer);
-    if (!this.recorders.has(recorder)) this.#all.set(recorder.id, recorder);
+    const recorder = this.#allRecorders.get(id) ?? new RecorderLines(detached(id), this.#packer);
+    if (!this.recorders.has(recorder)) this.#allRecorders.set(recorder.id, recorder);
     this.recorders.add(recorder);
     return recorder;
   }

@@ -1,5 +1,9 @@
-// Divides the files of numbered lines at each line `raftfold: test NAME`. `runs/marked_runs.ts` decides which of those
-// lines really begin a run.
+// Divides the files of numbered lines into spans, at each line `raftfold: test NAME` that a program prints before a
+// test. `runs/marked_runs.ts` decides which of those lines really begin a run.
+//
+// A test may write to several outputs (one per process), and each output may be rotated into several files. The spans
+// of one test get the same key in all of them. A gap in the numbers also begins a span, because a test's line may have
+// been lost in it.
 import { lastUpTo } from "../../../base/collections/binary_search.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { groupBy } from "../../../base/group_by.ts";
@@ -16,7 +20,7 @@ export interface TestSpan {
   readonly line: number;
   /** Null unless a test's line begins it. */
   readonly name: string | null;
-  /** The position of the first file of its rotation. */
+  /** Identifies its output, by the position of the first file of that rotation. */
   readonly output: number;
   /** The span that was written directly before it. */
   readonly previous: TestSpan | null;
@@ -44,22 +48,15 @@ export class TestSpans {
     this.unordered = tests.filter((one) => !isOrdered(one));
     const testsByFile = groupBy(tests.filter(isOrdered), fileOf);
     const gapsByFile = groupBy(gapLines.map((line) => ({ line, name: null })).filter(isOrdered), fileOf);
-    const spans = new Map<NumberedFile, readonly TestSpan[]>();
+
+    // A file continues the last span of the file before it, so the spans are computed recursively, and cached.
+    const cache = new Map<NumberedFile, readonly TestSpan[]>();
     const spansOf = (file: NumberedFile): readonly TestSpan[] =>
-      entryOf(spans, file, () => {
-        const earlier = files.fileBefore(file);
-        const previous = earlier && (spansOf(earlier).at(-1) ?? null);
-        const { key, testKey } = previous ?? this.outside;
-        const opening = {
-          line: file.offset + 1,
-          name: null,
-          output: previous?.output ?? file.file,
-          previous,
-          key,
-          testKey,
-        };
+      entryOf(cache, file, () => {
+        const earlierFile = files.fileBefore(file);
+        const previous = earlierFile === null ? null : spansOf(earlierFile).at(-1) ?? null;
         const starts = [...testsByFile.get(file) ?? [], ...gapsByFile.get(file) ?? []];
-        return spansFrom(opening, starts.sort((a, b) => a.line - b.line));
+        return spansFrom(openingSpan(file, previous), starts.sort((a, b) => a.line - b.line));
       });
     this.all = testsByFile.size === 0 ? [] : files.all.flatMap(spansOf);
   }
@@ -67,6 +64,18 @@ export class TestSpans {
   at(line: number): TestSpan {
     return this.all[lastUpTo(this.all.length, (i) => this.all[i].line, line)] ?? this.outside;
   }
+}
+
+/** The span at the start of a file. `previous` is the last one of the file that was rotated before it. */
+function openingSpan(file: NumberedFile, previous: TestSpan | null): TestSpan {
+  return {
+    line: file.offset + 1,
+    name: null,
+    output: previous?.output ?? file.file,
+    previous,
+    key: previous?.key ?? NO_TEST,
+    testKey: previous?.testKey ?? NO_TEST,
+  };
 }
 
 function spansFrom(opening: TestSpan, starts: readonly Pick<TestSpan, "line" | "name">[]): readonly TestSpan[] {

@@ -1,4 +1,11 @@
-// State Machine Safety (§5.4.3) within one node: between two crashes, it applies each command once and in order.
+// Checks State Machine Safety (§5.4.3) within one node: between two crashes, it applies each command once and in order.
+//
+// This needs a log that `fuzz` has written while driving another Raft through an adapter, because only such a log
+// states every crash. It consists of events (messages and applied commands) and facts (crashes, compactions and
+// restores).
+//
+// A snapshot lets a node jump to another index. Some adapters report each restore. For the others, any snapshot that
+// has reached a node excuses a repeated command, and a gap up to the snapshot's index.
 import type { NodeId } from "../../../../../core/entry.ts";
 import {
   type FoundViolation,
@@ -12,13 +19,18 @@ import { type Events, type LogEvent, peerMessageOf } from "../../../events/log_e
 import { COMMAND, type Fact } from "../../test_output/driven_run.ts";
 import { CommandTexts } from "../../../events/command_text.ts";
 
+/** Lower than every index, because some logs count their entries from 0. */
+const NONE = -1;
+
+/** The progress of one node's state machine. */
 interface Machine {
-  /** The index that it has reached since its start, or -1. */
+  /** The last index that it has applied or restored since its start. */
   index: number;
-  /** The index that it may have reached silently, through a snapshot or by keeping its state in a crash. */
+  /** The index that it may have reached without saying so, through a snapshot or by keeping its state in a crash. */
   mayHold: number;
-  /** The highest index of the snapshots that have reached the node, or -1. */
+  /** The highest index of the snapshots that have reached the node. Infinite after one whose index is unknown. */
   offered: number;
+  /** What last happened to it, to quote in a violation. */
   latest: ProofLine & { readonly kind: MachineEvent };
 }
 
@@ -31,6 +43,7 @@ export class ApplyOrder {
   #reportsSnapshots = false;
   #adapterOffset: number | undefined;
 
+  /** `indexOffset` is added to the log's indexes, so that they count from 1. */
   constructor(readonly events: Events, readonly indexOffset: number) {
     for (const { happened, line } of events) {
       if (happened.kind !== "applied" || !COMMAND.test(happened.applied.text)) continue;
@@ -47,29 +60,20 @@ export class ApplyOrder {
         this.#reportsSnapshots = true;
         return null;
       case "possibleSnapshot":
-        this.#offer(machine, Infinity);
+        this.#noteSnapshot(machine, Infinity);
         return null;
       case "crash":
         if (!this.#reportsSnapshots) machine.mayHold = Math.max(machine.mayHold, machine.index);
-        machine.index = -1;
+        machine.index = NONE;
         machine.latest = { kind, line, note: `node ${node} crashes` };
         return null;
       case "compaction":
         machine.latest = { kind, line, note: `node ${node} compacts its log` };
         return null;
       case "wrongRestore":
-        return broken(line, { kind: "wrong-restore", node, index }, []);
-      case "restore": {
-        const { index: before, latest } = machine;
-        machine.index = index;
-        machine.latest = {
-          kind: latest.kind === "crash" ? "restart" : kind,
-          line,
-          note: `node ${node} restores a snapshot`,
-        };
-        const facts = { kind: "restore-goes-back", node, index, reached: before, after: latest.kind } as const;
-        return index < before ? broken(line, facts, [latest]) : null;
-      }
+        return violationAt(line, { kind: "wrong-restore", node, index }, []);
+      case "restore":
+        return this.#restore(node, index, line);
       default:
         return null;
     }
@@ -80,7 +84,7 @@ export class ApplyOrder {
     const message = peerMessageOf(event);
     if (message?.type === "InstallSnapshot") {
       this.#adapterOffset ??= adapterOffsetOf(this.events, this.indexOffset);
-      this.#offer(this.#machineOf(message.to), message.snapshot.index + this.#adapterOffset);
+      this.#noteSnapshot(this.#machineOf(message.to), message.snapshot.index + this.#adapterOffset);
     }
     if (happened.kind !== "applied") return null;
     const { node, text } = happened.applied;
@@ -94,34 +98,46 @@ export class ApplyOrder {
     return found;
   }
 
+  #restore(node: NodeId, index: number, line: number): FoundViolation | null {
+    const machine = this.#machineOf(node);
+    const { index: before, latest } = machine;
+    const kind = latest.kind === "crash" ? "restart" : "restore";
+    machine.index = index;
+    machine.latest = { kind, line, note: `node ${node} restores a snapshot` };
+    if (index >= before) return null;
+    return violationAt(line, { kind: "restore-goes-back", node, index, reached: before, after: latest.kind }, [latest]);
+  }
+
   #checkRepeat(node: NodeId, index: number, line: number): FoundViolation | null {
     const { index: before, latest, offered } = this.#machineOf(node);
     // An adapter that cannot report a snapshot may report the commands in it, or resume after it.
     this.hasExcusedRepeat ||= !this.#reportsSnapshots && offered === Infinity;
     if (!this.#reportsSnapshots && offered >= 0) return null;
     const facts = { kind: "applied-again", node, index, reached: before, after: latest.kind } as const;
-    return broken(line, facts, [latest]);
+    return violationAt(line, facts, [latest]);
   }
 
   #checkGap(node: NodeId, index: number, line: number): FoundViolation | null {
     const { index: before, latest, mayHold } = this.#machineOf(node);
     const held = Math.max(before, mayHold);
-    for (const [skipped, proof] of index > held + 1 ? this.#commands : []) {
+    if (index <= held + 1) return null;
+    // A node need not report an empty entry, so only a skipped command is a violation.
+    for (const [skipped, proof] of this.#commands) {
       if (skipped <= held || skipped >= index) continue;
       const facts = { kind: "apply-skipped", node, index, skipped, after: latest.kind } as const;
-      return broken(line, facts, proof.line < line ? [latest, proof] : [latest]);
+      return violationAt(line, facts, proof.line < line ? [latest, proof] : [latest]);
     }
     return null;
   }
 
-  #offer(machine: Machine, index: number): void {
+  #noteSnapshot(machine: Machine, index: number): void {
     machine.offered = Math.max(machine.offered, index);
     if (!this.#reportsSnapshots) machine.mayHold = Math.max(machine.mayHold, index);
   }
 
   #machineOf(node: NodeId): Machine {
     const latest = { kind: "apply", line: 0, note: "" } as const;
-    return entryOf(this.#machines, node, (): Machine => ({ index: -1, mayHold: -1, offered: -1, latest }));
+    return entryOf(this.#machines, node, (): Machine => ({ index: NONE, mayHold: NONE, offered: NONE, latest }));
   }
 }
 
@@ -131,12 +147,13 @@ function adapterOffsetOf(events: Events, indexOffset: number): number {
   for (const { happened } of events) {
     if (happened.kind !== "applied" || !COMMAND.test(happened.applied.text)) continue;
     const { index, text } = happened.applied;
-    return Number(texts.isEntry(index + indexOffset - 1, text) && !texts.isEntry(index + indexOffset, text));
+    const isOneAbove = texts.isEntry(index + indexOffset - 1, text) && !texts.isEntry(index + indexOffset, text);
+    return isOneAbove ? 1 : 0;
   }
   return 0;
 }
 
-function broken(line: number, facts: ViolationFacts, proof: readonly ProofLine[]): FoundViolation {
+function violationAt(line: number, facts: ViolationFacts, proof: readonly ProofLine[]): FoundViolation {
   const lines = proof.map(({ line, note }) => ({ line, note }));
   return violation(line, facts, lines);
 }
