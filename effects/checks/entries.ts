@@ -1,4 +1,5 @@
-// Comparing and formatting log entries.
+// Compares and formats log entries for the checks. An entry's data may be a `LeftOut`: a placeholder with only the
+// length, and perhaps the hash, of a payload that a log or a recording did not keep.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, Entry, EntryId } from "../../core/entry.ts";
 import { equalBytes } from "../base/bytes.ts";
@@ -26,9 +27,12 @@ export function entriesMatch(a: Entry | EntryId, b: Entry | EntryId): boolean {
   return !("data" in a && "data" in b) || isSameEntry(a, b);
 }
 
+/** The entry's objects, and its place in a check's maps. */
+const ENTRY_OVERHEAD_BYTES = 400;
+
 /** Roughly the memory that an entry takes, in bytes. */
 export function footprintOf({ data }: Entry): number {
-  return 400 + data.length;
+  return ENTRY_OVERHEAD_BYTES + data.length;
 }
 
 /** Formats an entry as `index/term type [bytes]`. */

@@ -1,7 +1,9 @@
-// Chooses the causes of a violation by its kind.
+// Finds the likely causes of a violation. `CAUSES` maps each kind of violation to a function that inspects the run's
+// history, and returns "suspects": bugs from the catalog in `bugs.ts`, each marked as proven, possible or refuted. The
+// longer ones are in the other files of this directory.
 import { diagnose, type Diagnosis } from "../diagnosis.ts";
 import type { FoundViolation, ViolationKind } from "../safety/violation.ts";
-import { type BugId, isSupported, orElse, type Suspect, suspect } from "./bugs.ts";
+import { isSupported, orElse, type Suspect, suspect } from "./bugs.ts";
 import { causesOfCommit } from "./counting_replicas.ts";
 import { causesOfElection } from "./counting_votes.ts";
 import {
@@ -45,10 +47,9 @@ const CAUSES: { readonly [Kind in ViolationKind]: (inquiry: Inquiry<Kind>) => re
   "entries-out-of-order": causesOfMisorderedEntries,
   "wrong-snapshot-term": ({ facts: { node, snapshot }, history, line }) => {
     const { message, sentBy = Infinity } = history.messageAt(line, node) ?? {};
-    return [
-      suspect("wrong-snapshot-term", true),
-      ...message?.term === snapshot.term ? [] : [offsetSuspect(history, node, sentBy)],
-    ];
+    const wrongTerm = suspect("wrong-snapshot-term", true);
+    // If the snapshot has the sender's current term, the sender has simply used that, and looked up no entry.
+    return message?.term === snapshot.term ? [wrongTerm] : [wrongTerm, offsetSuspect(history, node, sentBy)];
   },
   "term-forgotten": causesOfForgottenTerm,
   "last-term-too-high": causesOfHighLastTerm,
@@ -71,8 +72,8 @@ export function suspectsOf(found: FoundViolation, circumstances: Circumstances):
   const causesOf = <Kind extends ViolationKind>(kind: Kind, inquiry: Inquiry<Kind>) => CAUSES[kind](inquiry);
   const own = causesOf(found.facts.kind, { ...circumstances, ...found }).filter(isSupported);
   const { violations } = circumstances;
-  const isLater = violations.slice(0, Math.max(0, violations.indexOf(found)))
-    .some(({ line, rule }) => rule !== found.rule && line !== found.line);
+  const earlier = violations.slice(0, Math.max(0, violations.indexOf(found)));
+  const isLater = earlier.some(({ line, rule }) => rule !== found.rule && line !== found.line);
   // One broken rule breaks the assumptions of the others, so nothing is proven after it.
   return isLater ? [suspect("earlier-violation", true), ...own.map(asPossible)] : own;
 }
@@ -99,11 +100,12 @@ function causesOfTwoLeaders(inquiry: Inquiry<"two-leaders">): readonly Suspect[]
   const shared = causesOfSharedVoter(inquiry);
   if (shared !== null) return shared;
   // The log is partial, and has neither the votes of one node for both, nor all the votes of either.
-  const ofVoter: readonly BugId[] = ["vote-not-checked", "vote-cleared-in-term", "vote-not-persisted"];
   const mayHaveCrashed = !history.knows.hasAllCrashes ||
     history.all.some(({ message }) => history.eventsOf("crash", message.from).length > 0);
   return [
     ...causesOfElection(history, node, term, null).map((one) => isSupported(one) ? asPossible(one) : one),
-    ...ofVoter.map((id) => suspect(id, id !== "vote-not-persisted" || mayHaveCrashed)),
+    suspect("vote-not-checked", true),
+    suspect("vote-cleared-in-term", true),
+    suspect("vote-not-persisted", mayHaveCrashed),
   ];
 }

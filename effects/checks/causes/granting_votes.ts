@@ -144,7 +144,7 @@ function causesOfSecondVote(history: History, node: NodeId, term: number, votes:
 export function causesOfStaleVote(inquiry: Inquiry<"stale-vote">): readonly Suspect[] {
   const { facts, history, line, violations } = inquiry;
   const votedBy = history.messageAt(line, facts.node)?.sentBy ?? Infinity;
-  const losses = causesOfLoss(inquiry, votedBy, false);
+  const losses = causesOfLoss(inquiry, votedBy, "atMost");
   // A voter whose log is empty after a compaction must take its last term from the snapshot, which is easy to forget.
   const compaction = history.latest("compaction", facts.node, until(votedBy));
   const emptying = compaction?.index === facts.held.index ? compaction : undefined;

@@ -1,9 +1,12 @@
-// A violation, together with all that is known about its run.
+// `Inquiry` is the input of every function in this directory that looks for the cause of a violation: the violation's
+// facts, together with all that is known about its run. Those functions return `Suspect`s, which are bugs from the
+// catalog in `bugs.ts`, each marked as proven, possible or refuted.
 import type { NodeId } from "../../../core/entry.ts";
 import type { FoundViolation, ViolationFacts, ViolationKind } from "../safety/violation.ts";
 import { type BugId, type Suspect, suspect, suspectAt } from "./bugs.ts";
 import type { History, NodeEvent, Span } from "./history.ts";
 
+/** What is known about a run, apart from the violation that is being explained. */
 export interface Circumstances {
   readonly history: History;
   /** All violations of the run, in order. */
@@ -22,8 +25,9 @@ export interface Inquiry<Kind extends ViolationKind = ViolationKind>
 }
 
 /**
- * A bug that needs a restart within `span`. It is `known` if the log shows one, which ranks it high, and `hidden` if
- * the log would not show one.
+ * Two suspects for a bug that takes effect only if the node restarts within `span`. `known` is possible if the log
+ * shows such a restart, and callers list it early. `hidden` is possible if the log would not show one, and is listed
+ * late.
  */
 export function restartSuspects(
   id: BugId,

@@ -1,4 +1,6 @@
-// Why a state machine gets the wrong snapshot, or its commands out of order.
+// Finds the causes of violations in a node's state machine: it restores a wrong or an old snapshot, applies a command
+// twice, or skips one. Only a run of `fuzz` shows these. Each `causesOf…` function returns suspects from `bugs.ts`, the
+// most likely first. `suspectAt(bug, event, note)` is possible only if that event was found, and quotes its line.
 import type { NodeId } from "../../../core/entry.ts";
 import type { MachineEvent } from "../safety/violation.ts";
 import { type BugId, orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
@@ -38,7 +40,8 @@ export function causesOfWrongRestore(inquiry: Inquiry<"wrong-restore">): readonl
   const life = lifeOf(inquiry);
   const offer = snapshotsFor(history, node, life).at(-1);
   // The data was already wrong on the node that sent it, or that read it from its own storage.
-  const [holder, by] = offer === undefined ? [node, life.by] : [offer.message.from, offer.sentBy];
+  const holder = offer?.message.from ?? node;
+  const by = offer?.sentBy ?? life.by;
   const compaction = history.eventsOf("compaction", holder, until(by)).findLast((one) => one.index === index);
   const installed = snapshotsFor(history, holder, until(by)).findLast(({ message }) =>
     message.snapshot.index === index
@@ -71,10 +74,9 @@ export function causesOfRepeatedCommand(inquiry: Inquiry<"applied-again">): read
   const life = lifeOf(inquiry);
   const since = { after: history.latest("apply", node, until(life.by - 1))?.at ?? life.after, by: life.by };
   const snapshot = snapshotsFor(history, node, since).findLast(({ message }) => message.snapshot.index < reached);
-  const lowering = ofType(history.receivedBy(node, since), "Append", "Heartbeat").findLast(({ message }) =>
-    Math.min(message.commit, message.type === "Append" ? message.prev.index + message.entries.length : Infinity) ===
-      index - 1
-  );
+  // A node that lowers its commit index to just before the command applies it again.
+  const lowering = ofType(history.receivedBy(node, since), "Append", "Heartbeat")
+    .findLast(({ message }) => commitIndexFrom(message) === index - 1);
   const lateAck = finalLateAck(history, node, { after: life.after, by: since.after });
   return [
     suspectAt("old-ack-counted", lateAck, `node ${node} gets an acknowledgement for a term that it no longer leads`),
@@ -82,6 +84,12 @@ export function causesOfRepeatedCommand(inquiry: Inquiry<"applied-again">): read
     suspectAt("commit-index-falls", lowering, `node ${node} gets a message that commits only up to index ${index - 1}`),
     suspect("apply-loop", true),
   ];
+}
+
+/** The commit index that a follower may take from a message: no more than the message verifies. */
+function commitIndexFrom(message: MessageOf<"Append" | "Heartbeat">): number {
+  if (message.type === "Heartbeat") return message.commit;
+  return Math.min(message.commit, message.prev.index + message.entries.length);
 }
 
 /** The last message that the node received in `span`, if it acknowledges an append of a term that the node had left. */
@@ -124,7 +132,11 @@ function causesOfSilentEntry({ facts: { node, skipped }, history }: Inquiry<"app
   const copies = copiesIn([...received, ...history.sentBy(node).filter(({ sentBy }) => sentBy <= by)]);
   const commands = copiesIn(history.all).filter(({ data }) => data.length > 0);
   const wanted = commands.findLast(({ term }) => copies.some((one) => one.term === term)) ?? commands.at(-1);
-  if (wanted === undefined || !copies.some(({ data, term }) => data.length === 0 && term !== wanted.term)) return [];
-  const isSent = copies.some(({ term }) => term === wanted.term);
-  return [...isSent ? causesOfKeptEntry(history, node, wanted, by) : [], suspect("commit-beyond-verified", true)];
+  if (wanted === undefined) return [];
+  const hadEmptyEntry = copies.some(({ data, term }) => data.length === 0 && term !== wanted.term);
+  if (!hadEmptyEntry) return [];
+
+  const gotCommand = copies.some(({ term }) => term === wanted.term);
+  const kept = gotCommand ? causesOfKeptEntry(history, node, wanted, by) : [];
+  return [...kept, suspect("commit-beyond-verified", true)];
 }

@@ -1,4 +1,9 @@
-// Why a node acts in a term that it has left, or claims an entry of a term that it has not led.
+// Finds the causes of violations about terms: a node acts in a term that it has left, or claims an entry of a term that
+// it has not reached. Each `causesOf…` function returns suspects from `bugs.ts`, the most likely first.
+//
+// The usual bugs are that the term is not persisted, that a handler does not adopt a higher term, or that it adopts a
+// lower one. The terms in the node's answers, before and after its restarts, show which. To "consent" is to grant a
+// vote or accept an append.
 import type { NodeId } from "../../../core/entry.ts";
 import { orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
 import { hasRealTerm, type History, isResponse, type Span, type Transit, until } from "./history.ts";
@@ -24,7 +29,10 @@ export function answerInLowerTerm(history: History, node: NodeId, term: number, 
   });
 }
 
-/** Whether the term that the evidence proves is only that of a request, and the node's answers never have it. */
+/**
+ * Suspects a handler of not adopting its request's term. That applies if the node is known to have reached the term
+ * only because it consented to a request of that term, and neither that answer nor the next one has it.
+ */
 function unadoptedTerm({ evidence, facts, history }: Inquiry<"term-forgotten" | "old-append-accepted">): Suspect {
   const { node, stored } = facts;
   const requests = evidence.map(({ line }) => answerInOldTerm(history, history.messageAt(line, node)?.trigger));
@@ -32,8 +40,9 @@ function unadoptedTerm({ evidence, facts, history }: Inquiry<"term-forgotten" | 
   const next = history.receivedBy(node, { after: request?.at ?? Infinity, by: Infinity })
     .find((one) => !isResponse(one.message) && history.replyTo(one) !== undefined);
   // The handler of another type of request may have adopted the term.
-  const isTelling = next !== undefined && (next.message.term < stored || next.message.type === request?.message.type);
-  const isAdopted = isTelling && (history.replyTo(next)?.term ?? 0) >= stored;
+  const showsOwnTerm = next !== undefined &&
+    (next.message.term < stored || next.message.type === request?.message.type);
+  const isAdopted = showsOwnTerm && (history.replyTo(next)?.term ?? 0) >= stored;
   const note = `node ${node} answers this request in an earlier term`;
   const id = request?.message.type === "RequestVote" ? "vote-request-term-ignored" : "append-term-ignored";
   return suspectAt(id, isAdopted ? undefined : request, note);
@@ -43,9 +52,9 @@ export function causesOfForgottenTerm(inquiry: Inquiry<"term-forgotten">): reado
   const { facts: { isCampaign, node, stored, term }, history, line } = inquiry;
   const life = history.lifeUntil(node, history.messageAt(line, node)?.sentBy ?? Infinity);
   // A node that has answered in the stored term since its restart had not lost it.
-  const hadTerm = history.sentBy(node).some(({ message, sentAfter, sentBy }) =>
-    isResponse(message) && hasRealTerm(message) && message.term >= stored && sentAfter > life.after && sentBy < life.by
-  );
+  const answersInLife = history.sentBy(node)
+    .filter(({ message, sentAfter, sentBy }) => isResponse(message) && sentAfter > life.after && sentBy < life.by);
+  const hadTerm = answersInLife.some(({ message }) => hasRealTerm(message) && message.term >= stored);
   return [
     unadoptedTerm(inquiry),
     suspect("term-not-persisted", !hadTerm),
@@ -57,10 +66,11 @@ export function causesOfForgottenTerm(inquiry: Inquiry<"term-forgotten">): reado
 export function causesOfOldAppend(inquiry: Inquiry<"old-append-accepted">): readonly Suspect[] {
   const { evidence, facts: { node, stored }, history, line } = inquiry;
   const append = history.messageAt(line, node)?.trigger ?? history.messageAt(evidence.at(-1)?.line);
-  const reached = history.sentBy(node).find(({ message }) => message.term >= stored && isResponse(message));
-  const span = { after: reached?.sentAfter ?? -Infinity, by: append?.at ?? Infinity };
   const replyTerm = history.replyTo(append)?.term ?? 0;
   if (replyTerm >= stored) return [suspect("old-request-accepted", true)];
+
+  const reached = history.sentBy(node).find(({ message }) => message.term >= stored && isResponse(message));
+  const span = { after: reached?.sentAfter ?? -Infinity, by: append?.at ?? Infinity };
   const { known } = restartSuspects("term-not-persisted", history, node, span);
   const triggered = [unadoptedTerm(inquiry), known];
   // The answer has the old term. Either the node has adopted that term, or it repeats the term of each request.

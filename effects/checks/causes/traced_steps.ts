@@ -1,12 +1,18 @@
-// Why a traced step breaks Figure 2. The trace has the node's state before and after the step, so no history is needed.
+// Finds the causes of a traced step that breaks Figure 2. A trace has the node's state before and after each step, so
+// the step alone shows the bug, and no history is needed.
+//
+// The result lists bugs from the catalog in `bugs.ts`, the most likely first. The second argument of `suspect` says
+// what the step shows: that the bug is `"proven"`, possible (true) or refuted (false).
 import { lastEntry } from "../safety/figure_2.ts";
 import type { TracedStep, UnsafeKind } from "../safety/traced_step.ts";
 import { type Suspect, suspect } from "./bugs.ts";
 
 export function causesOfStep(kind: UnsafeKind, { after, before, message }: TracedStep): readonly Suspect[] {
   switch (kind) {
-    case "term-decreases":
-      return [suspect("lower-term-adopted", "term" in message && message.term === after.term && "proven")];
+    case "term-decreases": {
+      const hasTermOfMessage = "term" in message && message.term === after.term;
+      return [suspect("lower-term-adopted", hasTermOfMessage ? "proven" : false)];
+    }
     case "second-vote":
       return [suspect("vote-not-checked", true), suspect("vote-cleared-in-term", true)];
     case "vote-in-old-term":

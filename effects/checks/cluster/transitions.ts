@@ -67,11 +67,11 @@ export function receive(state: State, id: NodeId, message: Message): State {
 /** Advances time by one tick: ticks every running node, then delivers the packets that are due. */
 export function tick(state: State): State {
   const now = state.now + 1;
-  const ticked = state.hosts.filter(({ id }) => isUp(state, id)).reduce(
-    (state: State, { id }) => receive(state, id, { type: "Tick", random: randomAt(state, id, now) }),
-    reportFacts({ ...state, now }),
-  );
-  return settle(ticked, ({ dueAt }) => dueAt <= now);
+  let next = reportFacts({ ...state, now });
+  for (const { id } of state.hosts.filter(({ id }) => isUp(state, id))) {
+    next = receive(next, id, { type: "Tick", random: randomAt(next, id, now) });
+  }
+  return settle(next, ({ dueAt }) => dueAt <= now);
 }
 
 /** Reports the time and the peers' condition to every running node, as `startNode` does, if the options need them. */
@@ -79,11 +79,11 @@ function reportFacts(state: State): State {
   const { autoTransfer = false, electionTick, promiseMs = 0 } = state.config.raft;
   if (promiseMs === 0 && !autoTransfer) return state;
   const elapsed: Message = { type: "TimeElapsed", ms: promiseMs / (electionTick - 1), suspendedMs: 0 };
-  return state.hosts.filter(({ id }) => isUp(state, id)).reduce(
-    (state: State, { id, node }) =>
-      [elapsed, ...peerReports(state, node)].reduce((state: State, fact) => receive(state, id, fact), state),
-    state,
-  );
+  let next = state;
+  for (const { id, node } of state.hosts.filter(({ id }) => isUp(state, id))) {
+    for (const fact of [elapsed, ...peerReports(next, node)]) next = receive(next, id, fact);
+  }
+  return next;
 }
 
 /** What has changed about the node's peers since its last reports. */
@@ -150,6 +150,7 @@ export function appliedCommands({ disk: { snapshot, log }, machine }: Host): str
   return [...compacted, ...commands.map(({ data }) => decoder.decode(data))];
 }
 
+/** Runs a host until it has no work left. Records its steps, and puts the messages that it sends in flight. */
 function drain(initial: State, work: HostStep): State {
   let state = initial;
   const [host, sent] = drainHost(work, (before, message) => {
@@ -158,10 +159,11 @@ function drain(initial: State, work: HostStep): State {
     return [after, outbox];
   }, snapshotData);
   const hosts = [...state.hosts.slice(0, host.id - 1), host, ...state.hosts.slice(host.id)];
-  return sent.filter((message) => isForPeer(message, host.id)).reduce(
-    (state: State, message) => enqueue(record(state, { type: "sent", message }), message),
-    { ...state, hosts },
-  );
+  state = { ...state, hosts };
+  for (const message of sent.filter((message) => isForPeer(message, host.id))) {
+    state = enqueue(record(state, { type: "sent", message }), message);
+  }
+  return state;
 }
 
 // A leader pauses replication to a peer until the transport reports the outcome of the snapshot.
@@ -178,7 +180,10 @@ function record(state: State, event: ClusterEvent): State {
   return { ...state, history: { event, previous: state.history } };
 }
 
-// A hash instead of a shared generator, so that an extra message does not change every later election timeout.
+/**
+ * A number in [0, 1). Stream 0 has the latencies, and stream `id` the ticks of that node. This is a hash instead of a shared
+ * generator, so that an extra message does not change every later election timeout.
+ */
 function randomAt({ config }: State, stream: number, position: number): number {
   return [config.seed, stream, position].reduce((hash, part) => seededRandom(hash * 2 ** 32 + part).next(), 0);
 }

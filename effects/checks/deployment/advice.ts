@@ -1,4 +1,9 @@
-// Rewrites causes for the user of a shell, who has written a network, a storage and a machine, but neither the host nor Raft.
+// Rewrites the causes of a finding for the user of a shell, which is one of raftfold's own hosts: `startHost` or
+// `startNode`.
+//
+// The general causes blame a Raft implementation or a host, such as "the vote is not persisted". A shell's user has
+// written neither, only a network, a storage and a state machine. So each cause is translated into the part of theirs
+// that could have had the same effect, or dropped if there is none.
 import type { Shell } from "../../json/shell_marks.ts";
 import type { Diagnosis } from "../diagnosis.ts";
 

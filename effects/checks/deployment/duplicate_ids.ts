@@ -1,5 +1,8 @@
-// Finds two processes that have run under one id at once. A join puts them one after the other, where they look like a restart
-// with old data and a wrong clock.
+// Finds two processes that have run under one node id at the same time, as after a machine was cloned.
+//
+// Joining their logs puts them one after the other, where they look like a restart with old data and a wrong clock. So
+// this looks for processes of one node whose times overlap. A clock that was set back causes an overlap too, but then
+// the node keeps its data and its peers.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Cause, diagnose, type Diagnosis } from "../diagnosis.ts";
@@ -38,23 +41,11 @@ interface Succession {
 
 /** `processes` are in the order of the joined run. */
 export function findDuplicateId(processes: readonly DatedProcess[]): DuplicateId | null {
-  const successions = new Map<NodeId, Succession>();
-  const overlaps = processes.flatMap((next) => {
-    const before = successions.get(next.node);
-    // A join may put other processes between two that overlap, so any start between them can show the loss.
-    const hasLostData = before !== undefined && (before.hasLostData || lacksDataOf(before.last, next));
-    const isLatest = before === undefined || next.to > before.latest.to;
-    successions.set(
-      next.node,
-      isLatest ? { latest: next, last: next, hasLostData: false } : { ...before, last: next, hasLostData },
-    );
-    if (before === undefined) return [];
-    const previous = before.latest;
-    // An empty process may stop at its first message, so it can overlap for a single instant.
-    return previous.from < next.to && next.from < previous.to ? [{ previous, next, hasLostData }] : [];
-  });
+  const overlaps = findOverlaps(processes);
   // Tests that each begin at the same simulated date repeat the times of all nodes.
-  if (new Set(overlaps.map(({ next }) => next.node)).size === successions.size) return null;
+  const nodeCount = new Set(processes.map(({ node }) => node)).size;
+  if (new Set(overlaps.map(({ next }) => next.node)).size === nodeCount) return null;
+
   // After a restart with a clock that was set back, the node has its data, and talks to its peers.
   const found = overlaps.find(({ hasLostData, next, previous }) =>
     hasLostData || next.hasHeardPeer !== previous.hasHeardPeer
@@ -68,6 +59,33 @@ export function findDuplicateId(processes: readonly DatedProcess[]): DuplicateId
     to: Math.min(previous.to, next.to),
     lines: [later.line, earlier.endLine],
   };
+}
+
+/** Two processes of one node whose times overlap. */
+interface Overlap {
+  readonly previous: DatedProcess;
+  readonly next: DatedProcess;
+  readonly hasLostData: boolean;
+}
+
+function findOverlaps(processes: readonly DatedProcess[]): readonly Overlap[] {
+  const successions = new Map<NodeId, Succession>();
+  const overlaps: Overlap[] = [];
+  for (const next of processes) {
+    const known = successions.get(next.node);
+    let succession: Succession = { latest: next, last: next, hasLostData: false };
+    if (known !== undefined) {
+      const previous = known.latest;
+      // A join may put other processes between two that overlap, so any start between them can show the loss.
+      const hasLostData = known.hasLostData || lacksDataOf(known.last, next);
+      // An empty process may stop at its first message, so it can overlap for a single instant.
+      if (previous.from < next.to && next.from < previous.to) overlaps.push({ previous, next, hasLostData });
+      const endsLater = next.to > previous.to;
+      if (!endsLater) succession = { latest: previous, last: next, hasLostData };
+    }
+    successions.set(next.node, succession);
+  }
+  return overlaps;
 }
 
 function lacksDataOf({ end }: DatedProcess, { start }: DatedProcess): boolean {

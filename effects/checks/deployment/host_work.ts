@@ -1,5 +1,8 @@
-// Finds the processes of `startHost` that have stopped or blocked in the user's `apply` or `write`. A log has no record of an
-// error, but the host reports `Applied` in the turn that applies an entry, so a log that ends in between has ended in `apply`.
+// Finds the processes of `startHost` that have stopped or blocked in the user's `apply` or `write`.
+//
+// A message log has no record of an error. But the host reports `Applied` in the same turn in which it applies an
+// entry, so a log that ends with a committed but unapplied entry has ended inside `apply`. Likewise, one that ends with
+// an entry that is not durable has ended during `write`. A kill leaves the same trace, so the pattern must repeat.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
@@ -44,14 +47,8 @@ export function unfinishedWork(ends: readonly ProcessEnd[]): Work | null {
     const work = workOf(end);
     return work === null ? [] : [{ ...end, work }];
   });
-  const groups = [...groupBy(unfinished, ({ work }) => `${work.type} ${work.first}`).values()].filter((same) => {
-    const [{ state: { configuration: { voters } }, work }] = same;
-    if (work.type === "UnfinishedApply") {
-      return same.length >= Math.min(2, voters.length) || same.some(({ sequel }) => sequel !== "none");
-    }
-    return same.some(({ sequel }) => sequel === "othersContinue") || same.length >= MIN_REPEATED_ENDS ||
-      (voters.length > 1 && voters.every((id) => same.some(({ state }) => state.id === id)));
-  });
+  const groups = [...groupBy(unfinished, ({ work }) => `${work.type} ${work.first}`).values()]
+    .filter((same) => same[0].work.type === "UnfinishedApply" ? suggestFailedApply(same) : suggestFailedWrite(same));
   const same = groups.find(([{ work }]) => work.type === "UnfinishedApply") ?? groups.at(0);
   if (same === undefined) return null;
   return {
@@ -60,6 +57,18 @@ export function unfinishedWork(ends: readonly ProcessEnd[]): Work | null {
     last: Math.min(...same.map(({ work }) => work.last)),
     steps: same.map(({ at }) => at),
   };
+}
+
+/** `ends` are all at the same entry. */
+function suggestFailedApply(ends: readonly ProcessEnd[]): boolean {
+  const { voters } = ends[0].state.configuration;
+  return ends.length >= Math.min(2, voters.length) || ends.some(({ sequel }) => sequel !== "none");
+}
+
+function suggestFailedWrite(ends: readonly ProcessEnd[]): boolean {
+  if (ends.length >= MIN_REPEATED_ENDS || ends.some(({ sequel }) => sequel === "othersContinue")) return true;
+  const { voters } = ends[0].state.configuration;
+  return voters.length > 1 && voters.every((id) => ends.some(({ state }) => state.id === id));
 }
 
 function workOf({ state }: ProcessEnd): Pick<Work, "first" | "last" | "type"> | null {
@@ -89,12 +98,12 @@ export function describeWork({ first, last, ms = 0, nodes, type }: Work): string
   }
 }
 
-const is = (wanted: Work["type"]) => ({ type }: Work) => possibleIf(type === wanted);
+const possibleFor = (wanted: Work["type"]) => ({ type }: Work) => possibleIf(type === wanted);
 
 const CAUSES: readonly Cause<Work>[] = [
   {
     id: "apply-failed",
-    when: is("UnfinishedApply"),
+    when: possibleFor("UnfinishedApply"),
     text: ({ first }) =>
       "The state machine's `apply` or its command codec has thrown, or has never returned. `host.stopped` rejects with " +
       `the error, and \`explain --index ${first}\` shows where the command was proposed.`,
@@ -107,15 +116,15 @@ const CAUSES: readonly Cause<Work>[] = [
   },
   {
     id: "ended-by-chance",
-    when: is("UnfinishedApply"),
+    when: possibleFor("UnfinishedApply"),
     text: "The process was stopped at that moment, or its later lines are missing. The log cannot tell.",
   },
   {
     id: "apply-blocks",
-    when: is("BlockingApply"),
+    when: possibleFor("BlockingApply"),
     text: "`apply` blocks the event loop, so the node neither sends nor answers meanwhile. Move slow work out of it.",
   },
-  { id: "paused-by-chance", when: is("BlockingApply"), text: "The process was paused at that moment." },
+  { id: "paused-by-chance", when: possibleFor("BlockingApply"), text: "The process was paused at that moment." },
 ];
 
 export function diagnoseWork(work: Work): Diagnosis {

@@ -1,5 +1,8 @@
-// Finds a link that carries a leader's heartbeats, but not its entries. The deliveries alone look like a leader that sends no
-// entries, so this follows what the leader's reducer has sent.
+// Finds a link that carries a leader's heartbeats, but not its entries, as when a proxy drops large messages.
+//
+// The deliveries alone look like a leader that sends no entries. So this follows what the leader's reducer has sent.
+// For each peer it remembers the oldest data that has not arrived, and counts the heartbeats that the peer answers
+// meanwhile.
 import { type NodeId, payloadSize } from "../../../core/entry.ts";
 import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
 import type { Append, InstallSnapshot, Message } from "../../../core/message.ts";
@@ -24,6 +27,7 @@ export interface Undelivered {
   readonly answeredAt: number;
 }
 
+/** The oldest entries, or the snapshot, that a leader has sent to one peer and that have not arrived. */
 interface Pending {
   /** The first index that the peer lacks. */
   readonly index: number;
@@ -47,7 +51,9 @@ export class UndeliveredData {
   readonly #leaders = new Map<NodeId, Leadership>();
   /** Without the steps of a peer, its silence does not show whether a message has arrived. */
   readonly #seen = new Set<NodeId>();
-  /** Nor does the silence of a peer that ignores entries, as on a full disk, because it records only some of them. */
+  /**
+   * The peers that ignore entries, as on a full disk. They record only some of those, so their silence shows nothing.
+   */
   readonly #ignoring = new Set<NodeId>();
 
   constructor(shell: Shell) {
@@ -73,7 +79,9 @@ export class UndeliveredData {
     if (message.type === "Tick") leadership.ticks++;
     const pending = "from" in message ? leadership.pending.get(message.from) : undefined;
     if (pending !== undefined && message.type === "HeartbeatResponse" && pending.lastTick < leadership.ticks) {
-      Object.assign(pending, { answeredAt: at, answeredTicks: pending.answeredTicks + 1, lastTick: leadership.ticks });
+      pending.answeredAt = at;
+      pending.answeredTicks++;
+      pending.lastTick = leadership.ticks;
     }
     for (const effect of outbox) if (effect.type === "Send") this.#sent(leadership, effect.message, at);
   }
@@ -82,19 +90,25 @@ export class UndeliveredData {
   finish(): Undelivered | null {
     const latest = [...this.#leaders.values()].sort((a, b) => b.node.term - a.node.term).at(0);
     if (latest === undefined) return null;
-    const { node, pending, ticks } = latest;
-    const { electionTick, heartbeatTick } = node.options;
-    const stalled = [...pending].filter(([peer, { answeredTicks, index, lastTick }]) =>
-      this.#seen.has(peer) && !this.#ignoring.has(peer) && answeredTicks * heartbeatTick >= electionTick &&
-      ticks - lastTick < electionTick &&
-      matchOf(node, peer) < index
-    ).sort(([a], [b]) => a - b);
+    const { node } = latest;
+    const stalled = [...latest.pending]
+      .filter(([peer, pending]) => this.#isStalled(latest, peer, pending))
+      .sort(([a], [b]) => a - b);
     if (stalled.length === 0) return null;
     const [, { answeredAt, isSnapshot, sentAt }] = stalled[0];
     const alike = stalled.filter(([, one]) => one.isSnapshot === isSnapshot);
     const bytes = Math.min(...alike.map(([, one]) => one.bytes));
     const peers = alike.map(([peer]) => peer);
     return { shell: this.#shell, leader: node.id, peers, isSnapshot, bytes, sentAt, answeredAt };
+  }
+
+  /** Whether the peer has answered heartbeats for an election timeout, and still does, without getting the data. */
+  #isStalled({ node, ticks }: Leadership, peer: NodeId, { answeredTicks, index, lastTick }: Pending): boolean {
+    if (!this.#seen.has(peer) || this.#ignoring.has(peer)) return false;
+    const { electionTick, heartbeatTick } = node.options;
+    const hasAnsweredLongEnough = answeredTicks * heartbeatTick >= electionTick;
+    const stillAnswers = ticks - lastTick < electionTick;
+    return hasAnsweredLongEnough && stillAnswers && matchOf(node, peer) < index;
   }
 
   #sent({ pending, ticks }: Leadership, message: Message, at: number): void {

@@ -1,4 +1,6 @@
-// Tracks every entry that any node of the cluster has committed.
+// Tracks every entry that any node of the cluster has committed. The checks of Leader Completeness, durability and
+// reads compare nodes against this record. `CommittedEntries` keeps the whole entries, and `CommittedTerms` bounds its
+// memory.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Stepped } from "./check.ts";
@@ -65,11 +67,12 @@ export class CommittedEntries implements Commits {
 export class CommittedTerms implements CommitTracker {
   highest = 0;
   readonly #maxBytes: number;
+  /** The entries whose data is still kept, and their size. */
   readonly #latest = new Map<number, Committed>();
   #bytes = 0;
   /** For each index, its position in `#runs`, from 1. */
   readonly #runNumbers = new IndexWords();
-  /** Consecutive entries mostly have one term, and are committed in one term. */
+  /** Runs of consecutive entries that have the same term, and were committed in the same term. */
   readonly #runs: { readonly entryTerm: number; readonly term: number }[] = [];
 
   constructor(maxBytes: number) {
@@ -86,9 +89,10 @@ export class CommittedTerms implements CommitTracker {
 
   at(index: number): ReturnType<Commits["at"]> {
     const latest = this.#latest.get(index);
-    const number = latest === undefined ? this.#runNumbers.get(index) : 0;
-    if (number === 0) return latest;
-    const { entryTerm, term } = this.#runs[number - 1];
+    if (latest !== undefined) return latest;
+    const runNumber = this.#runNumbers.get(index);
+    if (runNumber === 0) return undefined;
+    const { entryTerm, term } = this.#runs[runNumber - 1];
     return { entry: { index, term: entryTerm }, term };
   }
 

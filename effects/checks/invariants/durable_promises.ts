@@ -27,7 +27,8 @@ interface NodePromises {
 export function promisesAreKept(committed: CommittedEntries = new CommittedEntries()): Check {
   const name = "Promises are kept across crashes";
   const promises = new Map<NodeId, NodePromises>();
-  const logs = new Map<number, Log>();
+  /** The latest log of each term's leader. */
+  const leaderLogs = new Map<number, Log>();
   return {
     name,
     released: (message) => record(message),
@@ -39,7 +40,7 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
       const { before, after, message, host } = step;
       if (after.commit !== before.commit) committed.learn(step);
       if (after.role === "leader" && (after.log !== before.log || before.role !== "leader")) {
-        logs.set(after.term, after.log);
+        leaderLogs.set(after.term, after.log);
       }
       // Self-addressed messages bypass the network, so record them on delivery.
       if ("from" in message && message.from === host.id) record(message);
@@ -65,18 +66,17 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
     }
   }
 
-  function promised(id: NodeId): NodePromises {
-    const known = entryOf(promises, id, () => ({ vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } }));
-    return known;
+  function promisesOf(id: NodeId): NodePromises {
+    return entryOf(promises, id, () => ({ vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } }));
   }
 
   function vote(id: NodeId, term: number, candidate: NodeId): void {
-    const known = promised(id);
+    const known = promisesOf(id);
     if (term > known.vote.term) known.vote = { term, candidate };
   }
 
   function acknowledge(id: NodeId, { index, term }: EntryId): void {
-    const known = promised(id);
+    const known = promisesOf(id);
     if (term > known.ack.term || (term === known.ack.term && index > known.ack.index)) known.ack = { index, term };
   }
 
@@ -92,16 +92,17 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
       const now = O.isSome(hard.vote) ? `a vote for node ${hard.vote.value}` : "no vote";
       violated(name, `node ${id} voted for node ${candidate} in term ${term}, but recovered with ${now}`);
     }
-    checkLog(id, ack, log, hard.term === ack.term ? logs.get(ack.term) : undefined);
+    checkLog(id, ack, log, hard.term === ack.term ? leaderLogs.get(ack.term) : undefined);
   }
 
-  // A later leader may overwrite acknowledged entries, unless they were committed.
-  function checkLog(id: NodeId, ack: EntryId, log: Log, leaders: Log | undefined): void {
+  // While the node is in the term of its acknowledgement, it must have all those entries of `leaderLog`. After that, a
+  // later leader may have overwritten them, unless they were committed.
+  function checkLog(id: NodeId, ack: EntryId, log: Log, leaderLog: Log | undefined): void {
     for (let index = log.first; index <= ack.index; index++) {
       const known = committed.at(index);
       const isCommitted = known !== undefined && known.term <= ack.term;
-      const isLeaders = leaders !== undefined && index >= leaders.first && index <= leaders.last.index;
-      const entry = isLeaders ? leaders.at(index) : isCommitted ? known.entry : null;
+      const isInLeaderLog = leaderLog !== undefined && index >= leaderLog.first && index <= leaderLog.last.index;
+      const entry = isInLeaderLog ? leaderLog.at(index) : isCommitted ? known.entry : null;
       if (entry === null || holds(log, entry)) continue;
       const has = index > log.last.index
         ? `its log ends at ${position(log.last)}`

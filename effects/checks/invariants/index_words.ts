@@ -1,4 +1,5 @@
-// Stores four bytes for each index of a log, for the checks of runs that are too long to keep their entries.
+// A compact map from log indexes to 32-bit integers ("words"), such as digests. The checks of very long runs use it in
+// place of the entries themselves. It is stored in pages of consecutive indexes, at four bytes per index.
 
 const PAGE_SIZE = 256;
 
@@ -11,11 +12,11 @@ export class IndexWords {
   }
 
   set(index: number, word: number): void {
-    const number = Math.floor(index / PAGE_SIZE);
-    let page = this.#pages.get(number);
+    const pageNumber = Math.floor(index / PAGE_SIZE);
+    let page = this.#pages.get(pageNumber);
     if (page === undefined) {
       page = new Int32Array(PAGE_SIZE);
-      this.#pages.set(number, page);
+      this.#pages.set(pageNumber, page);
     }
     page[index % PAGE_SIZE] = word;
   }

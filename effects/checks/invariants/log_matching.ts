@@ -1,4 +1,4 @@
-// Log Matching (§5.3).
+// Checks Log Matching (§5.3) across all nodes and over the whole run, by remembering every entry that any log has had.
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { typeCode } from "../../wire/entry.ts";
@@ -8,6 +8,8 @@ import { payloadHash } from "../../wire/left_out.ts";
 import { type Check, violated } from "./check.ts";
 import { footprintOf, isSameEntry, position, quoteEntry } from "../entries.ts";
 import { IndexWords } from "./index_words.ts";
+
+const NAME = "Log Matching";
 
 /** An entry that was observed in some node's log. */
 interface SeenEntry {
@@ -32,55 +34,71 @@ export function logMatching(): Check {
 
 /** Like {@linkcode logMatching}, but replaces the entries by their digests whenever they take more than `maxBytes`. */
 export function logMatchingWithin(maxBytes: number): Check {
-  const name = "Log Matching";
-  const seen = new Map<number, SeenEntry>();
-  let bytes = 0;
-  /** By term. */
-  const digests = new Map<number, IndexWords>();
+  const seen = new SeenEntries(maxBytes);
   return {
-    name,
-    started: ({ id }, { log }) => verify(id, log, log.slice(log.first, log.last.index)),
-    stepped({ host, before, after }) {
-      verify(host.id, after.log, after.log.entriesSince(before.log));
-    },
+    name: NAME,
+    started: ({ id }, { log }) => seen.verify(id, log, log.slice(log.first, log.last.index)),
+    stepped: ({ host, before, after }) => seen.verify(host.id, after.log, after.log.entriesSince(before.log)),
   };
+}
 
-  function verify(by: NodeId, log: Log, entries: readonly Entry[]): void {
+class SeenEntries {
+  /** By index, a linked list with one entry for each term. */
+  readonly #entries = new Map<number, SeenEntry>();
+  #bytes = 0;
+  /** By term and index, the digests of the entries that were dropped from `#entries`. */
+  readonly #digests = new Map<number, IndexWords>();
+
+  constructor(readonly maxBytes: number) {}
+
+  /** Checks consecutive `entries` that are new in the `log` of a node. */
+  verify(node: NodeId, log: Log, entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     let previousTerm = log.termAt(entries[0].index - 1);
     for (const entry of entries) {
-      const first = seen.get(entry.index);
-      let known = first;
-      while (known !== undefined && known.entry.term !== entry.term) known = known.next;
-      const digest = known === undefined ? digests.get(entry.term)?.get(entry.index) ?? 0 : 0;
-      if (digest !== 0) {
-        if (digest !== digestOf(entry, previousTerm)) {
-          const theirs = `an earlier log had another entry or predecessor at ${position(entry)}`;
-          violated(name, `${theirs}, but node ${by} has ${quoteEntry(entry)} after term ${previousTerm}`);
-        }
-      } else if (known === undefined) {
-        seen.set(entry.index, { entry, previousTerm, by, next: first });
-        bytes += footprintOf(entry);
-        if (bytes > maxBytes) keepOnlyDigests();
-      } else if (known.previousTerm !== previousTerm || !isSameEntry(known.entry, entry)) {
-        const [before, now] = known.by === by ? ["had", "now has"] : ["has", `node ${by} has`];
-        const theirs = `node ${known.by} ${before} entry ${quoteEntry(known.entry)} after term ${known.previousTerm}`;
-        violated(name, `${theirs}, but ${now} ${quoteEntry(entry)} after term ${previousTerm}`);
-      }
+      this.#verifyEntry(node, entry, previousTerm);
       previousTerm = entry.term;
     }
   }
 
-  function keepOnlyDigests(): void {
-    for (const first of seen.values()) {
-      for (let one: SeenEntry | undefined = first; one !== undefined; one = one.next) {
-        const { entry, previousTerm } = one;
-        entryOf(digests, entry.term, () => new IndexWords()).set(entry.index, digestOf(entry, previousTerm));
+  #verifyEntry(by: NodeId, entry: Entry, previousTerm: number): void {
+    const first = this.#entries.get(entry.index);
+    let known = first;
+    while (known !== undefined && known.entry.term !== entry.term) known = known.next;
+    if (known !== undefined) return assertSameEntry(known, by, entry, previousTerm);
+
+    const digest = this.#digests.get(entry.term)?.get(entry.index) ?? 0;
+    if (digest !== 0) return assertSameDigest(digest, by, entry, previousTerm);
+
+    this.#entries.set(entry.index, { entry, previousTerm, by, next: first });
+    this.#bytes += footprintOf(entry);
+    if (this.#bytes > this.maxBytes) this.#keepOnlyDigests();
+  }
+
+  #keepOnlyDigests(): void {
+    for (const first of this.#entries.values()) {
+      for (let seen: SeenEntry | undefined = first; seen !== undefined; seen = seen.next) {
+        const { entry, previousTerm } = seen;
+        entryOf(this.#digests, entry.term, () => new IndexWords()).set(entry.index, digestOf(entry, previousTerm));
       }
     }
-    seen.clear();
-    bytes = 0;
+    this.#entries.clear();
+    this.#bytes = 0;
   }
+}
+
+function assertSameEntry(known: SeenEntry, by: NodeId, entry: Entry, previousTerm: number): void {
+  if (known.previousTerm === previousTerm && isSameEntry(known.entry, entry)) return;
+  const isSameNode = known.by === by;
+  const first = `node ${known.by} ${isSameNode ? "had" : "has"} entry ${quoteEntry(known.entry)}`;
+  const second = `${isSameNode ? "now has" : `node ${by} has`} ${quoteEntry(entry)}`;
+  violated(NAME, `${first} after term ${known.previousTerm}, but ${second} after term ${previousTerm}`);
+}
+
+function assertSameDigest(digest: number, by: NodeId, entry: Entry, previousTerm: number): void {
+  if (digest === digestOf(entry, previousTerm)) return;
+  const first = `an earlier log had another entry or predecessor at ${position(entry)}`;
+  violated(NAME, `${first}, but node ${by} has ${quoteEntry(entry)} after term ${previousTerm}`);
 }
 
 /** Never 0. A collision can hide a violation but not invent one. */

@@ -1,4 +1,5 @@
-// Stateless comparisons of whole logs and nodes.
+// Stateless comparisons of whole logs, for the invariants and for tests. Each `first…` function returns the first index
+// at which a property of the paper's Figure 3 fails, or 0 if it holds. Compacted entries are not compared.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
@@ -6,10 +7,13 @@ import { entriesMatch, isSameEntry } from "../entries.ts";
 
 /** Log Matching (§5.3): the first index at which two logs differ although their terms match there or later, or 0. */
 export function firstMismatch(a: Log, b: Log): number {
-  let agreed = Math.min(a.last.index, b.last.index);
   const from = Math.max(a.first, b.first);
-  while (agreed >= from && a.at(agreed).term !== b.at(agreed).term) agreed--;
-  for (let index = from; index <= agreed; index++) if (!isSameEntry(a.at(index), b.at(index))) return index;
+  let lastWithSameTerm = Math.min(a.last.index, b.last.index);
+  while (lastWithSameTerm >= from && a.at(lastWithSameTerm).term !== b.at(lastWithSameTerm).term) lastWithSameTerm--;
+
+  for (let index = from; index <= lastWithSameTerm; index++) {
+    if (!isSameEntry(a.at(index), b.at(index))) return index;
+  }
   return 0;
 }
 

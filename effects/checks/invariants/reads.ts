@@ -33,13 +33,14 @@ export function readsAreLinearizable(
   { loneVoters = false, committed = new CommittedEntries() }: ReadOptions = {},
 ): Check {
   const name = LINEARIZABLE_READS;
+  /** For each pending read, the lowest index at which it may be served. */
   const floors = new Map<string, number>();
   return {
     name,
     started: (_host, node) => committed.learnStart(node),
     stepped(step) {
       const { host, message, outbox } = step;
-      if (message.type === "ReadIndex") ask(step, message);
+      if (message.type === "ReadIndex") recordRequest(step, message);
       if (message.type === "LeaseRead" || message.type === "WitnessedRead") {
         floors.set(ticketKey(host, message.ticket), step.before.commit);
       }
@@ -55,19 +56,19 @@ export function readsAreLinearizable(
     },
   };
 
-  function ask({ host, before }: Stepped, { ticket, context }: ReadIndex): void {
+  function recordRequest({ host, before }: Stepped, { ticket, context }: ReadIndex): void {
     const floor = before.options.readOnlyOption === "safe" ? committed.highest : before.commit;
     floors.set(ticketKey(host, ticket), floor);
     floors.set(contextKey(context), floor);
   }
 
-  function verify(by: Node, read: string, index: number): void {
-    const wasUnchecked = by.role === "leader" && isSingleton(by.configuration) && !checksEveryRead(by.options);
+  function verify(node: Node, read: string, index: number): void {
+    const wasUnchecked = node.role === "leader" && isSingleton(node.configuration) && !checksEveryRead(node.options);
     if (wasUnchecked && !loneVoters) floors.set(read, 0);
     const floor = floors.get(read);
-    if (floor === undefined) return violated(name, `node ${by.id} served a read that was never requested: ${read}`);
-    assertFreshRead(by.id, index, floor);
-    if (index > committed.highest) violated(name, `node ${by.id} served a read at uncommitted index ${index}`);
+    if (floor === undefined) return violated(name, `node ${node.id} served a read that was never requested: ${read}`);
+    assertFreshRead(node.id, index, floor);
+    if (index > committed.highest) violated(name, `node ${node.id} served a read at uncommitted index ${index}`);
   }
 }
 

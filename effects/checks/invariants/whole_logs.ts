@@ -26,18 +26,21 @@ export function logWritesAreReported(): Check {
       if (before.log === log) return;
       const written = log.entriesSince(before.log);
       const last = log.last;
-      const end = written.length > 0 ? written[written.length - 1] : log.length > 0 ? before.log.last : log.snapshot;
+      const end = written.at(-1) ?? (log.length > 0 ? before.log.last : log.snapshot);
       if (end.index !== last.index || end.term !== last.term) {
         violated(
           name,
           `the log of node ${host.id} ends at ${position(last)}, but its last reported write ends at ${position(end)}`,
         );
       }
+
+      // The entries before the first reported write must be unchanged.
       const kept = Math.min(before.log.last.index, written.length > 0 ? written[0].index - 1 : last.index);
       for (let index = Math.max(log.first, before.log.first); index <= kept; index++) {
         if (isSameEntry(before.log.at(index), log.at(index))) continue;
         violated(name, `node ${host.id} replaced ${quoteEntry(before.log.at(index))} without reporting the write`);
       }
+
       for (const entry of written) {
         if (log.at(entry.index) !== entry) {
           violated(name, `node ${host.id} reported writing ${quoteEntry(entry)}, but lacks it`);

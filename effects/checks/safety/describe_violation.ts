@@ -1,4 +1,5 @@
-// The sentence of each kind of violation.
+// Words a violation for a report. The checks produce only facts (`violation.ts`), and this is the one place that turns
+// them into English.
 import type { NodeId } from "../../../core/entry.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { addressed } from "../../describe/describe.ts";

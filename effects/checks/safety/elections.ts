@@ -1,4 +1,8 @@
-// The safety rules for votes and leaders (§5.2, §5.4.1).
+// The safety rules for votes and leaders (§5.2, §5.4.1): one vote per term, one leader per term, a majority for each
+// leader, and no vote for a stale log.
+//
+// Each `check…` function takes the `Evidence` so far and one delivered message. It returns the updated evidence, and
+// the violations that the message proves. `check_message.ts` calls them.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Header, RequestVote } from "../../../core/message.ts";
 import { describeCandidate } from "./describe_violation.ts";
@@ -35,19 +39,15 @@ export function checkVoteRequest(before: Evidence, message: RequestVote): CheckR
     : updateLink(before, from, to, { voteRequests: withRequest(voteRequests, { term, last, line }) });
   if (nodeFacts(evidence, from, term).campaign !== null) return [evidence, []];
   const lost = findLostEntry(evidence, message);
+
+  // A node that restarts may have sent its request before it stored its own vote, so the request is not a vote.
   if (assumptions.restarted.includes(from)) {
     const isShorter = last.index < (nodeFacts(evidence, from, term).shortestLog?.index ?? Infinity);
-    return [
-      isShorter ? updateNode(evidence, from, term, { shortestLog: { index: last.index, line } }) : evidence,
-      lost,
-    ];
+    if (!isShorter) return [evidence, lost];
+    return [updateNode(evidence, from, term, { shortestLog: { index: last.index, line } }), lost];
   }
-  const [after, twice] = castVote(
-    updateNode(evidence, from, term, { campaign: { index: last.index, term: last.term, line } }),
-    from,
-    from,
-    term,
-  );
+  const campaigning = updateNode(evidence, from, term, { campaign: { index: last.index, term: last.term, line } });
+  const [after, twice] = castVote(campaigning, from, from, term);
   return [after, [...twice, ...lost]];
 }
 
@@ -63,6 +63,9 @@ export function findLostEntry(evidence: Evidence, { from, last, term }: RequestV
   ];
 }
 
+/**
+ * A grant helps the candidate in every term that it could answer. It binds the voter only if its request is certain.
+ */
 export function checkGrantedVote(before: Evidence, { from, term, to }: Header): CheckResult {
   const { voteRequests } = linkFacts(before, to, from);
   const evidence = creditedTerms(before, voteRequests, term).reduce(
@@ -74,7 +77,8 @@ export function checkGrantedVote(before: Evidence, { from, term, to }: Header): 
     return evidence.assumptions.exactTerms ? castVote(evidence, from, to, term) : [evidence, []];
   }
   const [after, twice] = castVote(evidence, from, to, request.term);
-  return [after, after === evidence ? twice : [...twice, ...findStaleVote(evidence, from, to, request)]];
+  const isRepeat = after === evidence;
+  return [after, isRepeat ? twice : [...twice, ...findStaleVote(evidence, from, to, request)]];
 }
 
 /** Checks that the log in a granted `request` is at least as up to date as the voter's. */
@@ -101,6 +105,7 @@ export function creditVote(evidence: Evidence, { from, term, to }: Header): Evid
   return updateNode(evidence, to, term, { votesFrom: votesFrom.concat({ node: from, line: evidence.line }) });
 }
 
+/** Records the vote of `voter`, and checks that it has not voted for another candidate in this term. */
 export function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, term: number): CheckResult {
   const { line } = evidence;
   const { votedFor } = nodeFacts(evidence, voter, term);
@@ -119,46 +124,43 @@ export function castVote(evidence: Evidence, voter: NodeId, candidate: NodeId, t
 
 /** Checks the sender of a message that only a leader may send. */
 export function checkLeader(before: Evidence, { from, term }: Pick<Header, "from" | "term">): CheckResult {
-  const { campaign, hasLed, votesFrom } = nodeFacts(before, from, term);
+  const { campaign, hasLed } = nodeFacts(before, from, term);
   if (hasLed) return [before, []];
   const { line } = before;
-  const { base, leader } = termFacts(before, term);
-  const violations: FoundViolation[] = [];
-  const sets = voterSets(before, { kind: "election", leader: from, term, lastIndex: campaign?.index ?? Infinity });
-  const supporters = [from, ...votesFrom.map(({ node }) => node)].sort((a, b) => a - b);
-  const lacksMajority = sets.length > 0 && !sets.some((set) => isMajority(set, supporters));
-  const counted = lacksMajority ? supporters.filter((node) => countsIn(sets[0], node)) : [];
-  if (leader !== null) {
-    violations.push(
-      violation(line, { kind: "two-leaders", node: from, term, rival: leader.node }, [
-        { line: leader.line, note: `node ${leader.node} acts as leader` },
-      ]),
-    );
-  }
-  if (lacksMajority) {
-    const voters = counted.length === supporters.length ? null : sets[0].voters;
-    const quorum = quorumSize(sets[0]);
-    const showsCampaign = campaign !== null;
-    violations.push(
-      violation(
-        line,
-        { kind: "leader-without-majority", node: from, term, supporters, showsCampaign, quorum, voters },
-        [
-          votersLine(sets[0]),
-          { line: campaign?.line ?? 0, note: `node ${from} campaigns` },
-          ...votesFrom.map(({ line, node }) => ({ line, note: `node ${node} grants its vote` })),
-        ],
-      ),
-    );
-  }
+  const { base, leader: rival } = termFacts(before, term);
   const evidence = updateNode(before, from, term, { hasLed: true });
-  if (leader !== null) return [updateTerm(evidence, term, { hasTwoLeaders: true }), violations];
-  return [
-    updateTerm(evidence, term, {
-      leader: { node: from, line },
-      base: base ?? campaign,
-      lastIndex: campaign?.index ?? 0,
-    }),
-    violations,
-  ];
+  const withoutMajority = findMissingMajority(before, from, term);
+
+  if (rival === null) {
+    const facts = { leader: { node: from, line }, base: base ?? campaign, lastIndex: campaign?.index ?? 0 };
+    return [updateTerm(evidence, term, facts), withoutMajority];
+  }
+  const twoLeaders = violation(line, { kind: "two-leaders", node: from, term, rival: rival.node }, [
+    { line: rival.line, note: `node ${rival.node} acts as leader` },
+  ]);
+  return [updateTerm(evidence, term, { hasTwoLeaders: true }), [twoLeaders, ...withoutMajority]];
+}
+
+/** Checks that the votes of a majority have reached a new leader. */
+function findMissingMajority(evidence: Evidence, leader: NodeId, term: number): readonly FoundViolation[] {
+  const { campaign, votesFrom } = nodeFacts(evidence, leader, term);
+  const sets = voterSets(evidence, { kind: "election", leader, term, lastIndex: campaign?.index ?? Infinity });
+  const supporters = [leader, ...votesFrom.map(({ node }) => node)].sort((a, b) => a - b);
+  if (sets.length === 0 || sets.some((set) => isMajority(set, supporters))) return [];
+
+  const [set] = sets;
+  const facts = {
+    kind: "leader-without-majority",
+    node: leader,
+    term,
+    supporters,
+    showsCampaign: campaign !== null,
+    quorum: quorumSize(set),
+    voters: supporters.every((node) => countsIn(set, node)) ? null : set.voters,
+  } as const;
+  return [violation(evidence.line, facts, [
+    votersLine(set),
+    { line: campaign?.line ?? 0, note: `node ${leader} campaigns` },
+    ...votesFrom.map(({ line, node }) => ({ line, note: `node ${node} grants its vote` })),
+  ])];
 }

@@ -1,5 +1,8 @@
-// A persistent table of the entries of one term, by index. A long log has millions, so all but the latest are packed
-// into arrays, which takes a sixth of the memory.
+// An immutable table of what the safety checker knows about each entry of one term, by index.
+//
+// A long log has millions of entries, and an object for each would take too much memory. So updates go into a small
+// map, and after every 256 of them that map is packed into blocks of parallel arrays, which take a sixth of the memory.
+// Packing copies the blocks that it changes, so earlier versions of the table stay valid.
 import type { NodeId } from "../../../core/entry.ts";
 import { descending, EMPTY_MAP, insert, type IntMap, lookup } from "./int_map.ts";
 
@@ -16,7 +19,9 @@ export interface EntryFacts extends EntryOrigin {
  * @ignore
  */
 export interface EntryOrigin {
+  /** The term of the entry before it, or null if that is unknown. */
   readonly previousTerm: number | null;
+  /** The nodes that an append with this entry has reached. */
   readonly receivers: readonly NodeId[];
 }
 
@@ -57,24 +62,29 @@ export function entryFacts({ blocks, latest }: EntryTable, index: number): Entry
   return { line: block.lines[slot], digest: block.digests[slot], previousTerm, receivers };
 }
 
-export function withEntryFacts({ blocks, latest, updates }: EntryTable, index: number, facts: EntryFacts): EntryTable {
+export function withEntryFacts(
+  { blocks, latest, updates }: EntryTable,
+  index: number,
+  facts: EntryFacts,
+): EntryTable {
   const table = { latest: insert(latest, index, facts), updates: updates + 1, blocks };
   return table.updates < MAX_UPDATES ? table : packed(table);
 }
 
 function packed({ blocks, latest }: EntryTable): EntryTable {
-  let number = -1;
+  let blockNumber = -1;
   let block = copyOf(undefined);
   for (const [index, facts] of descending(latest)) {
-    if (Math.floor(index / BLOCK_SIZE) !== number) {
-      number = Math.floor(index / BLOCK_SIZE);
-      block = copyOf(lookup(blocks, number));
-      blocks = insert(blocks, number, block);
+    if (Math.floor(index / BLOCK_SIZE) !== blockNumber) {
+      blockNumber = Math.floor(index / BLOCK_SIZE);
+      block = copyOf(lookup(blocks, blockNumber));
+      blocks = insert(blocks, blockNumber, block);
     }
     const { digest, line, previousTerm, receivers } = facts;
     const slot = index % BLOCK_SIZE;
     block.lines[slot] = line;
     block.digests[slot] = digest;
+    // Neighbors share one object for an equal origin.
     block.origins[slot] = block.origins.findLast((one) => one !== undefined && isSameOrigin(one, facts)) ??
       { previousTerm, receivers };
   }

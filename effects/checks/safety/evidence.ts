@@ -1,4 +1,8 @@
-// The state of the safety checker: what the messages so far prove about each term, node and link.
+// `Evidence` is the immutable state of the safety checker: what the messages so far prove about each term, node and
+// link (a sender and a receiver). Each fact keeps the line that shows it, so that a violation can quote its proof.
+//
+// This file has that state and its accessors. The rules that read and update it are in `elections.ts`, `replication.ts`
+// and `commits.ts`.
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes, EntryId, NodeId } from "../../../core/entry.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
@@ -253,13 +257,15 @@ export function quorumSize({ voters }: VoterSet): number {
   return Math.floor(voters.length / 2) + 1;
 }
 
+/** Whether the node's vote or acknowledgement counts. If the voters are only assumed, every node's does. */
 export function countsIn({ line, voters }: VoterSet, node: NodeId): boolean {
   return line === undefined || voters.includes(node);
 }
 
 /** The highest index that a majority holds, given each node's. */
 export function majorityIndex(set: VoterSet, held: readonly (readonly [NodeId, number])[]): number {
-  return held.filter(([node]) => countsIn(set, node)).sort((a, b) => b[1] - a[1])[quorumSize(set) - 1]?.[1] ?? 0;
+  const indexes = held.filter(([node]) => countsIn(set, node)).map(([, index]) => index);
+  return indexes.sort((a, b) => b - a)[quorumSize(set) - 1] ?? 0;
 }
 
 export function isMajority(set: VoterSet, nodes: readonly NodeId[]): boolean {

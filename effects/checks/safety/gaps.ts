@@ -1,4 +1,7 @@
-// Why the rules that argue from a missing message cannot be checked in a log.
+// A gap is something that a message log does not show. Several safety rules argue from a missing message, as in "the
+// leader never received a majority of votes", and must be skipped in a log with a gap.
+//
+// The parsers and `Survey` report gaps. `logs/report/describe_gap.ts` has a sentence that explains each kind.
 import type { NodeId } from "../../../core/entry.ts";
 import type { SafetyRule } from "./rules.ts";
 
@@ -67,7 +70,11 @@ export type GapKind =
   | "earlierMembership"
   | "membershipChange";
 
-/** @ignore */
+/**
+ * A gap, with the details that its sentence needs.
+ *
+ * @ignore
+ */
 export interface Gap {
   readonly kind: GapKind;
   /** The line that shows it. */
@@ -78,7 +85,11 @@ export interface Gap {
   readonly term?: number;
 }
 
-/** @ignore */
+/**
+ * The rules that were not checked because of one gap.
+ *
+ * @ignore
+ */
 export interface SkippedRules {
   readonly rules: readonly SafetyRule[];
   readonly gap: Gap;

@@ -27,14 +27,18 @@ export function lookup<A>(map: IntMap<A> | undefined, key: number): A | undefine
   return undefined;
 }
 
+/** Returns a copy of `map` with `key` set. Only the path to the key is copied. */
 export function insert<A>(map: IntMap<A> | undefined, key: number, value: A): IntMap<A> {
-  const isEmpty = map === undefined || map.slots.length === 0;
-  const { span: ownSpan, start: other } = isEmpty ? { span: 1, start: key } : map;
-  let span = ownSpan;
-  while (startOf(key, span) !== startOf(other, span)) span *= BRANCHING_FACTOR;
+  const tree = map === undefined || map.slots.length === 0 ? { start: key, span: 1, slots: [] } : map;
+
+  // If the key is outside of the tree, a wider root is needed, of which the old tree becomes one slot.
+  let span = tree.span;
+  while (startOf(key, span) !== startOf(tree.start, span)) span *= BRANCHING_FACTOR;
   const start = startOf(key, span);
-  const slots = isEmpty || span > ownSpan ? [] : map.slots.slice();
-  if (span > ownSpan) slots[Math.floor((other - start) / span)] = map;
+  const isWider = span > tree.span;
+  const slots: (A | IntMap<A> | undefined)[] = isWider ? [] : tree.slots.slice();
+  if (isWider) slots[Math.floor((tree.start - start) / span)] = tree;
+
   const slot = Math.floor((key - start) / span);
   slots[slot] = span === 1 ? value : insert(slots[slot] as IntMap<A> | undefined, key, value);
   return { start, span, slots };

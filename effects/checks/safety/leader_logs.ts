@@ -1,5 +1,8 @@
-// Reconstructs logs from evidence. By Log Matching, a log is determined by its last entry and by the entry after which
-// each term began.
+// Reasons about the logs of nodes, which the safety checker never sees directly.
+//
+// By Log Matching, a log is determined by its last entry and by each term's `base`: the entry after which that term's
+// leader began to append. Following the bases backwards gives any entry of a leader's log, and the common prefix of two
+// logs.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import { entryFacts } from "./entry_table.ts";
 import { type Evidence, type Observed, type Overwrites, termFacts } from "./evidence.ts";
@@ -50,28 +53,44 @@ export function newerEntryHeld(
 ): Observed<EntryId> | null {
   // Some implementations give term 0 to an entry that they have compacted, so such a position cannot be compared.
   if (!evidence.assumptions.complete || (last.term === 0 && last.index > 0)) return null;
-  const laterTerms: (readonly [number, Overwrites])[] = [];
-  const surviving = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
+  // The terms are visited from the latest backwards. These are the ones after the term that is being examined.
+  const laterTerms: LaterTerm[] = [];
+  const stillNewer = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
     if (shown === null || !isNewer(shown, last)) return null;
-    const kept = laterTerms.reduceRight<EntryId | null>(
-      (entry, [term, { gotSnapshot, minPrevIndex }]) =>
-        minPrevIndex > shown.index && !gotSnapshot ? entry : commonPrefix(evidence, entry, { index: Infinity, term }),
-      shown,
-    );
+    const kept = survivorOf(evidence, shown, laterTerms);
     return kept !== null && isNewer(kept, last) ? { ...kept, line: shown.line } : null;
   };
+
   for (const [earlier, facts] of descending(lookup(evidence.nodes, node), term)) {
     // In merged logs, a node's request may precede the line on which it received an append of an earlier term.
     const overwrites = earlier < term ? lowest(facts, facts.overall) : facts;
     // Installing a snapshot may discard the whole log.
-    if ((overwrites.gotSnapshot && !evidence.checksSnapshots) || laterTerms.length === MAX_TERMS_SEARCHED) break;
-    const held = surviving(facts.held);
+    if (overwrites.gotSnapshot && !evidence.checksSnapshots) break;
+    if (laterTerms.length === MAX_TERMS_SEARCHED) break;
+
+    const held = stillNewer(facts.held);
     // A campaign precedes the appends of its own term, so these may overwrite what it showed.
-    laterTerms.push([earlier, overwrites]);
-    const found = held ?? surviving(facts.campaign);
+    laterTerms.push({ term: earlier, overwrites });
+    const found = held ?? stillNewer(facts.campaign);
     if (found !== null && earlier < term) return found;
   }
   return null;
+}
+
+/** A term whose leader may have overwritten a part of a node's log. */
+interface LaterTerm {
+  readonly term: number;
+  readonly overwrites: Overwrites;
+}
+
+/** The last entry that must remain of a log that ended at `end`, after `laterTerms` (latest first). Null if unknown. */
+function survivorOf(evidence: Evidence, end: EntryId, laterTerms: readonly LaterTerm[]): EntryId | null {
+  let kept: EntryId | null = end;
+  for (const { overwrites: { gotSnapshot, minPrevIndex }, term } of laterTerms.toReversed()) {
+    // Whatever that leader shares with the log survives its appends.
+    if (gotSnapshot || minPrevIndex <= end.index) kept = commonPrefix(evidence, kept, { index: Infinity, term });
+  }
+  return kept;
 }
 
 function lowest(a: Overwrites, b: Overwrites): Overwrites {

@@ -1,4 +1,8 @@
-// The safety rules for appends and acknowledgements (§5.3).
+// The safety rules for appends and acknowledgements (§5.3): two entries with the same index and term are equal and have
+// the same predecessor, and a node acknowledges only entries that have reached it.
+//
+// Each `check…` function takes the `Evidence` so far and one delivered message. It returns the updated evidence, and
+// the violations that the message proves. The `record…` and `credit…` functions only update the evidence.
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { Append, AppendResponse, Header } from "../../../core/message.ts";
 import { entryFacts, withEntryFacts } from "./entry_table.ts";
@@ -28,12 +32,13 @@ export function checkAppend(before: Evidence, message: Append): CheckResult {
   for (const entry of entries) {
     // Term 0 marks a placeholder entry, or a format that does not log the terms of entries.
     if (entry.term === 0 || entry.index === 0) continue;
-    const follows = entry.index === last.index + 1 && (last.term > 0 || last.index === 0);
-    const [after, found] = checkEntry(evidence, entry, follows ? last.term : null, message);
+    const isPreviousKnown = entry.index === last.index + 1 && (last.term > 0 || last.index === 0);
+    const [after, found] = checkEntry(evidence, entry, isPreviousKnown ? last.term : null, message);
     evidence = after;
     last = entry;
     if (violations.length === 0) violations = found;
   }
+
   if (prev.index < nodeFacts(evidence, to, term).minPrevIndex) {
     evidence = updateNode(evidence, to, term, { minPrevIndex: prev.index });
   }
@@ -54,6 +59,7 @@ function checkEntryOrder({ entries, from, prev }: Append, line: number): readonl
   return [violation(line, { kind: "entries-out-of-order", node: from, prevIndex: prev.index, indexes })];
 }
 
+/** Compares an entry with its first copy, and records its receiver. `previousTerm` is null if it is unknown. */
 function checkEntry(
   evidence: Evidence,
   entry: Entry,
@@ -68,14 +74,13 @@ function checkEntry(
   const digest = isConfChange(entry) ? null : digestOf(entry.data);
   const known = entryFacts(entries, index) ?? { line, digest, previousTerm, receivers: [] };
   const hasOtherData = differ(known.digest, digest);
-  const previousTerms = hasOtherData ? null : [known.previousTerm ?? 0, previousTerm ?? 0] as const;
-  const violations = !hasOtherData && !differ(known.previousTerm, previousTerm) ? [] : [
-    violation(
-      line,
-      { kind: "entries-differ", node: from, entry: { index, term }, previousTerms },
-      [{ line: known.line, note: "the entry is first sent" }],
-    ),
-  ];
+  const violations: FoundViolation[] = [];
+  if (hasOtherData || differ(known.previousTerm, previousTerm)) {
+    const previousTerms = hasOtherData ? null : [known.previousTerm ?? 0, previousTerm ?? 0] as const;
+    const facts = { kind: "entries-differ", node: from, entry: { index, term }, previousTerms } as const;
+    violations.push(violation(line, facts, [{ line: known.line, note: "the entry is first sent" }]));
+  }
+
   if (known.receivers.includes(receiver)) return [evidence, violations];
   const startsTerm = known.receivers.length === 0 && previousTerm !== null && previousTerm < term;
   const after = updateTerm(evidence, term, {
@@ -123,6 +128,8 @@ export function creditAck(evidence: Evidence, follower: NodeId, term: number, in
 /** Checks an append response that reports success. */
 export function checkAck(before: Evidence, { from, index, term, to }: AppendResponse): CheckResult {
   if (!before.assumptions.complete || index === 0) return [before, []];
+
+  // The response helps its receiver in every term that it could answer. It binds its sender only if that is certain.
   const { appends } = linkFacts(before, to, from);
   const evidence = creditedTerms(before, appends, term)
     .filter((term) => nodeFacts(before, to, term).hasLed)
@@ -132,31 +139,30 @@ export function checkAck(before: Evidence, { from, index, term, to }: AppendResp
   const { lastIndex, leader } = termFacts(evidence, request.term);
   const acked = leader?.node === to ? leaderEntry(evidence, request.term, Math.min(index, lastIndex)) : null;
   if (acked === null) return [evidence, []];
+
   const [after, missing] = findUnreceived(evidence, from, acked);
   if (missing === null) return [recordHeld(after, from, request.term, acked), []];
   const sent = entryFacts(termFacts(evidence, missing.term).entries, missing.index);
-  return [after, [
-    violation(
-      evidence.line,
-      { kind: "false-ack", node: from, term: request.term, leader: to, index, missing },
-      [{ line: sent?.line ?? 0, note: "the entry is sent to another node" }, {
-        line: request.line,
-        note: `the leader's latest append to node ${from}`,
-      }],
-    ),
-  ]];
+  const facts = { kind: "false-ack", node: from, term: request.term, leader: to, index, missing } as const;
+  const proof = [
+    { line: sent?.line ?? 0, note: "the entry is sent to another node" },
+    { line: request.line, note: `the leader's latest append to node ${from}` },
+  ];
+  return [after, [violation(evidence.line, facts, proof)]];
 }
 
 /** Finds an entry up to `last` that `node` neither received nor wrote. Each entry is examined once per node. */
 function findUnreceived(evidence: Evidence, node: NodeId, last: EntryId): readonly [Evidence, EntryId | null] {
   const snapshotIndex = lookup(evidence.snapshots, node) ?? 0;
+  // Walks backwards through the leader's log, one term at a time.
   for (let end: EntryId | null = last; end !== null && end.term > 0;) {
     const term: number = end.term;
     const { base, entries, hasTwoLeaders, leader } = termFacts(evidence, term);
     if (hasTwoLeaders) break;
     const { hasLed, verified, votesFrom } = nodeFacts(evidence, node, term);
     // A leader whose appends were all lost is visible only through the votes that it received.
-    if (hasLed || (leader === null && votesFrom.length > 0) || end.index <= verified) break;
+    const mayHaveWrittenThem = hasLed || (leader === null && votesFrom.length > 0);
+    if (mayHaveWrittenThem || end.index <= verified) break;
     evidence = updateNode(evidence, node, term, { verified: end.index });
     const checked = Math.max(verified, snapshotIndex, base?.index ?? end.index - 1);
     for (let index = end.index; index > checked; index--) {

@@ -1,4 +1,6 @@
-// A step of another implementation, as its trace gives it.
+// The types of a traced step. An implementation such as TinyKV can print its state before and after each call of
+// `Step`, with the message that it got and those that it sent. `figure_2.ts` compares each such step with the paper's
+// Figure 2.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 

@@ -1,4 +1,8 @@
-// Checks the events of one Raft group against the safety rules, and folds them through the reducer.
+// Checks the events of one Raft group: one cluster, in one run or test. Three checks contribute to the result:
+//
+// 1. `NativeCheck` or `ForeignCheck` applies the safety rules to the messages, and folds them through the reducer.
+// 2. `checkApplied` compares the commands that the nodes say they have applied.
+// 3. `checkOrder` applies the rules that need the exact order of events, if `fuzz` has driven the run.
 import type { NodeId } from "../../../core/entry.ts";
 import { checkApplied, withSilentEntry } from "./applied.ts";
 import { checkOrder } from "../foreign/check/driven/check_driven.ts";
@@ -21,15 +25,16 @@ export function checkGroup(events: Events, options: GroupOptions): GroupResult {
     ? new ForeignCheck(events, { ...options, origin }, surveyed)
     : new NativeCheck(events, { ...options, origin }, surveyed);
   events.forEach((event, i) => check.take(event, i));
+
   const driven = drivenRunOf(origin);
   const appliedOptions = { ...options, driven };
   const applied = checkApplied(withStatements(events, options), appliedOptions);
-  const order = driven && checkOrder(events, driven, indexOffset);
-  check.skippedRules.push(...order?.skipped ?? []);
-  check.finish([
-    ...(order?.violations ?? []).map((found) => withSilentEntry(found, events, appliedOptions)),
-    ...applied.violations,
-  ]);
+
+  const order = driven === undefined ? { violations: [], skipped: [] } : checkOrder(events, driven, indexOffset);
+  const orderViolations = order.violations.map((found) => withSilentEntry(found, events, appliedOptions));
+
+  check.skippedRules.push(...order.skipped);
+  check.finish([...orderViolations, ...applied.violations]);
   check.notes.push(...applied.notes);
   return check.result();
 }

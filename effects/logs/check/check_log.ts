@@ -1,4 +1,6 @@
-// Checks each section of a log, which is a test or a run, and collects the results.
+// The entry point of the check stage. A parsed log consists of sections, each of which is one test or one run. Every
+// section is split into Raft groups, which `checkGroup` checks. This file collects their results, and adds the hints
+// that compare several groups.
 import type { NodeId } from "../../../core/entry.ts";
 import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
 import type { FilledSection } from "../foreign/join/sections.ts";

@@ -1,4 +1,6 @@
-// What the check of a whole log takes and returns.
+// The input and the output of the check of a whole log (`check_log.ts`): a `ParsedLog` goes in, and a `CheckedLog`
+// comes out, with one `CheckedGroup` for each cluster in each run or test. `LogStory` is the part of the result that
+// the debugger uses.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { LoggedDisruption } from "../../recorder/mod.ts";
@@ -28,9 +30,11 @@ export interface ParsedLog extends
   /** Whether `go test` wrote the log, even if it names no test. */
   readonly hasTestOutput: boolean;
   readonly isGo: boolean;
+  /** The events again, divided into tests or runs. */
   readonly sections: readonly FilledSection[];
   /** The errors that the program reports outside of any test, or once for all tests. */
   readonly causes: readonly Hint[];
+  /** Whether the log's commit indexes may be one higher than they were read. */
   readonly isCommitAmbiguous: boolean;
   /** Whether the events of several files or processes are already in one order, which is not that of the lines. */
   readonly isReordered: boolean;

@@ -1,4 +1,8 @@
 // Watches a recorded log for faults in what surrounds a correct host: its network, storage, state machine and ids.
+//
+// If the log comes from one of raftfold's own hosts (a "shell": `startHost` or `startNode`), the user wrote only those
+// parts, so they are the likely cause of a stall. This class follows each node's processes through the log, and passes
+// them to the detectors in `checks/deployment/`. Unknown times are NaN, so that no comparison with them holds.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Shell, shellOf } from "../../json/shell_marks.ts";
@@ -17,6 +21,7 @@ import {
   findDuplicateId,
   MIN_BLOCKING_MS,
   type ProcessEnd,
+  type Undelivered,
   UndeliveredData,
   unfinishedWork,
   type Work,
@@ -43,7 +48,9 @@ export class DeploymentCheck {
   readonly #processes: Process[] = [];
   readonly #running = new Map<NodeId, Process>();
   #undelivered: UndeliveredData | undefined;
+  /** The longest `apply` that has blocked the event loop. */
   #blocking: Work | null = null;
+  /** The ticks of all nodes together. */
   #ticks = 0;
 
   started(node: Node, isRepeated: boolean = false): void {
@@ -57,9 +64,11 @@ export class DeploymentCheck {
     const at = step.at ?? NaN;
     const process = this.#running.get(after.id) ?? this.#begin(step);
     if (message.type === "Tick") this.#ticks++;
-    else if (message.type === "Applied" && at - process.to >= (this.#blocking?.ms ?? MIN_BLOCKING_MS)) {
-      this.#blocking = blockingApply(before, after, line, at - process.to);
+    const sinceLastStepMs = at - process.to;
+    if (message.type === "Applied" && sinceLastStepMs >= (this.#blocking?.ms ?? MIN_BLOCKING_MS)) {
+      this.#blocking = blockingApply(before, after, line, sinceLastStepMs);
     }
+
     process.to = at;
     process.end = after;
     process.endLine = line;
@@ -76,20 +85,8 @@ export class DeploymentCheck {
   shellHints(): readonly Hint[] {
     const undelivered = this.#undelivered?.finish() ?? null;
     const work = this.shell === "startHost" ? [unfinishedWork(this.#ends()), this.#blocking] : [];
-    return [
-      ...work.flatMap((one) => one === null ? [] : hintOfWork(one)),
-      ...undelivered === null ? [] : [
-        hintOf(
-          "not-delivered",
-          describeUndelivered(undelivered, `leader ${undelivered.leader}'s`),
-          diagnoseUndelivered(undelivered),
-          [
-            [undelivered.sentAt, "the outbox of this line has the first of them"],
-            [undelivered.answeredAt, "a heartbeat is still answered"],
-          ],
-        ),
-      ],
-    ];
+    const hints = work.filter((one) => one !== null).map(hintOfWork);
+    return undelivered === null ? hints : [...hints, hintOfUndelivered(undelivered)];
   }
 
   #begin({ after, at, before, line }: HostStep): Process {
@@ -105,8 +102,10 @@ export class DeploymentCheck {
     const latest = new Map(this.#processes.map((process) => [process.node, process]));
     return this.#processes.map((process) => {
       const { end: state, endLine: at, node, ticks } = process;
+      if (latest.get(node) !== process) return { state, at, sequel: "restart" };
+      // Each of the other nodes has had about an election timeout of ticks since.
       const isOutlived = this.#ticks - ticks >= state.options.electionTick * Math.max(1, latest.size - 1);
-      return { state, at, sequel: latest.get(node) !== process ? "restart" : isOutlived ? "othersContinue" : "none" };
+      return { state, at, sequel: isOutlived ? "othersContinue" : "none" };
     });
   }
 }
@@ -121,6 +120,14 @@ export function hintOfDuplicateId(found: DuplicateId): Hint {
 function hintOfWork(work: Work): Hint {
   const note = work.type === "BlockingApply" ? "the report that follows apply" : "the last step of a process";
   return hintOf(WORK_HINTS[work.type], describeWork(work), diagnoseWork(work), work.steps.map((line) => [line, note]));
+}
+
+function hintOfUndelivered(undelivered: Undelivered): Hint {
+  const message = describeUndelivered(undelivered, `leader ${undelivered.leader}'s`);
+  return hintOf("not-delivered", message, diagnoseUndelivered(undelivered), [
+    [undelivered.sentAt, "the outbox of this line has the first of them"],
+    [undelivered.answeredAt, "a heartbeat is still answered"],
+  ]);
 }
 
 function hintOf(kind: string, message: string, diagnosis: Diagnosis, quotes: readonly Quote[]): Hint {

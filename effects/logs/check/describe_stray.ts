@@ -1,4 +1,6 @@
-// What a report says about a stray message: what was sent, what arrived, and where the two first differ.
+// Words what a report says about a stray message: one that a node received, although no logged step of its sender sent
+// it. If `stray_message.ts` has found a similar message that was sent and never arrived (the "original"), the text
+// shows where the two first differ.
 import type { Bytes } from "../../../core/entry.ts";
 import { capital } from "../../base/words.ts";
 import { addressed } from "../../describe/describe.ts";
@@ -12,13 +14,14 @@ type DescribeLine = (line: number) => string;
 export function describeStray(stray: StrayMessage, describeLine: DescribeLine): string {
   const { line, mayBeLost, message, original } = stray;
   const lostEnd = `a process of node ${message.from} was killed before it wrote its last lines, `;
-  return [
+  const sentences = [
     `No logged step of node ${message.from} sends the message at ${describeLine(line)} (${addressed(message)}).`,
     `The log cannot tell whether ${mayBeLost ? lostEnd : ""}the message was altered, or it came from an unrecorded ` +
     "process, such as one of a second cluster with the same ids.",
-    ...original === null ? [] : [`${capital(describeOriginal(stray, original, describeLine))}.`],
-    ...mayBeLost ? ["To lose no line, write each one before step returns."] : [],
-  ].join(" ");
+  ];
+  if (original !== null) sentences.push(`${capital(describeOriginal(stray, original, describeLine))}.`);
+  if (mayBeLost) sentences.push("To lose no line, write each one before step returns.");
+  return sentences.join(" ");
 }
 
 /** Compares the two messages. The text has no final period. */

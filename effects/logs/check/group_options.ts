@@ -1,4 +1,7 @@
-// What the check of one Raft group takes and returns.
+// The input and the output of `checkGroup`, which checks one Raft group: one cluster, in one run or test.
+//
+// A "violation" is a proven breach of a safety rule. A "hint" is a likely cause of a stall or a failure, without proof.
+// A "gap" is something that the log does not show, because of which rules must be skipped.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Shell } from "../../json/shell_marks.ts";
@@ -18,6 +21,7 @@ export const MAX_VIOLATIONS = 100;
 /** The work per message grows with the number of nodes. */
 export const MAX_NODES = 100;
 
+/** How the caller of a check adjusts and observes it. */
 export interface ReplayHooks {
   /** The reducer to use. Default: the core's. */
   readonly step?: Reducer | undefined;
@@ -71,7 +75,7 @@ export interface GroupResult {
   readonly violations: readonly GroupViolation[];
   /** The differences from Figure 2 that are not violations, the first few of each kind. */
   readonly deviations: readonly Deviation[];
-  /** The finding that would be a violation, had the log not suggested a membership change. */
+  /** The findings that would be violations, had the log not suggested a membership change. */
   readonly hints: readonly Hint[];
   /** The rules of the contract that the host of a recorded log has broken. */
   readonly hostHints: readonly Hint[];
@@ -101,7 +105,9 @@ export interface GroupResult {
   readonly nodes: ReadonlyMap<NodeId, Node>;
 }
 
-/** The events for a check that has nothing to do unless the log has statements. */
+/**
+ * The events in which to look for `raftfold: applied` and `raftfold: voters`. None if the log is known to have neither.
+ */
 export function withStatements(events: Events, { origin }: { readonly origin: LogOrigin }): Events {
   return origin.kind === "foreign" || origin.hasStatements ? events : LazyList.of([]);
 }

@@ -1,5 +1,6 @@
-// Notices that all nodes restart together with other states than they had. Separate tests look like that, and so does a
-// storage that loses its data.
+// Detects that all nodes of a recorded log restart together, in states that they cannot have stored. That is how two
+// tests in one log look, but also a storage that loses its data. The check cannot tell these apart, so a report with
+// findings points at this line, and says how to mark the start of each test.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { Node } from "../../../core/node.ts";
@@ -55,10 +56,13 @@ export class JointRestart {
 
 /** Whether a node that crashes in the state `before` may recover `state`. Its latest writes may be lost. */
 function mayHaveStored(before: Node, { log, term }: Node): boolean {
+  // A committed, durable entry can never be lost or replaced.
   const index = Math.min(before.commit, before.stable);
   const storedTerm = before.log.termAt(before.stable);
   const entryOf = (some: Log): EntryId => index > some.snapshot.index ? some.at(index) : some.snapshot;
+  if (term < storedTerm || term > before.term || log.lastIndex < index) return false;
+
   const hasOtherEntry = before.log.knows(index) && log.knows(index) && !entriesMatch(entryOf(before.log), entryOf(log));
   const hasNewEntry = log.last.term >= before.log.last.term && log.lastIndex > before.log.lastIndex;
-  return term >= storedTerm && term <= before.term && log.lastIndex >= index && !hasOtherEntry && !hasNewEntry;
+  return !hasOtherEntry && !hasNewEntry;
 }

@@ -1,4 +1,9 @@
-// Applies the majority rules to one group: chooses its voters, and says what a finding assumes about them.
+// Supplies the voters for the safety rules about majorities, such as "a leader needs the votes of a majority".
+//
+// Messages do not say who the voters are. They come from the first of these sources that the log has: the program's
+// `raftfold: voters` lines (`StatedVoters`), the header and the reducer's configurations in a native log, or the nodes
+// that the messages mention (`AssumedVoters`). If the membership changes in a way that none of them follows, the rules
+// are turned off from that line on. A violation that rests on assumed voters says so.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import {
@@ -35,35 +40,42 @@ export class Majorities {
   readonly #source: StatedVoters | AssumedVoters | null;
   /** In a native log, every set of voters that a reducer has had so far. */
   readonly #reduced = new Map<string, VoterSet>();
+  /** The leaders that a test has made up, which need no majority. */
   readonly #outsiders: ReadonlySet<NodeId>;
+  /** The term whose leader took office without an election. */
   readonly #appointedTerm: number;
+  /** The line of the membership change at which the rules are turned off. */
   readonly #endLine: number | null = null;
   #isOff = false;
 
   constructor(events: Events, survey: Survey, options: MajorityOptions) {
     const { allowsOutsiders, header, isReordered, isRecorded } = options;
     const { appointedTerm, membershipChangeLine: changeLine } = survey;
-    const last = events.findLast(({ happened }) => happened.kind === "voters");
-    const stated = last === undefined ? null : new StatedVoters(events, !isReordered);
-    const assumed = stated === null && header === undefined
-      ? new AssumedVoters(events, appointedTerm, changeLine)
-      : null;
-    const lastStated = last?.happened.kind === "voters" ? last.happened.voters : undefined;
+    const lastStatement = events.findLast(({ happened }) => happened.kind === "voters");
+    const lastStated = lastStatement?.happened.kind === "voters" ? lastStatement.happened.voters : undefined;
+    const stated = lastStatement === undefined ? null : new StatedVoters(events, !isReordered);
+    const needsAssumption = stated === null && header === undefined;
+    const assumed = needsAssumption ? new AssumedVoters(events, appointedTerm, changeLine) : null;
+
     this.#source = stated ?? assumed;
     this.#appointedTerm = appointedTerm;
     this.#outsiders = allowsOutsiders ? outsidersIn(events) : new Set();
     this.voters = lastStated ?? assumed?.voters ?? header ?? [];
     this.lastVoters = lastStated ?? (assumed?.hasChanges ? null : [...survey.nodes].sort((a, b) => a - b));
+
+    // The reducer follows every change in a recorded log. Otherwise the program must state the new voters.
     if (isRecorded) return;
+    const isChangeUnstated = changeLine !== null && (stated?.size ?? 0) < 2 && (lastStatement?.line ?? 0) < changeLine;
     if (stated === null && !survey.isBootstrapped) {
       this.gap = { kind: "earlierMembership" };
       this.#isOff = true;
-    } else if (changeLine !== null && (stated?.size ?? 0) < 2 && (last?.line ?? 0) < changeLine) {
+    } else if (isChangeUnstated) {
       this.gap = { kind: "membershipChange", line: changeLine };
       this.#endLine = changeLine;
     }
   }
 
+  /** The sets of voters of which one must give the leader a majority. Empty if the rules do not apply to this claim. */
   readonly votersFor = (claim: Claim): readonly VoterSet[] => {
     const isAppointed = claim.kind === "election" && claim.term === this.#appointedTerm;
     if (this.#isOff || isAppointed || this.#outsiders.has(claim.leader)) return [];
@@ -99,10 +111,11 @@ export class Majorities {
     return {
       kind: "assumed-voters",
       message: `unless the membership changed, ${describeViolation(facts)}`,
-      evidence: [...evidence, { line, note: "this needs a majority" }, {
-        line: changeLine,
-        note: "this suggests a membership change",
-      }].sort((a, b) => a.line - b.line),
+      evidence: [
+        ...evidence,
+        { line, note: "this needs a majority" },
+        { line: changeLine, note: "this suggests a membership change" },
+      ].sort((a, b) => a.line - b.line),
       cause: `With fewer voters at that time, the run may be correct. ${this.#assumption}`,
     };
   }

@@ -1,4 +1,6 @@
-// Explains how a logged message differs from what its sender's reducer did, with the field names of the Raft paper.
+// Explains why a logged message is not one that its sender's reducer has sent. This mostly concerns handwritten logs,
+// whose authors follow the Raft paper, so the explanations use the paper's field names, and point out where the reducer
+// differs from Figure 2 (a new leader's empty entry, and heartbeats as a message type of their own).
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry } from "../../../core/entry.ts";
 import type { Append, PeerMessage } from "../../../core/message.ts";
@@ -29,9 +31,10 @@ export function explainDifference(logged: PeerMessage, sent: PeerMessage | undef
 
 /** Whether one of two responses of a term accepts, and the other refuses. */
 export function isOppositeAnswer(logged: PeerMessage, sent: PeerMessage): boolean {
-  const said = paperFields(logged);
+  const actual = paperFields(logged);
   const expected = paperFields(sent);
-  return logged.term === sent.term && (said.success !== expected.success || said.voteGranted !== expected.voteGranted);
+  return logged.term === sent.term &&
+    (actual.success !== expected.success || actual.voteGranted !== expected.voteGranted);
 }
 
 /** Compares with the leader's log, because the reducer's latest append may cover other indexes. */
@@ -45,12 +48,12 @@ function explainAppend({ entries }: Append, { log }: Node): string | null {
     if (entry.index > log.lastIndex) {
       return `${logged}, but the reducer's log ends at index ${log.lastIndex}: each command needs a "Propose"`;
     }
-    const own = log.at(entry.index);
-    if (describeEntry(own) === describeEntry(entry) && own.size === entry.size) continue;
-    const isNoOp = own.data.length === 0 && own.term !== log.termAt(own.index - 1);
+    const reducerEntry = log.at(entry.index);
+    if (describeEntry(reducerEntry) === describeEntry(entry) && reducerEntry.size === entry.size) continue;
+    const isNoOp = reducerEntry.data.length === 0 && reducerEntry.term !== log.termAt(reducerEntry.index - 1);
     return isNoOp
       ? `${logged}, but the reducer has the empty entry (no-op) there that every new leader appends first (§8)`
-      : `${logged}, but the reducer has ${describeEntry(own)} there`;
+      : `${logged}, but the reducer has ${describeEntry(reducerEntry)} there`;
   }
   return null;
 }

@@ -1,13 +1,17 @@
-// Remembers every message that the reducers have sent, in about five bytes each.
+// A set of all messages that the reducers have sent, in about five bytes each. The check uses it to verify that each
+// delivered message was really sent.
 //
-// The network may deliver a message at any later time, so none is forgotten. Only 32 bits of its hash are stored. A
-// collision can hide that a message was never sent, but cannot blame one that was.
+// The network may deliver a message at any later time, so none is forgotten. Only a 32-bit fingerprint of its 52-bit
+// hash is stored. A collision can hide that a message was never sent, but cannot blame one that was.
 import type { PeerMessage } from "../../../core/message.ts";
 import { MessageKeys } from "../../wire/message_keys.ts";
 
 const MIN_SLOTS = 1 << 10;
 
-/** The hash has 20 more bits, which choose the slot. They are not stored, so a full table is kept instead of resized. */
+/**
+ * The other 20 bits of a hash choose its slot. They are not stored, so a table cannot be rehashed. When it is full, a
+ * larger one is added in front of it.
+ */
 const MAX_SLOTS = 1 << 20;
 
 const MAX_LOAD = 0.75;
@@ -37,6 +41,7 @@ export class SentMessages {
   }
 }
 
+/** The low 32 bits of the hash, but never 0, which marks a free slot. */
 function fingerprintOf(hash: number): number {
   return (hash | 0) || 1;
 }

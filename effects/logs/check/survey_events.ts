@@ -1,11 +1,18 @@
-// A first pass over the events of a group, which finds out what the log lacks before any rule argues from that.
+// A first pass over the events of a group, before any rule is checked. Several rules argue from a missing message, as
+// in "the leader never received a majority". They hold only in a complete log, so this pass finds out what the log
+// lacks.
+//
+// `Survey` does that for the messages. This file feeds it, and adds what the other kinds of event show: states,
+// restarts, unreadable lines, and the gaps that the parser has found.
 import type { NodeId } from "../../../core/entry.ts";
+import type { Message } from "../../../core/message.ts";
 import { type Gap, Survey } from "../../checks/mod.ts";
+import type { LoggedState } from "../fold/log_fold.ts";
 import { appointmentIn } from "./voters.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";
 import { nodesOf } from "../events/event_nodes.ts";
-import { type Events, isUnreadable, peerMessageOf } from "../events/log_event.ts";
+import { type Events, type Happened, isUnreadable, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import type { GroupOptions } from "./group_options.ts";
 import { drivenRunOf, isFromRecorder } from "./log_origin.ts";
 
@@ -28,88 +35,75 @@ export interface SurveyedEvents {
 }
 
 export function surveyEvents(events: Events, options: GroupOptions): SurveyedEvents {
+  const surveyor = new Surveyor(createSurvey(events, options), options);
+  for (const event of events) surveyor.take(event);
+  return surveyor.finish();
+}
+
+/** A survey with what the format, the origin and the start of the log say. */
+function createSurvey(events: Events, { format, gap, isReordered, origin }: GroupOptions): Survey {
   const survey = new Survey();
-  const { origin } = options;
+  const hasWholeCalls = FORMATS[format].hasWholeCalls === true;
   survey.isKnownComplete = origin.kind === "joined" || drivenRunOf(origin)?.isComplete === true;
   // A default log has little but elections, and a survey of each would only confirm that it is partial.
-  if (FORMATS[options.format].isDefaultLog && options.gap !== null) survey.markPartial(options.gap);
-  const doubtfulAcks = new Map<number, Gap>();
-  const recordingEnds = new Map<NodeId, number>();
-  const started = new Set<NodeId>();
-  let voters: readonly NodeId[] | undefined;
-  let gapBeforeDoubt: Gap | null | undefined;
-  let followerGap: Gap | null = null;
-  let unreadableLine = 0;
-  let hasDisks = false;
-  // In the other formats, a line may also hold a restart or a membership change, whose effect lasts.
-  const hasRpcs = FORMATS[options.format].hasWholeCalls === true;
-  const isRecorded = isFromRecorder(origin);
-  const resumed: NodeId[] = [];
+  if (FORMATS[format].isDefaultLog && gap !== null) survey.markPartial(gap);
+  survey.hasEarlyResponses = hasWholeCalls && isReordered;
+
+  // A program states its voters when it starts, so a statement before the first message shows the start.
   const opening = events.find((event) => event.happened.kind === "voters" || peerMessageOf(event) !== null);
-  survey.hasEarlyResponses = hasRpcs && options.isReordered;
   survey.hasStart = opening?.happened.kind === "voters";
+
   // A sole voter wins its election without a message.
-  const first = isRecorded ? events.get(0).happened : null;
+  const first = isFromRecorder(origin) ? events.get(0).happened : null;
   const startsAlone = first?.kind === "state" && first.state.configuration.voters.length === 1;
   const hasStart = startsAlone || survey.hasStart;
-  const appointment = hasRpcs || hasStart ? appointmentIn(events, hasStart) : null;
+  const appointment = hasWholeCalls || hasStart ? appointmentIn(events, hasStart) : null;
   if (appointment !== null) survey.appoint(appointment.term, appointment.index);
-  const noteStart = (node: NodeId): void => {
-    if (started.has(node)) survey.restarted.add(node);
-    started.add(node);
-  };
-  for (const event of events) {
-    const { at, happened, line, node } = event;
+  return survey;
+}
+
+class Surveyor {
+  readonly #doubtfulAcks = new Map<number, Gap>();
+  readonly #recordingEnds = new Map<NodeId, number>();
+  /** The nodes that have done anything, so that a further start is a restart. */
+  readonly #started = new Set<NodeId>();
+  /** The nodes whose first state is not empty. */
+  readonly #resumed: NodeId[] = [];
+  #voters: readonly NodeId[] | undefined;
+  /** What was missing up to the latest `doubt` event. Undefined if there is no such event. */
+  #gapBeforeDoubt: Gap | null | undefined;
+  #followerGap: Gap | null = null;
+  #firstUnreadableLine = 0;
+  #hasDisks = false;
+
+  constructor(readonly survey: Survey, readonly options: GroupOptions) {}
+
+  take(event: LogEvent): void {
+    const { happened, line, node } = event;
+    const { survey } = this;
     switch (happened.kind) {
       case "message":
-        // An unreadable last line is only a truncated file, which hides nothing that came before.
-        if (unreadableLine > 0 && !hasRpcs) {
-          survey.markPartial({ kind: "unreadable", line: unreadableLine });
-        }
-        if (at !== null && !survey.restarted.has(node)) recordingEnds.set(node, line);
-        hasDisks ||= happened.message.type === "Persisted";
-        // The request may be among the lost steps too.
-        if (!event.isUnconfirmed || !happened.message.type.endsWith("Response")) {
-          survey.add(node, happened.message, line);
-        }
-        started.add(node);
-        break;
-      case "state": {
-        const { configuration, log, role, term } = happened.state;
-        voters ??= configuration.voters;
-        survey.addState(happened.state);
-        const isFresh = term === 0 && log.last.index === 0;
-        if (survey.receivers.has(node) || !isFresh) survey.restarted.add(node);
-        if (survey.receivers.has(node) || isFresh) break;
-        if (happened.isRepeated) survey.markPartial({ kind: "lostSteps", nodes: [node], line });
-        if (!isRecorded || role !== "follower") survey.markPartial({ kind: "existingState", nodes: [node] });
-        survey.inherit(log.last);
-        resumed.push(node);
-        break;
-      }
+        return this.#takeMessage(event, happened.message);
+      case "state":
+        return this.#takeState(event, happened);
+      case "gap":
+        return this.#takeGap(happened, line);
       case "doubt":
-        gapBeforeDoubt = survey.whyPartial("other");
-        break;
-      case "gap": {
-        const gap = { kind: happened.gap, line };
-        if (happened.gap === "possibleDuplicate") doubtfulAcks.set(line, gap);
-        else if (happened.keepsMajorityRules) followerGap ??= gap;
-        else survey.markPartial(gap, line);
-        break;
-      }
+        this.#gapBeforeDoubt = survey.whyPartial("other");
+        return;
       case "sent":
         for (const id of nodesOf(event)) survey.nodes.add(id);
-        started.add(node);
-        break;
+        this.#started.add(node);
+        return;
       case "status":
-        if (isStart(event)) noteStart(node);
+        if (isStart(event)) this.#noteStart(node);
         for (const id of nodesOf(event)) survey.nodes.add(id);
-        break;
+        return;
       case "marker":
-        if (isStart(event)) noteStart(node);
+        if (isStart(event)) this.#noteStart(node);
         if (happened.marker === "restart") survey.restarted.add(node);
-        if (isUnreadable(event)) unreadableLine ||= line;
-        break;
+        if (isUnreadable(event)) this.#firstUnreadableLine ||= line;
+        return;
       case "applied":
       case "possibleChange":
       case "possibleVote":
@@ -119,15 +113,80 @@ export function surveyEvents(events: Events, options: GroupOptions): SurveyedEve
       case "step":
       case "violation":
       case "voters":
-        break;
+        return;
       default:
         happened satisfies never;
     }
   }
-  if (!hasDisks) recordingEnds.clear();
-  for (const node of resumed) recordingEnds.set(node, 0);
-  if (origin.kind === "joined") recordingEnds.clear();
-  const author = isRecorded ? "recorder" : options.format === "raftfold" ? "person" : "other";
-  const gap = gapBeforeDoubt === undefined ? survey.whyPartial(author) : gapBeforeDoubt;
-  return { survey, voters, gap: options.gap ?? gap, followerGap, doubtfulAcks, recordingEnds };
+
+  finish(): SurveyedEvents {
+    const { options, survey } = this;
+    const gap = this.#gapBeforeDoubt === undefined ? survey.whyPartial(authorOf(options)) : this.#gapBeforeDoubt;
+    return {
+      survey,
+      voters: this.#voters,
+      gap: options.gap ?? gap,
+      followerGap: this.#followerGap,
+      doubtfulAcks: this.#doubtfulAcks,
+      recordingEnds: this.#finalRecordingEnds(),
+    };
+  }
+
+  #takeMessage({ at, isUnconfirmed, line, node }: LogEvent, message: Message): void {
+    const { survey } = this;
+    // An unreadable line counts only once a message follows: at the end of a file, it hides nothing that came before.
+    // In a log of whole calls, it hides just that call. In other formats, it may be a restart or a membership change.
+    if (this.#firstUnreadableLine > 0 && !FORMATS[this.options.format].hasWholeCalls) {
+      survey.markPartial({ kind: "unreadable", line: this.#firstUnreadableLine });
+    }
+    if (at !== null && !survey.restarted.has(node)) this.#recordingEnds.set(node, line);
+    this.#hasDisks ||= message.type === "Persisted";
+    // If a response comes from lost steps, its request may be among them too.
+    const mayLackRequest = isUnconfirmed && message.type.endsWith("Response");
+    if (!mayLackRequest) survey.add(node, message, line);
+    this.#started.add(node);
+  }
+
+  #takeState({ line, node }: LogEvent, { isRepeated, state }: LoggedState): void {
+    const { survey } = this;
+    const { configuration, log, role, term } = state;
+    this.#voters ??= configuration.voters;
+    survey.addState(state);
+    const isFresh = term === 0 && log.last.index === 0;
+    const hasRun = survey.receivers.has(node);
+    if (hasRun || !isFresh) survey.restarted.add(node);
+    if (hasRun || isFresh) return;
+
+    // The log begins in the middle of this node's history.
+    if (isRepeated) survey.markPartial({ kind: "lostSteps", nodes: [node], line });
+    const isRecordedRestart = isFromRecorder(this.options.origin) && role === "follower";
+    if (!isRecordedRestart) survey.markPartial({ kind: "existingState", nodes: [node] });
+    survey.inherit(log.last);
+    this.#resumed.push(node);
+  }
+
+  #takeGap({ gap: kind, keepsMajorityRules }: Extract<Happened, { kind: "gap" }>, line: number): void {
+    const gap = { kind, line };
+    if (kind === "possibleDuplicate") this.#doubtfulAcks.set(line, gap);
+    else if (keepsMajorityRules) this.#followerGap ??= gap;
+    else this.survey.markPartial(gap, line);
+  }
+
+  #noteStart(node: NodeId): void {
+    if (this.#started.has(node)) this.survey.restarted.add(node);
+    this.#started.add(node);
+  }
+
+  #finalRecordingEnds(): ReadonlyMap<NodeId, number> {
+    // The join has already marked the messages from lost steps.
+    if (this.options.origin.kind === "joined") return new Map();
+    const ends = this.#hasDisks ? this.#recordingEnds : new Map<NodeId, number>();
+    for (const node of this.#resumed) ends.set(node, 0);
+    return ends;
+  }
+}
+
+function authorOf({ format, origin }: GroupOptions): "recorder" | "person" | "other" {
+  if (isFromRecorder(origin)) return "recorder";
+  return format === "raftfold" ? "person" : "other";
 }

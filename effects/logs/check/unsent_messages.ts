@@ -1,7 +1,9 @@
-// Decides what a report may say about the deliveries in a native log that no logged step has sent.
+// Keeps track of the deliveries in a native log that no logged step has sent, and decides what a report may say about
+// them. Either the sender's step is missing from the log, or the message is a "stray": it was altered on its way, or
+// came from another cluster.
 //
-// Without numbers, any line may be missing. Numbers leave only the beginning of a node's history and the end of each
-// process in doubt, so a report claims missing steps only if a gap or a restart shows them.
+// Without line numbers, any step may be missing. Numbers leave only the beginning of a node's history and the end of
+// each process in doubt. So with numbers, a report claims missing steps only if a gap or a restart shows them.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import type { SkippedRules } from "../../checks/mod.ts";
@@ -66,8 +68,8 @@ export class UnsentMessages {
   strayBehind(violations: readonly GroupViolation[]): StrayMessage | undefined {
     // A fingerprint omits the data of entries, so altered data of the same size only shows as a conflict between logs.
     const conflicts = violations.slice(0, 1).filter(({ rule }) => rule === "log-matching" || rule === "invariant");
-    const appends = this.#deliveriesAt(conflicts.flatMap((one) => [one, ...one.evidence]).map(({ line }) => line))
-      .filter((event) => peerMessageOf(event)?.type === "Append");
+    const conflictLines = conflicts.flatMap(({ evidence, line }) => [line, ...evidence.map((proof) => proof.line)]);
+    const appends = this.#deliveriesAt(conflictLines).filter((event) => peerMessageOf(event)?.type === "Append");
     const cited = [...appends, ...this.#deliveriesAt(this.#proven === undefined ? [] : [this.#proven])];
     for (const delivery of cited.sort((a, b) => a.line - b.line)) {
       const stray = this.#trace(delivery);
@@ -77,7 +79,10 @@ export class UnsentMessages {
     return undefined;
   }
 
-  /** The earliest message that no known loss explains. One with an original goes first, because the others may answer it. */
+  /**
+   * The earliest message that no known loss explains. One whose original is known is preferred, because the others may
+   * only be answers to it.
+   */
   firstUnexplained(): StrayMessage | undefined {
     const strays = this.#deliveriesAt([...this.#unexplained.values()]).flatMap((delivery) => {
       const message = peerMessageOf(delivery);
@@ -88,7 +93,7 @@ export class UnsentMessages {
     return strays.find(({ original }) => original !== null) ?? strays.at(0);
   }
 
-  /** Only those whose senders have a log. */
+  /** The deliveries on these lines whose senders have a log. */
   #deliveriesAt(lines: readonly number[]): readonly LogEvent[] {
     const events = this.#events;
     return lines.map((line) => events.get(lastUpTo(events.length, (i) => events.get(i).line, line)))

@@ -1,4 +1,6 @@
-// Removes the lines `raftfold: voters` that cannot be about the group that is being checked.
+// Filters the lines `raftfold: voters A B C`, with which a program tells the checker its voters. Wrong voters would
+// make the majority rules accuse a correct cluster. So a statement is ignored, with a note, if it seems to be about
+// another group, or if one of its words does not look like a node's name.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Events, LogEvent } from "../events/log_event.ts";
 import { mayBeVoter } from "../events/statements.ts";

@@ -1,5 +1,6 @@
-// Derives leaders, campaigns and votes from events. Logs show each of them in several ways: as a message that is sent or
-// delivered, as a node's report of its role, or as a remark.
+// Extracts leaders, campaigns and votes from a log's events, for the finders of hints. A log may show each of them in
+// several ways: as a message that is sent or delivered, as a node's report of its role, or as a remark in a library's
+// default logging. These functions reduce all of those to one form, and return null for any other event.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import { type LogEvent, messageOf, type RefusalReason } from "../../events/log_event.ts";
 import { isFromLeader } from "../../../../core/message_origin.ts";
@@ -15,8 +16,10 @@ export function leaderOf(event: LogEvent): Reign | null {
   const { at, happened, line, node } = event;
   const message = messageOf(event);
   if (message !== null) return isFromLeader(message) ? { leader: message.from, term: message.term, line, at } : null;
-  const { role, term = 0, leader = 0 } = happened.kind === "status" ? happened.status : {};
-  return leader === 0 && role !== "leader" ? null : { leader: leader || node, term, line, at };
+  if (happened.kind !== "status") return null;
+  const { leader, role, term = 0 } = happened.status;
+  if (leader) return { leader, term, line, at };
+  return role === "leader" ? { leader: node, term, line, at } : null;
 }
 
 /** Extends a list of the leaders in the order of their terms. A late message of an earlier leader begins no reign. */
@@ -29,7 +32,10 @@ export interface Campaign {
   readonly candidate: NodeId;
   /** 0 unless the event shows a campaign for real votes. */
   readonly term: number;
-  /** How the event shows the campaign. Each sign appears at most once per campaign. */
+  /**
+   * Identifies the kind of event that shows the campaign. Each occurs at most once per campaign, so a repeat begins a
+   * new one.
+   */
   readonly sign: string;
   readonly request?: { readonly to: NodeId; readonly last: EntryId; readonly isDelivered: boolean };
 }

@@ -56,40 +56,55 @@ function lineAt({ events }: LogGroup, position: number): number {
 export function findFacts(group: LogGroup): readonly FoundHint[] {
   // The lines of merged files are not in event order, so the finders get positions, from 1, as line numbers.
   const events = group.events.map(({ at, happened, node }, i): LogEvent => ({ node, at, line: i + 1, happened }));
-  const { isPlain, logged, reigns } = outlineOf(events);
-  // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
-  const played = new Set([...group.played, ...group.lossless ? [] : group.nodes.filter((node) => !logged.has(node))]);
-  const happens = (kind: "compaction" | "crash", node: NodeId, after: number, before: number): boolean | undefined =>
-    group.facts?.some((one) =>
-      one.kind === kind && one.node === node && one.line > lineAt(group, after) && one.line < lineAt(group, before)
-    );
-  const numbered: NumberedGroup = {
-    ...group,
-    events,
-    played,
-    mayRestart: (node, after, before) => happens("crash", node, after, before) ?? true,
-    compacts: (node, after, before) => happens("compaction", node, after, before) ?? false,
-  };
-  const hints: FoundHint[] = isPlain
-    ? []
-    : [findLostDataHints, findComplaints, findFailedRepairs].flatMap((find) => find(numbered));
-  if ((isPlain || !events.some(isUnreadable)) && showsAbsence(group)) {
-    hints.push(...isPlain ? [] : findHandlerHints(numbered));
-    const finders = [
-      ...leaderChangeFinders(numbered, reigns),
-      electionFinder(numbered),
-      ...replicationFinders(numbered, reigns),
-    ];
-    events.forEach((event) => {
-      if (!isHostInput(event)) { for (const finder of finders) finder.take(event); }
-    });
-    hints.push(...withFrequentElections(numbered, reigns, finders.flatMap((finder) => finder.finish())));
-    // Restarts leave the same trace, so it counts only where it explains a stalled commit, or nothing else does.
-    if (hints.every(({ facts }) => facts.kind === "commit-stalled")) hints.unshift(...findCommitHints(numbered));
+  const outline = outlineOf(events);
+  const numbered = numberedGroupOf(group, events, outline);
+
+  const selfReported = outline.isPlain ? [] : findSelfReports(numbered);
+  // The other finders argue from missing messages.
+  const isComplete = (outline.isPlain || !events.some(isUnreadable)) && showsAbsence(group);
+  const hints = isComplete ? [...selfReported, ...findStalls(numbered, outline)] : selfReported;
+
+  // Restarts leave the same trace, so it counts only where it explains a stalled commit, or nothing else does.
+  if (isComplete && hints.every(({ facts }) => facts.kind === "commit-stalled")) {
+    hints.unshift(...findCommitHints(numbered));
   }
   // The stall that follows from a handler's wrong answer would suggest another cause.
   const ofHandlers = hints.filter(({ facts }) => isHandlerHint(facts));
   return ofHandlers.length > 0 ? ofHandlers : hints;
+}
+
+/** `events` are those of `group`, with positions as their lines. */
+function numberedGroupOf(group: LogGroup, events: Events, { logged }: Outline): NumberedGroup {
+  // A node without lines of its own may get messages that the log does not show, as when the log is one node's.
+  const unlogged = group.lossless ? [] : group.nodes.filter((node) => !logged.has(node));
+  /** Undefined if the log does not state such facts. */
+  const happens = (kind: "compaction" | "crash", node: NodeId, after: number, before: number): boolean | undefined =>
+    group.facts?.some((fact) =>
+      fact.kind === kind && fact.node === node && fact.line > lineAt(group, after) && fact.line < lineAt(group, before)
+    );
+  return {
+    ...group,
+    events,
+    played: new Set([...group.played, ...unlogged]),
+    mayRestart: (node, after, before) => happens("crash", node, after, before) ?? true,
+    compacts: (node, after, before) => happens("compaction", node, after, before) ?? false,
+  };
+}
+
+function findSelfReports(group: NumberedGroup): FoundHint[] {
+  return [...findLostDataHints(group), ...findComplaints(group), ...findFailedRepairs(group)];
+}
+
+/** Finds wrong answers of handlers, then needless leader changes, failed elections and stalled replication. */
+function findStalls(group: NumberedGroup, { isPlain, reigns }: Outline): readonly FoundHint[] {
+  const ofHandlers = isPlain ? [] : findHandlerHints(group);
+  const finders = [...leaderChangeFinders(group, reigns), electionFinder(group), ...replicationFinders(group, reigns)];
+  group.events.forEach((event) => {
+    if (isHostInput(event)) return;
+    for (const finder of finders) finder.take(event);
+  });
+  const found = finders.flatMap((finder) => finder.finish());
+  return [...ofHandlers, ...withFrequentElections(group, reigns, found)];
 }
 
 /** Adds the hint about frequent elections, unless the messages show their cause. */

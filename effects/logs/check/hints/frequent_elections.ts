@@ -1,4 +1,8 @@
-// Finds a series of leaders of which none lasts, without a restart or a transfer that would explain it.
+// Finds a series of leaders of which none lasts, without a restart or a transfer that would explain it. That usually
+// means that the election timeout is too short for the network or the disks. A `Reign` is one leader's term.
+//
+// A server's default log covers days, so the series may be anywhere in it. In a log of every message, it must last
+// until the end, because faults that are injected on purpose cause short series too.
 import type { NodeId } from "../../../../core/entry.ts";
 import { type LogEvent, type LogGroup, peerMessageOf } from "../../events/log_event.ts";
 import type { Quote } from "../../events/notes.ts";

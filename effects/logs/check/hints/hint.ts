@@ -1,4 +1,6 @@
-// The helpers that several finders of hints share.
+// The types and helpers that the finders of hints share. A hint is a likely cause of a stall, such as "the leader sends
+// no heartbeats". A finder looks for one family of such patterns in the events of a Raft group. `find_hints.ts` runs
+// them.
 import type { NodeId } from "../../../../core/entry.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import type { LogEvent, LogGroup } from "../../events/log_event.ts";
@@ -19,6 +21,10 @@ export interface Finder {
   finish(): readonly FoundHint[];
 }
 
+/**
+ * Whether the group is known to be broken, which lowers the thresholds of hints. `lossless` marks a failed run of
+ * `fuzz`.
+ */
 export function hasFailed({ lossless, test }: LogGroup): boolean {
   return test?.outcome === "failed" || lossless !== undefined;
 }
@@ -33,6 +39,7 @@ export function hasWaited(group: LogGroup): boolean {
   return hasFailed(group) && (group.isUnit || (group.test?.assertions?.some(isTimeout) ?? false));
 }
 
+/** Whether the events come from a server's ordinary logging, which shows elections, but no appends or heartbeats. */
 export function isDefaultLog({ format }: LogGroup): boolean {
   return FORMATS[format].isDefaultLog === true;
 }

@@ -1,10 +1,10 @@
-// Turns the facts of a hint into its name, its sentence and its causes, for `replay` and for `fuzz`. The tables are in
-// `kinds/`.
+// Turns what a finder has observed into a hint for the user, for `replay` and for `fuzz`. The tables in `kinds/` have
+// one row for each kind of hint, with its public name, its sentence and its possible causes.
 import { describeDiagnosis, diagnose, type Diagnosis } from "../../../checks/mod.ts";
 import type { Hint } from "../../events/log_event.ts";
 import { evidenceOf } from "../../events/notes.ts";
 import type { FoundHint, HintFacts, HintKind } from "./hint_facts.ts";
-import { type Handler, type Names, ROLES, type Rows, type Setting } from "./kinds/row.ts";
+import { type Handler, type Named, type Names, ROLES, type Rows, type Setting } from "./kinds/row.ts";
 import { LEADER_KINDS } from "./kinds/leaders.ts";
 import { REPLICATION_KINDS } from "./kinds/replication.ts";
 import { HANDLER_KINDS } from "./kinds/handlers.ts";
@@ -29,15 +29,20 @@ export function hintOf<Kind extends HintKind>(
   const { causes, name = facts.kind, says } = KINDS[facts.kind];
   const known = { ...facts, ...setting };
   const diagnosis = diagnose(causes, known);
-  const named = Object.entries(facts).map(([field, value]) => {
-    if (!ROLES.some((role) => role === field)) return [field, value];
-    return [field, `${field === "leader" ? field : "node"} ${names.nameOf(Number(value))}`];
-  });
   return {
     kind: typeof name === "string" ? name : name(known),
-    message: says(Object.fromEntries(named), names),
+    message: says(withNodeNames(facts, names), names),
     evidence: evidenceOf(quotes),
     cause: describeDiagnosis(diagnosis),
     diagnosis,
   };
+}
+
+/** Replaces each node's id by a phrase for the sentence, such as `node a` or `leader a`. */
+function withNodeNames<Facts extends object>(facts: Facts, { nameOf }: Names): Named<Facts> {
+  const fields = Object.entries(facts).map(([field, value]) => {
+    if (!ROLES.some((role) => role === field)) return [field, value];
+    return [field, `${field === "leader" ? "leader" : "node"} ${nameOf(Number(value))}`];
+  });
+  return Object.fromEntries(fields);
 }

@@ -1,4 +1,9 @@
-// Describes why one candidate keeps losing: its peers refuse, do not answer, or cannot be reached.
+// Describes why one candidate keeps losing its elections during an outage. `elections.ts` calls this if no more
+// specific pattern applies. A `Candidacy` has all campaigns ("rounds") of one node, and what each voter did in them.
+//
+// The peers are sorted into those that refuse, those that get the requests but do not answer, and those that the
+// requests do not reach. A hint is given if these peers block a majority, in enough rounds to rule out ordinary message
+// loss.
 import type { NodeId } from "../../../../core/entry.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import type { LogGroup } from "../../events/log_event.ts";
@@ -40,10 +45,13 @@ export function findLostCampaigns(candidacy: Candidacy, outage: Outage, election
   if (hasYielded && hidesFoundLeaders && rounds < 3) return [];
   const opposition = oppositionTo(candidacy, elections);
   const { deaf, refusing, silent } = opposition;
-  const hasGivenUp = hasWholeCalls === true && hasWaited(group) && rounds === 1 && deaf.length === 0 &&
-    (elections.seenTerms.get(node) ?? 0) < term + MIN_ROUNDS_WITHOUT_RIVAL;
+  // After one failed campaign, the node has not tried again, although the test waited for a leader.
+  const isOnlyAttempt = rounds === 1 && (elections.seenTerms.get(node) ?? 0) < term + MIN_ROUNDS_WITHOUT_RIVAL;
+  const hasGivenUp = isOnlyAttempt && hasWholeCalls === true && hasWaited(group) && deaf.length === 0;
+
   const campaigns = hasWon ? rounds - 1 : rounds;
-  if (campaigns === 0 || rounds < (hasGivenUp ? 1 : minRoundsFor(opposition, group))) return [];
+  const minRounds = hasGivenUp ? 1 : minRoundsFor(opposition, group);
+  if (campaigns === 0 || rounds < minRounds) return [];
   if (!explainsDefeat(opposition, rounds, group)) return [];
   return [{
     facts: {
@@ -64,6 +72,7 @@ function oppositionTo(candidacy: Candidacy, elections: Elections): Opposition {
   const isDefault = isDefaultLog(elections.group);
   const peers = votersAskedBy(candidacy, elections).filter((id) => id !== candidacy.node)
     .map((id) => ({ id, ...voterOf(candidacy, id) }));
+  // The counts are those since a peer's last answer, so two more requests make an old answer obsolete.
   const quiet = peers.filter(({ answer, delivered, failed, sent }) =>
     answer === null || Math.max(sent, delivered, failed) >= 2
   );

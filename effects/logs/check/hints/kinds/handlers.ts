@@ -1,4 +1,8 @@
-// The hints about one wrong answer or request of an RPC handler.
+// The table of the hints about one wrong answer or request of an RPC handler. `../handlers.ts` finds them in a log.
+//
+// In each row, `says` words the observation, and `causes` lists the bugs that could produce it, the most likely first.
+// `possible(bug, condition)` applies only if the facts meet the condition. A bug may therefore appear twice: early
+// under a strong condition, and late under a weak one. `row.ts` describes the other fields.
 import { describePosition } from "../../../../checks/mod.ts";
 import { possible } from "../bugs.ts";
 import {

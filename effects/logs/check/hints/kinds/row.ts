@@ -1,4 +1,7 @@
-// What the tables of hints consist of, and the causes that several of them share.
+// The type of a row in the tables of hints, and the helpers and causes that several tables share.
+//
+// A finder reports a kind of hint and its facts. The row of that kind words them, and lists the causes that could have
+// produced them. Each cause has a condition, which says whether the facts prove, allow or refute it.
 //
 // An optional fact may be unknown. A condition that needs evidence tests it for being true, and a condition that the
 // fact could only refute tests it for not being false.
@@ -26,6 +29,7 @@ export type Named<Facts> = {
   readonly [Field in keyof Facts]: Field extends typeof ROLES[number] ? string : Facts[Field];
 };
 
+/** The names of the facts that hold a node's id. */
 export const ROLES = ["node", "leader", "voter", "candidate"] as const;
 
 type Causes<Facts> = readonly Cause<Facts & Setting>[];
@@ -40,6 +44,7 @@ interface Row<Facts> {
   readonly causes: Causes<Facts>;
 }
 
+/** How a hint about a handler relates to other findings, which decides the one that a report puts first. */
 export interface Handler {
   /** Whether the mistake may be long past when the cluster stalls, so that it overrules the stall's own causes. */
   readonly isRoot?: true;
@@ -47,17 +52,17 @@ export interface Handler {
   readonly explains?: readonly BugId[];
 }
 
-/** A cause outside the code of a Raft, which the log itself states. */
+/** A cause in the deployment, and not in the Raft code, that is proven if `holds`, because the log itself states it. */
 export function stated<Facts>(id: string, text: string, holds: (facts: Facts) => boolean = () => true): Cause<Facts> {
   return { id, text, when: (facts) => provenIf(holds(facts)) };
 }
 
-/** A cause outside the code of a Raft, which the log allows. */
+/** A cause in the deployment, and not in the Raft code, that is possible if `holds`. */
 export function allowed<Facts>(id: string, text: string, holds: (facts: Facts) => boolean = () => true): Cause<Facts> {
   return { id, text, when: (facts) => possibleIf(holds(facts)) };
 }
 
-/** Only `fuzz` proves a cause, because a log may lack the message that would refute it. */
+/** A bug that is proven if `holds`, but only under `fuzz`. A log may lack the message that would refute it. */
 export function proven<Facts extends Setting>(
   bug: Bug,
   holds: (facts: Facts) => boolean | undefined = () => true,
