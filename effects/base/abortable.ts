@@ -4,6 +4,7 @@
 
 type Signals = readonly (AbortSignal | undefined)[];
 
+/** The controllers that abort with one signal, and the listener that aborts them. */
 interface Followers {
   readonly all: Set<AbortController>;
   readonly abort: () => void;
@@ -13,9 +14,11 @@ interface Followers {
 const FOLLOWERS: WeakMap<AbortSignal, Followers> = new WeakMap();
 
 function followersOf(signal: AbortSignal): Followers {
+  const known = FOLLOWERS.get(signal);
+  if (known !== undefined) return known;
   const all = new Set<AbortController>();
   // The listener cannot take the signal from `this`, which is another object if the signal is a proxy or a mock.
-  const followers = FOLLOWERS.get(signal) ?? { all, abort: () => all.forEach((one) => one.abort(signal.reason)) };
+  const followers = { all, abort: () => all.forEach((controller) => controller.abort(signal.reason)) };
   FOLLOWERS.set(signal, followers);
   return followers;
 }

@@ -31,13 +31,14 @@ export class CallerContext {
   run!: (work: () => void) => void;
 
   constructor() {
-    if (USES_PROMISES) this.#hold();
+    if (USES_PROMISES) this.#captureWithPromise();
     else this.run = bindContext((work) => work());
   }
 
-  #hold(): void {
+  /** A promise's callback runs in the context in which it was attached. So resolving this one with `work` runs it here. */
+  #captureWithPromise(): void {
     void new Promise<() => void>((resolve) => this.run = resolve).then((work) => {
-      this.#hold(); // a request may be retried
+      this.#captureWithPromise(); // a request may be retried
       work();
     });
   }

@@ -1,12 +1,15 @@
-// Observes a node of either shell for core/writes/futile_work.ts, and words its warning.
+// Warns of an overload that does not end by itself: a node applies each command only after its caller has timed out,
+// the callers retry, and the backlog keeps growing. `core/writes/futile_work.ts` has the rule. This file collects its
+// samples for `startHost` and `startNode` (the "shells"), and words the warning.
 import type { Node } from "../../core/node.ts";
 import { type FutileWork, HEALTHY, observeWork, type SuggestedLimits } from "../../core/writes/futile_work.ts";
 
 export class FutileWorkWatch {
-  /** The shell updates these when a call that proposes a command ends. */
+  /** Whether a caller has received its reply since the last tick. The shell sets this. */
   hasReplied = false;
+  /** The number of callers that have given up since the last tick. The shell increments this. */
   givenUp = 0;
-  /** A follower's own log may not show the leader's backlog, so the shell notes where the leader has appended its commands. */
+  /** The highest index at which the leader has appended this node's commands. A follower's own log may lag behind it. */
   appendedAt = 0;
   #state: FutileWork = HEALTHY;
 

@@ -32,7 +32,8 @@ function withAliases(text: string, keys: string[]): string {
     COLON.lastIndex = end;
     const key = COLON.test(text) ? text.slice(start, end) : "";
     if (key.includes("\\") || key[1] === ALIAS_PREFIX) {
-      parts.push(text.slice(copied, start), `"${ALIAS_PREFIX}${keys.push(JSON.parse(key)) - 1}"`);
+      parts.push(text.slice(copied, start), `"${ALIAS_PREFIX}${keys.length}"`);
+      keys.push(JSON.parse(key));
       copied = end;
     }
     start = text.indexOf('"', end);
@@ -47,20 +48,29 @@ function endOfString(text: string, start: number): number {
   return at + 1;
 }
 
-/** It does not recurse, so that the result does not depend on the size of the stack. */
+/** Replaces each alias by its key. It does not recurse, so that the result does not depend on the size of the stack. */
 function withRealKeys(root: unknown, keys: readonly string[]): unknown {
-  const isAlias = (key: string): boolean => key[0] === ALIAS_PREFIX;
   const holder = [root];
+  // The loop also visits the objects that it adds.
   const parents: object[] = [holder];
   for (const parent of parents) {
     for (const [name, child] of Object.entries(parent)) {
       if (typeof child !== "object" || child === null) continue;
-      const renamed = Array.isArray(child) || !Object.keys(child).some(isAlias) ? child : Object.fromEntries(
-        Object.entries(child).map(([key, value]) => [isAlias(key) ? keys[Number(key.slice(1))] : key, value]),
-      );
+      const renamed = withOwnKeysRenamed(child, keys);
       if (renamed !== child) Reflect.set(parent, name, renamed);
       parents.push(renamed);
     }
   }
   return holder[0];
+}
+
+/** Returns `object` itself if it has no alias, and otherwise a copy, which keeps the order of the keys. */
+function withOwnKeysRenamed(object: object, keys: readonly string[]): object {
+  if (Array.isArray(object) || !Object.keys(object).some(isAlias)) return object;
+  const realKey = (key: string): string => isAlias(key) ? keys[Number(key.slice(ALIAS_PREFIX.length))] : key;
+  return Object.fromEntries(Object.entries(object).map(([key, value]) => [realKey(key), value]));
+}
+
+function isAlias(key: string): boolean {
+  return key[0] === ALIAS_PREFIX;
 }

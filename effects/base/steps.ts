@@ -1,7 +1,7 @@
 // Long work as a generator that yields between its steps, so that one implementation serves callers that pause and
 // callers that do not.
 
-/** Does all the work at once. */
+/** Runs a generator to its end without pausing, and returns its result. */
 export function finish<A>(steps: Iterator<unknown, A>): A {
   for (;;) {
     const step = steps.next();

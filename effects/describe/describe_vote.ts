@@ -18,13 +18,17 @@ export function isVoteRequest(message: Message): message is Request {
  * step, and `outbox` is the step's result.
  */
 export function describeVote(voter: Node, request: Request, outbox: Outbox): string {
+  const verb = verbFor(voter, request, outbox);
+  return `${verb} for node ${request.from} in term ${request.term}, because ${reasonForVote(voter, request)}`;
+}
+
+function verbFor(voter: Node, request: Request, outbox: Outbox): string {
+  const isPreVote = request.type === "RequestPreVote";
+  if (O.isNone(whyNoVote(voter, request))) return isPreVote ? "would vote" : "votes";
   let isAnswered = false;
   forEachSent(outbox, (sent) => isAnswered ||= "granted" in sent);
-  const [grants, refuses] = request.type === "RequestVote"
-    ? ["votes", "refuses to vote"]
-    : ["would vote", "would not vote"];
-  const verb = O.isNone(whyNoVote(voter, request)) ? grants : isAnswered ? refuses : "ignores the request to vote";
-  return `${verb} for node ${request.from} in term ${request.term}, because ${reasonForVote(voter, request)}`;
+  if (!isAnswered) return "ignores the request to vote";
+  return isPreVote ? "would not vote" : "refuses to vote";
 }
 
 /** Why `voter` grants, refuses or ignores a request, as a clause. */

@@ -79,12 +79,12 @@ export function differenceToJson(difference: Difference | StepDifference): unkno
 
 /** Converts a value to plain JSON data, unwrapping options and expanding logs. */
 export function plain(value: unknown): unknown {
-  const open = unwrapOuter(value);
-  if (typeof open !== "object" || open === null) {
-    return typeof open === "number" && !Number.isFinite(open) ? String(open) : open;
+  const unwrapped = unwrapOuter(value);
+  if (typeof unwrapped !== "object" || unwrapped === null) {
+    return typeof unwrapped === "number" && !Number.isFinite(unwrapped) ? String(unwrapped) : unwrapped;
   }
-  if (Array.isArray(open)) return open.map(plain);
-  return Object.fromEntries(Object.entries(open).map(([name, member]) => [name, plain(member)]));
+  if (Array.isArray(unwrapped)) return unwrapped.map(plain);
+  return Object.fromEntries(Object.entries(unwrapped).map(([name, field]) => [name, plain(field)]));
 }
 
 function compare(path: string, a: unknown, b: unknown, list: Difference[]): void {
@@ -136,13 +136,17 @@ function unwrapOuter(value: unknown): unknown {
   if (!isRecord(value)) return value;
   if ("_tag" in value) return "value" in value ? unwrapOuter(value.value) : null;
   if (isInflights(value)) return { count: value.count, bytes: value.bytes, messages: listInflights(value) };
+  return withProgressById(value);
+}
+
+/** A leader's progress is an array in the order of its members. This keys it by node id. Other values stay as they are. */
+function withProgressById(value: Record<string, unknown>): unknown {
   const { configuration, own } = value;
-  if (isRecord(own) && Array.isArray(own.progress) && isRecord(configuration) && Array.isArray(configuration.members)) {
-    const { members } = configuration;
-    const progress = Object.fromEntries(own.progress.map((peer, i) => [String(members[i] ?? `#${i}`), peer]));
-    return { ...value, own: { ...own, progress } };
-  }
-  return value;
+  if (!isRecord(own) || !Array.isArray(own.progress)) return value;
+  if (!isRecord(configuration) || !Array.isArray(configuration.members)) return value;
+  const { members } = configuration;
+  const progress = Object.fromEntries(own.progress.map((peer, i) => [String(members[i] ?? `#${i}`), peer]));
+  return { ...value, own: { ...own, progress } };
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {
@@ -153,18 +157,17 @@ function isInflights(value: object): value is Parameters<typeof listInflights>[0
   return "front" in value && "back" in value && "count" in value && "bytes" in value;
 }
 
+/** Follows a path of a `Difference`, whose first part names `node` itself. */
 function valueAtPath(node: Node, path: string): unknown {
-  let value: unknown = node;
-  for (const name of path.split(/[.[\]]+/).slice(1)) {
-    if (name === "") continue;
-    if (value instanceof Log && name !== "snapshot") value = entryAtIndex(value, Number(name));
-    else {
-      const open = unwrapOuter(value);
-      if (Array.isArray(open)) value = Number(name) < open.length ? open[Number(name)] : MISSING;
-      else value = isRecord(open) && name in open ? open[name] : MISSING;
-    }
-  }
-  return plainOrMissing(value);
+  const names = path.split(/[.[\]]+/).slice(1).filter((name) => name !== "");
+  return plainOrMissing(names.reduce<unknown>(childOf, node));
+}
+
+function childOf(parent: unknown, name: string): unknown {
+  if (parent instanceof Log && name !== "snapshot") return entryAtIndex(parent, Number(name));
+  const unwrapped = unwrapOuter(parent);
+  if (Array.isArray(unwrapped)) return Number(name) < unwrapped.length ? unwrapped[Number(name)] : MISSING;
+  return isRecord(unwrapped) && name in unwrapped ? unwrapped[name] : MISSING;
 }
 
 function plainOrMissing(value: unknown): unknown {

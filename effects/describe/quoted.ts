@@ -1,4 +1,5 @@
-// Shows users' bytes in a report.
+// Quotes a user's keys, values and commands for reports and the debugger. They are arbitrary bytes, so anything that is
+// invisible, invalid or too long is escaped or truncated.
 import type { Bytes } from "../../core/entry.ts";
 import { many } from "./describe.ts";
 
@@ -22,12 +23,12 @@ export function quoted(bytes: Bytes): string {
 }
 
 function quotedUpTo(bytes: Bytes, maxBytes: number): string {
-  const cut = bytes.length > maxBytes;
-  const begin = bytes.subarray(0, maxBytes);
+  const isTruncated = bytes.length > maxBytes;
+  const head = bytes.subarray(0, maxBytes);
   // Streaming mode drops a character that the truncation split.
-  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(begin, { stream: cut });
-  const signs = text.includes("\u{fffd}") ? [...begin].map(escapeByte) : [...text].map(escapeCharacter);
-  return `"${signs.join("")}${cut ? "…" : ""}"${cut ? ` (${many(bytes.length, "byte")})` : ""}`;
+  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(head, { stream: isTruncated });
+  const pieces = text.includes("\u{fffd}") ? [...head].map(escapeByte) : [...text].map(escapeCharacter);
+  return `"${pieces.join("")}${isTruncated ? "…" : ""}"${isTruncated ? ` (${many(bytes.length, "byte")})` : ""}`;
 }
 
 function escapeByte(byte: number): string {
@@ -35,11 +36,11 @@ function escapeByte(byte: number): string {
 }
 
 /** Escapes invisible characters, and those that affect how their neighbours render. */
-function escapeCharacter(sign: string): string {
-  if (sign === '"' || sign === "\\") return `\\${sign}`;
-  if (sign === " " || !/[\p{C}\p{Z}]/u.test(sign)) return sign;
-  if (sign === "\n") return "\\n";
-  const code = sign.codePointAt(0) ?? 0;
+function escapeCharacter(char: string): string {
+  if (char === '"' || char === "\\") return `\\${char}`;
+  if (char === " " || !/[\p{C}\p{Z}]/u.test(char)) return char;
+  if (char === "\n") return "\\n";
+  const code = char.codePointAt(0) ?? 0;
   return code < 0x80 ? hexadecimal(code) : `\\u{${code.toString(16)}}`;
 }
 

@@ -1,4 +1,6 @@
-// Finds the storage directory or the backup that a path means. For anything else, the error says what is there.
+// Resolves the path that a user passes to `readHistory`: a node's storage directory, a directory with one such storage
+// inside, or a backup file. Users often pass something close, such as a recording or the parent of several nodes' data.
+// The error then says what is there instead.
 import fs from "node:fs";
 import { basename, join } from "node:path";
 import { contentOf } from "../base/disk/content_of.ts";

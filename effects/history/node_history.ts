@@ -1,4 +1,5 @@
-// `/log` imports this type, so it has a file of its own that leads to no `node:` module.
+// The type of a node's history, as `readHistory` reads it from a data directory. It has a file of its own because
+// `/log` imports it and must load in browsers, whereas the reader needs `node:fs`.
 import type { Bytes } from "../../core/entry.ts";
 
 /**

@@ -15,7 +15,10 @@ export interface StoredLog {
   readonly log: Log;
   /** Why a node would refuse this log, or null if it is intact. */
   readonly damage: string | null;
-  /** Whether the node has stopped because no state had a majority. Its last snapshot then follows the faulty commands. */
+  /**
+   * Whether the node has stopped because the replicas' states had diverged, and none had a majority. Its last snapshot
+   * then follows the faulty commands.
+   */
   readonly isSplit?: boolean;
 }
 
@@ -29,7 +32,10 @@ export function readStoredLog(files: ReadonlyMap<string, Bytes>, path: string): 
     return { log, damage: null, isSplit: O.toNullable(verdict)?.type === "Split" };
   }
   if (whole.left.type === "UnknownVersion") throw new BadInput(whole.left.message);
-  const damage = whole.left.message;
+  return { log: readIntactPrefix(files, path), damage: whole.left.message };
+}
+
+function readIntactPrefix(files: ReadonlyMap<string, Bytes>, path: string): Log {
   const folder = folderOf(new Map([...files].map(([name, bytes]) => [name, withFullSize(bytes)])), path);
   const { sequences } = listSegments(folder);
   // Reading ends by itself at a corrupt record, but fails at a segment that contradicts the earlier ones.
@@ -37,9 +43,9 @@ export function readStoredLog(files: ReadonlyMap<string, Bytes>, path: string): 
     const read = readSegments(folder, sequences.slice(0, count));
     if (E.isLeft(read)) continue;
     const { replay } = read.right;
-    return { log: O.getOrElse(() => replay.log)(replay.finish()), damage };
+    return O.getOrElse(() => replay.log)(replay.finish());
   }
-  return { log: Log.after(), damage };
+  return Log.after();
 }
 
 /** Pads a truncated segment with zeros, so that its complete records can be read. */

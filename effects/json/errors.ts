@@ -1,4 +1,6 @@
-// Formats io-ts validation errors.
+// Turns io-ts validation errors into one sentence that names the invalid field, such as `"prev.index" is invalid:
+// expected a non-negative integer, got -1`. io-ts reports one error for each alternative of a union, with a "context":
+// the path of codecs and keys that led to it.
 import * as t from "io-ts";
 import { E } from "../../core/fp_ts.ts";
 import { previewJson } from "./struct.ts";
@@ -18,9 +20,8 @@ export function deepestError(errors: t.Errors): t.ValidationError {
 
 /** The path of the invalid field, such as `prev.index`, without the first `depth` levels. */
 export function pathOf({ context }: t.ValidationError, depth = 0): string {
-  return context.map(({ key }) => key).filter((key, i) => i >= depth && key !== "" && !isAlternative(context, i)).join(
-    ".",
-  );
+  const fields = context.filter(({ key }, i) => i >= depth && key !== "" && !isAlternative(context, i));
+  return fields.map(({ key }) => key).join(".");
 }
 
 /**
@@ -45,10 +46,15 @@ function withPath(error: t.ValidationError, depth: number): t.ValidationError {
 function describeError(error: t.ValidationError, depth = 0): string {
   const { context, message, value } = error;
   const path = pathOf(error, depth);
-  const name = context.at(-1)?.type.name ?? "";
-  const kind = name.startsWith("ReadonlyArray<") ? "array" : name.startsWith("{") ? "object" : name;
+  const kind = kindOfCodec(context.at(-1)?.type.name ?? "");
   const why = REASONS.get(error) ?? message ?? `expected ${kind}, got ${previewJson(value)}`;
   return path === "" ? why : `"${path}" is invalid: ${why}`;
+}
+
+/** io-ts names array and object codecs after their whole structure, which is too long for a message. */
+function kindOfCodec(name: string): string {
+  if (name.startsWith("ReadonlyArray<")) return "array";
+  return name.startsWith("{") ? "object" : name;
 }
 
 /** Whether a path segment is the index of a union alternative, which would mean nothing to the user. */

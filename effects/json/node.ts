@@ -1,4 +1,7 @@
-// The JSON codec of a node's state.
+// The JSON codec of a node's complete state, for the keyframes of recordings and the state lines of message logs.
+//
+// It must read the states of every earlier release. So fields that were added later are optional (`t.partial` or
+// `orElse`), and the options say which of etcd's quirks (`core/etcd_quirks.ts`) the node's reducer still had.
 import { E, pipe } from "../../core/fp_ts.ts";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
@@ -60,7 +63,10 @@ const optionFields = t.intersection([
   t.partial({ ...LATER_OPTIONS, etcdStalls: t.boolean, etcdTrust: t.boolean, etcdReads: t.boolean }),
 ]);
 
-/** Only the oldest mark of `core/etcd_quirks.ts` counts. Each is omitted where it has the value that a reader assumes. */
+/**
+ * The quirks were fixed in the order stalls, trust, reads, so a node with one also has the later ones, and only the
+ * oldest is stored. Its field is omitted where it has the value that a reader assumes.
+ */
 function optionsCodec(hasQuirksByDefault: boolean): JsonCodec<Options> {
   function decode(fields: ReplayOptions): Either<string, Options> {
     // States before the recording format 1.5 have the stalls, and lack the field.
@@ -77,12 +83,9 @@ function optionsCodec(hasQuirksByDefault: boolean): JsonCodec<Options> {
     if (!avoidsStalls(options)) return fields;
     const etcdTrust = !checksPeers(options);
     const etcdReads = !checksEveryRead(options);
-    return {
-      ...fields,
-      etcdStalls: false,
-      ...etcdTrust !== hasQuirksByDefault && { etcdTrust },
-      ...!etcdTrust && etcdReads !== hasQuirksByDefault && { etcdReads },
-    };
+    const encoded = { ...fields, etcdStalls: false };
+    const withTrust = etcdTrust === hasQuirksByDefault ? encoded : { ...encoded, etcdTrust };
+    return etcdTrust || etcdReads === hasQuirksByDefault ? withTrust : { ...withTrust, etcdReads };
   }
 
   return mapCodec(

@@ -1,7 +1,9 @@
-// Says which of raftfold's shells runs a node, so that a report on its log speaks only of what the user has written.
+// Remembers which of raftfold's own hosts (a "shell": `startHost` or `startNode`) runs a node. The recorder writes that
+// into a log's header, so that a report blames only what the user has written, and not the host.
 //
-// A handwritten host may have the same options, so their values cannot show that. The mark is on the options object, which
-// every later state of the node shares, and which also reaches a recorder whose `step` the program has wrapped.
+// A handwritten host may have the same options, so their values cannot show it. Instead the options object itself is
+// marked. Every later state of the node shares that object, so the mark reaches a recorder even through a wrapped
+// `step`.
 import type { Options } from "../../core/options.ts";
 
 export type Shell = "startHost" | "startNode";

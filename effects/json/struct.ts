@@ -2,12 +2,14 @@
 import * as t from "io-ts";
 import { closestName } from "../../core/arguments/closest_name.ts";
 import { E } from "../../core/fp_ts.ts";
+import { orNull } from "../base/or_null.ts";
 import { type JsonCodec, validatePart } from "./values.ts";
 import { listInWords } from "../base/words.ts";
 
 /** A field's codec and default. Without a default, the field is required. */
 export interface Field<A> {
   readonly codec: JsonCodec<A>;
+  /** The default. */
   readonly absent?: A;
   /** Whether the field may be missing from the decoded object too. */
   readonly isOmissible?: boolean;
@@ -40,20 +42,25 @@ export function omissible<A>(codec: JsonCodec<A>): Field<A> {
 /**
  * The codec of a handwritten object. Decoding applies defaults and rejects unknown fields; encoding writes every field.
  */
-export function struct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
-  return objectCodec(name, members, true);
+export function struct<A extends object>(name: string, definitions: FieldsOf<A>): JsonCodec<A> {
+  return objectCodec(name, definitions, "handwritten");
 }
 
 /**
  * The codec of an object from a peer or a disk. Decoding fills in only derived fields, and drops unknown ones, which a
  * newer version may have added.
  */
-export function completeStruct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
-  return objectCodec(name, members, false);
+export function completeStruct<A extends object>(name: string, definitions: FieldsOf<A>): JsonCodec<A> {
+  return objectCodec(name, definitions, "complete");
 }
 
-function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHandwritten: boolean): JsonCodec<A> {
-  const entries: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
+function objectCodec<A extends object>(
+  name: string,
+  definitions: FieldsOf<A>,
+  input: "handwritten" | "complete",
+): JsonCodec<A> {
+  const isHandwritten = input === "handwritten";
+  const entries: readonly (readonly [string, Field<unknown>])[] = Object.entries(definitions);
   // All fields get the same shape, because the loops below run for every entry of every message.
   const fields = entries.map(([key, { absent, codec, isDerived = false, isOmissible = false }]) => ({
     key,
@@ -72,27 +79,27 @@ function objectCodec<A extends object>(name: string, members: FieldsOf<A>, isHan
     for (const { absent, codec, isDerived, isOmissible, key } of fields) {
       const given = value[key];
       if (given !== undefined) {
-        const member = validatePart(codec, given, context, key);
-        if (E.isLeft(member)) return member;
-        decoded[key] = member.right;
+        const fieldValue = validatePart(codec, given, context, key);
+        if (E.isLeft(fieldValue)) return fieldValue;
+        decoded[key] = fieldValue.right;
       } else if (!isOmissible) {
         const hasDefault = absent !== undefined && (isHandwritten || isDerived);
         if (!hasDefault) return fieldFailure(value, context, key, `it is missing, but ${name} requires it`);
         decoded[key] = absent;
       }
     }
-    const unknown = isHandwritten ? Object.keys(value).find((key) => !Object.hasOwn(members, key)) : undefined;
+    const unknown = isHandwritten ? Object.keys(value).find((key) => !Object.hasOwn(definitions, key)) : undefined;
     if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
-    const why = describeUnknownField(name, unknown, Object.keys(members).filter((key) => key !== "type"));
+    const why = describeUnknownField(name, unknown, Object.keys(definitions).filter((key) => key !== "type"));
     return fieldFailure(value, context, unknown, why, UNKNOWN_FIELD);
   }
 
   function encode(value: A): unknown {
     const json: Record<string, unknown> = {};
     for (const { absent, codec, isDerived, isOmissible, key } of fields) {
-      const member = value[key as keyof A];
-      const isLeftOut = isDerived ? member === absent : isOmissible && member === undefined;
-      if (!isLeftOut) json[key] = codec.encode(member);
+      const fieldValue = value[key as keyof A];
+      const isLeftOut = isDerived ? fieldValue === absent : isOmissible && fieldValue === undefined;
+      if (!isLeftOut) json[key] = codec.encode(fieldValue);
     }
     return json;
   }
@@ -117,8 +124,8 @@ function fieldFailure(
 }
 
 /** The codec of an object that a program wrote. It has no defaults, and fields of newer versions are ignored. */
-export function recordedStruct<A extends object>(name: string, members: FieldsOf<A>): JsonCodec<A> {
-  const known: readonly (readonly [string, Field<unknown>])[] = Object.entries(members);
+export function recordedStruct<A extends object>(name: string, definitions: FieldsOf<A>): JsonCodec<A> {
+  const known: readonly (readonly [string, Field<unknown>])[] = Object.entries(definitions);
   const propsOf = (fields: typeof known): t.Props => Object.fromEntries(fields.map(([key, { codec }]) => [key, codec]));
   const always = t.type(propsOf(known.filter(([, { isOmissible }]) => !isOmissible)), name);
   const others = known.filter(([, { isOmissible }]) => isOmissible);
@@ -133,7 +140,7 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 
 /** Formats a value as truncated JSON, for error messages. */
 export function previewJson(value: unknown): string {
-  const text = E.toUnion(E.tryCatch(() => textOf(value), () => "a deeply nested value"));
+  const text = orNull(() => textOf(value)) ?? "a deeply nested value";
   return text.length <= MAX_CHARS ? text : `${text.slice(0, MAX_CHARS)}…`;
 }
 
@@ -145,5 +152,6 @@ function textOf(value: unknown): string {
   if (typeof value === "number") return String(value);
   const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
   if (tag === "Map" || tag === "Set") return `a ${tag}`;
-  return JSON.stringify(value, (_, member) => typeof member === "bigint" ? `${member}n` : member) ?? "nothing";
+  return JSON.stringify(value, (_, fieldValue) => typeof fieldValue === "bigint" ? `${fieldValue}n` : fieldValue) ??
+    "nothing";
 }

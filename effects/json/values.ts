@@ -126,17 +126,17 @@ export function taggedUnion<A extends { readonly type: string }>(
   name: string,
   codecs: Readonly<Record<string, JsonCodec<A>>>,
 ): JsonCodec<A> {
-  const of = (value: unknown): JsonCodec<A> | null => {
+  const codecOf = (value: unknown): JsonCodec<A> | null => {
     const type = typeof value === "object" && value !== null && "type" in value ? value.type : null;
     return typeof type === "string" && Object.hasOwn(codecs, type) ? codecs[type] : null;
   };
   return new t.Type<A, unknown>(
     name,
-    (value): value is A => of(value)?.is(value) ?? false,
+    (value): value is A => codecOf(value)?.is(value) ?? false,
     (value, context) => {
-      const codec = of(value);
+      const codec = codecOf(value);
       return codec === null ? t.failure(value, context, `unknown ${name} type`) : codec.validate(value, context);
     },
-    (value) => of(value)?.encode(value),
+    (value) => codecOf(value)?.encode(value),
   );
 }

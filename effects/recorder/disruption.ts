@@ -45,17 +45,23 @@ export function isBlocked(blocked: readonly Link[], from: NodeId, to: NodeId): b
 /** Describes the network of `nodes` after a change, in lower case and without a period. */
 export function describeLinks(blocked: readonly Link[], nodes: readonly NodeId[]): string {
   if (blocked.length === 0) return "all links are restored";
-  const far = nodes.filter((id) => isBlocked(blocked, nodes[0], id));
-  const isPartition = nodes.every((from) =>
-    nodes.every((to) => isBlocked(blocked, from, to) === (far.includes(from) !== far.includes(to)))
-  );
-  if (isPartition) {
-    const [smaller] = [far, nodes.filter((id) => !far.includes(id))].sort((a, b) => a.length - b.length);
-    return `a partition separates ${nodesInWords(smaller)} from the rest`;
-  }
+  const minority = smallerSideOfPartition(blocked, nodes);
+  if (minority !== null) return `a partition separates ${nodesInWords(minority)} from the rest`;
+
   const names = blocked.flatMap(([from, to]) => {
     if (!isBlocked(blocked, to, from)) return `${from}→${to}`;
+    // A link that is blocked in both directions is named once.
     return from < to ? `${from}–${to}` : [];
   }).sort();
   return names.length === 1 ? `the link ${names[0]} is broken` : `the links ${listInWords(names)} are broken`;
+}
+
+/** If exactly the links between two sets of nodes are blocked, the smaller set. Otherwise null. */
+function smallerSideOfPartition(blocked: readonly Link[], nodes: readonly NodeId[]): readonly NodeId[] | null {
+  const far = nodes.filter((id) => isBlocked(blocked, nodes[0], id));
+  const near = nodes.filter((id) => !far.includes(id));
+  const crosses = (from: NodeId, to: NodeId): boolean => far.includes(from) !== far.includes(to);
+  const isPartition = nodes.every((from) => nodes.every((to) => isBlocked(blocked, from, to) === crosses(from, to)));
+  if (!isPartition) return null;
+  return far.length <= near.length ? far : near;
 }

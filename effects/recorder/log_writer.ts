@@ -1,4 +1,8 @@
-// Writes a message log, line by line.
+// Formats the lines of a message log: a header, then one line for each input of a node, and a state line wherever a
+// node starts in a state that the header does not imply.
+//
+// A new cluster gets the short header `{"nodes":[1,2,3],…}`, which implies a freshly bootstrapped node for each voter.
+// If the first node has stored data, the header has its whole state instead.
 import { E, pipe } from "../../core/fp_ts.ts";
 import type { NodeId } from "../../core/entry.ts";
 import { withoutMarks } from "../../core/etcd_quirks.ts";
@@ -35,21 +39,25 @@ export class LogWriter {
    * that the node started after the others.
    */
   begin(node: Node, at: number | null = null, late = false): readonly string[] {
+    if (this.#begun.size === 0) return [this.#header(node)];
+    const isImplied = this.#isImpliedByHeader(node);
+    this.#begun.add(node.id);
+    if (isImplied && !late) return [];
+    return [JSON.stringify({ node: node.id, at: at ?? undefined, state: isImplied ? {} : Node.encode(node) })];
+  }
+
+  #isImpliedByHeader(node: Node): boolean {
+    if (this.#founder === null || this.#begun.has(node.id)) return false;
+    return isBootstrapped(node, this.#founder.configuration.voters, this.#founder.options);
+  }
+
+  #header(node: Node): string {
     const { configuration: { voters }, id, options } = node;
-    const isFirst = this.#begun.size === 0;
-    const model = isFirst ? node : this.#founder;
-    const isFresh = model !== null && !this.#begun.has(id) && model.configuration.voters.includes(id) &&
-      isBootstrapped(node, model.configuration.voters, model.options);
+    const isFresh = isBootstrapped(node, voters, options);
     this.#begun.add(id);
-    if (!isFirst) {
-      if (isFresh && !late) return [];
-      return [JSON.stringify({ node: id, at: at ?? undefined, state: isFresh ? {} : Node.encode(node) })];
-    }
     if (isFresh) this.#founder = node;
     const first = isFresh ? { nodes: voters, options: nonDefaultOptions(options) } : { nodes: [Node.encode(node)] };
-    return [
-      JSON.stringify({ version: versionOf(node), ...first, host: shellOf(node), ...this.#traits, disk: "logged" }),
-    ];
+    return JSON.stringify({ version: versionOf(node), ...first, host: shellOf(node), ...this.#traits, disk: "logged" });
   }
 
   /** Returns a header with the states of running nodes. The later lines then do not depend on any earlier one. */
@@ -103,7 +111,7 @@ function versionOf({ options }: Node): string {
 
 /** Whether `node` is a freshly bootstrapped member of `voters`. */
 function isBootstrapped(node: Node, voters: readonly NodeId[], options: Options): boolean {
-  return node.log.length === 0 && pipe(
+  return voters.includes(node.id) && node.log.length === 0 && pipe(
     bootstrap({ id: node.id, options }, voters),
     E.exists((fresh) => isSameState(fresh, node)),
   );

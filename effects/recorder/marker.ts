@@ -1,4 +1,6 @@
-// The marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. docs/maintainers/layouts.md defines it.
+// Writes and reads the marker at the start of a numbered line: `{"raftfold":"ID:NUMBER:CHECKSUM",`. It names the
+// recorder, numbers the line, and has a CRC-32 of the whole line. With it, `replay` can find the lines inside any
+// logger's output, and knows which are missing or damaged. docs/maintainers/layouts.md defines the format.
 import { parseJson } from "../base/parse_json.ts";
 import { isShell } from "../json/shell_marks.ts";
 import { isObject } from "../json/struct.ts";
@@ -29,6 +31,7 @@ export const RECORDER_ID: RegExp = new RegExp(`^${ID}$`);
 /** A marker as it was written. */
 export const EXACT_MARKER: RegExp = new RegExp(String.raw`^\{"raftfold":"${ID_AND_NUMBER}([\da-f]{8})",`);
 
+/** A double quote, as it looks after any number of rounds of escaping by JSON, CSV or XML. */
 const QUOTE = String.raw`(?:\\{0,15}(?:"(?:\\{0,7}")?|&quot;|&#34;|&#x22;)|\\{1,8}u0022)`;
 
 /** A marker anywhere in a text. It may be reformatted or escaped. */
@@ -40,7 +43,10 @@ const OWN_FIELD = new RegExp(`${QUOTE}(?:nodes?|version)${QUOTE}`);
 const CHECKSUM_CHARS = 8;
 const ZERO = 0x30;
 
-/** The word is escaped so that no command looks like a marker or a statement, even in a fragment of its line. */
+/**
+ * The characters to escape: all non-ASCII ones, and the last letter of `raftfold`, so that no command looks like a
+ * marker or a statement, even in a fragment of its line.
+ */
 const ESCAPED = /[\x7f-\uffff]|(?<=raftfol)d/g;
 
 /** A collector may split a longer line, and journald strips the spaces at the end of each part. */
@@ -63,17 +69,21 @@ function escaped(json: string): string {
 export function readExact(line: string): NumberedLine | null {
   const match = EXACT_MARKER.exec(line);
   if (match === null) return null;
-  const { length } = match[0];
-  const checksum = parseInt(match[3], 16);
-  if (checksum !== checksumOf(line, length - CHECKSUM_CHARS - 2)) return null;
-  return { id: match[1], number: Number(match[2]), checksum, text: `{${line.slice(length)}` };
+  const [marker, id, number, digits] = match;
+  const checksum = parseInt(digits, 16);
+  const digitsAt = marker.length - '",'.length - CHECKSUM_CHARS;
+  if (checksum !== checksumOf(line, digitsAt)) return null;
+  return { id, number: Number(number), checksum, text: `{${line.slice(marker.length)}` };
 }
 
 /** Also reads an object that was parsed and printed again, as by `jq`, or to which a logger has added fields. */
 export function readReformatted(object: string): NumberedLine | null {
   const exact = readExact(object);
-  const value = exact === null ? orNull((): unknown => parseJson(object)) : null;
-  if (!isObject(value) || typeof value.raftfold !== "string") return exact;
+  if (exact !== null) return exact;
+  const value = orNull((): unknown => parseJson(object));
+  if (!isObject(value) || typeof value.raftfold !== "string") return null;
+
+  // Rebuilds the line from the recorder's own fields, in their original order.
   const { at, disk, message, node, nodes, options, raftfold, repeated, state, version } = value;
   // A logger may have added the name of its machine as `host`.
   const host = isShell(value.host) ? value.host : undefined;
@@ -101,6 +111,7 @@ const SHARED_BYTES = new Uint8Array(1 << 14);
 
 /** The CRC-32 of a line, with zeros in place of the digits that begin at `digitsAt`. */
 function checksumOf(line: string, digitsAt: number): number {
+  // A UTF-16 code unit takes at most three bytes.
   const isShort = 3 * line.length <= SHARED_BYTES.length;
   const bytes = isShort ? SHARED_BYTES : UTF_8.encode(line);
   const length = isShort ? UTF_8.encodeInto(line, bytes).written : bytes.length;

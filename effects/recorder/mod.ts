@@ -1,5 +1,5 @@
 // Writes message logs. `recordLog` wraps the reducer, and the codecs here define a line's message and state.
-// Both shells can use this room, so it imports no checker.
+// `startHost` and `startNode` both load this directory, so it imports no checker.
 export { LOG_CODECS, payload } from "./dialect.ts";
 export {
   describeLinks,

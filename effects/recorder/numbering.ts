@@ -1,4 +1,5 @@
-// Numbers the lines of one recorder, and decides when it repeats the states of its nodes.
+// Numbers the lines of one recorder (`recordLog` with `numbered: true`), and decides when it repeats its header with
+// the current states of its nodes. If lines are lost, as by a log rotation, the replay resumes at the next such header.
 import { isObject, previewJson } from "../json/struct.ts";
 import { randomName, systemRandom } from "../base/random/random.ts";
 import { RECORDER_ID, withMarker } from "./marker.ts";
@@ -12,8 +13,9 @@ const STATE_FACTOR = 10;
 const RANDOM_ID_BYTES = 6;
 
 export class Numbering {
+  /** The number of the latest line. */
   #number = 0;
-  /** Counted from the latest header. */
+  /** The bytes since the latest header, and the count at which the next one is due. */
   #bytes = 0;
   #repeatBytes = 0;
 
@@ -35,7 +37,10 @@ export class Numbering {
     return line;
   }
 
-  /** Returns the line with the repeated states. States that exceed the longest string must not stop their host. */
+  /**
+   * Returns the header with the repeated states. If it would exceed the runtime's longest string, returns null and
+   * backs off.
+   */
   repeat(encode: () => string): string | null {
     try {
       return this.mark(encode(), true);

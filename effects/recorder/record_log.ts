@@ -72,27 +72,31 @@ export function recordWith(
   { now, step = coreStep, write }: RecordLogOptions,
 ): RecordedLog {
   const writer = new LogWriter();
+  /** The state of each node after its latest step. */
   const nodes = new Map<NodeId, Node>();
   const lines: string[] = [];
   const emit = write ?? ((line: string): void => void lines.push(line));
   const add = (json: string): void => emit(numbering?.mark(json) ?? json);
-  return {
-    lines,
-    text: () => lines.map((line) => `${line}\n`).join(""),
-    step: (before, message) => {
-      const at = now?.() ?? null;
-      const repeated = numbering?.isRepeatDue && nodes.size > 0
-        ? numbering.repeat(() => writer.repeat([...nodes.values()]))
-        : null;
-      if (repeated !== null) emit(repeated);
-      const last = nodes.get(before.id);
-      // Log the state if it is not the result of the previous step, as after a restart.
-      if (last === undefined || !isSameState(last, before)) writer.begin(before, at).forEach(add);
-      const isMessage = Message.is(message); // untyped callers may pass anything, which the reducer refuses
-      if (isMessage) add(writer.message(before.id, message, at));
-      const stepped = step(before, message);
-      nodes.set(before.id, isMessage ? stepped[0] : before);
-      return stepped;
-    },
-  };
+
+  function repeatStatesIfDue(): void {
+    if (!numbering?.isRepeatDue || nodes.size === 0) return;
+    const header = numbering.repeat(() => writer.repeat([...nodes.values()]));
+    if (header !== null) emit(header);
+  }
+
+  function recordedStep(before: Node, message: Message): Step {
+    const at = now?.() ?? null;
+    repeatStatesIfDue();
+    // Log the state if it is not the result of the previous step, as after a restart.
+    const last = nodes.get(before.id);
+    if (last === undefined || !isSameState(last, before)) writer.begin(before, at).forEach(add);
+
+    const isMessage = Message.is(message); // untyped callers may pass anything, which the reducer refuses
+    if (isMessage) add(writer.message(before.id, message, at));
+    const stepped = step(before, message);
+    nodes.set(before.id, isMessage ? stepped[0] : before);
+    return stepped;
+  }
+
+  return { lines, text: () => lines.map((line) => `${line}\n`).join(""), step: recordedStep };
 }

@@ -1,4 +1,9 @@
-// The version in the header of a message log, which selects the behavior of the reducer that wrote the log.
+// The version in the header of a message log. A replay must take exactly the steps of the release that wrote the log,
+// so the version also selects the reducer's behavior.
+//
+// Earlier releases shared three quirks with etcd's raft, which were fixed one after the other: it could stall, it
+// trusted its peers' messages, and a single voter could serve stale reads. `core/etcd_quirks.ts` can turn each of them
+// back on.
 import {
   avoidsStalls,
   checksEveryRead,
@@ -20,10 +25,10 @@ export const LOG_VERSION: Version = { major: 1, minor: 8 };
 /** Logs up to this version come from releases that had etcd's stalls, and are replayed with them. */
 const LAST_VERSION_WITH_STALLS: Version = { major: 1, minor: 2 };
 
-/** The same for etcd's trust. */
+/** Logs up to this version come from releases that did not validate their peers' messages. */
 const LAST_VERSION_WITH_TRUST: Version = { major: 1, minor: 6 };
 
-/** The same for etcd's reads with a single voter. */
+/** Logs up to this version come from releases in which a single voter did not check every read. */
 const LAST_VERSION_WITH_STALE_READS: Version = { major: 1, minor: 7 };
 
 /** The options with which nodes take the steps of the release that wrote a log of this version. */

@@ -1,5 +1,11 @@
-// Checks that no record of a recording is missing, duplicated or out of order. Whole segments may be missing, because
-// each one begins with a keyframe.
+// Checks that no record of a recording is missing, duplicated or out of order. Both readers, of binary segments and of
+// JSON Lines, pass every record through it. A run has this form, in which each record states the number of steps before
+// it:
+//
+//   Segment Keyframe (Entries | Steps | Keyframe | Gap Keyframe | Segment Keyframe)* (End | Cut)
+//
+// `Entries` records carry the log of the latest keyframe. Whole segments may be missing, because each begins with a
+// keyframe.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../core/entry.ts";
 import type {
@@ -27,7 +33,8 @@ interface UnreadEntries {
 export class Continuity {
   #segment: SegmentRecord | null = null;
   #steps = 0;
-  #missing: UnreadEntries | null = null;
+  /** Null if the log of the latest keyframe is complete. */
+  #unreadEntries: UnreadEntries | null = null;
   #expected: ExpectedRecord = "Segment";
   #afterGap = false;
   #ended = true;
@@ -63,8 +70,8 @@ export class Continuity {
     return this.#segment === null ? 0 : Math.max(0, sequence - this.#segment.sequence - 1);
   }
 
-  /** Skips an empty segment. */
-  passOver(sequence: number): void {
+  /** Accounts for a file without any record, so that it does not count as missing. */
+  skipEmptySegment(sequence: number): void {
     if (this.#segment !== null) this.#segment = { ...this.#segment, sequence };
   }
 
@@ -74,19 +81,19 @@ export class Continuity {
       case "Segment":
         return this.#beginSegment(record, place);
       case "Keyframe":
-        return this.#keyframe(record, place);
+        return this.#checkKeyframe(record, place);
       case "Entries":
-        return this.#entries(record, place);
+        return this.#checkEntries(record, place);
       case "Steps":
-        return this.#stepsFollow(record, place);
+        return this.#checkSteps(record, place);
       case "Gap":
-        return this.#gap(record, place);
+        return this.#checkGap(record, place);
       case "End":
-        this.#follows("Steps", record.type, record.before, place);
-        if (this.#missing !== null) throw this.#logIncomplete(place);
-        return this.#close();
+        this.#requireNext("Steps", record.type, record.before, place);
+        if (this.#unreadEntries !== null) throw this.#logIncomplete(place);
+        return this.#endRun();
       case "Cut":
-        return this.#close();
+        return this.#endRun();
     }
   }
 
@@ -97,21 +104,7 @@ export class Continuity {
 
   #beginSegment(segment: SegmentRecord, place: Place): void {
     const last = this.#segment;
-    if (last !== null) {
-      const { sequence } = segment;
-      if (sequence <= last.sequence) {
-        throw new RecordingError(place, `the segments are out of order: this is ${sequence}, after ${last.sequence}`);
-      }
-      if (segment.node !== last.node) {
-        throw new RecordingError(
-          place,
-          `this is a recording of node ${segment.node}, but the previous segments are of node ${last.node}`,
-        );
-      }
-      if (O.isSome(segment.cluster) && O.isSome(last.cluster) && segment.cluster.value !== last.cluster.value) {
-        throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
-      }
-    }
+    if (last !== null) requireSameRecording(last, segment, place);
     if (this.continuesRun(segment)) {
       if (segment.before !== this.#steps) throw this.#stepsMissing(segment.before, place);
       if (segment.payloads !== last?.payloads) {
@@ -123,7 +116,7 @@ export class Continuity {
         throw new RecordingError(place, `the beginning of the run is missing: it began with segment ${segment.run}`);
       }
       this.#steps = segment.before;
-      this.#missing = null;
+      this.#unreadEntries = null;
     }
     this.#segment = segment;
     this.#expected = "Keyframe";
@@ -131,10 +124,10 @@ export class Continuity {
     this.#ended = false;
   }
 
-  #keyframe({ applies, before, cause, last, node }: KeyframeRecord, place: Place): void {
+  #checkKeyframe({ applies, before, cause, last, node }: KeyframeRecord, place: Place): void {
     if (this.#expected === "Segment") throw this.#outOfPlace("Keyframe", place);
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
-    if (this.#missing !== null && !this.#afterGap) throw this.#logIncomplete(place);
+    if (this.#unreadEntries !== null && !this.#afterGap) throw this.#logIncomplete(place);
     if (cause === "start" && (before !== 0 || this.#expected !== "Keyframe")) throw this.#outOfPlace("Keyframe", place);
     if (node.id !== this.#segment?.node) throw new RecordingError(place, `the keyframe belongs to node ${node.id}`);
     const prev = node.log.snapshot;
@@ -142,13 +135,13 @@ export class Continuity {
     if (applies > 0 && (cause !== "start" || applies > last.index || node.applied < prev.index)) {
       throw new RecordingError(place, `the log cannot be applied up to ${applies}`);
     }
-    this.#missing = last.index === prev.index ? null : { prev, last };
+    this.#unreadEntries = last.index === prev.index ? null : { prev, last };
     this.#expected = "Steps";
     this.#afterGap = false;
   }
 
-  #entries({ prev, entries }: EntriesRecord, place: Place): void {
-    const missing = this.#missing;
+  #checkEntries({ prev, entries }: EntriesRecord, place: Place): void {
+    const missing = this.#unreadEntries;
     if (this.#expected !== "Steps" || missing === null) throw this.#outOfPlace("Entries", place);
     if (prev.index !== missing.prev.index || prev.term !== missing.prev.term || entries.length === 0) {
       throw new RecordingError(
@@ -163,16 +156,16 @@ export class Continuity {
     if (index > missing.last.index || (index === missing.last.index && term !== missing.last.term)) {
       throw new RecordingError(place, `the log of the keyframe does not end at ${missing.last.index}`);
     }
-    this.#missing = index === missing.last.index ? null : { prev: { index, term }, last: missing.last };
+    this.#unreadEntries = index === missing.last.index ? null : { prev: { index, term }, last: missing.last };
   }
 
-  #stepsFollow({ before, messages }: StepsRecord, place: Place): void {
-    this.#follows("Steps", "Steps", before, place);
+  #checkSteps({ before, messages }: StepsRecord, place: Place): void {
+    this.#requireNext("Steps", "Steps", before, place);
     this.#steps += messages.length;
   }
 
   // A gap may precede a segment's keyframe, because the recorder starts a new segment after a write error.
-  #gap({ before, steps }: GapRecord, place: Place): void {
+  #checkGap({ before, steps }: GapRecord, place: Place): void {
     if (this.#expected === "Segment") throw this.#outOfPlace("Gap", place);
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
     this.#steps += steps;
@@ -180,13 +173,13 @@ export class Continuity {
     this.#afterGap = true;
   }
 
-  #close(): void {
+  #endRun(): void {
     this.#ended = true;
-    this.#missing = null;
+    this.#unreadEntries = null;
     this.#expected = "Segment";
   }
 
-  #follows(expected: ExpectedRecord, type: string, before: number, place: Place): void {
+  #requireNext(expected: ExpectedRecord, type: string, before: number, place: Place): void {
     if (this.#expected !== expected) throw this.#outOfPlace(type, place);
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
   }
@@ -201,5 +194,20 @@ export class Continuity {
 
   #logIncomplete(place: Place): RecordingError {
     return new RecordingError(place, "the log of the last keyframe is not complete");
+  }
+}
+
+/** Throws unless `segment` is a later one of the same node and cluster. */
+function requireSameRecording(last: SegmentRecord, segment: SegmentRecord, place: Place): void {
+  const { cluster, node, sequence } = segment;
+  if (sequence <= last.sequence) {
+    throw new RecordingError(place, `the segments are out of order: this is ${sequence}, after ${last.sequence}`);
+  }
+  if (node !== last.node) {
+    const reason = `this is a recording of node ${node}, but the previous segments are of node ${last.node}`;
+    throw new RecordingError(place, reason);
+  }
+  if (O.isSome(cluster) && O.isSome(last.cluster) && cluster.value !== last.cluster.value) {
+    throw new RecordingError(place, "this recording belongs to a different cluster than the previous ones");
   }
 }

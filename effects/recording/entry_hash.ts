@@ -7,7 +7,9 @@ import { Hasher } from "../wire/hash.ts";
 import { hasPayload, type Payloads } from "../wire/payload.ts";
 import { LeftOut } from "../wire/left_out.ts";
 
-/** A reusable hasher for single entries, which avoids allocation. */
+/**
+ * Hashes one entry at a time. The result is left in `high` and `low`, so that the recorder allocates nothing per entry.
+ */
 export class EntryHasher {
   /** The upper half of the last hash. */
   high = 0;
@@ -39,7 +41,8 @@ export class EntryHasher {
     hasher.word(typeCode(proposal.type));
     hasher.number(proposal.size);
     hasher.number(proposal.data.length);
-    if (proposal.data.length > 0 && !(this.#ignoresPayloads && hasPayload(proposal))) this.#data(proposal.data);
+    const isIgnored = this.#ignoresPayloads && hasPayload(proposal);
+    if (proposal.data.length > 0 && !isIgnored) this.#data(proposal.data);
     this.high = hasher.high();
     this.low = hasher.low();
   }

@@ -1,4 +1,5 @@
-// Writes recordings as JSON Lines, as described in `FORMAT.md`.
+// Writes a recording as JSON Lines, as `export` does and FORMAT.md describes. Every line but a step is "sealed" with a
+// checksum of all text so far, so that a reader notices a line that was edited, lost or moved.
 import type { RecordingRecord, Records, StepsRecord } from "./record.ts";
 import { addToChecksum, finalizeChecksum, INITIAL_CHECKSUM, JSON_VERSION, LINE_CODECS } from "./json_record.ts";
 import { hex32 } from "../wire/hash.ts";
@@ -80,9 +81,9 @@ export async function* exportLines(
 ): AsyncGenerator<readonly string[]> {
   const writer = new LineWriter();
   yield [writer.header()];
-  for await (const some of records) {
+  for await (const batch of records) {
     const lines: string[] = [];
-    for (const { record } of some) lines.push(...writer.record(record));
+    for (const { record } of batch) lines.push(...writer.record(record));
     yield lines;
   }
   yield [writer.end()];

@@ -1,4 +1,6 @@
-// Writes keyframes: the state immediately, then its log in slices.
+// Writes the keyframes of a recording for the file recorder. A keyframe is a node's complete state, from which a replay
+// can start. Its log may be large, so the rest of the state is written at once, and the log follows in slices between
+// later steps. That keeps the event loop responsive.
 import type { EntryId } from "../../core/entry.ts";
 import type { Log } from "../../core/log.ts";
 import type { Writer } from "../wire/writer.ts";
@@ -15,17 +17,19 @@ const MAX_ENTRY_OVERHEAD_BYTES = 16;
 /** Tracks the progress of the current keyframe. */
 export class KeyframeWriter {
   readonly #out: Writer;
-  readonly #notes: PayloadStripper;
+  readonly #stripper: PayloadStripper;
   readonly #every: number;
   #slices: LogSlices | null = null;
-  #before = 0;
+  /** The number of steps before the current keyframe, and its size so far. */
+  #stepsBefore = 0;
   #bytes = 0;
+  /** The bytes of other records since it began. Its own bytes are subtracted, because `written` counts them too. */
   #bytesSince = 0;
 
   /** `every` is the minimum number of steps between periodic keyframes. */
-  constructor(out: Writer, notes: PayloadStripper, every: number) {
+  constructor(out: Writer, stripper: PayloadStripper, every: number) {
     this.#out = out;
-    this.#notes = notes;
+    this.#stripper = stripper;
     this.#every = every;
   }
 
@@ -43,10 +47,10 @@ export class KeyframeWriter {
     const { before, node: { log } } = keyframe;
     const at = this.#out.length;
     writeFramed(this.#out, () => writeKeyframe(this.#out, { ...keyframe, last: log.last }));
-    this.#before = before;
+    this.#stepsBefore = before;
     this.#bytes = this.#out.length - at;
     this.#bytesSince = -this.#bytes;
-    const slices = new LogSlices(log, this.#notes);
+    const slices = new LogSlices(log, this.#stripper);
     this.#slices = slices.done ? null : slices;
   }
 
@@ -73,7 +77,7 @@ export class KeyframeWriter {
 
   /** Whether a periodic keyframe is due after `steps` steps. */
   isDue(steps: number): boolean {
-    return steps - this.#before >= this.#every && this.#bytesSince >= KEYFRAME_SPACING_FACTOR * this.#bytes;
+    return steps - this.#stepsBefore >= this.#every && this.#bytesSince >= KEYFRAME_SPACING_FACTOR * this.#bytes;
   }
 }
 
@@ -86,9 +90,6 @@ export function isLongerThan(maxBytes: number, log: Log): boolean {
   return bytes > maxBytes;
 }
 
-// ---- Log slices ----
-// Writes a keyframe's log in slices, so that a long log does not block the event loop.
-
 const MAX_SLICE_ENTRIES = 2048;
 const MAX_SLICE_BYTES = 1 << 18;
 
@@ -96,12 +97,12 @@ const MAX_SLICE_BYTES = 1 << 18;
 class LogSlices {
   #prev: EntryId;
   readonly #log: Log;
-  readonly #notes: PayloadStripper;
+  readonly #stripper: PayloadStripper;
 
   /** `log` is immutable, so the node can keep running while it is written. */
-  constructor(log: Log, notes: PayloadStripper) {
+  constructor(log: Log, stripper: PayloadStripper) {
     this.#log = log;
-    this.#notes = notes;
+    this.#stripper = stripper;
     this.#prev = log.snapshot;
   }
 
@@ -117,9 +118,10 @@ class LogSlices {
     let to = from;
     let bytes = log.at(from).data.length;
     while (to < log.last.index && to - from < MAX_SLICE_ENTRIES && bytes < MAX_SLICE_BYTES) {
-      bytes += log.at(++to).data.length;
+      to++;
+      bytes += log.at(to).data.length;
     }
-    writeFramed(writer, () => writeEntriesRecord(writer, prev, this.#notes.entries(log.slice(from, to))));
+    writeFramed(writer, () => writeEntriesRecord(writer, prev, this.#stripper.entries(log.slice(from, to))));
     this.#prev = log.idAt(to);
   }
 }

@@ -1,7 +1,8 @@
-// An incrementally maintained hash of a log.
+// A hash of a node's whole log, which the recorder and the replay update after every step.
 //
-// It is the sum of the entries' hashes, so entries can be added and removed in any order. A long initial log is hashed
-// in slices, from its end to its beginning.
+// It is the sum of the entries' 64-bit hashes, so an append adds and a truncation or compaction subtracts, without
+// rehashing the rest. Each entry's hash is cached for that. A long initial log is hashed in slices, from its end to its
+// beginning, so the hashed entries always form a suffix of the log.
 import type { Entry } from "../../core/entry.ts";
 import { Log } from "../../core/log.ts";
 import { EntryHasher } from "./entry_hash.ts";
@@ -16,6 +17,7 @@ export class LogHash {
   /** The range of hashed entries, which is a suffix of the log. */
   #from = 1;
   #to = 0;
+  /** The sum of their hashes, in two halves. */
   #high = 0;
   #low = 0;
   /** The sum of entries appended and replaced since {@linkcode restart}. Compaction does not change it. */
@@ -52,15 +54,15 @@ export class LogHash {
 
   /** Hashes earlier entries, up to `count` of them or `bytes` of payload. Returns whether all are hashed. */
   advance(count = Infinity, bytes = Infinity): boolean {
-    let left = count;
-    let room = bytes;
-    while (this.#from > this.#log.first && left > 0 && room > 0) {
+    let remainingEntries = count;
+    let remainingBytes = bytes;
+    while (this.#from > this.#log.first && remainingEntries > 0 && remainingBytes > 0) {
       const entry = this.#log.at(this.#from - 1);
-      this.#makeRoom(this.#from - 1, this.#to);
+      this.#growToFit(this.#from - 1, this.#to);
       this.#from--;
       this.#add(entry);
-      left--;
-      room -= entry.data.length;
+      remainingEntries--;
+      remainingBytes -= entry.data.length;
     }
     return this.complete;
   }
@@ -73,7 +75,7 @@ export class LogHash {
     const written = log.entriesSince(before);
     // Written entries replace the log from their first index on.
     const kept = written.length > 0 ? written[0].index - 1 : log.last.index;
-    this.#replaceAfter(before, Math.min(kept, this.#to));
+    this.#truncateAfter(before, Math.min(kept, this.#to));
     if (log.snapshot.index !== before.snapshot.index) this.#subtractUpTo(Math.min(log.snapshot.index, this.#to));
     // A step makes one contiguous change. Any other change requires rehashing the log.
     if (written.length > 0 && written[0].index !== this.#to + 1) return this.reset(log);
@@ -113,10 +115,10 @@ export class LogHash {
 
   #append(entry: Entry): void {
     if (this.#to < this.#from) this.#from = entry.index;
-    this.#makeRoom(this.#from, entry.index);
+    this.#growToFit(this.#from, entry.index);
     this.#to = entry.index;
     this.#add(entry);
-    this.#changed(this.#hasher.high, this.#hasher.low);
+    this.#addToChanges(this.#hasher.high, this.#hasher.low);
   }
 
   #add(entry: Entry): void {
@@ -129,24 +131,24 @@ export class LogHash {
     this.#low = (this.#low + low) | 0;
   }
 
-  // Replaced entries that were not hashed yet are read from the previous log.
-  #replaceAfter(before: Log, index: number): void {
+  /** Removes the entries after `index`. Those that were not hashed yet are read from the previous log. */
+  #truncateAfter(before: Log, index: number): void {
     for (; this.#to > index; this.#to--) {
       if (this.#to >= this.#from) {
         this.#subtract(this.#to);
         const at = 2 * (this.#to & this.#mask);
-        this.#changed(-this.#words[at], -this.#words[at + 1]);
+        this.#addToChanges(-this.#words[at], -this.#words[at + 1]);
       } else if (this.#to >= before.first) {
         this.#hasher.entry(before.at(this.#to));
-        this.#changed(-this.#hasher.high, -this.#hasher.low);
+        this.#addToChanges(-this.#hasher.high, -this.#hasher.low);
       }
     }
-    if (this.#to < this.#from) this.#empty(index);
+    if (this.#to < this.#from) this.#clearRange(index);
   }
 
   #subtractUpTo(index: number): void {
     while (this.#from <= index && this.#from <= this.#to) this.#subtract(this.#from++);
-    if (this.#to < this.#from) this.#empty(this.#to);
+    if (this.#to < this.#from) this.#clearRange(this.#to);
   }
 
   #subtract(index: number): void {
@@ -155,17 +157,21 @@ export class LogHash {
     this.#low = (this.#low - this.#words[at + 1]) | 0;
   }
 
-  #changed(high: number, low: number): void {
+  #addToChanges(high: number, low: number): void {
     this.#changedHigh = (this.#changedHigh + high) | 0;
     this.#changedLow = (this.#changedLow + low) | 0;
   }
 
-  #empty(to: number): void {
+  /** Makes the hashed range empty, at index `to` or at the snapshot. */
+  #clearRange(to: number): void {
     this.#to = Math.max(to, this.#log.snapshot.index);
     this.#from = this.#to + 1;
   }
 
-  #makeRoom(from: number, to: number): void {
+  /**
+   * Doubles the ring buffer if it cannot hold these indexes. The range grows by one entry at a time, so once suffices.
+   */
+  #growToFit(from: number, to: number): void {
     const capacity = this.#mask + 1;
     if (to - from < capacity) return;
     const mask = 2 * capacity - 1;

@@ -1,4 +1,8 @@
-// Hashes outboxes. Frequent effects are hashed field by field, and rare ones through their wire encoding.
+// Hashes the effects of each step, so that a replay can verify that it produces the same ones as the recorded run.
+//
+// This runs for every step of a live node. Frequent effects are therefore hashed field by field, and only rare ones
+// through their wire encoding. The hashes are stored in recordings, so the tags and the order of the fields must not
+// change.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, Proposal } from "../../core/entry.ts";
 import type { PeerMessage, Persisted } from "../../core/message.ts";
@@ -32,37 +36,37 @@ export class OutboxHash {
   readonly #log: LogHash;
   readonly #writer = new Writer(256);
   readonly #proposals: EntryHasher;
-  readonly #notes: PayloadStripper;
+  readonly #stripper: PayloadStripper;
   /** Caches the hash of the last entry array, because the same array is persisted and sent to every peer. */
-  #entries: readonly Entry[] | null = null;
-  readonly #ofEntries = new Hasher();
+  #cachedEntries: readonly Entry[] | null = null;
+  readonly #entriesHash = new Hasher();
 
   /** `log` provides cached entry hashes. */
   constructor(log: LogHash, payloads: Payloads) {
     this.#log = log;
     this.#proposals = new EntryHasher(payloads);
-    this.#notes = new PayloadStripper(payloads);
+    this.#stripper = new PayloadStripper(payloads);
   }
 
   outbox(hasher: Hasher, outbox: Outbox): void {
     hasher.word(outbox.length);
-    for (let i = 0; i < outbox.length; i++) this.#effect(hasher, outbox[i]);
-    this.#entries = null; // do not retain entries that the node has compacted
+    for (let i = 0; i < outbox.length; i++) this.#addEffect(hasher, outbox[i]);
+    this.#cachedEntries = null; // do not retain entries that the node has compacted
   }
 
-  #effect(hasher: Hasher, effect: Effect): void {
+  #addEffect(hasher: Hasher, effect: Effect): void {
     switch (effect.type) {
       case "Persist":
         hasher.word(PERSIST);
-        this.#persist(hasher, effect);
+        this.#addPersist(hasher, effect);
         return;
       case "Send":
         hasher.word(SEND);
-        this.#message(hasher, effect.message);
+        this.#addMessage(hasher, effect.message);
         return;
       case "Apply":
         hasher.word(APPLY);
-        this.#run(hasher, effect.entries);
+        this.#addEntries(hasher, effect.entries);
         return;
       case "Appended":
         hasher.word(APPENDED);
@@ -76,10 +80,10 @@ export class OutboxHash {
         hasher.number(effect.index);
         return;
     }
-    this.#encoded(hasher, effect, writeEffect);
+    this.#addEncoded(hasher, effect, writeEffect);
   }
 
-  #persist(hasher: Hasher, { hardState, entries, snapshot, sync, then }: Persist): void {
+  #addPersist(hasher: Hasher, { hardState, entries, snapshot, sync, then }: Persist): void {
     if (O.isNone(hardState)) {
       hasher.word(0);
     } else {
@@ -88,7 +92,7 @@ export class OutboxHash {
       hasher.optional(hardState.value.vote);
       hasher.number(hardState.value.commit);
     }
-    this.#run(hasher, entries);
+    this.#addEntries(hasher, entries);
     if (O.isNone(snapshot)) {
       hasher.word(0);
     } else {
@@ -98,17 +102,17 @@ export class OutboxHash {
     }
     hasher.boolean(sync);
     hasher.word(then.length);
-    for (let i = 0; i < then.length; i++) this.#message(hasher, then[i]);
+    for (let i = 0; i < then.length; i++) this.#addMessage(hasher, then[i]);
   }
 
-  #message(hasher: Hasher, message: PeerMessage | Persisted): void {
+  #addMessage(hasher: Hasher, message: PeerMessage | Persisted): void {
     switch (message.type) {
       case "Append":
         message satisfies HasOnly<HeaderName | "prev" | "entries" | "commit">;
         hashHeader(hasher, APPEND, message);
         hashPosition(hasher, message.prev);
         hasher.number(message.commit);
-        this.#run(hasher, message.entries);
+        this.#addEntries(hasher, message.entries);
         return;
       case "AppendResponse":
         message satisfies HasOnly<HeaderName | "index" | "hint">;
@@ -142,33 +146,33 @@ export class OutboxHash {
       case "ForwardedPropose":
         message satisfies HasOnly<HeaderName | "entries">;
         hashHeader(hasher, FORWARDED_PROPOSE, message);
-        this.#proposed(hasher, message.entries);
+        this.#addProposals(hasher, message.entries);
         return;
     }
-    this.#encoded(hasher, this.#notes.message(message), writeMessage);
+    this.#addEncoded(hasher, this.#stripper.message(message), writeMessage);
   }
 
-  #encoded<A>(hasher: Hasher, value: A, write: (writer: Writer, value: A) => void): void {
+  #addEncoded<A>(hasher: Hasher, value: A, write: (writer: Writer, value: A) => void): void {
     hasher.word(ENCODED);
     this.#writer.reset();
     write(this.#writer, value);
     hasher.bytes(this.#writer.view());
   }
 
-  #run(hasher: Hasher, entries: readonly Entry[]): void {
+  #addEntries(hasher: Hasher, entries: readonly Entry[]): void {
     hasher.word(entries.length);
     if (entries.length === 0) return;
-    const ofEntries = this.#ofEntries;
-    if (entries !== this.#entries) {
-      this.#entries = entries;
-      ofEntries.reset();
-      for (let i = 0; i < entries.length; i++) this.#log.entry(ofEntries, entries[i]);
+    const entriesHash = this.#entriesHash;
+    if (entries !== this.#cachedEntries) {
+      this.#cachedEntries = entries;
+      entriesHash.reset();
+      for (let i = 0; i < entries.length; i++) this.#log.entry(entriesHash, entries[i]);
     }
-    hasher.word(ofEntries.high());
-    hasher.word(ofEntries.low());
+    hasher.word(entriesHash.high());
+    hasher.word(entriesHash.low());
   }
 
-  #proposed(hasher: Hasher, proposals: readonly Proposal[]): void {
+  #addProposals(hasher: Hasher, proposals: readonly Proposal[]): void {
     hasher.word(proposals.length);
     for (let i = 0; i < proposals.length; i++) {
       this.#proposals.proposal(proposals[i]);

@@ -1,4 +1,7 @@
-// Reads recordings from JSON Lines. Any corruption is reported with file and line.
+// Reads a recording that was exported as JSON Lines (see FORMAT.md), and yields the same records as the binary reader.
+//
+// Each step has a line of its own, and a line of hashes closes each batch of steps. Since format 1.1, every line but a
+// step is "sealed": it ends with a checksum of all text so far. Any corruption is reported with its file and line.
 import * as E from "fp-ts/lib/Either.js";
 import { isInstance } from "../base/realm.ts";
 import { Continuity } from "./continuity.ts";
@@ -31,28 +34,29 @@ export async function* readJsonLines(
   file: string,
   lines: AsyncIterable<readonly string[]> | Iterable<readonly string[]>,
 ): AsyncGenerator<readonly PlacedRecord[]> {
-  const reading = new RecordReader(file);
-  for await (const some of lines) {
+  const reader = new RecordReader(file);
+  for await (const batch of lines) {
     const records: PlacedRecord[] = [];
-    for (const line of some) reading.push(line, records);
+    for (const line of batch) reader.push(line, records);
     if (records.length > 0) yield records;
   }
-  reading.end();
+  reader.end();
 }
 
 /** A stateful reader that consumes one line at a time. */
 class RecordReader {
   readonly #continuity = new Continuity();
   #line = 0;
-  #begun = false;
-  #newer = false;
+  #hasHeader = false;
+  #isNewerMinor = false;
   /** Whether the format version requires text checksums. */
-  #sealed = false;
+  #requiresSeals = false;
   #sum = INITIAL_CHECKSUM;
   /** The last line up to which the text was checked. */
-  #checked = 0;
+  #checkedUpTo = 0;
   #complete = false;
   #holdsSteps = false;
+  /** The steps of the batch that is still open. */
   #steps: StepLine["step"][] = [];
   readonly #file: string;
 
@@ -66,10 +70,10 @@ class RecordReader {
     const value = this.#parse(text);
     const kind = kindOf(value);
     if (kind === "recording") return this.#begin(this.#decode(LINE_CODECS.recording, value).recording, text);
-    if (!this.#begun) throw this.#failure("the recording header is missing");
+    if (!this.#hasHeader) throw this.#failure("the recording header is missing");
     if (this.#complete) throw this.#failure("unexpected line after the end of the recording");
     if (kind === null) {
-      if (this.#newer && isSkippable(value)) return this.#addText(text, false);
+      if (this.#isNewerMinor && isSkippable(value)) return this.#addText(text, false);
       throw this.#failure("unknown kind of line");
     }
     this.#addText(text, kind !== "step");
@@ -77,40 +81,40 @@ class RecordReader {
     this.#read(kind, value, records);
   }
 
-  /** Adds a line to the checksum and verifies the line's own checksum, which is required if `isEnd` is set. */
-  #addText(text: string, isEnd: boolean): void {
+  /** Adds a line to the checksum and verifies the line's own checksum, which is required if `needsSeal` is set. */
+  #addText(text: string, needsSeal: boolean): void {
     const seal = CHECKSUM_FIELD.exec(text);
     this.#sum = addToChecksum(this.#sum, text.slice(0, seal?.index));
     if (seal === null) {
-      if (isEnd && this.#sealed) throw this.#failure('the line lacks its "text" checksum');
+      if (needsSeal && this.#requiresSeals) throw this.#failure('the line lacks its "text" checksum');
       return;
     }
-    const first = this.#checked + 1;
+    const first = this.#checkedUpTo + 1;
     if (finalizeChecksum(this.#sum) !== parseInt(seal[1], 16)) {
       const which = first === this.#line ? "this line is" : `lines ${first} to ${this.#line} are`;
       throw this.#failure(`${which} corrupt, or a line is missing, duplicated or moved: the "text" checksum differs`);
     }
-    this.#checked = this.#line;
+    this.#checkedUpTo = this.#line;
   }
 
   end(): void {
     this.#line++;
-    if (!this.#begun) throw this.#failure("the file is empty");
-    const isCut = this.#steps.length > 0 || !this.#continuity.complete || (this.#sealed && !this.#complete);
+    if (!this.#hasHeader) throw this.#failure("the file is empty");
+    const isCut = this.#steps.length > 0 || !this.#continuity.complete || (this.#requiresSeals && !this.#complete);
     if (isCut) throw this.#failure("the recording is truncated here");
     if (!this.#holdsSteps) throw this.#failure("the recording is empty: it holds no steps");
   }
 
   #begin({ major, minor }: { readonly major: number; readonly minor: number }, text: string): void {
-    if (this.#begun) throw this.#failure("another recording begins here. Put each in its own file");
+    if (this.#hasHeader) throw this.#failure("another recording begins here. Put each in its own file");
     if (major > JSON_VERSION.major) {
       const known = `${JSON_VERSION.major}.x`;
       throw this.#failure(`recording format ${major}.${minor} is newer than ${known}, which this version reads`);
     }
     if (major < JSON_VERSION.major) throw this.#failure(`recording format ${major}.${minor} is no longer supported`);
-    this.#begun = true;
-    this.#newer = minor > JSON_VERSION.minor;
-    this.#sealed = minor > 0;
+    this.#hasHeader = true;
+    this.#isNewerMinor = minor > JSON_VERSION.minor;
+    this.#requiresSeals = minor > 0;
     this.#sum = addToChecksum(this.#sum, text);
   }
 
@@ -172,8 +176,8 @@ class RecordReader {
     this.#add({ type: "Steps", before: number - 1, ms, times, messages, checks, hashes }, records);
   }
 
-  #add(read: RecordingRecord, records: PlacedRecord[]): void {
-    const record = read.type === "Segment" ? this.#continuity.withMissing(read) : read;
+  #add(decoded: RecordingRecord, records: PlacedRecord[]): void {
+    const record = decoded.type === "Segment" ? this.#continuity.withMissing(decoded) : decoded;
     const placed: PlacedRecord = { record, place: this.#place };
     this.#continuity.check(placed);
     records.push(placed);

@@ -36,18 +36,18 @@ const DECODE_BATCH_BYTES = 1 << 16;
 export async function* readRecording(
   files: Iterable<RecordingFile> | AsyncIterable<RecordingFile>,
 ): AsyncGenerator<readonly PlacedRecord[]> {
-  const reading = new RecordReader();
+  const reader = new RecordReader();
   for await (const file of files) {
-    reading.begin(file.name);
+    reader.begin(file.name);
     for await (const chunk of file.chunks()) {
       for (let at = 0; at < chunk.length; at += DECODE_BATCH_BYTES) {
-        const records = reading.push(chunk.subarray(at, at + DECODE_BATCH_BYTES));
+        const records = reader.push(chunk.subarray(at, at + DECODE_BATCH_BYTES));
         if (records.length > 0) yield records;
       }
     }
-    reading.endFile();
+    reader.endFile();
   }
-  const rest = reading.finish();
+  const rest = reader.finish();
   if (rest.length > 0) yield rest;
 }
 
@@ -56,16 +56,18 @@ class RecordReader {
   readonly #continuity = new Continuity();
   #decoder = new SegmentDecoder("");
   #file = "";
-  #begun = false;
+  #hasSegmentRecord = false;
   /** The end of the last file that had a segment record. */
-  #end: FileEnd | null = null;
-  #empty: FileEnd[] = [];
-  #last: FileEnd | null = null;
+  #lastSegmentEnd: FileEnd | null = null;
+  /** The files without a segment record since that one, as a crash during a start leaves them. */
+  #emptyFiles: FileEnd[] = [];
+  /** The end of the last file of either kind. */
+  #lastFileEnd: FileEnd | null = null;
   #holdsSteps = false;
 
   begin(file: string): void {
     this.#file = file;
-    this.#begun = false;
+    this.#hasSegmentRecord = false;
     this.#decoder = new SegmentDecoder(file);
   }
 
@@ -85,21 +87,23 @@ class RecordReader {
   }
 
   endFile(): void {
-    const sequence = this.#begun ? O.some(this.#continuity.sequence) : sequenceOf(baseName(this.#file));
-    this.#last = { bytes: this.#decoder.end(), place: this.#decoder.place, sequence };
-    if (this.#begun) {
-      this.#end = this.#last;
+    const sequence = this.#hasSegmentRecord ? O.some(this.#continuity.sequence) : sequenceOf(baseName(this.#file));
+    this.#lastFileEnd = { bytes: this.#decoder.end(), place: this.#decoder.place, sequence };
+    if (this.#hasSegmentRecord) {
+      this.#lastSegmentEnd = this.#lastFileEnd;
       return;
     }
-    this.#empty.push(this.#last);
+    this.#emptyFiles.push(this.#lastFileEnd);
     if (O.isSome(sequence) && sequence.value === this.#continuity.sequence + 1) {
-      this.#continuity.passOver(sequence.value);
+      this.#continuity.skipEmptySegment(sequence.value);
     }
   }
 
   finish(): readonly PlacedRecord[] {
-    if (this.#last === null) throw new RecordingError(NO_PLACE, "no recording segments found");
-    if (!this.#holdsSteps) throw new RecordingError(this.#last.place, "the recording is empty: it holds no steps");
+    if (this.#lastFileEnd === null) throw new RecordingError(NO_PLACE, "no recording segments found");
+    if (!this.#holdsSteps) {
+      throw new RecordingError(this.#lastFileEnd.place, "the recording is empty: it holds no steps");
+    }
     const records: PlacedRecord[] = [];
     this.#endRun(false, records);
     return records;
@@ -113,17 +117,17 @@ class RecordReader {
         `the file was renamed: it holds segment ${segment.sequence}`,
       );
     }
-    this.#begun = true;
-    const whole = this.#verifyPreviousSize(segment);
+    this.#hasSegmentRecord = true;
+    const isWhole = this.#verifyPreviousSize(segment);
     if (this.#continuity.continuesRun(segment)) this.#continueRun();
     // If segments are missing, the previous run may have continued in them.
-    else if (segment.missing === undefined) this.#endRun(whole, records);
-    this.#empty = [];
+    else if (segment.missing === undefined) this.#endRun(isWhole, records);
+    this.#emptyFiles = [];
   }
 
   /** Verifies the previous file's size against the size recorded at restart. Returns false if none was recorded. */
   #verifyPreviousSize({ found, sequence }: SegmentRecord): boolean {
-    const last = this.#last;
+    const last = this.#lastFileEnd;
     const follows = last !== null && O.isSome(last.sequence) && last.sequence.value + 1 === sequence;
     if (found === undefined || !follows) return false;
     const size = last.place.at + last.bytes;
@@ -132,26 +136,30 @@ class RecordReader {
     throw new RecordingError({ ...last.place, at: size }, `the file ends here, but it had ${found} bytes ${when}`);
   }
 
+  /** Only the last segment of a run may be torn or empty. */
   #continueRun(): void {
-    const torn = this.#end !== null && this.#end.bytes > 0 ? this.#end : this.#empty[0];
+    const torn = this.#lastSegmentEnd !== null && this.#lastSegmentEnd.bytes > 0
+      ? this.#lastSegmentEnd
+      : this.#emptyFiles[0];
     if (torn === undefined) return;
     throw new RecordingError(torn.place, `the file is truncated here, although the run continues in ${this.#file}`);
   }
 
-  /** Ends the current run and any failed starts after it. `whole` means that no data was lost. */
-  #endRun(whole: boolean, records: PlacedRecord[]): void {
-    const empty = this.#empty;
-    const end = this.#end;
+  /** Ends the current run and any failed starts after it. `isWhole` means that no data was lost. */
+  #endRun(isWhole: boolean, records: PlacedRecord[]): void {
+    const empty = this.#emptyFiles;
+    const end = this.#lastSegmentEnd;
     if (!this.#continuity.complete && end !== null) {
-      records.push(this.#cut(end, whole && empty.length === 0));
+      records.push(this.#cut(end, isWhole && empty.length === 0));
     } else if (end !== null && end.bytes > 0) {
       throw new RecordingError(end.place, `${end.bytes} unexpected bytes follow the end of the run`);
     }
-    if (!whole) { for (const nothing of empty) records.push(this.#cut(nothing, false)); }
+    if (isWhole) return;
+    for (const emptyFile of empty) records.push(this.#cut(emptyFile, false));
   }
 
-  #cut({ place, bytes }: FileEnd, whole: boolean): PlacedRecord {
-    const placed: PlacedRecord = { record: this.#continuity.cut(bytes, whole), place };
+  #cut({ place, bytes }: FileEnd, isWhole: boolean): PlacedRecord {
+    const placed: PlacedRecord = { record: this.#continuity.cut(bytes, isWhole), place };
     this.#continuity.check(placed);
     return placed;
   }

@@ -185,9 +185,11 @@ function readSegment(reader: Reader, version: Version): SegmentRecord {
 
 /** The file header has no checksum, so the segment record repeats the minor version. */
 function readPreviousSize(reader: Reader, { major, minor }: Version): Pick<SegmentRecord, "found"> {
-  const said = reader.varint();
-  if (said !== minor) {
-    throw reader.failure(`the file header has version ${major}.${minor}, but the segment record has ${major}.${said}`);
+  const repeated = reader.varint();
+  if (repeated !== minor) {
+    throw reader.failure(
+      `the file header has version ${major}.${minor}, but the segment record has ${major}.${repeated}`,
+    );
   }
   const found = readOptionalNumber(reader);
   return O.isNone(found) ? {} : { found: found.value };

@@ -1,6 +1,10 @@
-// Runs recorded messages through the reducer and compares each outcome with the recorded hashes. Also runs in browsers.
+// Replays the recording of one node: runs its messages through the reducer, and compares each outcome with the recorded
+// hashes. Also runs in browsers.
+//
+// A replay starts from a keyframe, whose log arrives in pieces between later steps. Those steps are buffered until the
+// log is complete. Further keyframes are only compared with the replayed state, unless a gap has discarded that state.
 import * as O from "fp-ts/lib/Option.js";
-import type { Message, MessageType } from "../../core/message.ts";
+import type { Message } from "../../core/message.ts";
 import type { Node } from "../../core/node.ts";
 import type { Outbox } from "../../core/outbox.ts";
 import { type Step, step } from "../../core/step.ts";
@@ -23,7 +27,10 @@ export interface ReplayOptions {
 }
 
 /** Steps that are buffered until their keyframe's log is complete. */
-type BufferedSteps = readonly [steps: StepsRecord, place: Place];
+interface BufferedSteps {
+  readonly steps: StepsRecord;
+  readonly place: Place;
+}
 
 /** Replays the recording of one node, record by record. */
 export class Replayer {
@@ -46,8 +53,8 @@ export class Replayer {
   #keyframePlace: Place | null = null;
   /** Compares the replayed state with the keyframe once its log is complete. */
   #compare: (() => void) | null = null;
-  #waiting: BufferedSteps[] = [];
-  #differs = false;
+  #buffered: BufferedSteps[] = [];
+  #hasDiverged = false;
 
   /** Creates a replayer for one node's recording. */
   constructor(options: ReplayOptions = {}) {
@@ -64,28 +71,28 @@ export class Replayer {
       case "Keyframe":
         this.#keyframe = new Keyframe(record);
         this.#keyframePlace = place;
-        if (this.#node !== null && !this.#differs) this.#compareKeyframe(this.#node, this.#keyframe, place);
+        if (this.#node !== null && !this.#hasDiverged) this.#compareKeyframe(this.#node, this.#keyframe, place);
         return this.#completeKeyframe();
       case "Entries":
         this.#keyframe?.add(record);
         return this.#completeKeyframe();
       case "Steps":
-        if (this.#differs) return;
-        if (this.#node === null) this.#waiting.push([record, place]);
+        if (this.#hasDiverged) return;
+        if (this.#node === null) this.#buffered.push({ steps: record, place });
         else this.#replay(record, place);
         return;
       case "Gap":
         if (record.steps > 0) this.summary.gaps++; // a zero-step gap only replaces the state
         this.summary.leftOut += record.steps;
-        return this.#forget();
+        return this.#discardState();
       case "Cut":
         this.summary.cut++;
         this.cuts.push(this.#cutEnd(record, place));
         this.#running = false;
-        return this.#forget();
+        return this.#discardState();
       case "End":
         this.#running = false;
-        return this.#forget();
+        return this.#discardState();
     }
   }
 
@@ -96,9 +103,9 @@ export class Replayer {
     this.summary.nodes.add(segment.node);
     if (last?.run === segment.run && segment.missing === undefined) return;
     if (last?.run !== segment.run) this.summary.runs++;
-    this.#differs = false;
+    this.#hasDiverged = false;
     this.#checks = new StepChecks(segment.payloads);
-    this.#forget();
+    this.#discardState();
   }
 
   #cutEnd({ before, bytes, whole = false }: CutRecord, place: Place): CutEnd {
@@ -106,12 +113,12 @@ export class Replayer {
   }
 
   /** Discards the state until the next keyframe. */
-  #forget(): void {
-    for (const [steps] of this.#waiting) this.summary.unreachable += steps.messages.length;
+  #discardState(): void {
+    for (const { steps } of this.#buffered) this.summary.unreachable += steps.messages.length;
     this.#node = null;
     this.#keyframe = null;
     this.#compare = null;
-    this.#waiting = [];
+    this.#buffered = [];
   }
 
   /** Schedules the comparison of the replayed state with a keyframe. */
@@ -126,7 +133,8 @@ export class Replayer {
     this.#compare = (): void => {
       if (O.isNone(state) || sameHash(state.value, stateHash(keyframe.node(), payloads))) return;
       const { before } = keyframe.record;
-      this.#differ(before, null, "keyframe", `the state after step ${before} does not match the keyframe`, place);
+      const details = `the state after step ${before} does not match the keyframe`;
+      this.#reportDifference({ step: before, message: null, what: "keyframe", details, place });
     };
   }
 
@@ -138,7 +146,7 @@ export class Replayer {
     if (this.#compare !== null) {
       this.#compare();
       this.#compare = null;
-    } else if (!this.#differs) {
+    } else if (!this.#hasDiverged) {
       this.#begin(keyframe, keyframePlace);
     }
   }
@@ -154,19 +162,22 @@ export class Replayer {
     countState(this.summary, node);
     const outbox = startOutbox(node, applies);
     this.#watch.started?.({ run: this.#segment?.run ?? 0, before, node, outbox, place });
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const [steps, at] of waiting) this.#replay(steps, at);
+    const waiting = this.#buffered;
+    this.#buffered = [];
+    for (const buffered of waiting) this.#replay(buffered.steps, buffered.place);
   }
 
   #replay(steps: StepsRecord, place: Place): void {
     const { checks, messages, times } = steps;
-    for (let i = 0; i < messages.length && !this.#differs; i++) {
+    for (let i = 0; i < messages.length && !this.#hasDiverged; i++) {
       const number = steps.before + i + 1;
-      const stepped = this.#replayStep(messages[i], number, times?.[i] ?? steps.ms, place);
-      if (this.#verify && stepped !== checks[i]) this.#outcomeDiffers(number, messages[i], stepped, checks[i], place);
+      const check = this.#replayStep(messages[i], number, times?.[i] ?? steps.ms, place);
+      if (!this.#verify || this.#hasDiverged || check === checks[i]) continue;
+      const what = partsThatDiffer(check, checks[i]);
+      const details = `the ${what} differs from the recording`;
+      this.#reportDifference({ step: number, message: messages[i].type, what, details, place });
     }
-    if (this.#verify && !this.#differs) this.#compareHashes(steps, place);
+    if (this.#verify && !this.#hasDiverged) this.#compareHashes(steps, place);
   }
 
   /** Replays a step and returns its checksum. */
@@ -179,7 +190,7 @@ export class Replayer {
       outcome = this.#step(before, message);
       check = this.#verify ? this.#checks.step(outcome[0], outcome[1]) : NO_CHECKSUM;
     } catch (error) {
-      this.#differ(number, message.type, "error", String(error), place);
+      this.#reportDifference({ step: number, message: message.type, what: "error", details: String(error), place });
       return NO_CHECKSUM;
     }
     const [after, outbox] = outcome;
@@ -192,14 +203,6 @@ export class Replayer {
     return check;
   }
 
-  #outcomeDiffers(number: number, { type }: Message, got: number, recorded: number, place: Place): void {
-    if (this.#differs) return;
-    const outbox = (got & 0xffff) !== (recorded & 0xffff);
-    const state = (got >>> 16) !== (recorded >>> 16);
-    const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
-    this.#differ(number, type, what, `the ${what} differs from the recording`, place);
-  }
-
   /** Catches a divergence that the per-step checksums missed. The exact step is then unknown. */
   #compareHashes({ before, messages, hashes }: StepsRecord, place: Place): void {
     if (this.#node === null || messages.length === 0) return;
@@ -210,22 +213,26 @@ export class Replayer {
       (stateKnown && !sameHash(got.state.value, hashes.state.value));
     if (!outbox && !state) return;
     const last = before + messages.length;
-    const what = outbox && state ? "outbox and state" : outbox ? "outbox" : "state";
+    const what = nameParts({ outbox, state });
     const details = `the ${what} differs from the recording in one of the steps ${before + 1} to ${last}`;
-    this.#differ(before + 1, messages[0].type, what, details, place);
+    this.#reportDifference({ step: before + 1, message: messages[0].type, what, details, place });
   }
 
-  #differ(
-    step: number,
-    message: MessageType | null,
-    what: Difference["what"],
-    details: string,
-    place: Place,
-  ): void {
-    this.#differs = true;
+  #reportDifference(difference: Omit<Difference, "node" | "run">): void {
+    this.#hasDiverged = true;
     const { run = 0, node = 0 } = this.#segment ?? {};
-    this.differences.push({ run, node, step, message, what, details, place });
+    this.differences.push({ run, node, ...difference });
   }
+}
+
+/** A step's checksum has 16 bits for the state, and then 16 for the outbox. */
+function partsThatDiffer(check: number, recorded: number): Difference["what"] {
+  return nameParts({ outbox: (check & 0xffff) !== (recorded & 0xffff), state: (check >>> 16) !== (recorded >>> 16) });
+}
+
+function nameParts({ outbox, state }: { readonly outbox: boolean; readonly state: boolean }): Difference["what"] {
+  if (outbox && state) return "outbox and state";
+  return outbox ? "outbox" : "state";
 }
 
 /** Never equals a checksum. */

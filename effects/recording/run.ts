@@ -1,4 +1,6 @@
-// An editable run of one node: its initial state and its inputs. Everything else can be recomputed.
+// A `Run` is one node's life from a start to a stop, reduced to its initial state and its inputs. The reducer is pure,
+// so everything else can be recomputed. `fork` and `shrink` edit runs in this form, and `write_run.ts` records them
+// again.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../core/message.ts";
 import type { Node } from "../../core/node.ts";
@@ -51,7 +53,8 @@ export function* stepsOf(run: Run, reducer: Reducer = coreStep): Generator<RunSt
 /** Returns the state after step `number`. `run.before` gives the initial state. */
 export function stateAfter(run: Run, number: number, reducer: Reducer = coreStep): Node {
   let { node } = run;
-  for (let i = 0; i < number - run.before && i < run.inputs.length; i++) node = reducer(node, run.inputs[i].message)[0];
+  const count = Math.min(number - run.before, run.inputs.length);
+  for (let i = 0; i < count; i++) [node] = reducer(node, run.inputs[i].message);
   return node;
 }
 
@@ -61,9 +64,9 @@ export class RunCollector {
   #segment: SegmentRecord | null = null;
   #keyframe: Keyframe | null = null;
   #inputs: Input[] = [];
-  #wanted = true;
+  #needsKeyframe = true;
   /** Whether the run's first keyframe is complete. Later `Entries` records belong to other keyframes. */
-  #complete = false;
+  #isKeyframeComplete = false;
 
   /** Adds the next record. */
   take({ record }: PlacedRecord): void {
@@ -72,15 +75,15 @@ export class RunCollector {
         if (this.#segment?.run !== record.run || record.missing !== undefined) this.#begin(record);
         return;
       case "Keyframe":
-        if (!this.#wanted) return;
+        if (!this.#needsKeyframe) return;
         this.#keyframe = new Keyframe(record);
-        this.#wanted = false;
-        this.#complete = this.#keyframe.complete;
+        this.#needsKeyframe = false;
+        this.#isKeyframeComplete = this.#keyframe.complete;
         return;
       case "Entries":
-        if (this.#keyframe === null || this.#complete) return;
+        if (this.#keyframe === null || this.#isKeyframeComplete) return;
         this.#keyframe.add(record);
-        this.#complete = this.#keyframe.complete;
+        this.#isKeyframeComplete = this.#keyframe.complete;
         return;
       case "Steps":
         record.messages.forEach((message, i) => this.#inputs.push({ message, ms: record.times?.[i] ?? record.ms }));
@@ -109,7 +112,7 @@ export class RunCollector {
     const inputs = this.#inputs;
     this.#keyframe = null;
     this.#inputs = [];
-    this.#wanted = true;
+    this.#needsKeyframe = true;
     if (segment === null || keyframe === null || !keyframe.complete) return;
     const { applies, before } = keyframe.record;
     this.#runs.push({ segment, node: keyframe.node(), applies, before, inputs, ended });
@@ -121,7 +124,7 @@ export async function readRuns(
   records: Records,
 ): Promise<readonly Run[]> {
   const collector = new RunCollector();
-  for await (const some of records) for (const placed of some) collector.take(placed);
+  for await (const batch of records) for (const placed of batch) collector.take(placed);
   return collector.runs;
 }
 

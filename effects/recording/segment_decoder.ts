@@ -1,4 +1,6 @@
-// A streaming decoder for one segment. Also runs in browsers.
+// A streaming decoder for one segment file of a recording: a format header, and then one checksummed frame for each
+// record. Chunks may end anywhere. A file may end in a torn frame or in zeros after a crash, which is left for the
+// caller to judge. Also runs in browsers.
 import * as E from "fp-ts/lib/Either.js";
 import { type Bytes, NO_BYTES } from "../../core/entry.ts";
 import { FRAME_HEADER, frameAt } from "../wire/frame.ts";
@@ -17,9 +19,9 @@ export class SegmentDecoder {
   #segment: SegmentRecord | null = null;
   /** The bytes that are not decoded yet. */
   #rest: Bytes = NO_BYTES;
-  #at = 0;
+  #fileOffset = 0;
   /** Whether the zero-filled tail of the file has been reached. */
-  #zeros = false;
+  #isInZeroTail = false;
   readonly #file: string;
 
   /** `file` is used in error messages. */
@@ -33,21 +35,21 @@ export class SegmentDecoder {
     const records: PlacedRecord[] = [];
     if (this.#version === null && !this.#readVersion()) return records;
     let at = 0;
-    while (at < this.#rest.length && !this.#zeros) {
+    while (at < this.#rest.length && !this.#isInZeroTail) {
       const frame = frameAt(this.#rest, at, MAX_RECORD_BYTES);
       if (frame.type === "CutShort") break;
       if (frame.type === "Frame") {
         this.#read(frame.payload, records);
-        this.#at += frame.next - at;
+        this.#fileOffset += frame.next - at;
         at = frame.next;
       } else if (frame.type === "BadHeader" && isZero(this.#rest, at)) {
-        this.#zeros = true; // a crash extended the file before its data reached the disk
+        this.#isInZeroTail = true; // a crash extended the file before its data reached the disk
       } else {
         throw this.#failure(frame.message);
       }
     }
     this.#rest = this.#rest.subarray(at);
-    if (this.#zeros && !isZero(this.#rest, 0)) throw this.#failure("Cannot read a frame: it is damaged.");
+    if (this.#isInZeroTail && !isZero(this.#rest, 0)) throw this.#failure("Cannot read a frame: it is damaged.");
     return records;
   }
 
@@ -58,7 +60,7 @@ export class SegmentDecoder {
 
   /** The position after the last complete record. */
   get place(): Place {
-    return { file: this.#file, at: this.#at, unit: "byte" };
+    return { file: this.#file, at: this.#fileOffset, unit: "byte" };
   }
 
   #readVersion(): boolean {
@@ -67,7 +69,7 @@ export class SegmentDecoder {
     if (E.isLeft(version)) throw this.#failure(version.left.message);
     this.#version = version.right;
     this.#rest = this.#rest.subarray(FORMAT_HEADER);
-    this.#at = FORMAT_HEADER;
+    this.#fileOffset = FORMAT_HEADER;
     return true;
   }
 
@@ -88,8 +90,8 @@ export class SegmentDecoder {
     records.push({ record, place: this.place });
   }
 
-  #failure(reason: string, into = 0): RecordingError {
-    return new RecordingError({ ...this.place, at: this.#at + into }, reason);
+  #failure(reason: string, offset = 0): RecordingError {
+    return new RecordingError({ ...this.place, at: this.#fileOffset + offset }, reason);
   }
 }
 

@@ -25,6 +25,7 @@ interface ClosedSegment {
 /** The segment files in one recording's directory. */
 export class SegmentFiles {
   #closed: ClosedSegment[] = [];
+  /** The number of the next file. */
   #next = 1;
   /** The number of the file that was begun last. */
   #begun = 0;
@@ -142,7 +143,10 @@ export class SegmentFiles {
     this.#unlock = null;
   }
 
-  /** The numbers of this recording's segments, in order. A copy, even one with a date as its name, states another number. */
+  /**
+   * The numbers of this recording's segments, in order. A stray file may have a segment's name, such as a copy that is
+   * named by a date. Its first record then states another number, and it is never deleted.
+   */
   #ownSequences(): readonly number[] {
     const own = new Set<number>();
     const unfinished = new Set<number>();

@@ -19,37 +19,41 @@ import type { LogHash } from "./log_hash.ts";
 /** Caches the hash of a rarely changing value by object identity. */
 class CachedHash<A> {
   #value: A | null = null;
-  readonly #kept = new Hasher();
+  readonly #hash = new Hasher();
 
-  readonly #of: (hasher: Hasher, value: A) => void;
+  readonly #compute: (hasher: Hasher, value: A) => void;
 
-  constructor(of: (hasher: Hasher, value: A) => void) {
-    this.#of = of;
+  constructor(compute: (hasher: Hasher, value: A) => void) {
+    this.#compute = compute;
   }
 
   addTo(hasher: Hasher, value: A): void {
     if (value !== this.#value) {
       this.#value = value;
-      this.#kept.reset();
-      this.#of(this.#kept, value);
+      this.#hash.reset();
+      this.#compute(this.#hash, value);
     }
-    hasher.word(this.#kept.high());
-    hasher.word(this.#kept.low());
+    hasher.word(this.#hash.high());
+    hasher.word(this.#hash.low());
   }
 }
 
 /** Adds successive states to a hash chain. */
 export class StateDigest {
   readonly #writer = new Writer(256);
-  readonly #options = new CachedHash((hasher, value: Options) => this.#encoded(hasher, value, writeOptions));
+  readonly #options = new CachedHash((hasher, value: Options) => this.#addEncoded(hasher, value, writeOptions));
   readonly #configuration = new CachedHash((hasher, value: Configuration) =>
-    this.#encoded(hasher, value, writeConfiguration)
+    this.#addEncoded(hasher, value, writeConfiguration)
   );
-  readonly #snapshot = new CachedHash((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
-  readonly #pending = new CachedHash((hasher, value: Snapshot) => this.#encoded(hasher, value, writeSnapshot));
-  readonly #election = new CachedHash((hasher, value: ElectionState) => this.#encoded(hasher, value, ELECTION.write));
-  readonly #lease = new CachedHash((hasher, value: Lease) => this.#encoded(hasher, value, LEASE.write));
-  readonly #succession = new CachedHash((hasher, value: Succession) => this.#encoded(hasher, value, SUCCESSION.write));
+  readonly #snapshot = new CachedHash((hasher, value: Snapshot) => this.#addEncoded(hasher, value, writeSnapshot));
+  readonly #pending = new CachedHash((hasher, value: Snapshot) => this.#addEncoded(hasher, value, writeSnapshot));
+  readonly #election = new CachedHash((hasher, value: ElectionState) =>
+    this.#addEncoded(hasher, value, ELECTION.write)
+  );
+  readonly #lease = new CachedHash((hasher, value: Lease) => this.#addEncoded(hasher, value, LEASE.write));
+  readonly #succession = new CachedHash((hasher, value: Succession) =>
+    this.#addEncoded(hasher, value, SUCCESSION.write)
+  );
   readonly #progress: CachedHash<Progress>[] = [];
   readonly #hasher = new Hasher();
   #last: Node | null = null;
@@ -70,18 +74,18 @@ export class StateDigest {
     if (node !== this.#last) { // many steps leave the state unchanged
       this.#last = node;
       this.#hasher.reset();
-      this.#members(this.#hasher, node);
+      this.#addFields(this.#hasher, node);
     }
     chain.word(this.#hasher.high());
     chain.word(this.#hasher.low());
   }
 
-  #members(hasher: Hasher, node: Node): void {
+  #addFields(hasher: Hasher, node: Node): void {
     hasher.word(ROLE_NAMES.code(node.role));
     hasher.number(node.id);
     this.#options.addTo(hasher, node.options);
     this.#configuration.addTo(hasher, node.configuration);
-    this.#maybe(hasher, this.#snapshot, node.snapshot);
+    this.#addOptional(hasher, this.#snapshot, node.snapshot);
     hasher.number(node.term);
     hasher.optional(node.vote);
     hasher.optional(node.lead);
@@ -89,13 +93,13 @@ export class StateDigest {
     hashPair(hasher, node.log.last.index, node.log.last.term);
     this.#log.changes(hasher);
     hasher.number(node.stable);
-    this.#maybe(hasher, this.#pending, node.pendingSnapshot);
+    this.#addOptional(hasher, this.#pending, node.pendingSnapshot);
     hasher.number(node.commit);
     hasher.number(node.applied);
     hasher.number(node.electionElapsed);
     hasher.optional(node.timeout);
     hashRequests(hasher, node.heldReads);
-    this.#own(hasher, node);
+    this.#addRoleState(hasher, node);
     if (!hasElectionState(node)) return;
     this.#election.addTo(hasher, node.election);
     if (node.role !== "leader") return;
@@ -103,7 +107,7 @@ export class StateDigest {
     this.#succession.addTo(hasher, node.own.succession);
   }
 
-  #own(hasher: Hasher, node: Node): void {
+  #addRoleState(hasher: Hasher, node: Node): void {
     switch (node.role) {
       case "follower":
         return;
@@ -112,12 +116,12 @@ export class StateDigest {
         hashVotes(hasher, node.own);
         return;
       case "leader":
-        this.#leadership(hasher, node.own);
+        this.#addLeadership(hasher, node.own);
         return;
     }
   }
 
-  #leadership(hasher: Hasher, own: Leadership): void {
+  #addLeadership(hasher: Hasher, own: Leadership): void {
     hasher.number(own.heartbeatElapsed);
     if (O.isNone(own.transfer)) {
       hasher.word(0);
@@ -144,16 +148,16 @@ export class StateDigest {
     }
   }
 
-  #maybe<A>(hasher: Hasher, kept: CachedHash<A>, option: O.Option<A>): void {
+  #addOptional<A>(hasher: Hasher, cached: CachedHash<A>, option: O.Option<A>): void {
     if (O.isNone(option)) {
       hasher.word(0);
     } else {
       hasher.word(1);
-      kept.addTo(hasher, option.value);
+      cached.addTo(hasher, option.value);
     }
   }
 
-  #encoded<A>(hasher: Hasher, value: A, write: (writer: Writer, value: A) => void): void {
+  #addEncoded<A>(hasher: Hasher, value: A, write: (writer: Writer, value: A) => void): void {
     this.#writer.reset();
     write(this.#writer, value);
     hasher.bytes(this.#writer.view());

@@ -1,4 +1,5 @@
-// Converts runs to recordings, computing their hashes with a reducer.
+// Writes runs as a recording, for commands such as `fork` and `shrink`. A `Run` has only a node's first state and its
+// inputs, so the hashes that a recording needs are computed by running the reducer.
 import { Log } from "../../core/log.ts";
 import { step as coreStep } from "../../core/step.ts";
 import { LineWriter } from "./export_jsonl.ts";
@@ -13,20 +14,20 @@ const HASH_INTERVAL_STEPS = 256;
 export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): Generator<RecordingRecord> {
   let sequence = (runs[0]?.segment.sequence ?? 1) - 1;
   for (let i = 0; i < runs.length; i++) {
-    const last = runs[i - 1];
+    const previous = runs[i - 1];
     const run = runs[i];
     const next = runs[i + 1];
     const { before, segment } = run;
-    const continuesRun = last !== undefined && last.segment.run === segment.run;
+    const continuesRun = previous !== undefined && previous.segment.run === segment.run;
     if (continuesRun) {
-      const steps = last.before + last.inputs.length;
+      const steps = previous.before + previous.inputs.length;
       yield { type: "Gap", before: steps, steps: before - steps };
     } else {
       sequence++;
       yield { ...segment, before, sequence, run: before === 0 ? sequence : segment.run };
     }
-    const reason = continuesRun ? "gap" : before === 0 ? "start" : "segment";
-    yield* keyframeRecords(run, reason);
+    const causeAtSegment = before === 0 ? "start" : "segment";
+    yield* keyframeRecords(run, continuesRun ? "gap" : causeAtSegment);
     yield* stepRecords(run, reducer);
     if (next?.segment.run !== segment.run) yield endRecord(run);
   }
@@ -43,7 +44,14 @@ export function linesOfRuns(runs: readonly Run[], reducer: Reducer = coreStep): 
 
 function* keyframeRecords({ node, applies, before }: Run, cause: KeyframeCause): Generator<RecordingRecord> {
   const { log } = node;
-  yield { type: "Keyframe", cause, before, node: { ...node, log: Log.after(log.snapshot) }, last: log.last, applies };
+  yield {
+    type: "Keyframe",
+    cause,
+    before,
+    node: { ...node, log: Log.after(log.snapshot) },
+    last: log.last,
+    applies,
+  };
   if (log.length > 0) yield { type: "Entries", prev: log.snapshot, entries: log.slice(log.first, log.last.index) };
 }
 
@@ -52,17 +60,18 @@ function* stepRecords({ segment, node, before, inputs }: Run, reducer: Reducer):
   checks.begin(node);
   checks.advance();
   let state = node;
+  // A batch has one time for all its steps, so it ends where the time changes.
   for (let from = 0; from < inputs.length;) {
     const { ms } = inputs[from];
     let to = from;
-    const written: number[] = [];
+    const stepChecks: number[] = [];
     for (; to < inputs.length && to - from < HASH_INTERVAL_STEPS && inputs[to].ms === ms; to++) {
       const [after, outbox] = reducer(state, inputs[to].message);
-      written.push(checks.step(after, outbox));
+      stepChecks.push(checks.step(after, outbox));
       state = after;
     }
     const messages = inputs.slice(from, to).map(({ message }) => message);
-    yield { type: "Steps", before: before + from, ms, messages, checks: written, hashes: checks.hashes(state) };
+    yield { type: "Steps", before: before + from, ms, messages, checks: stepChecks, hashes: checks.hashes(state) };
     from = to;
   }
 }

@@ -1,4 +1,5 @@
-// Composable binary codecs.
+// Composable binary codecs, for the values that are too rare to need handwritten encoders: `struct`, `union`, `list`,
+// `option` and `flags` build the codec of a type from those of its parts.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../core/entry.ts";
 import type { Tagged } from "../../core/message.ts";
@@ -32,10 +33,12 @@ export const BOOLEAN: Codec<boolean> = {
   read: (reader) => reader.boolean(),
 };
 
-/** An optional boolean, in one byte. */
+const ABSENT_FLAG = 2;
+
+/** An optional boolean, in one byte: 0, 1 or `ABSENT_FLAG`. */
 const FLAG: Codec<boolean | undefined> = {
-  write: (writer, value) => writer.u8(value === undefined ? 2 : Number(value)),
-  read: (reader) => reader.peek() === 2 ? void reader.u8() : reader.boolean(),
+  write: (writer, value) => writer.u8(value === undefined ? ABSENT_FLAG : Number(value)),
+  read: (reader) => reader.peek() === ABSENT_FLAG ? void reader.u8() : reader.boolean(),
 };
 
 /** Announces the number of flags. No flag is encoded as this byte. */
@@ -131,16 +134,16 @@ export function union<A extends Tagged<string>>(
   types: Enumeration<A["type"]>,
   variants: { readonly [T in A["type"]]: FieldCodecs<Omit<Extract<A, Tagged<T>>, "type">> },
 ): UnionCodec<A> {
-  const membersOf: Readonly<Record<string, Codecs>> = variants;
+  const codecsByType: Readonly<Record<string, Codecs>> = variants;
   return {
     variants,
     write: (writer, value) => {
       types.write(writer, value.type);
-      writeFields(writer, value, membersOf[value.type]);
+      writeFields(writer, value, codecsByType[value.type]);
     },
     read: (reader) => {
       const type = types.read(reader);
-      return readFields(reader, { type }, membersOf[type]);
+      return readFields(reader, { type }, codecsByType[type]);
     },
   };
 }

@@ -1,5 +1,8 @@
-// Encodes the state of the optional election rules. Recordings have it since format 1.3, and leave it out while it is
-// empty, so that the states of older recordings keep their encoding and their hashes.
+// Encodes the state of the optional election rules (leases, priorities and early elections), for recordings.
+//
+// Stored recordings have hashes of this encoding, so a state must keep its bytes when the format grows. Each later
+// addition is therefore a wrapper around the previous codec: it is written only if it is present, and is announced by a
+// marker byte with which the older encoding never starts. The whole state is left out while it is empty.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { ElectionState, Lease, Node, Succession, WhyTransfer } from "../../core/node.ts";

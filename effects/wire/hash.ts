@@ -26,7 +26,8 @@ const MIN_DATAVIEW_BYTES = 160;
 const WIDE_NUMBER_TAG = 0x9e3779b9 | 0;
 
 /**
- * Hashes a sequence of values incrementally.
+ * Hashes a sequence of values incrementally. The rounds are modeled on MurmurHash3, whose constants most of these are.
+ * Recordings store the results, so the arithmetic must not change.
  */
 export class Hasher {
   /** The upper lane, before the final mixing. */
@@ -74,8 +75,8 @@ export class Hasher {
     const { length } = bytes;
     this.word(length);
     const whole = length & ~3;
-    if (length < MIN_DATAVIEW_BYTES) this.#shortRun(bytes, whole);
-    else this.#longRun(new DataView(bytes.buffer, bytes.byteOffset, whole), whole);
+    if (length < MIN_DATAVIEW_BYTES) this.#addWordsOfBytes(bytes, whole);
+    else this.#addWordsOfView(new DataView(bytes.buffer, bytes.byteOffset, whole), whole);
     if (whole === length) return;
     let rest = 0;
     for (let at = whole; at < length; at++) rest = (rest << 8) | bytes[at];
@@ -109,7 +110,9 @@ export class Hasher {
     this.word(words[1]);
   }
 
-  #shortRun(bytes: Bytes, end: number): void {
+  // These two repeat the round of `word` with the lanes in local variables, because they hash every payload.
+
+  #addWordsOfBytes(bytes: Bytes, end: number): void {
     let a = this.#a;
     let b = this.#b;
     for (let at = 0; at < end; at += 4) {
@@ -123,7 +126,7 @@ export class Hasher {
     this.#b = b;
   }
 
-  #longRun(words: DataView, end: number): void {
+  #addWordsOfView(words: DataView, end: number): void {
     let a = this.#a;
     let b = this.#b;
     for (let at = 0; at < end; at += 4) {

@@ -23,6 +23,12 @@ const PERSISTED = MESSAGE_TYPES.code("Persisted");
 
 const INITIAL_SLOTS = 1 << 14;
 
+/** The words of a slot: both halves of a message's hash, and its key plus 1, so that 0 marks a free slot. */
+const HIGH = 0;
+const LOW = 1;
+const KEY = 2;
+const SLOT_WORDS = 3;
+
 /** Assigns consecutive keys from 0. Equal messages get the same key. */
 export class MessageKeys {
   /** The number of distinct messages. */
@@ -35,10 +41,10 @@ export class MessageKeys {
    */
   readonly ambiguous = new Set<number>();
   readonly #hasher = new Hasher();
-  readonly #notes = new PayloadStripper("hash");
+  readonly #stripper = new PayloadStripper("hash");
   readonly #writer = new Writer(64);
-  /** An open-addressing table with three words per slot: both halves of the hash, and the key plus 1. */
-  #table = new Int32Array(3 * INITIAL_SLOTS);
+  /** An open-addressing table with linear probing, which is at most half full. */
+  #table = new Int32Array(SLOT_WORDS * INITIAL_SLOTS);
   #mask = INITIAL_SLOTS - 1;
 
   /** Returns the key of `message`. `self` identifies the node for `Persisted`, which has no sender. */
@@ -47,7 +53,7 @@ export class MessageKeys {
     hasher.reset();
     hasher.word(this.epoch);
     this.#hash(hasher, message, self);
-    const key = this.#numberOf(hasher.high(), hasher.low());
+    const key = this.#findOrAssignKey(hasher.high(), hasher.low());
     if (message.type === "HeartbeatResponse" && O.isNone(message.read)) this.ambiguous.add(key);
     return key;
   }
@@ -96,38 +102,43 @@ export class MessageKeys {
     }
     hasher.word(ENCODED); // the remaining types are rare, so speed does not matter
     this.#writer.reset();
-    writeMessage(this.#writer, this.#notes.message(message));
+    writeMessage(this.#writer, this.#stripper.message(message));
     hasher.bytes(this.#writer.view());
   }
 
-  #numberOf(high: number, low: number): number {
+  #findOrAssignKey(high: number, low: number): number {
     const table = this.#table;
-    let at = low & this.#mask;
-    while (table[3 * at + 2] !== 0) {
-      if (table[3 * at] === high && table[3 * at + 1] === low) return table[3 * at + 2] - 1;
-      at = (at + 1) & this.#mask;
+    let slot = low & this.#mask;
+    while (table[SLOT_WORDS * slot + KEY] !== 0) {
+      const at = SLOT_WORDS * slot;
+      if (table[at + HIGH] === high && table[at + LOW] === low) return table[at + KEY] - 1;
+      slot = (slot + 1) & this.#mask;
     }
-    table[3 * at] = high;
-    table[3 * at + 1] = low;
-    table[3 * at + 2] = ++this.size;
+    const key = this.size++;
+    writeSlot(table, slot, high, low, key + 1);
     if (2 * this.size > this.#mask) this.#grow();
-    return this.size - 1;
+    return key;
   }
 
   #grow(): void {
-    const before = this.#table;
+    const old = this.#table;
     this.#mask = 2 * this.#mask + 1;
-    const table = new Int32Array(3 * (this.#mask + 1));
-    for (let from = 0; from < before.length; from += 3) {
-      if (before[from + 2] === 0) continue;
-      let at = before[from + 1] & this.#mask;
-      while (table[3 * at + 2] !== 0) at = (at + 1) & this.#mask;
-      table[3 * at] = before[from];
-      table[3 * at + 1] = before[from + 1];
-      table[3 * at + 2] = before[from + 2];
+    const table = new Int32Array(SLOT_WORDS * (this.#mask + 1));
+    for (let at = 0; at < old.length; at += SLOT_WORDS) {
+      if (old[at + KEY] === 0) continue;
+      let slot = old[at + LOW] & this.#mask;
+      while (table[SLOT_WORDS * slot + KEY] !== 0) slot = (slot + 1) & this.#mask;
+      writeSlot(table, slot, old[at + HIGH], old[at + LOW], old[at + KEY]);
     }
     this.#table = table;
   }
+}
+
+function writeSlot(table: Int32Array, slot: number, high: number, low: number, storedKey: number): void {
+  const at = SLOT_WORDS * slot;
+  table[at + HIGH] = high;
+  table[at + LOW] = low;
+  table[at + KEY] = storedKey;
 }
 
 function hashEntryPositions(hasher: Hasher, entries: readonly Entry[]): void {

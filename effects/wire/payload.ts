@@ -75,20 +75,20 @@ export class PayloadStripper {
 
   /** The message as it is recorded; valid until the next call. */
   message(message: Message): Message {
-    return this.#payloads === "full" ? message : mapEntries(message, (entries) => this.#all(entries));
+    return this.#payloads === "full" ? message : mapEntries(message, (entries) => this.#replacePayloads(entries));
   }
 
   /** The entries as they are recorded; valid until the next call. */
   entries(entries: readonly Entry[]): readonly Entry[] {
-    return this.#payloads === "full" ? entries : this.#all(entries);
+    return this.#payloads === "full" ? entries : this.#replacePayloads(entries);
   }
 
-  #all<A extends Proposal>(entries: readonly A[]): readonly A[] {
+  #replacePayloads<A extends Proposal>(entries: readonly A[]): readonly A[] {
     this.#writer.reset();
-    return entries.map((entry) => hasPayload(entry) ? { ...entry, data: this.#note(entry.data) } : entry);
+    return entries.map((entry) => hasPayload(entry) ? { ...entry, data: this.#writeNote(entry.data) } : entry);
   }
 
-  #note(data: Bytes): Bytes {
+  #writeNote(data: Bytes): Bytes {
     const writer = this.#writer;
     const at = writer.length;
     writer.varint(data.length);

@@ -1,7 +1,9 @@
-// Sets that can be united, in time that is nearly linear in the number of their members.
+// A union-find structure. Each member points at the array of its set, and uniting two sets moves the smaller into the
+// larger, so all unions together take O(n log n).
 import { pushTo } from "./push_to.ts";
 
 export class DisjointSets<A> {
+  /** The set of each member. */
   readonly #sets = new Map<A, A[]>();
 
   constructor(sets: readonly (readonly A[])[]) {
@@ -11,21 +13,24 @@ export class DisjointSets<A> {
     }
   }
 
-  /** In the order of their first members, and each in the order in which the constructor got its members. */
+  /** All sets. Sets and members are in the order in which the constructor got the members. */
   get all(): readonly (readonly A[])[] {
     const ordered = new Map<readonly A[], A[]>();
     for (const [member, set] of this.#sets) pushTo(ordered, set, member);
     return [...ordered.values()];
   }
 
-  /** Members of one set get the same array, in any order. It is valid until the next call of `unite`. */
+  /** The set of `member`. Two members are in one set if they get the same array. It is valid until the next `unite`. */
   of(member: A): readonly A[] {
     return this.#sets.get(member) ?? [];
   }
 
   unite(a: A, b: A): void {
-    const [smaller, larger] = [a, b].map((one) => this.#sets.get(one) ?? []).sort((x, y) => x.length - y.length);
-    for (const member of smaller === larger ? [] : smaller) {
+    const first = this.#sets.get(a) ?? [];
+    const second = this.#sets.get(b) ?? [];
+    if (first === second) return;
+    const [smaller, larger] = first.length <= second.length ? [first, second] : [second, first];
+    for (const member of smaller) {
       larger.push(member);
       this.#sets.set(member, larger);
     }

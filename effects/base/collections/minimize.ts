@@ -57,14 +57,17 @@ export function minimizeWith<A>(
 ): readonly A[] {
   const tries = options instanceof Tries ? options : new Tries(options);
   let best = list;
-  for (let before = Infinity; best.length < before;) {
-    before = best.length;
-    const parts = partsOf(best);
-    for (let next = parts.next(); !next.done && !tries.over;) {
+  // A removal can make earlier parts removable, so the passes repeat until one removes nothing.
+  let previousLength = Infinity;
+  while (best.length < previousLength) {
+    previousLength = best.length;
+    const candidates = partsOf(best);
+    let next = candidates.next();
+    while (!next.done && !tries.over) {
       tries.take(best.length);
-      const enough = attempt(next.value);
-      best = enough ?? best;
-      next = parts.next(enough);
+      const accepted = attempt(next.value);
+      best = accepted ?? best;
+      next = candidates.next(accepted);
     }
   }
   return best;

@@ -1,7 +1,9 @@
-// A list of numbers that takes one or two bytes for each, if neighbors are close to each other.
+// An append-only list of numbers that takes one or two bytes for each, if neighbors are close to each other. The
+// checker of message logs keeps the lines, nodes and times of millions of events in such lists.
 //
-// Each block of values stores their distances from its lowest one, in as many bytes as the largest distance needs. The
-// bytes are outside the heap, which V8 lets grow to a multiple of its live objects.
+// This is frame-of-reference encoding. Each block of 256 values stores their distances from its lowest one, in as many
+// bytes as the largest distance needs. Blocks are stored in chunks outside the heap, because V8 lets the heap grow to a
+// multiple of its live objects.
 
 const BLOCK_BITS = 8;
 const BLOCK_VALUES = 1 << BLOCK_BITS;
@@ -12,13 +14,17 @@ const MAX_CHUNK_BYTES = 1 << 18;
 /** The bytes per value. With 0, all values of the block are equal. With 8, they are stored as they are. */
 type Width = 0 | 1 | 2 | 4 | 8;
 
+/** A block's place is its offset in its chunk, shifted left, with its width in the low bits. */
+const WIDTH_BITS = 4;
+const WIDTH_MASK = (1 << WIDTH_BITS) - 1;
+
 /** An append-only list. */
 export class PackedNumbers {
   length = 0;
   /** The values of the block that is not full yet. */
   readonly #open: number[] = [];
   #blocks = 0;
-  /** By block: its lowest value, the number of its chunk, and its offset in that chunk times 16 plus its width. */
+  /** By block: its lowest value, the number of its chunk, and its place there. */
   #bases: Float64Array = new Float64Array(0);
   #chunkNumbers: Uint32Array = new Uint32Array(0);
   #places: Uint32Array = new Uint32Array(0);
@@ -37,11 +43,11 @@ export class PackedNumbers {
     const position = index & (BLOCK_VALUES - 1);
     if (block === this.#blocks) return this.#open[position];
     const place = this.#places[block];
-    const width = place & 15;
+    const width = place & WIDTH_MASK;
     const base = this.#bases[block];
     if (width === 0) return base;
     const chunk = this.#chunks[this.#chunkNumbers[block]];
-    const offset = (place >>> 4) + position * width;
+    const offset = (place >>> WIDTH_BITS) + position * width;
     if (width === 1) return base + chunk.getUint8(offset);
     if (width === 2) return base + chunk.getUint16(offset, true);
     return width === 4 ? base + chunk.getUint32(offset, true) : chunk.getFloat64(offset, true);
@@ -57,7 +63,9 @@ export class PackedNumbers {
       highest = Math.max(highest, value);
       areIntegers &&= Number.isSafeInteger(value);
     }
-    const width = lowest === highest ? 0 : areIntegers ? widthOf(highest - lowest) : 8;
+    let width: Width = 0;
+    if (lowest !== highest) width = areIntegers ? widthOf(highest - lowest) : 8;
+
     const start = this.#allocate(width * BLOCK_VALUES);
     const chunk = this.#chunk;
     for (let i = 0; i < BLOCK_VALUES && width > 0; i++) {
@@ -67,11 +75,12 @@ export class PackedNumbers {
       else if (width === 4) chunk.setUint32(offset, values[i] - lowest, true);
       else chunk.setFloat64(offset, values[i], true);
     }
+
     const block = this.#blocks++;
     if (block === this.#bases.length) this.#growBlocks();
     this.#bases[block] = lowest;
     this.#chunkNumbers[block] = this.#chunks.length - 1;
-    this.#places[block] = start * 16 + width;
+    this.#places[block] = (start << WIDTH_BITS) | width;
   }
 
   #growBlocks(): void {

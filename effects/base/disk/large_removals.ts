@@ -1,5 +1,5 @@
 // Deletes large files in the background. A file system frees their blocks inside the call, which takes about half a second
-// for each GB. That would block the event loop, and cost a leader its office whenever it drops a large snapshot.
+// for each GB. That would block the event loop, and cost a leader its leadership whenever it drops a large snapshot.
 import fs from "node:fs";
 import { join } from "node:path";
 

@@ -1,12 +1,16 @@
-// The directories in which a `systemDisk` holds a lock. Paths below one of them keep leading into it until it is unlocked.
+// Keeps a `systemDisk` working when the path of a directory that it has locked stops leading there, as when a deploy
+// deletes a symbolic link to it. Each locked directory is pinned (`pinned_directory.ts`), and paths below it are
+// redirected to wherever it is now, until it is unlocked.
 import { dirname } from "node:path";
 import { pinDirectory } from "./pinned_directory.ts";
 import { isMissing, namesOf } from "./unlinked.ts";
 
 interface LockedDirectory {
+  /** The path at the time of locking. */
   readonly path: string;
-  /** Computed at once, because a deleted working directory resolves no path. */
+  /** Its absolute and its given form. Computed at once, because a deleted working directory resolves no path. */
   readonly names: readonly string[];
+  /** Returns a path that leads to the directory now. */
   readonly find: () => string;
 }
 
@@ -25,21 +29,22 @@ export class LockedDirectories {
 
   /** The path that now leads to what `path` named when its directory was locked. */
   find(path: string): string {
-    const directory = this.#around(path);
+    const directory = this.#directoryContaining(path);
     return directory === undefined ? path : directory.find() + path.slice(directory.path.length);
   }
 
   /**
-   * Returns a function that lists where the next start would look for the file at `path`. If those paths have no directory
-   * at all, as after the deletion of a link, a start through a new link finds the file where it really is.
+   * Returns a function that lists the paths at which a restarted process would look for the file at `path`. If their
+   * directories are all gone, as after the deletion of a link, it lists the file's real place, which a new link would
+   * lead to.
    */
   namesOf(path: string): () => readonly string[] {
-    const directory = this.#around(path);
+    const directory = this.#directoryContaining(path);
     const names = directory?.names.map((name) => name + path.slice(directory.path.length)) ?? namesOf(path);
     return () => names.map((name) => dirname(name)).every(isMissing) ? [this.find(path)] : names;
   }
 
-  #around(path: string): LockedDirectory | undefined {
+  #directoryContaining(path: string): LockedDirectory | undefined {
     return [...this.#all].find((directory) => path === directory.path || path.startsWith(`${directory.path}/`));
   }
 }

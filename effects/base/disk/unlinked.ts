@@ -1,4 +1,7 @@
-// Lets a file of the real file system, and a storage or database on it, report that it was deleted, moved or replaced while it is open.
+// Detects that an open file was deleted, moved or replaced. Writes to such a file still succeed, but the next start
+// would not find them, so a node that kept running would acknowledge writes that are already lost.
+//
+// A file, a storage or a database on the real file system reports this through the optional method `[IS_UNLINKED]`.
 import fs from "node:fs";
 import { resolve } from "node:path";
 

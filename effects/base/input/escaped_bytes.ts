@@ -51,6 +51,10 @@ function characterLengthAt(bytes: Uint8Array, start: number): number {
 
 /** The number of bytes at the end that begin a character of UTF-8 and do not finish it. */
 export function unfinishedBytes(bytes: Uint8Array): number {
-  const count = [1, 2, 3].find((count) => lengthFrom(bytes[bytes.length - count] ?? 0) > 0) ?? 0;
-  return count > 0 && lengthFrom(bytes[bytes.length - count] ?? 0) > count ? count : 0;
+  // Searches backwards for the first byte of the last character. It has at most three more.
+  for (let count = 1; count <= 3; count++) {
+    const length = lengthFrom(bytes[bytes.length - count] ?? 0);
+    if (length > 0) return length > count ? count : 0;
+  }
+  return 0;
 }

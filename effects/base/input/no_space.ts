@@ -41,10 +41,19 @@ export function spaceLimitOf(error: unknown, options: NoSpaceOptions = {}): Spac
   if (code === "ENOSPC" || message.startsWith(SQLITE_FULL)) return "volume";
   if (code === "EDQUOT") return "quota";
   if (isSqliteIoError(error)) return directory === undefined ? null : probe(directory);
-  // Without a name for the error, Deno puts the system's number into the message, and Node negates it.
-  const number = /\(os error (\d+)\)/.exec(message)?.[1] ?? (platform === "win32" ? 0 : -errno);
-  const codes = platform === "win32" ? WINDOWS : platform === "linux" ? LINUX : MACOS_AND_BSD;
-  return codes[Number(number)] ?? null;
+  return errorNumbersOf(platform)[systemErrorNumber(message, errno, platform)] ?? null;
+}
+
+/** Without a name for the error, Deno puts the system's number into the message, and Node negates it, except on Windows. */
+function systemErrorNumber(message: string, errno: number, platform: string): number {
+  const inMessage = /\(os error (\d+)\)/.exec(message)?.[1];
+  if (inMessage !== undefined) return Number(inMessage);
+  return platform === "win32" ? 0 : -errno;
+}
+
+function errorNumbersOf(platform: string): ErrorNumbers {
+  if (platform === "win32") return WINDOWS;
+  return platform === "linux" ? LINUX : MACOS_AND_BSD;
 }
 
 /** Returns an error whose cause `spaceLimitOf` still finds after space has been freed. */
@@ -59,6 +68,7 @@ export function isSqliteIoError(error: unknown): boolean {
   return SQLITE_IO_ERROR.test(reasonOf(error));
 }
 
+/** Writes a temporary file, to get the error of the system that SQLite has hidden. */
 function probe(directory: string): SpaceLimit | null {
   const path = `${directory}/space-probe`;
   try {

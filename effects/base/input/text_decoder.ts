@@ -67,6 +67,7 @@ export class FileDecoder {
   decode(chunk: Uint8Array, isLast: boolean): string {
     let bytes = this.#held.length === 0 ? chunk : concatBytes([this.#held, chunk]);
     if (this.#file === null) {
+      // The encoding is unknown until the first bytes after any leading zeros have arrived.
       const start = bytes.findIndex((byte) => byte !== 0);
       bytes = bytes.subarray(start < 0 ? bytes.length : start);
       if (bytes.length < MAX_MARK_BYTES && !isLast) {
@@ -76,6 +77,8 @@ export class FileDecoder {
       const encoding = encodingOf(bytes);
       this.#file = { encoding, decoder: new TextDecoder(encoding, { fatal: this.#fatal }) };
     }
+
+    // `TextDecoder` holds back an unfinished character itself. When escaping, this class must do that.
     const { decoder, encoding } = this.#file;
     const isEscaped = this.#escapesBytes && encoding === "utf-8";
     const end = bytes.length - (isEscaped && !isLast ? unfinishedBytes(bytes) : 0);

@@ -17,27 +17,27 @@ export function readText(path: string): Either<string, string> {
 export function readPem(source: string, name: string = nameOf(source)): Either<string, string> {
   // An environment variable often has `\n` in place of line breaks.
   const inline = isPem(source) ? new TextEncoder().encode(`${source}`.replace(/(\\r)?\\n/g, "\n")) : null;
-  return pipe(
-    inline === null ? readBytes(source, name) : E.right(inline),
-    E.flatMap(flow(
-      E.fromPredicate(
-        (bytes) => !isDer(bytes),
-        () => "it must be PEM, not DER. Convert it with `openssl x509 -inform der` or `openssl pkey -inform der`",
-      ),
-      E.flatMap(decodeText),
-      E.map((text) => text.split("\n").map((line) => line.trim()).filter((line) => line !== "")),
-      E.filterOrElse((lines) => lines.length > 0, () => "it is empty"),
-      E.filterOrElse(
-        (lines) => lines.some((line) => /^-----BEGIN [A-Z0-9 ]+-----$/.test(line)),
-        () => 'it has no line like "-----BEGIN CERTIFICATE-----"',
-      ),
-      E.filterOrElse(
-        (lines) => !lines.some((line) => line.includes("ENCRYPTED")),
-        () => "the key has a passphrase. Remove it with `openssl pkey`",
-      ),
-      E.bimap((why) => `Cannot read ${name}: ${why}.`, (lines) => `${lines.join("\n")}\n`),
-    )),
-  );
+  const bytes = inline === null ? readBytes(source, name) : E.right(inline);
+  return pipe(bytes, E.flatMap(flow(normalizePem, E.mapLeft((why) => `Cannot read ${name}: ${why}.`))));
+}
+
+/** A `Left` says why the bytes are not a usable PEM file. */
+function normalizePem(bytes: Bytes): Either<string, string> {
+  if (isDer(bytes)) {
+    return E.left("it must be PEM, not DER. Convert it with `openssl x509 -inform der` or `openssl pkey -inform der`");
+  }
+  const text = decodeText(bytes);
+  if (E.isLeft(text)) return text;
+
+  const lines = text.right.split("\n").map((line) => line.trim()).filter((line) => line !== "");
+  if (lines.length === 0) return E.left("it is empty");
+  if (!lines.some((line) => /^-----BEGIN [A-Z0-9 ]+-----$/.test(line))) {
+    return E.left('it has no line like "-----BEGIN CERTIFICATE-----"');
+  }
+  if (lines.some((line) => line.includes("ENCRYPTED"))) {
+    return E.left("the key has a passphrase. Remove it with `openssl pkey`");
+  }
+  return E.right(`${lines.join("\n")}\n`);
 }
 
 /** Converts to a string, because users of `node:tls` also pass a `Buffer`. */
@@ -48,9 +48,10 @@ function isPem(source: string): boolean {
 /** How an error names a file. A secret is often passed in place of its path, so only an evident path is quoted. */
 export function nameOf(source: string, option = ""): string {
   const text = `${source}`;
-  const top = /^.+?(?=[\\/])/.exec(source)?.[0];
+  const firstDirectory = /^.+?(?=[\\/])/.exec(source)?.[0];
   if (isPem(text)) return option || "the PEM text";
-  const isPath = /^.{0,200}\.\w{1,5}$/.test(text) || existsSync(text) || (top !== undefined && existsSync(top));
+  const isPath = /^.{0,200}\.\w{1,5}$/.test(text) || existsSync(text) ||
+    (firstDirectory !== undefined && existsSync(firstDirectory));
   return isPath ? text : `${option} (name hidden, because it may be a secret)`.trimStart();
 }
 

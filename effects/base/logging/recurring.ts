@@ -1,7 +1,9 @@
-// Counts the warnings and errors that pass through a logger, so that the screens can show whatever keeps going wrong.
+// Counts the warnings and errors that pass through a logger, so that a node's diagnosis can show whatever keeps going
+// wrong, even if nobody reads the log.
 //
-// An error is shown from its third occurrence, and a warning must also have recurred for 3 s. The note disappears after
-// three times the usual interval without a recurrence, but after at least 15 s and at most an hour.
+// Events are grouped by their message. An error is shown from its third occurrence, and a warning must also have
+// recurred for 3 s. It disappears after three times its usual interval without a recurrence, but after at least 15 s
+// and at most an hour.
 import type { Clock } from "../clock/clock.ts";
 import { containLogger } from "./contain.ts";
 import { boundedFields, summarizeError } from "./error_fields.ts";
@@ -103,6 +105,7 @@ export class EventCounter {
     // The journal logs its findings, which the screens already show.
     if (fields?.["finding"] !== undefined) return;
     if (OMITTED_MESSAGES.some((start) => message.startsWith(start))) return;
+
     const now = this.#clock.now();
     const known = this.#series.get(message);
     const series: Series = known !== undefined && now - known.lastAt < MAX_QUIET_MS
@@ -116,6 +119,8 @@ export class EventCounter {
     series.lastAt = now;
     series.level = level;
     series.fields = fields ?? {};
+
+    // Reinserting keeps the map in the order of the last occurrences.
     this.#series.delete(message);
     this.#series.set(message, series);
     if (this.#series.size <= MAX_SERIES) return;

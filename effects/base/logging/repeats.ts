@@ -42,7 +42,7 @@ export function limitRecentRepeats(logger: Logger, options: RepeatOptions, ttlMs
       const before = seen.get(name);
       if (before !== undefined && now - before.at < everyMs) {
         before.repeats++;
-        counterOf(logger)?.count(level, message, fields); // the screens count what the log is spared
+        counterOf(logger)?.count(level, message, fields); // the status still counts a suppressed event
         return;
       }
       seen.delete(name); // reinsert, to keep the map in LRU order

@@ -1,4 +1,5 @@
-// Tests of values from callers without type checking. They are apart from types.ts, which `/host` does not need to load.
+// Runtime checks of values that come from callers without type checking. They are not in `types.ts`, so that the entry
+// point `/host` can use them without loading that file.
 
 export type Guard = (value: unknown) => boolean;
 

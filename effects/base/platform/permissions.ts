@@ -1,4 +1,5 @@
-// Deno prompts for a permission that is missing, which optional operations must avoid.
+// Queries Deno's permissions. Deno prompts the user for a permission that is missing, so an optional operation must ask
+// here first, and skip itself instead. In Node and Bun, everything counts as granted.
 
 function stateOf(permission: Deno.PermissionDescriptor): Deno.PermissionState {
   if (!("Deno" in globalThis)) return "granted";

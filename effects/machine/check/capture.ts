@@ -1,5 +1,8 @@
-// Copies a state or a reply into a form that can be compared later, because a machine may update its state in place.
-// Nothing here recurses, so long chains and cycles are safe.
+// Copies a machine's state or reply into a form that `difference.ts` can compare later. A copy is needed because a
+// machine may update its state in place.
+//
+// A primitive is captured as itself. Every object, array, `Map` or `Set` becomes a `Composite` with its keys and its
+// captured values. Nothing here recurses, so long chains and cycles are safe.
 import { isInstance } from "../../base/realm.ts";
 
 /** A primitive value, or a {@linkcode Composite}. */
@@ -91,6 +94,7 @@ function sharedKeys(byFirstKey: Map<unknown, readonly unknown[]>, keys: readonly
  * makes the usual comparison, that of equal states, several times cheaper.
  */
 export function matches(expected: Captured, value: unknown): boolean {
+  // A stack of pairs, flattened to avoid an allocation for each: a captured value, and then the live one.
   const pending = [expected, value];
   const partners = new Map<Composite, object>();
   while (pending.length > 0) {
@@ -109,13 +113,17 @@ export function matches(expected: Captured, value: unknown): boolean {
     }
     const own = new Composite(kindOf(live), live);
     fill(own, live, (child) => child);
-    const { keys, values } = own;
-    const isAlike = own.kind === known.kind && own.text === known.text && values.length === known.values.length &&
-      own.members.length + known.members.length === 0 && haveSameKeys(keys, known.keys);
-    if (!isAlike) return false;
+    const { values } = own;
+    if (!hasSameLayout(own, known)) return false;
     for (let i = 0; i < values.length; i++) if (values[i] !== known.values[i]) pending.push(known.values[i], values[i]);
   }
   return true;
+}
+
+/** Objects inside a `Set`, or as the keys of a `Map`, must be paired by content, which is left to `findDifference`. */
+function hasSameLayout(a: Composite, b: Composite): boolean {
+  if (a.kind !== b.kind || a.text !== b.text || a.values.length !== b.values.length) return false;
+  return a.members.length === 0 && b.members.length === 0 && haveSameKeys(a.keys, b.keys);
 }
 
 export function haveSameKeys(one: readonly unknown[], other: readonly unknown[]): boolean {
@@ -129,30 +137,27 @@ export function isOfUserClass({ access, kind, source, text }: Composite): boolea
   return hasOnlyFields && !isPlain && !isInstance(source, Error);
 }
 
-function fill(composite: Composite, object: object, visit: (child: unknown) => Captured): void {
-  if (composite.kind === "Object") fillFields(composite, object, Object.keys(object), visit);
-  else if (Array.isArray(object) && object.length <= MAX_DENSE_LENGTH) {
+type Visit = (child: unknown) => Captured;
+
+/** Copies the content of `object` into `composite`. `visit` captures each child. */
+function fill(composite: Composite, object: object, visit: Visit): void {
+  if (composite.kind === "Object") {
+    fillFields(composite, object, Object.keys(object), visit);
+  } else if (Array.isArray(object) && object.length <= MAX_DENSE_LENGTH) {
     composite.access = "index";
     composite.values = Array.from(object, visit);
   } else if (isInstance(object, Map)) {
-    const entries = [...object];
-    const keyed = entries.filter(([key]) => !isReference(key));
-    composite.access = "get";
-    composite.keys = keyed.map(([key]) => comparable(key));
-    composite.values = keyed.map(([, value]) => visit(value));
-    composite.members = entries.filter(([key]) => isReference(key)).map(visit);
+    fillMap(composite, [...object], visit);
   } else if (isInstance(object, Set)) {
-    const elements = [...object];
-    composite.access = "has";
-    composite.keys = elements.filter((element) => !isReference(element)).map(visit);
-    composite.values = composite.keys.map(() => true);
-    composite.members = elements.filter(isReference).map(visit);
+    fillSet(composite, [...object], visit);
   } else if (ArrayBuffer.isView(object) || isInstance(object, ArrayBuffer)) {
     composite.access = "index";
     composite.values = copyElements(object);
-  } else if (isInstance(object, Date)) composite.text = object.toJSON() ?? "Invalid Date";
-  else if (isInstance(object, RegExp)) composite.text = String(object);
-  else if (isInstance(object, Error)) {
+  } else if (isInstance(object, Date)) {
+    composite.text = object.toJSON() ?? "Invalid Date";
+  } else if (isInstance(object, RegExp)) {
+    composite.text = String(object);
+  } else if (isInstance(object, Error)) {
     const keys = new Set(["name", "message", ...Object.keys(object)]);
     keys.delete("stack");
     fillFields(composite, object, [...keys], visit);
@@ -163,6 +168,21 @@ function fill(composite: Composite, object: object, visit: (child: unknown) => C
       composite.text = JSON.stringify(object);
     }
   }
+}
+
+function fillMap(composite: Composite, entries: readonly (readonly [unknown, unknown])[], visit: Visit): void {
+  const keyed = entries.filter(([key]) => !isReference(key));
+  composite.access = "get";
+  composite.keys = keyed.map(([key]) => comparable(key));
+  composite.values = keyed.map(([, value]) => visit(value));
+  composite.members = entries.filter(([key]) => isReference(key)).map(visit);
+}
+
+function fillSet(composite: Composite, elements: readonly unknown[], visit: Visit): void {
+  composite.access = "has";
+  composite.keys = elements.filter((element) => !isReference(element)).map(visit);
+  composite.values = composite.keys.map(() => true);
+  composite.members = elements.filter(isReference).map(visit);
 }
 
 /** A field whose value is `undefined` counts as missing, because JSON drops it and reading it gives the same. */

@@ -1,8 +1,13 @@
-// Checks a machine on one history. Replacing the class `Date` breaks some correct libraries, so the verdict comes from
-// runs with the real one. Runs with a replaced one only decide whether a result depends on the clock.
+// Checks a state machine on one history, for `checkMachine`. There are two checks: the machine alone, for results that
+// would differ between its replicas (`find_fault.ts`), and the machine beside its previous release (`releases.ts`).
+// This file runs both, and decides which fault to report if both find one.
+//
+// To detect `new Date()`, the class `Date` must be replaced, which breaks some correct libraries. So the verdict comes
+// from runs with the real class. Runs with a replaced one only decide whether a result depends on the clock.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
+import { orNull } from "../../base/or_null.ts";
 import { listInWords } from "../../base/words.ts";
 import { type Given, type Subject, subjectOf } from "./copy.ts";
 import { describeEnd, describeUnreliable, errorOf } from "./describe_fault.ts";
@@ -25,24 +30,36 @@ export interface Passed {
 /** Throws at the first fault. `previous` is the deployed release of the machine, which must give the same results. */
 export function checkHistory(given: Given, previous: Given["machine"] | undefined): Passed {
   // This comes first, because any earlier run could hide data that the machine keeps outside its state.
-  const own = checkAlone(given);
-  const { end = null, fault = null } = previous === undefined ? {} : compareReleases(given, previous);
-  // A machine that is not deterministic also differs from its previous release, so that cause precedes a changed rule.
-  const throwsByChance = E.isLeft(own) && own.left.what.type === "throws" && own.left.what.isAlone;
-  if (fault?.what.type === "throws" && !throwsByChance) throw errorOf(given, fault);
-  if (E.isLeft(own)) {
-    // A recorded snapshot shows a changed rule too, but the comparison knows the command.
-    const isOfChange = own.left.cause.type === "recorded" && own.left.cause.rival === undefined;
-    const isExplained = isOfChange && previous !== undefined && fault !== null &&
-      faultOfPrevious({ ...given, machine: previous }, fault) === null;
-    throw errorOf(given, isExplained ? fault : own.left);
+  const alone = checkAlone(given);
+  if (previous === undefined) {
+    if (E.isLeft(alone)) throw errorOf(given, alone.left);
+    return alone.right;
   }
-  const warn = (warning: string): Passed => ({ ...own.right, warnings: [...own.right.warnings, warning] });
-  if (previous === undefined || fault === null) return end === null ? own.right : warn(describeEnd(given, end));
+
   const deployed = { ...given, machine: previous };
-  const ofPrevious = faultOfPrevious(deployed, fault);
-  if (ofPrevious === null) throw errorOf(given, fault);
-  return warn(describeUnreliable(deployed, ofPrevious));
+  const { end, fault: change } = compareReleases(given, previous);
+  if (E.isLeft(alone)) throw errorOf(given, faultToReport(alone.left, change, deployed));
+  if (change === null) return end === null ? alone.right : withWarning(alone.right, describeEnd(given, end));
+
+  // A changed result is excused if the previous release does not even agree with itself.
+  const excuse = change.what.type === "throws" ? null : faultOfPrevious(deployed, change);
+  if (excuse === null) throw errorOf(given, change);
+  return withWarning(alone.right, describeUnreliable(deployed, excuse));
+}
+
+/** Chooses between the machine's own fault and its `change` from the previous release. */
+function faultToReport(own: Fault, change: Fault | null, deployed: Given): Fault {
+  if (change === null) return own;
+  // A machine that is not deterministic also differs from its previous release, so that cause precedes a changed rule.
+  const throwsByChance = own.what.type === "throws" && own.what.isAlone;
+  if (change.what.type === "throws" && !throwsByChance) return change;
+  // A recorded snapshot shows a changed rule too, but the comparison knows the command.
+  const showsChangedRule = own.cause.type === "recorded" && own.cause.rival === undefined;
+  return showsChangedRule && faultOfPrevious(deployed, change) === null ? change : own;
+}
+
+function withWarning(passed: Passed, warning: string): Passed {
+  return { ...passed, warnings: [...passed.warnings, warning] };
 }
 
 /** Finds a fault because of which the previous machine's own replicas differ up to `change`. No release can match those. */
@@ -51,14 +68,15 @@ function faultOfPrevious(deployed: Given, change: Fault): Fault | null {
   const commands = history.commands.slice(0, change.position);
   const checked = { ...deployed, history: { ...history, commands, originals: undefined, snapshots: new Map() } };
   // The view may not fit the previous state, and then nothing excuses the change.
-  const verdict = E.tryCatch(() => checkAlone(checked), String);
-  if (E.isLeft(verdict) || E.isRight(verdict.right)) return null;
-  const fault = verdict.right.left;
+  const verdict = orNull(() => checkAlone(checked));
+  if (verdict === null || E.isRight(verdict)) return null;
+  const fault = verdict.left;
   // The comparison has restored no snapshot before a reply.
   const affectsReplies = ["clock", "random", "outside"].includes(fault.cause.type);
   return affectsReplies || (fault.cause.type !== "stop" && !isOfReply(change)) ? fault : null;
 }
 
+/** Checks the history segment by segment. The positions in a fault count from the start of the whole history. */
 function checkAlone(given: Given): Either<Fault, Passed> {
   let passed: Passed = { state: undefined, snapshot: null, restores: 0, changesState: false, warnings: [] };
   let offset = 0;
@@ -90,14 +108,15 @@ function checkSegment(given: Given, dates: DateReplacement = "nowhere"): Either<
     const subject = subjectOf(given, within);
     return { ...findFault(subject), frozen, subject };
   });
+
   const triesDates = dates === "nowhere" && mayCallNewDate(given, trace, fault);
-  const ofDate = triesDates ? faultOfNewDate(given) : null;
-  // The real `new Date()` contradicts a replaced `Date.now()`, which happens on no node.
-  const isContradiction = triesDates && ofDate === null && fault !== null && "functions" in fault.cause;
-  if (isContradiction) return checkSegment(given, "everywhere");
-  if (ofDate !== null && ofDate !== "unknown" && ofDate.position <= (fault?.position ?? Infinity)) {
-    return E.left(ofDate);
-  }
+  const dateFault = triesDates ? faultOfNewDate(given) : null;
+  // The real `new Date()` contradicts a replaced `Date.now()`, which happens on no node. So both are replaced.
+  const isArtifact = triesDates && dateFault === null && fault !== null && "functions" in fault.cause;
+  if (isArtifact) return checkSegment(given, "everywhere");
+
+  const hasDateFault = dateFault !== null && dateFault !== "unknown";
+  if (hasDateFault && dateFault.position <= (fault?.position ?? Infinity)) return E.left(dateFault);
   if (fault !== null) return E.left(fault);
 
   const warnings = withWrappedGlobals(dates, ({ within }) => warningsOf({ ...subject, within }, trace));
@@ -105,7 +124,7 @@ function checkSegment(given: Given, dates: DateReplacement = "nowhere"): Either<
     warnings.push(
       `It could not vary ${listInWords(frozen)}. Run it without frozen globals, such as --frozen-intrinsics.`,
     );
-  } else if (ofDate === "unknown") {
+  } else if (dateFault === "unknown") {
     warnings.push(
       `It could not vary ${NEW_DATE}, because the machine needs the real class. Make sure that no result depends on that call.`,
     );

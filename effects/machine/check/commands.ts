@@ -1,4 +1,6 @@
-// Decodes single commands of a history again, to tell the faults of a `commandCodec` or of `withTime` from those of `apply`.
+// Helps `checkMachine` blame the right function for a fault. A command passes through the user's `commandCodec.decode`,
+// then `withTime`, and then `apply`. These functions run the first two again on a single command, given by its position
+// in the history (from 1). A `Left` is the text of an exception or of a decoding error.
 import type { Either } from "fp-ts/lib/Either.js";
 import { E } from "../../../core/fp_ts.ts";
 import { logCodec } from "../machine_codecs.ts";
@@ -24,9 +26,9 @@ export function preparedAt(given: Given, position: number): Either<string, unkno
 
 /** Names the first of the user's functions that reads the clock or a random number for this command. */
 export function callerOf(given: Given, position: number, source: keyof Setting): string {
-  const callsSource = (work: typeof decodedAt): boolean => {
+  const callsSource = (stage: typeof decodedAt): boolean => {
     const environment = new Environment(REFERENCE_SETTING);
-    withWrappedGlobals("global", ({ within }) => within(environment, () => work(given, position)));
+    withWrappedGlobals("global", ({ within }) => within(environment, () => stage(given, position)));
     return environment.called[source].size > 0;
   };
   if (position === 0 || !callsSource(preparedAt)) return "apply";

@@ -1,4 +1,9 @@
-// One copy of a user's machine, on the host's own replica code.
+// A `Copy` is one instance of the user's state machine in `checkMachine`. It runs on the host's own replica code, with
+// its own clock and random numbers. The check runs several copies through the same history, under different conditions,
+// and compares each with the first one, the "reference".
+//
+// States are compared field by field. But a class instance or a closure can hide data from that comparison. If a state
+// has one, the copies' snapshots are compared as well, allowing for codecs that write equal states as different bytes.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
@@ -55,6 +60,7 @@ export class Copy {
   readonly firstCalls: Partial<Record<keyof Setting, number>> = {};
   readonly #subject: Subject;
   readonly #commandCodec: Codec<unknown>;
+  /** A second replica for `#reencode`, so that this copy's state stays untouched. */
   #scratch: Replica | undefined;
   #isRestored = false;
 
@@ -104,7 +110,8 @@ export class Copy {
     return reordering && { ...reordering, path: root + reordering.path };
   }
 
-  look(): Capture {
+  /** Captures the current state, or the test's view of it. */
+  captureState(): Capture {
     return readView(this.#subject, this.replica.state, capture);
   }
 
@@ -113,13 +120,13 @@ export class Copy {
     const root = rootOf(this.#subject);
     const difference = readView(this.#subject, this.replica.state, (seen) => this.compare(root, expected.seen, seen));
     if (difference !== null) return difference;
-    return this.#mayHideData(expected) ? this.#hiddenDifference(expected) : null;
+    return this.#mayHideData(expected) ? this.#compareSnapshots(expected) : null;
   }
 
   /** Restores this copy from its own snapshot, and returns how it then differs from `expected`. */
   restoreAndCompare(expected: Checkpoint): Difference | null {
     const snapshot = this.replica.save();
-    const loss = this.#mayHideData(expected) ? this.#hiddenLoss(snapshot) : null;
+    const loss = this.#mayHideData(expected) ? this.#findLossInRestore(snapshot) : null;
     this.restore(snapshot);
     return this.differenceFrom(expected) ?? loss;
   }
@@ -133,30 +140,38 @@ export class Copy {
    * A codec may write different bytes for equal states, such as a time or another order. So different bytes count only if
    * decoding and encoding reproduces the expected ones, or only reorders them.
    */
-  #hiddenDifference({ seen, snapshot }: Checkpoint): Difference | null {
-    const own = this.replica.save();
-    if (equalBytes(own, snapshot)) return null;
-    const again = this.#encodedAgain(snapshot);
-    const actual = this.#encodedAgain(own);
-    if (equalBytes(again, snapshot)) {
+  #compareSnapshots({ seen, snapshot: expected }: Checkpoint): Difference | null {
+    const actual = this.replica.save();
+    if (equalBytes(actual, expected)) return null;
+    const expectedAgain = this.#reencode(expected);
+    const actualAgain = this.#reencode(actual);
+
+    const isStable = equalBytes(expectedAgain, expected);
+    if (isStable) {
       // Equal collections with different layouts may write their items in different orders.
-      const hasOtherLayout = findDifference(seen.root, this.look().root) !== null;
-      return hasOtherLayout ? this.#differenceBeyondOrder(snapshot, actual) : differenceOfSnapshots(snapshot, actual);
+      const hasOtherLayout = findDifference(seen.root, this.captureState().root) !== null;
+      if (hasOtherLayout) return this.#compareIgnoringOrder(expected, actualAgain);
+      return differenceOfSnapshots(expected, actualAgain);
     }
-    // Two times may have the same digits by chance, but a second restore would not bring back the first.
-    const swapsParts = isReordered(again, snapshot) && equalBytes(this.#encodedAgain(again), snapshot);
-    if (swapsParts) return this.#differenceBeyondOrder(snapshot, own);
-    const owner = seen.userClass ?? (this.#hasClosures(seen) ? "closures" : undefined);
-    if (owner !== undefined) {
-      this.#subject.uncompared.add(
-        `any private data of ${owner}, because the stateCodec writes other bytes for an equal state`,
-      );
-    }
+
+    // A codec that reverses its items restores the original in two rounds. One that writes the time does not.
+    const swapsItems = isReordered(expectedAgain, expected) && equalBytes(this.#reencode(expectedAgain), expected);
+    if (swapsItems) return this.#compareIgnoringOrder(expected, actual);
+
+    this.#noteUncomparedData(seen);
     return null;
   }
 
+  #noteUncomparedData(state: Capture): void {
+    const owner = state.userClass ?? (this.#hasClosures(state) ? "closures" : undefined);
+    if (owner === undefined) return;
+    this.#subject.uncompared.add(
+      `any private data of ${owner}, because the stateCodec writes other bytes for an equal state`,
+    );
+  }
+
   /** Two swapped fields look like two reordered items, unless JSON names them, so another order causes a warning. */
-  #differenceBeyondOrder(expected: Bytes, actual: Bytes): Difference | null {
+  #compareIgnoringOrder(expected: Bytes, actual: Bytes): Difference | null {
     const difference = differenceOfSnapshots(expected, actual);
     if (difference === null || !isReordered(expected, actual)) return difference;
     this.#subject.uncompared.add("the order within a snapshot, which a restore changes");
@@ -166,25 +181,30 @@ export class Copy {
   /** A function that both copies share holds no data of either. */
   #hasClosures({ functions }: Capture): boolean {
     if (functions.length === 0) return false;
-    const own = new Set(this.look().functions);
+    const own = new Set(this.captureState().functions);
     return functions.some((one) => !own.has(one));
   }
 
   /** What `decode` drops from this copy's `snapshot`, unless the codec only reorders it, or writes other bytes each time. */
-  #hiddenLoss(snapshot: Bytes): Difference | null {
-    const again = this.#encodedAgain(snapshot);
+  #findLossInRestore(snapshot: Bytes): Difference | null {
+    const again = this.#reencode(snapshot);
     const isHarmless = equalBytes(again, snapshot) || !equalBytes(this.replica.save(), snapshot);
-    return isHarmless ? null : this.#differenceBeyondOrder(snapshot, again);
+    return isHarmless ? null : this.#compareIgnoringOrder(snapshot, again);
   }
 
-  #encodedAgain(snapshot: Bytes): Bytes {
+  /** Decodes a snapshot, and encodes the result. */
+  #reencode(snapshot: Bytes): Bytes {
     this.#scratch ??= new MachineReplica(this.#subject.machine);
     this.#scratch.restore(snapshot);
     return this.#scratch.save();
   }
 }
 
-/** Equal instances may differ in their fields, as two lists of Immutable.js do in their caches after a restore. */
+/**
+ * Compares two captures, and prefixes the path with `root`. Equal instances of a class may differ in their fields, as
+ * two lists of Immutable.js do in their caches after a restore. With `skipsInstances`, such fields are only noted for a
+ * warning.
+ */
 export function differenceOf(
   { ignoredFields }: Subject,
   root: string,

@@ -1,5 +1,8 @@
-// Finds where two captured values differ. The order of an object's keys is ignored, and so is the sign of zero. If either
-// matters to a machine, a later reply or state shows it. The order of a `Map` or a `Set` has a comparison of its own.
+// Finds where two captured values (`capture.ts`) differ, and describes that place for `checkMachine`'s error.
+//
+// The search is breadth-first, over pairs of values that are in the same place, so it finds the shortest path first.
+// The order of an object's keys is ignored, and so is the sign of zero. If either matters to a machine, a later reply
+// or state shows it. The order of a `Map` or a `Set` has a comparison of its own.
 import { groupBy } from "../../base/group_by.ts";
 import { type Captured, Composite, haveSameKeys, isOfUserClass } from "./capture.ts";
 
@@ -30,6 +33,8 @@ const MISSING = Symbol("missing");
 
 /** Members of a `Set` are matched by a hash of this many levels. Those that agree so far are matched in their order. */
 const HASH_DEPTH = 8;
+
+const MAX_SHOWN_DEPTH = 3;
 const MAX_SHOWN_CHARS = 80;
 const MAX_SHOWN_PARTS = 27;
 const MAX_SHOWN_STEPS = 20;
@@ -118,6 +123,7 @@ function pairItemsInOrder(expected: Composite, actual: Composite, add: AddPair):
   expected.members.forEach((member, i) => add("member", i, member, actual.members[i]));
 }
 
+/** Objects in a set have no key, so those with equal hashes are paired first, and then the rest with each other. */
 function pairItemsByContent(
   expected: Composite,
   actual: Composite,
@@ -131,9 +137,9 @@ function pairItemsByContent(
     if (match !== undefined) add("member", position, member, match);
     return match === undefined ? [position] : [];
   });
-  const left = [...others.values()].flat();
-  for (const position of unmatched) add("member", position, expected.members[position], left.pop() ?? MISSING);
-  for (const member of left) add("member", actual.members.indexOf(member), MISSING, member);
+  const leftovers = [...others.values()].flat();
+  for (const position of unmatched) add("member", position, expected.members[position], leftovers.pop() ?? MISSING);
+  for (const member of leftovers) add("member", actual.members.indexOf(member), MISSING, member);
 }
 
 /** Equal values have equal hashes. It adds the hashes of the parts, so that their order does not matter. */
@@ -203,11 +209,11 @@ function stepOf({ access, key }: Pair): string {
 
 /** Describes a captured value in one short line. */
 export function show(value: Captured, maxChars = MAX_SHOWN_CHARS): string {
-  const text = showTo(value, 3);
+  const text = showToDepth(value, MAX_SHOWN_DEPTH);
   return text.length > maxChars ? `${text.slice(0, maxChars)}…` : text;
 }
 
-function showTo(value: Captured, depth: number): string {
+function showToDepth(value: Captured, depth: number): string {
   if (typeof value === "string") {
     return JSON.stringify(value.slice(0, MAX_SHOWN_CHARS)) + (value.length > MAX_SHOWN_CHARS ? "…" : "");
   }
@@ -215,14 +221,15 @@ function showTo(value: Captured, depth: number): string {
   const { access, keys, kind, members, text, values } = value;
   if (text !== "") return `${kind} ${text}`;
   const showPart = (i: number): string => {
-    if (access === "has") return showTo(keys[i], 0);
-    return `${access === "index" ? "" : `${String(keys[i])}: `}${showTo(values[i], depth - 1)}`;
+    if (access === "has") return showToDepth(keys[i], 0);
+    return `${access === "index" ? "" : `${String(keys[i])}: `}${showToDepth(values[i], depth - 1)}`;
   };
-  const parts = depth === 0 ? ["…"] : [
-    ...Array.from({ length: Math.min(values.length, MAX_SHOWN_PARTS) }, (_, i) => showPart(i)),
-    ...members.slice(0, MAX_SHOWN_PARTS).map((member) => showTo(member, depth - 1)),
-    ...Math.max(values.length, members.length) > MAX_SHOWN_PARTS ? ["…"] : [],
-  ];
+  const parts: string[] = [];
+  if (depth > 0) {
+    for (let i = 0; i < Math.min(values.length, MAX_SHOWN_PARTS); i++) parts.push(showPart(i));
+    for (const member of members.slice(0, MAX_SHOWN_PARTS)) parts.push(showToDepth(member, depth - 1));
+  }
+  if (depth === 0 || Math.max(values.length, members.length) > MAX_SHOWN_PARTS) parts.push("…");
   const name = kind === "Object" || kind === "Array" ? "" : `${kind} `;
   return access === "index" ? `${name}[${parts.join(", ")}]` : `${name}{${parts.join(", ")}}`;
 }

@@ -1,4 +1,9 @@
-// Gives a machine's `apply` another clock and other random numbers, as another node would have them.
+// Gives each copy of a machine in `checkMachine` another clock and other random numbers, as another node would have
+// them. A machine whose results depend on either then differs between the copies.
+//
+// `withWrappedGlobals` replaces `Date.now`, `Math.random` and the like for the duration of the check. The wrappers
+// return the values of an `Environment` only while `within` runs the machine's code, and record which of them it has
+// called.
 import { type Random, seededRandom } from "../../base/random/random.ts";
 
 /** Which clock and which random sequence a copy of the machine sees. */

@@ -1,4 +1,11 @@
-// Finds the first command at which replicas of a machine would differ or stop, and the likely cause.
+// Finds the first command at which the replicas of a machine would differ or stop, and the likely cause.
+//
+// A "reference" copy runs through the history first. Its `Trace` has every reply, and the state at some checkpoints.
+// Further copies then run with one condition changed (another clock, other random numbers, a restore from a snapshot, a
+// late start), and the condition that produces a mismatch is the cause.
+//
+// States are compared only at checkpoints, so a fault first has a range: from the last position that `matched` to the
+// `position` that differs. The search repeats with closer checkpoints until that range is one command.
 import { capture } from "./capture.ts";
 import { Copy, differenceOf, readView, rootOf, type Subject } from "./copy.ts";
 import { type Setting, waitForNextMillisecond } from "./environment.ts";
@@ -46,24 +53,30 @@ const MAX_CONFIRMED_POSITION = 500;
 /** Returns the reference's trace, and the first fault. */
 export function findFault(subject: Subject): { readonly trace: Trace; readonly fault: Fault | null } {
   const trace = runReference(subject, subject.history.commands.length);
-  let fault = checkInitial(subject) ?? firstFault(subject, trace);
+  const fault = checkInitial(subject) ?? firstFault(subject, trace);
   // Every copy starts from a decoded state, so data that `decode` shares looks like data that `apply` keeps outside.
   const shared = fault?.cause.type === "outside" ? runDecodes(subject, trace) : null;
   if (shared !== null) return { trace, fault: { ...shared, cause: { type: "decode" } } };
-  // A rerun may show nothing, because the earlier runs have changed data outside the state. The known fault then stands.
-  while (fault !== null && fault.cause.type !== "recorded" && fault.position - fault.matched > 1) {
+  return { trace, fault: fault && narrow(subject, trace, fault) };
+}
+
+/** Narrows the range of a fault, as far as the cost of the checkpoints allows. */
+function narrow(subject: Subject, trace: Trace, first: Fault): Fault {
+  let fault = first;
+  while (fault.cause.type !== "recorded" && fault.position - fault.matched > 1) {
     const { matched, position } = fault;
     if (trace.maxStateCost * Math.min(position - matched, SEARCH_PARTS) > MAX_SEARCH_VALUES) {
-      return { trace, fault: narrowWithoutSearch(subject, fault) };
+      return narrowWithoutSearch(subject, fault);
     }
     const step = Math.ceil((position - matched) / SEARCH_PARTS);
     const isCheckpoint = (at: number): boolean =>
       at <= matched ? trace.checkpoints.has(at) || at === matched : (at - matched) % step === 0;
     const closer = firstFault(subject, runReference(subject, position, isCheckpoint));
+    // A rerun may show nothing, because the earlier runs have changed data outside the state. The known fault then stands.
     if (closer === null || closer.position - closer.matched >= position - matched) break;
     fault = closer;
   }
-  return { trace, fault };
+  return fault;
 }
 
 /** The first call of a clock or of a random function is usually the faulty one, which a single comparison can confirm. */
@@ -88,7 +101,13 @@ function settingOf(type: Cause["type"]): Partial<Setting> {
 function checkInitial(subject: Subject): Fault | null {
   if (subject.history.start !== null) return null;
   const given = readView(subject, subject.machine.initial, capture);
-  const difference = differenceOf(subject, rootOf(subject), given, new Copy(subject, REFERENCE_SETTING).look(), true);
+  const difference = differenceOf(
+    subject,
+    rootOf(subject),
+    given,
+    new Copy(subject, REFERENCE_SETTING).captureState(),
+    true,
+  );
   if (difference === null) return null;
   const what = { type: "differs", difference } as const;
   return { position: 0, matched: 0, what, cause: { type: "snapshot" } };
@@ -112,11 +131,9 @@ function firstFault(subject: Subject, trace: Trace): Fault | null {
       return found && { ...found.mismatch, cause: { type: "continued", snapshot: found.snapshot } };
     },
   ];
-  const first = faultOfSetting(subject, trace) ?? (trace.stop && { ...trace.stop, cause: { type: "stop" } });
-  return runs.reduce<Fault | null>(
-    (known, run) => run(known === null ? trace.end : known.position - 1) ?? known,
-    first,
-  );
+  let first = faultOfSetting(subject, trace) ?? (trace.stop && { ...trace.stop, cause: { type: "stop" } });
+  for (const run of runs) first = run(first === null ? trace.end : first.position - 1) ?? first;
+  return first;
 }
 
 /** Changes the clock and the random numbers together. Only if that matters, further runs show which of them does. */

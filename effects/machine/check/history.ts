@@ -1,4 +1,6 @@
-// What `checkMachine` runs a machine through. A *position* counts the commands of a history that have been applied.
+// The input on which `checkMachine` runs a state machine: a starting state, the commands after it, and any snapshots
+// that real nodes took. A "position" is a number of applied commands, so position 0 is the start, and the command that
+// leads to position `n` is `commands[n - 1]`.
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 
 /** Commands without a gap between them, and the snapshots that real nodes have taken of their results. */

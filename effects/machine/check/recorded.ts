@@ -1,7 +1,11 @@
-// Tries a machine on the snapshots that real nodes have taken, perhaps with an earlier release of it.
+// Tests a machine against the snapshots that real nodes have taken, perhaps with an earlier release of it.
+//
+// `checkMachine` first runs a "reference" copy of the machine through the history, and keeps its replies and its states
+// at some checkpoints in a `Trace`. A recorded snapshot must restore to the reference's state at that position, and
+// must then give the same results for the following commands. `end` is the last position to check.
 import type { Bytes } from "../../../core/entry.ts";
-import { E } from "../../../core/fp_ts.ts";
 import { equalBytes } from "../../base/bytes.ts";
+import { orNull } from "../../base/or_null.ts";
 import { capture } from "./capture.ts";
 import type { Checkpoint, Subject } from "./copy.ts";
 import { findDifference, findMissingField } from "./difference.ts";
@@ -23,7 +27,10 @@ interface RecordedPoint {
   readonly snapshots: readonly RecordedSnapshot[];
 }
 
-/** Compares the reference with the snapshots of real nodes. Returns the first one that differs. */
+/**
+ * Returns the first recorded snapshot that differs from the reference. `rival` is another node's snapshot at the same
+ * position with a different result, which shows that the real nodes disagreed.
+ */
 export function compareRecorded(
   subject: Subject,
   trace: Trace,
@@ -53,13 +60,9 @@ export function continueRecorded(subject: Subject, trace: Trace, end: number): R
     const until = i % stride === 0 ? end : points[i + 1]?.position ?? end;
     for (const snapshot of snapshots) {
       const copy = restoredCopy(subject, snapshot.data);
-      const mismatch = follow(
-        copy,
-        trace,
-        position,
-        until,
-        (checkpoint) => compare(() => copy.differenceFrom(checkpoint)),
-      );
+      const compareState = (checkpoint: Checkpoint): Mismatch["what"] | null =>
+        compare(() => copy.differenceFrom(checkpoint));
+      const mismatch = follow(copy, trace, position, until, compareState);
       if (mismatch !== null) return { mismatch, snapshot };
     }
   }
@@ -77,8 +80,8 @@ export function findLackingField(
   for (const { checkpoint, snapshots } of recordedPoints(subject, trace, trace.end)) {
     for (const snapshot of snapshots) {
       // The view may hide a part of the state because it cannot be read.
-      const path = E.tryCatch(() => lackingPath(subject, checkpoint.snapshot, snapshot.data), String);
-      if (E.isRight(path) && path.right !== null) return { path: `state${path.right}`, snapshot };
+      const path = orNull(() => lackingPath(subject, checkpoint.snapshot, snapshot.data));
+      if (path !== null) return { path: `state${path}`, snapshot };
     }
   }
   return null;

@@ -1,4 +1,9 @@
-// Runs the previous release of a machine beside the checked one, as the nodes of a cluster do during a deploy.
+// Runs the previous release of a machine beside the checked one, as the nodes of a cluster do during a rolling deploy.
+// Both must give the same replies and reach the same states.
+//
+// Replies are compared after every command. States are expensive to compare, so that happens only at checkpoints. A
+// `Mismatch` therefore has a range: the states `matched` at one position, and differ at a later `position`. Further
+// runs with closer checkpoints narrow that range to one command.
 import type { Bytes } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { isSameState } from "../../../core/marks/mark.ts";
@@ -21,6 +26,11 @@ export interface Comparison {
 interface Failure {
   readonly position: number;
   readonly error: unknown;
+}
+
+interface RunResult {
+  readonly mismatch: Mismatch | null;
+  readonly end: Failure | null;
 }
 
 /** The states are compared whenever their snapshots have cost at most this many bytes, and this many more per command. */
@@ -77,49 +87,51 @@ class Releases {
   }
 
   /** Applies the commands up to `last` to both machines. After a difference, it only looks for a throw. */
-  run(last: number, isCheckpoint: (position: number) => boolean): { mismatch: Mismatch | null; end: Failure | null } {
+  run(last: number, isCheckpoint: (position: number) => boolean): RunResult {
     const { start } = this.#next.history;
     this.comparedBytes += start?.data.length ?? 0;
-    const started = E.tryCatch(() => new Copy(this.#previous, REFERENCE_SETTING), (error) => error);
-    if (E.isLeft(started)) return { mismatch: null, end: { position: 0, error: started.left } };
-    const old = started.right;
+    let old: Copy;
+    try {
+      old = new Copy(this.#previous, REFERENCE_SETTING);
+    } catch (error) {
+      return { mismatch: null, end: { position: 0, error } };
+    }
     const next = new Copy(this.#next, REFERENCE_SETTING);
+
     let mismatch: Mismatch | null = null;
     let matched = 0;
-    const endAt = (position: number, error: unknown): ReturnType<Releases["run"]> => {
-      const end = { position, error };
-      if (mismatch !== null || matched >= position - 1) return { mismatch, end };
-      // The previous machine may have changed its state before it threw, so the last comparison needs a new run.
-      const earlier = this.run(position - 1, () => false);
-      return {
-        mismatch: earlier.mismatch && { ...earlier.mismatch, matched },
-        end: earlier.end ?? end,
-      };
-    };
     // Both start from the same snapshot, if there is one.
     for (let position = start === null ? 0 : 1; position <= last; position++) {
       if (position > 0) {
         const oldReply = old.apply(position);
-        if (E.isLeft(oldReply)) return endAt(position, oldReply.left);
+        if (E.isLeft(oldReply)) return this.#endAt({ position, error: oldReply.left }, mismatch, matched);
         const expected = capture(mismatch === null ? oldReply.right : null);
         const reply = next.apply(position);
         if (E.isLeft(reply)) {
           const what = { type: "throws", error: reply.left, isAlone: true } as const;
           return { mismatch: { position, matched, what }, end: null };
         }
-        if (mismatch === null) {
-          const difference = next.compare("reply", expected, reply.right);
-          if (difference !== null) mismatch = { position, matched, what: { type: "differs", difference } };
-        }
+        const difference: Difference | null = mismatch === null ? next.compare("reply", expected, reply.right) : null;
+        if (difference !== null) mismatch = { position, matched, what: { type: "differs", difference } };
       }
-      if (mismatch !== null || !(position === 0 || position === last || isCheckpoint(position))) continue;
+
+      const comparesStates = mismatch === null && (position === 0 || position === last || isCheckpoint(position));
+      if (!comparesStates) continue;
       const snapshot = E.tryCatch(() => old.replica.save(), (error) => error);
-      if (E.isLeft(snapshot)) return endAt(position, snapshot.left);
+      if (E.isLeft(snapshot)) return this.#endAt({ position, error: snapshot.left }, mismatch, matched);
       const what = this.#compareStates(snapshot.right, next);
       if (what === null) matched = position;
       else mismatch = { position, matched, what };
     }
     return { mismatch, end: null };
+  }
+
+  /** Ends a run at which the previous machine has failed. `matched` is the last position with equal states. */
+  #endAt(end: Failure, mismatch: Mismatch | null, matched: number): RunResult {
+    if (mismatch !== null || matched >= end.position - 1) return { mismatch, end };
+    // The previous machine may have changed its state before it threw, so the last comparison needs a new run.
+    const earlier = this.run(end.position - 1, () => false);
+    return { mismatch: earlier.mismatch && { ...earlier.mismatch, matched }, end: earlier.end ?? end };
   }
 
   /**
@@ -157,12 +169,15 @@ class Releases {
       if (equalBytes(snapshot, oldSnapshot)) return null;
       const old = restoredCopy(this.#next, oldSnapshot);
       const restored = restoredCopy(this.#next, snapshot);
-      return restored.differenceFrom({ seen: old.look(), snapshot: oldSnapshot }) ??
+      return restored.differenceFrom({ seen: old.captureState(), snapshot: oldSnapshot }) ??
         this.#findMissedMark(oldSnapshot, [restored, old]);
     });
   }
 
-  /** A node stops unless it reproduces the previous release's mark, both by a replay and from that release's snapshot. */
+  /**
+   * A mark is a hash of the state that nodes exchange. A node stops unless it reproduces the previous release's mark,
+   * both by a replay and from that release's snapshot.
+   */
   #findMissedMark(oldSnapshot: Bytes, copies: readonly Copy[]): Difference | null {
     const oldCodec = this.#previous.machine.stateCodec;
     const codec = this.#next.machine.stateCodec;

@@ -101,7 +101,7 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
     const isRegular = isRequired || (isCheckpoint?.(position) ?? stateCost <= budget);
     const hasNewShape = isCheckpoint === undefined && shapes.isNew(copy.replica.state);
     if (!isRegular && !(hasNewShape && shapeCost <= budget)) continue;
-    const seen = copy.look();
+    const seen = copy.captureState();
     const snapshot = tryCodec(() => copy.replica.save());
     if (E.isLeft(snapshot)) return traceTo(position - 1, { position, matched, what: snapshot.left });
     checkpoints.set(position, { seen, snapshot: snapshot.right });
@@ -123,7 +123,7 @@ function storedCheckpoint(subject: Subject): Checkpoint | null {
   return {
     snapshot: start.data,
     get seen() {
-      return seen ??= restoredCopy(subject, start.data).look();
+      return seen ??= restoredCopy(subject, start.data).captureState();
     },
   };
 }

@@ -12,14 +12,14 @@ export function segmentOf(given: Given, offset: number, snapshot: Bytes | null):
   const { history, prepare } = given;
   const start = snapshot === null ? history.start : { index: history.commands[offset - 1].index, data: snapshot };
   const length = Math.max(MIN_COMMANDS, Math.ceil((start?.data.length ?? 0) / STATE_BYTES_PER_COMMAND));
-  const within = <A>(byPosition: ReadonlyMap<number, A> = new Map()): ReadonlyMap<number, A> => {
+  const shiftedIntoSegment = <A>(byPosition: ReadonlyMap<number, A> = new Map()): ReadonlyMap<number, A> => {
     const shifted = new Map<number, A>();
     for (const [position, value] of byPosition) {
       if (position >= offset && position <= offset + length) shifted.set(position - offset, value);
     }
     return shifted;
   };
-  const originals = new Map(within(history.originals));
+  const originals = new Map(shiftedIntoSegment(history.originals));
   originals.delete(0); // that command belongs to the segment before
   return {
     ...given,
@@ -30,7 +30,7 @@ export function segmentOf(given: Given, offset: number, snapshot: Bytes | null):
       commands: history.commands.slice(offset, offset + length),
       recorded: Math.max(0, history.recorded - offset),
       originals,
-      snapshots: within(history.snapshots),
+      snapshots: shiftedIntoSegment(history.snapshots),
       nameOf: (position) => history.nameOf(offset + position),
     },
   };

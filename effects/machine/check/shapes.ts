@@ -1,5 +1,11 @@
-// Notices when a state has a path, or a kind of value at a path, that no checkpoint has had, such as the first row of a
-// table. It runs after every command, so it reads only a bounded part of the state, from the root down.
+// Decides when `checkMachine` should take an extra checkpoint, at which it tests that a snapshot restores the state.
+//
+// A codec's bug often shows only while the state has a certain shape, such as a field that is set for a few commands,
+// or the first row of a table. Testing after every command would be too slow. So this keeps a tree of the paths in the
+// state, with the kinds of values that checkpoints have had at each, and reports a state that has a new one.
+//
+// This is a heuristic, and a miss only means fewer checkpoints. It runs after every command, so it reads only a bounded
+// part of the state, from the root down.
 import { isInstance } from "../../base/realm.ts";
 
 const MAX_VALUES = 256;
@@ -19,6 +25,7 @@ interface Path {
   /** The kinds of values that checkpoints have had here. */
   readonly kinds: Set<string>;
   readonly children: Map<unknown, Path>;
+  /** The number of children that get a path of their own. It is fixed when the first object is seen here. */
   maxKeys?: number;
 }
 
@@ -26,30 +33,34 @@ export class Shapes {
   readonly #root = newPath();
   /** Counting the keys of a large object is slow, so these paths are skipped until the next checkpoint. */
   readonly #wide = new Set<Path>();
-  #uncovered: (readonly [Path, kind: string])[] = [];
+  /** What the state last read has, and no checkpoint has had. */
+  #uncovered: { readonly path: Path; readonly kind: string }[] = [];
 
   /** Reads `state`, and returns whether it has something that no covered state had. */
   isNew(state: unknown): boolean {
     this.#uncovered = [];
-    const queue: (readonly [Path, unknown])[] = [[this.#root, state]];
-    for (const [path, value] of queue) {
+    // Breadth-first: the loop also visits what it adds to the queue.
+    const queue = [{ path: this.#root, value: state }];
+    for (const { path, value } of queue) {
       const kind = kindOf(value);
-      if (!path.kinds.has(kind)) this.#uncovered.push([path, kind]);
-      if (typeof value !== "object" || value === null || queue.length >= MAX_VALUES || this.#wide.has(path)) continue;
+      if (!path.kinds.has(kind)) this.#uncovered.push({ path, kind });
+      if (typeof value !== "object" || value === null) continue;
+      if (queue.length >= MAX_VALUES || this.#wide.has(path)) continue;
+
       const children = childrenOf(value);
       if (children === null) {
         this.#wide.add(path);
         continue;
       }
       path.maxKeys ??= children.length + MAX_LATER_KEYS;
-      for (const [key, child] of children) queue.push([pathOf(path, key), child]);
+      for (const [key, child] of children) queue.push({ path: childPath(path, key), value: child });
     }
     return this.#uncovered.length > 0;
   }
 
   /** Notes that the state last read has become a checkpoint. */
   cover(): void {
-    for (const [path, kind] of this.#uncovered) path.kinds.add(kind);
+    for (const { kind, path } of this.#uncovered) path.kinds.add(kind);
     this.#wide.clear();
   }
 }
@@ -58,7 +69,7 @@ function newPath(): Path {
   return { kinds: new Set(), children: new Map() };
 }
 
-function pathOf({ children, maxKeys = 0 }: Path, key: unknown): Path {
+function childPath({ children, maxKeys = 0 }: Path, key: unknown): Path {
   const name = children.has(key) || children.size < maxKeys ? key : ANY_KEY;
   const path = children.get(name) ?? newPath();
   children.set(name, path);

@@ -1,4 +1,6 @@
-// Finds what a passed check has left open. A correct machine can cause each of these warnings, so none is a fault.
+// Words the warnings of a `checkMachine` that has passed: data that it could not compare, and codecs that change what
+// they encode. A correct machine can cause each of these, so none is a fault. `trace` has the replies and the
+// checkpoints of the reference run.
 import { equalBytes } from "../../base/bytes.ts";
 import { listInWords } from "../../base/words.ts";
 import { logCodec } from "../machine_codecs.ts";
@@ -11,11 +13,15 @@ import { findLackingField } from "./recorded.ts";
 import { compare, follow, REFERENCE_SETTING, type Trace } from "./runs.ts";
 
 export function warningsOf(subject: Subject, trace: Trace): string[] {
-  return [describeUncompared, describeIgnoredFields, describeHiddenField, describeCommandCodec].flatMap((describe) =>
-    describe(subject, trace) ?? []
-  );
+  return [
+    describeUncompared(subject, trace),
+    describeIgnoredFields(subject),
+    describeHiddenField(subject, trace),
+    describeCommandCodec(subject, trace),
+  ].filter((warning) => warning !== null);
 }
 
+/** Whether any checkpoint differs from the first. If none does, the commands have tested nothing. */
 export function changesState(subject: Subject, { checkpoints }: Trace): boolean {
   const [first, ...later] = checkpoints.values();
   // This spares a large state the comparison, because a snapshot's length changes only with the state.
@@ -57,13 +63,10 @@ function describeHiddenField(subject: Subject, trace: Trace): string | null {
 
 /** Runs a copy on the commands as they were given, wherever the codec changes them. */
 function describeCommandCodec(subject: Subject, trace: Trace): string | null {
-  const { history: { commands, nameOf, originals = new Map() }, machine } = subject;
-  const codec = logCodec("commandCodec", machine.commandCodec);
-  const changed = new Map([...originals].filter(([position, original]) => {
-    const decoded = orThrow("The command", codec.decode(commands[position - 1].data));
-    return findDifference(capture(original).root, capture(decoded).root) !== null;
-  }));
+  const { nameOf } = subject.history;
+  const changed = commandsChangedByCodec(subject);
   if (changed.size === 0) return null;
+
   const prepare: Subject["prepare"] = (decoded, position) => {
     const command = changed.has(position) ? changed.get(position) : decoded;
     return subject.prepare === undefined ? command : subject.prepare(command, position);
@@ -82,4 +85,15 @@ function describeCommandCodec(subject: Subject, trace: Trace): string | null {
   } catch {
     return `The commandCodec changes the state: without it, view throws. ${advice}`;
   }
+}
+
+/** The test's own commands that do not survive encoding and decoding, as they were given, by position. */
+function commandsChangedByCodec({ history, machine }: Subject): ReadonlyMap<number, unknown> {
+  const codec = logCodec("commandCodec", machine.commandCodec);
+  const changed = new Map<number, unknown>();
+  for (const [position, original] of history.originals ?? []) {
+    const decoded = orThrow("The command", codec.decode(history.commands[position - 1].data));
+    if (findDifference(capture(original).root, capture(decoded).root) !== null) changed.set(position, original);
+  }
+  return changed;
 }
