@@ -1,16 +1,14 @@
-// Finds the causes of a log's violations, from the history of the events around each.
-import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
+// Adds a diagnosis to each violation in a report: the bugs that may have caused it, most likely first.
+//
+// `checks/causes/` proposes the suspects, from the history of the events around the violation. This file then narrows
+// them down by what only the whole log shows, such as an earlier hint, or that the nodes ran raftfold's own reducer.
 import { groupBy } from "../../base/group_by.ts";
 import {
   adviseUserOf,
   type BugId,
   type Cause,
   diagnose,
-  History,
-  isResponse,
-  type LoggedMessage,
-  type NodeEvent,
+  type History,
   type Suspect,
   suspect,
   suspectsOf,
@@ -22,15 +20,15 @@ import type { StrayMessage } from "../check/stray_message.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
 import { isFaultOfMachine } from "./machine_faults.ts";
 import { FORMATS } from "../events/format_traits.ts";
-import { isStart } from "../runs/groups.ts";
 import { HANDLER_HINTS, isHandlerHint } from "../check/hints/kinds.ts";
 import { majorityOf } from "../check/hints/hint.ts";
-import { type Events, handlerReplyOf, type LogEvent, messageOf } from "../events/log_event.ts";
+import type { Events } from "../events/log_event.ts";
 import { isFromRecorder } from "../check/log_origin.ts";
+import { type EventRange, historyOf } from "./group_history.ts";
 
 /** The events on each side of a violation that its history has. A cause shows shortly before its effect. */
 const WINDOW = 2_000;
-/** A log of `fuzz` is short enough to be taken whole, which lets more conditions argue from an absence. */
+/** A log of `fuzz` is short enough to be taken whole. Then a cause can also rest on an event that did not happen. */
 const DRIVEN_WINDOW = 20_000;
 
 /** The only bugs that nodes can have while they run the reducer. */
@@ -44,60 +42,79 @@ const BUGS_OF_HOSTS: readonly BugId[] = [
   "impossible-input",
 ];
 
-/** Gives each violation its diagnosis. Only the `fuzz` that has just written the log has `observed` its messages. */
+/** Gives each violation its diagnosis. `observed` has the messages that `fuzz` saw while it wrote the log, if it did. */
 export function withCauses(findings: Findings, observed: readonly Transit[] = []): Findings {
   const diagnosed = new Map<ReportedViolation, ReportedViolation>();
   for (const [group, violations] of groupBy(findings.violations, ({ group }) => group)) {
-    const { driven, events, result: { shell }, voters } = group;
-    const window = driven === undefined ? WINDOW : DRIVEN_WINDOW;
-    const ofMachine = isFaultOfMachine(findings, group) ? [suspect("machine-differs", true)] : null;
-    let history: History | null = null;
-    let start = 0;
-    let end = 0;
-    for (const found of violations) {
-      const position = positionOf(events, found.line);
-      if (history === null || position < start || position >= end) {
-        start = Math.max(0, position - window);
-        end = Math.min(events.length, position + window);
-        history = historyOf(findings, group, start, end, observed);
-      }
-      const suspects = suspectsOf(found, {
-        history,
+    const { driven, result: { shell }, voters } = group;
+    const machineCauses = isFaultOfMachine(findings, group) ? [suspect("machine-differs", true)] : null;
+    const historyAround = historyCache(findings, group, observed);
+    for (const violation of violations) {
+      const suspects = suspectsOf(violation, {
+        history: historyAround(violation.line),
         violations,
         quorum: voters === null ? null : majorityOf(voters.length),
         isDriven: driven !== undefined,
         indexOffset: findings.log.indexOffset,
       });
-      const diagnosis = diagnose(ofMachine ?? inContext(suspects, found, findings), null);
-      diagnosed.set(found, { ...found, diagnosis: shell === undefined ? diagnosis : adviseUserOf(shell, diagnosis) });
+      const general = diagnose(machineCauses ?? narrowSuspects(suspects, violation, findings), null);
+      const diagnosis = shell === undefined ? general : adviseUserOf(shell, general);
+      diagnosed.set(violation, { ...violation, diagnosis });
     }
   }
-  return { ...findings, violations: findings.violations.map((found) => diagnosed.get(found) ?? found) };
+  return { ...findings, violations: findings.violations.map((violation) => diagnosed.get(violation) ?? violation) };
 }
 
-/** Applies what the hints and the kind of log say about a violation. */
-function inContext(
+/** Returns a function from a line to the history around it, which reuses the latest history if that has the line. */
+function historyCache({ log }: Findings, group: CheckedGroup, observed: readonly Transit[]): (line: number) => History {
+  const { driven, events } = group;
+  const window = driven === undefined ? WINDOW : DRIVEN_WINDOW;
+  let latest: { readonly range: EventRange; readonly history: History } | null = null;
+  return (line) => {
+    const position = positionOf(events, line);
+    if (latest === null || position < latest.range.start || position >= latest.range.end) {
+      const range = { start: Math.max(0, position - window), end: Math.min(events.length, position + window) };
+      latest = { range, history: historyOf(log, group, range, observed) };
+    }
+    return latest.history;
+  };
+}
+
+/** Narrows the suspects of a violation by the kind of log, and by the mistakes of its hosts. */
+function narrowSuspects(
   suspects: readonly Suspect[],
-  found: ReportedViolation,
+  violation: ReportedViolation,
+  findings: Findings,
+): readonly Cause<null>[] {
+  const { log } = findings;
+  const { result } = violation.group;
+  if (result.hostHints.length > 0 || result.duplicateId !== undefined) return [suspect("earlier-hint", true)];
+
+  const hostSuspects = suspects.filter(({ id }) => BUGS_OF_HOSTS.includes(id));
+  if (log.isNumbered && result.stray !== undefined) return causesWithStray(result.stray, violation.line, hostSuspects);
+  if (isFromRecorder(log.origin) && result.violations.every(({ facts }) => facts.kind !== "unsent-message")) {
+    return [suspect("message-changed", result.stray?.original?.isLikely === true), ...hostSuspects];
+  }
+  return reconcileWithHint(suspects, violation, findings);
+}
+
+/** Prefers the suspects that agree with an earlier hint about a handler, which the report prints above the violation. */
+function reconcileWithHint(
+  suspects: readonly Suspect[],
+  { group: { test }, line, rule }: ReportedViolation,
   { hints, log }: Findings,
 ): readonly Cause<null>[] {
-  const { group: { result, test }, line, rule } = found;
-  if (result.hostHints.length > 0 || result.duplicateId !== undefined) return [suspect("earlier-hint", true)];
-  const ofHosts = suspects.filter(({ id }) => BUGS_OF_HOSTS.includes(id));
-  if (log.isNumbered && result.stray !== undefined) return causesWithStray(result.stray, line, ofHosts);
-  if (isFromRecorder(log.origin) && result.violations.every(({ facts }) => facts.kind !== "unsent-message")) {
-    return [suspect("message-changed", result.stray?.original?.isLikely === true), ...ofHosts];
-  }
-  // The report prints such a hint above the violation.
-  const hint = hints.find((one) =>
-    one.test === test && isHandlerHint(one) && one.evidence.every((proof) => proof.line <= line)
+  const earlierHint = hints.find((hint) =>
+    hint.test === test && isHandlerHint(hint) && hint.evidence.every((proof) => proof.line <= line)
   );
-  const explained = HANDLER_HINTS.get(hint?.kind ?? "")?.explains ?? [];
-  const hinted = explained.length > 0 ? hint?.diagnosis?.causes ?? [] : [];
+  const explained = HANDLER_HINTS.get(earlierHint?.kind ?? "")?.explains ?? [];
+  const hinted = explained.length > 0 ? earlierHint?.diagnosis?.causes ?? [] : [];
   const hintedIds = [...explained, ...hinted.map(({ id }) => id)];
   const agreeing = suspects.filter(({ id }) => hintedIds.includes(id));
   if (agreeing.length > 0) return agreeing;
-  // The 6.5840 tester of 2025 reconnects killed instances, whose requests look like those of the restarted node.
+
+  // The tester of MIT's course 6.5840 (2025) reconnects killed instances, whose requests look like those of the
+  // restarted node.
   const isLab = FORMATS[log.format].hasWholeCalls === true && log.isGo && test !== null;
   return [
     ...hinted.map((cause): Cause<null> => ({ ...cause, when: () => "possible" })),
@@ -106,7 +123,10 @@ function inContext(
   ];
 }
 
-/** The causes of the violation on `line`, in a run with a stray message whose numbers show that no input is missing. */
+/**
+ * The causes of the violation on `line`, in a run with a stray message: one that arrived although no node logged
+ * sending it. The run's line numbers show that no input is missing.
+ */
 function causesWithStray(stray: StrayMessage, line: number, others: readonly Suspect[]): readonly Suspect[] {
   const { mayBeLost, original } = stray;
   const unknown = suspect("origin-unknown", true);
@@ -120,104 +140,9 @@ function causesWithStray(stray: StrayMessage, line: number, others: readonly Sus
   return original.isLikely ? [changed, foreign] : [unknown];
 }
 
-/** The lines of events ascend, unless they were merged. */
+/** The position of an event on this line. Binary search finds it, unless the events were merged from several files. */
 function positionOf(events: Events, line: number): number {
   const guess = lastUpTo(events.length, (i) => events.get(i).line, line);
   const found = events.get(guess).line === line ? guess : events.findIndex((event) => event.line === line);
   return found < 0 ? guess : found;
-}
-
-function historyOf(
-  { log }: Findings,
-  { driven, events, gap }: CheckedGroup,
-  start: number,
-  end: number,
-  observed: readonly Transit[],
-): History {
-  const messages: LoggedMessage[] = [];
-  const nodeEvents: NodeEvent[] = [];
-  const byLine = groupBy(observed, ({ line }) => line);
-  const late = new Set(driven?.facts.flatMap(({ kind, line }) => kind === "sentBeforeCrash" ? line + 1 : []));
-  /** The time of the first event on each line. */
-  const times = new Map<number | undefined, number>();
-  const active = new Set<NodeId>();
-  let hasExactArrivals = true;
-  for (let position = start; position < end; position++) {
-    const event = events.get(position);
-    const { causeLine, happened, line, node } = event;
-    // The facts of a driven run have only lines, and those are in order.
-    const at = driven === undefined ? position : line;
-    const message = messageOf(event);
-    if (message === null) {
-      const kind = nodeEventOf(event, active.has(node));
-      const index = happened.kind === "applied" ? happened.applied.index + log.indexOffset : 0;
-      if (kind !== null) {
-        nodeEvents.push({
-          kind,
-          node: happened.kind === "applied" ? happened.applied.node : node,
-          line,
-          at,
-          index,
-          isRestart: kind === "crash",
-        });
-      }
-      continue;
-    }
-    active.add(node).add(message.from);
-    const request = driven === undefined && isResponse(message) ? times.get(line) : undefined;
-    hasExactArrivals &&= request === undefined;
-    const [seen] = byLine.get(line) ?? [];
-    const sentAt = seen && Math.floor(seen.sentBy);
-    const triggerAt = seen?.triggerAt ?? request ?? times.get(driven?.requests.get(line) ?? causeLine);
-    const reply = handlerReplyOf(event);
-    if (happened.kind === "sent") messages.push({ message, line, at: Infinity, sentAt: at });
-    else messages.push({ message, line, at, sentAt, triggerAt, reply, isFromEarlierLife: late.has(line) });
-    if (!times.has(line) && happened.kind !== "sent") times.set(line, at);
-  }
-  for (const { index, kind, line, node } of driven?.facts ?? []) {
-    const known = kind === "wrongRestore" ? "restore" : kind;
-    if (known !== "crash" && known !== "compaction" && known !== "restore") continue;
-    nodeEvents.push({ kind: known, node, line, at: line, index: index + log.indexOffset });
-  }
-
-  // A lost message is read without the rest of its log, which may count terms or indexes differently.
-  const isVerbatim = observed.length > 0 &&
-    messages.every(({ line, message }) => byLine.get(line)?.some((one) => agrees(message, one.message)) ?? true);
-  const lost = (byLine.get(0) ?? []).map(({ message, sentBy, triggerAt }): LoggedMessage => (
-    { message, line: 0, at: Infinity, sentAt: Math.floor(sentBy), triggerAt }
-  ));
-  /** A response that leaves in a later step may have been paired by a guess. */
-  const replyOn = (line: number): LoggedMessage["reply"] => {
-    const [request, ...others] = byLine.get(line) ?? [];
-    return others.length === 0 && request?.response?.triggerAt === line ? request.response : undefined;
-  };
-  const answered = (isVerbatim ? messages : []).map((one) => ({ ...one, reply: one.reply ?? replyOn(one.line) }));
-  const hasAllDeliveries = gap === null && start === 0;
-  return new History(isVerbatim ? [...answered, ...lost] : messages, nodeEvents.sort((a, b) => a.at - b.at), {
-    hasAllDeliveries,
-    hasAllSends: hasAllDeliveries && isVerbatim && end === events.length,
-    hasAllCrashes: driven !== undefined || isFromRecorder(log.origin),
-    hasExactArrivals,
-    hasSkippedMatches: log.hasSkippedMatches,
-  });
-}
-
-/** `hasRun` is whether the event's node has had a message before. */
-function nodeEventOf(event: LogEvent, hasRun: boolean): NodeEvent["kind"] | null {
-  const { happened } = event;
-  if (happened.kind === "applied") return "apply";
-  return hasRun && (isStart(event) || (happened.kind === "state" && !happened.isInferred && !happened.isRepeated))
-    ? "crash"
-    : null;
-}
-
-function agrees(read: PeerMessage, written: PeerMessage): boolean {
-  const numbersOf = (message: PeerMessage): string =>
-    [
-      message.term,
-      "prev" in message && message.prev.index,
-      (message.type === "RequestVote" || message.type === "RequestPreVote") && message.last.index,
-      "commit" in message && message.commit,
-    ].join();
-  return isResponse(read) || numbersOf(read) === numbersOf(written);
 }

@@ -113,7 +113,7 @@ function inCausalOrder(events: Events, { isInterleaved }: ParsedLog): Events {
 function splitClusters(events: Events, { isUnit, section }: SectionContext): readonly Events[] {
   if (isUnit) return splitRows(events);
   const marksNothing = section.test === null && !section.events.some(isStart);
-  return marksNothing ? splitRuns(events, section.isUntitled) : splitDeployments(events);
+  return marksNothing ? splitRuns(events, { hasSeveralRuns: section.isUntitled }) : splitDeployments(events);
 }
 
 /** Checks consecutive clusters, each of which may consist of several Raft groups. */

@@ -11,7 +11,7 @@ import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { HeldEntries } from "../../events/held_entries.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type Events, handlerReplyOf, type LogEvent, messageOf } from "../../events/log_event.ts";
-import { endOf } from "./pair_responses.ts";
+import { endOf } from "./request_index.ts";
 
 /** What one follower has shown in one leader's term. */
 interface Progress {

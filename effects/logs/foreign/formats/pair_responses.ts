@@ -1,16 +1,20 @@
-// Finds the request of each response that is logged as a message of its own.
+// Finds the request of each response that is logged as a message of its own, for `translate_rpcs.ts`.
 //
-// A response in the paper names neither its request nor an index. It is paired by the id that it repeats, by the index
-// that it reports, or because only one request on its link is still unanswered. Responses may overtake each
-// other, so their order proves nothing.
+// A response in the Raft paper names neither its request nor an index, but the checks must know which entries it
+// acknowledges. It is paired by the id that it repeats, by the index that it reports, or because only one request on its
+// link is still unanswered. Responses may overtake each other, so their order proves nothing.
+// `request_index.ts` defines "position" and "link".
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
-import { pushTo } from "../../../base/collections/push_to.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { LoggedRpc, RpcRequest, RpcResponse } from "../../events/logged_rpc.ts";
+import { endOf, kindOf, linkOfRequest, linkOfResponse, MAX_CANDIDATES, RequestIndex } from "./request_index.ts";
+
+/** The value of `Pairing.at` if no request fits the response, or if several do. */
+const UNKNOWN_POSITION = -1;
 
 /** What is known about the request that a response answers. */
 export interface Pairing {
-  /** The position of the request, or -1 if several fit. */
+  /** The position of the request. Negative if it is unknown. */
   readonly at: number;
   /** For an append, the index that a positive response acknowledges. */
   readonly index: number;
@@ -24,189 +28,197 @@ export interface Pairing {
   readonly isOrphan?: boolean;
 }
 
-/** The requests on one link that a response may answer, by their positions. */
+/** The pairings, by the position of their response. */
+type Pairings = readonly (Pairing | undefined)[];
+
+/**
+ * Pairs each response with its request. `isOrdered` means that one order holds for the lines of all nodes, and
+ * `usualOffset` is what was added to the indexes of the requests.
+ */
+export function pairResponses(rpcs: LazyList<LoggedRpc>, isOrdered: boolean, usualOffset: number): Pairings {
+  if (rpcs.every(({ request }) => request !== null)) return [];
+  const requests = new RequestIndex(rpcs, isOrdered, usualOffset);
+  const matcher = new ContentMatcher(requests);
+  const pairings = pairAll(requests, matcher);
+  if (!matcher.hasDuplicates) return pairings;
+
+  // The responses before the first proven duplicate may be duplicates too.
+  matcher.rewind();
+  return pairAll(requests, matcher);
+}
+
+function pairAll(requests: RequestIndex, matcher: ContentMatcher): Pairings {
+  const { isOrdered, rpcs } = requests;
+  // In some logs, a response has an id of its own instead of that of its request.
+  const echoesIds = rpcs.some((rpc) =>
+    rpc.request === null && rpc.id !== undefined && requests.withId(linkOfResponse(rpc), rpc.id).length > 0
+  );
+  const pairByContent = (rpc: LoggedRpc, response: RpcResponse): Pairing => {
+    const pairing = matcher.pair(rpc, response);
+    if (!echoesIds || rpc.id === undefined) return pairing;
+    const isBound = pairing.isBound || response.index === null;
+    return { at: UNKNOWN_POSITION, index: pairing.index, isBound, isOrphan: true };
+  };
+
+  const pairings = new Array<Pairing | undefined>(rpcs.length);
+  rpcs.forEach((rpc, at) => {
+    const { request, response } = rpc;
+    if (response === null) {
+      if (request !== null && isOrdered && requests.counts(rpc)) matcher.addRequest(rpc, at);
+    } else if (request === null) {
+      pairings[at] = pairById(requests, rpc, response, at) ?? pairByContent(rpc, response);
+    }
+  });
+  return pairings;
+}
+
+/** Pairs the response at position `at` with the latest request that has its id. Null if there is none. */
+function pairById(requests: RequestIndex, rpc: LoggedRpc, response: RpcResponse, at: number): Pairing | null {
+  const candidates = candidatesById(requests, rpc, response);
+  const latest = candidates.findLast((position) => position < at) ?? candidates.at(0);
+  if (latest === undefined) return null;
+
+  const request = requests.requestAt(latest);
+  const end = requests.endAt(latest);
+  const isCopy = (position: number): boolean => {
+    const other = requests.requestAt(position);
+    return other?.type === request?.type && other?.term === request?.term && requests.endAt(position) === end;
+  };
+  const mayPrecede = (position: number): boolean => position < at || !requests.isOrdered;
+  const copies = candidates.filter((position) => position === latest || (mayPrecede(position) && isCopy(position)));
+
+  // A follower may answer a late append with the end of a longer one that overtook it.
+  const match = response.index?.isMatch ? requests.reportedIndexOf(response) ?? 0 : 0;
+  const wasOvertaken = match > end && requests.hasEnd(linkOfResponse(rpc), response.term, match, at);
+  return { at: copies[0], index: wasOvertaken ? match : end, isBound: false, hasCopies: copies.length > 1 };
+}
+
+/**
+ * The positions of the requests with the response's id, preferably those of its kind and term. There can be several: a
+ * node that restarts may use an id again, and each kind of request may have its own counter.
+ */
+function candidatesById(requests: RequestIndex, rpc: LoggedRpc, response: RpcResponse): readonly number[] {
+  const sameId = requests.withId(linkOfResponse(rpc), String(rpc.id));
+  const isVote = answersVote(response);
+  const sameKind = sameId.filter((position) =>
+    response.answers === null || requests.requestAt(position)?.type.endsWith("Vote") === isVote
+  );
+  // A bare `success` is only assumed to answer an append, so its id is better evidence than its kind.
+  const possible = sameKind.length > 0 || isVote ? sameKind : sameId;
+  const sameTerm = possible.filter((position) => requests.requestAt(position)?.term === response.term);
+  return sameTerm.length > 0 ? sameTerm : possible;
+}
+
+/** The requests on one link that a response may still answer, by their positions. */
 interface Pending {
-  readonly open: number[];
+  readonly unanswered: number[];
   /** The requests that were only assumed to be answered, because a response fitted several. */
   assumed: number[];
   /** The contents of the latest responses. */
-  readonly answers: string[];
+  readonly responses: string[];
   /** The latest request that was paired with a repeated response, and so may still get its real answer. */
   lastRepeated: number | null;
 }
 
-/** The number of requests on one link that are considered for a response. */
-const MAX_CANDIDATES = 64;
+/** Pairs the responses that have no usable id. It must get the requests and responses in the order of the log. */
+class ContentMatcher {
+  /** Whether some response has arrived more often than its request, which proves that the network duplicates. */
+  hasDuplicates = false;
+  readonly #requests: RequestIndex;
+  /** By `link stage`, because a log may show each response twice: when it is sent, and when it is delivered. */
+  readonly #pending = new Map<string, Pending>();
+  /** Each `link term` in which a response has fitted requests with different ends. */
+  readonly #ambiguous = new Set<string>();
 
-/** The last index that a request covers. */
-export function endOf(request: RpcRequest): number {
-  if (request.type === "Append") return request.prev.index + request.entries.length;
-  return request.type === "InstallSnapshot" ? request.snapshot.index : 0;
-}
+  constructor(requests: RequestIndex) {
+    this.#requests = requests;
+  }
 
-function kindOf({ type }: RpcRequest): RpcResponse["answers"] {
-  if (type === "RequestVote") return "vote";
-  return type === "RequestPreVote" ? "preVote" : "append";
-}
+  /** Prepares another pass over the log. Only `hasDuplicates` is kept. */
+  rewind(): void {
+    this.#pending.clear();
+    this.#ambiguous.clear();
+  }
 
-/**
- * Returns the pairings by the position of their response. `isOrdered` means that one order holds for all nodes, and
- * `usualOffset` is what was added to the indexes of the requests.
- */
-export function pairResponses(
-  rpcs: LazyList<LoggedRpc>,
-  isOrdered: boolean,
-  usualOffset: number,
-): readonly (Pairing | undefined)[] {
-  if (rpcs.every(({ request }) => request !== null)) return [];
-  const byId = new Map<string, Map<string, number[]>>();
-  const byTerm = new Map<string, number[]>();
-  const hasDeliveries = rpcs.some(({ request, stage }) => request !== null && stage === "delivered");
-  const isListed = ({ stage }: LoggedRpc): boolean => stage === "delivered" || !hasDeliveries;
-  /** For each link and term, the position of the first request with each end. */
-  const ends = new Map<string, Map<number, number>>();
-  rpcs.forEach((rpc, at) => {
-    const { from, id, request, to } = rpc;
-    if (request === null || !isListed(rpc)) return;
-    if (id !== undefined) pushTo(entryOf(byId, `${from} ${to}`, () => new Map()), id, at);
-    const key = `${from} ${to} ${request.term}`;
-    pushTo(byTerm, `${key} ${kindOf(request)}`, at);
-    const known = ends.get(key) ?? new Map<number, number>();
-    ends.set(key, known.set(endOf(request), known.get(endOf(request)) ?? (isOrdered ? at : -1)));
-  });
-  const offset = ackOffset(rpcs, ends, usualOffset);
-  const endAt = (at: number): number => {
-    const { request } = rpcs.get(at);
-    return request === null ? 0 : endOf(request);
-  };
-  const reportedIn = ({ index }: RpcResponse): number | null =>
-    index === null || offset === null ? null : Math.max(0, index.value + offset);
+  addRequest(rpc: LoggedRpc, at: number): void {
+    for (const stage of ["sent", "delivered"]) pushBounded(this.#pendingOn(linkOfRequest(rpc), stage).unanswered, at);
+  }
 
-  const pairById = ({ from, id, to }: LoggedRpc, response: RpcResponse, at: number): Pairing | null => {
-    const termAt = (one: number): number | undefined => rpcs.get(one).request?.term;
-    const typeAt = (one: number): string | undefined => rpcs.get(one).request?.type;
-    const isVote = response.answers === "vote" || response.answers === "preVote";
-    // A node that restarts may use an id again, and each kind of request may have its own counter.
-    const sameId = byId.get(`${to} ${from}`)?.get(String(id))?.slice(-MAX_CANDIDATES) ?? [];
-    const sameKind = sameId.filter((one) => response.answers === null || typeAt(one)?.endsWith("Vote") === isVote);
-    // A bare `success` is only assumed to answer an append, so its id counts for more.
-    const possible = sameKind.length > 0 || isVote ? sameKind : sameId;
-    const sameTerm = possible.filter((one) => termAt(one) === response.term);
-    const known = sameTerm.length > 0 ? sameTerm : possible;
-    const latest = known.findLast((one) => one < at) ?? known.at(0);
-    if (latest === undefined) return null;
-    const end = endAt(latest);
-    const copies = known.filter((one) =>
-      one === latest ||
-      ((one < at || !isOrdered) && typeAt(one) === typeAt(latest) && termAt(one) === termAt(latest) &&
-        endAt(one) === end)
-    );
-    // A follower may answer a late append with the end of a longer one that overtook it.
-    const match = response.index?.isMatch ? reportedIn(response) ?? 0 : 0;
-    const wasOvertaken = match > end && (ends.get(`${to} ${from} ${response.term}`)?.get(match) ?? at) < at;
-    return { at: copies[0], index: wasOvertaken ? match : end, isBound: false, hasCopies: copies.length > 1 };
-  };
-
-  /** By link, for the responses that are sent and for those that arrive. */
-  const pending = new Map<string, Pending>();
-  const pendingOn = (key: string): Pending =>
-    entryOf(pending, key, () => ({ open: [], assumed: [], answers: [], lastRepeated: null }));
-  const doubted = new Set<string>();
-  /** Whether some response has arrived more often than its request. */
-  let hasDuplicates = false;
-  const pairByContent = ({ from, stage, to }: LoggedRpc, response: RpcResponse): Pairing => {
-    const { answers, index, term, verdict } = response;
-    const link = `${to} ${from}`;
-    const requests = pendingOn(`${link} ${stage}`);
-    const reported = reportedIn(response);
-    const isReported = reported !== null && (index?.isMatch || ends.get(`${link} ${term}`)?.has(reported));
-    const fits = (one: number): boolean => {
-      const { request } = rpcs.get(one);
-      return request !== null && mayAnswer(response, request) &&
-        (!verdict || !isReported || endOf(request) === reported);
+  pair(rpc: LoggedRpc, response: RpcResponse): Pairing {
+    const link = linkOfResponse(rpc);
+    const pending = this.#pendingOn(link, rpc.stage);
+    const acked = this.#ackedIndexOf(link, response);
+    const fits = (position: number): boolean => {
+      const request = this.#requests.requestAt(position);
+      if (request === null || !mayAnswer(response, request)) return false;
+      return !response.verdict || acked === null || endOf(request) === acked;
     };
-    const open = requests.open.filter(fits);
-    const fitting = [...open, ...requests.assumed.filter(fits)];
-    const content = `${answers} ${term} ${verdict} ${reported}`;
-    const isRepeated = requests.answers.includes(content);
-    if (!isRepeated) pushBounded(requests.answers, content);
-    const isSurplus = isRepeated || (requests.lastRepeated !== null && fits(requests.lastRepeated));
-    hasDuplicates ||= isOrdered && isSurplus && fitting.length === 0;
-    const mayBeDuplicate = hasDuplicates && isRepeated;
-    if (open.length > 0 && !mayBeDuplicate) {
-      requests.open.splice(requests.open.indexOf(open[0]), 1);
-      if (isRepeated) requests.lastRepeated = open[0];
-      if (fitting.length > 1) pushBounded(requests.assumed, open[0]);
-      if (requests.open.length === 0) requests.assumed = [];
+    const unanswered = pending.unanswered.filter(fits);
+    const fitting = [...unanswered, ...pending.assumed.filter(fits)];
+
+    const isRepeated = this.#recordResponse(pending, response);
+    const isSurplus = isRepeated || (pending.lastRepeated !== null && fits(pending.lastRepeated));
+    this.hasDuplicates ||= this.#requests.isOrdered && isSurplus && fitting.length === 0;
+    const mayBeDuplicate = this.hasDuplicates && isRepeated;
+    if (unanswered.length > 0 && !mayBeDuplicate) {
+      markAnswered(pending, unanswered[0], { isRepeated, isAssumed: fitting.length > 1 });
     }
-    const only = fitting.length === 1 && !mayBeDuplicate ? fitting[0] : -1;
-    if (isReported) return { at: only, index: reported, isBound: false };
-    const isKnown = fitting.length > 0 && !(mayBeDuplicate && answers !== "vote" && answers !== "preVote");
-    const others = isKnown ? [] : byTerm.get(`${link} ${term} append`)?.slice(-MAX_CANDIDATES) ?? [];
-    const possible = [...fitting, ...others].map(endAt);
-    // The oldest request was only assumed to be the answered one, so a doubt lasts for the rest of the term.
-    if (new Set(possible).size > 1) doubted.add(`${link} ${term}`);
-    const isBound = doubted.has(`${link} ${term}`);
-    return { at: isBound ? -1 : only, index: Math.max(0, ...possible), isBound, isRepeated };
-  };
 
-  // In some logs, each response has an id of its own.
-  const echoesIds = rpcs.some(({ from, id, request, to }) =>
-    request === null && id !== undefined && byId.get(`${to} ${from}`)?.has(id) === true
-  );
-  const pairWithoutId = (rpc: LoggedRpc, response: RpcResponse): Pairing => {
-    const pairing = pairByContent(rpc, response);
-    if (!echoesIds || rpc.id === undefined) return pairing;
-    return { at: -1, index: pairing.index, isBound: pairing.isBound || response.index === null, isOrphan: true };
-  };
+    const at = fitting.length === 1 && !mayBeDuplicate ? fitting[0] : UNKNOWN_POSITION;
+    if (acked !== null) return { at, index: acked, isBound: false };
 
-  const pairings = new Array<Pairing | undefined>(rpcs.length);
-  const pairAll = (): void => {
-    pending.clear();
-    doubted.clear();
-    rpcs.forEach((rpc, at) => {
-      const { from, request, response, to } = rpc;
-      if (request === null && response !== null) {
-        pairings[at] = pairById(rpc, response, at) ?? pairWithoutId(rpc, response);
-      }
-      if (request === null || response !== null || !isListed(rpc) || !isOrdered) return;
-      for (const stage of ["sent", "delivered"]) pushBounded(pendingOn(`${from} ${to} ${stage}`).open, at);
-    });
-  };
-  pairAll();
-  // The responses before the first proven duplicate may be duplicates too.
-  if (hasDuplicates) pairAll();
-  return pairings;
+    const mayAnswerAnyAppend = fitting.length === 0 || (mayBeDuplicate && !answersVote(response));
+    const possible = mayAnswerAnyAppend ? [...fitting, ...this.#requests.appendsIn(link, response.term)] : fitting;
+    const ends = possible.map((position) => this.#requests.endAt(position));
+    // The oldest request was only assumed to be the answered one, so an ambiguity lasts for the rest of the term.
+    const key = `${link} ${response.term}`;
+    if (new Set(ends).size > 1) this.#ambiguous.add(key);
+    const isBound = this.#ambiguous.has(key);
+    return { at: isBound ? UNKNOWN_POSITION : at, index: Math.max(0, ...ends), isBound, isRepeated };
+  }
+
+  #pendingOn(link: string, stage: string): Pending {
+    const create = (): Pending => ({ unanswered: [], assumed: [], responses: [], lastRepeated: null });
+    return entryOf(this.#pending, `${link} ${stage}`, create);
+  }
+
+  /** The index that the response reports, if its field is named like a match index or some request ends there. */
+  #ackedIndexOf(link: string, response: RpcResponse): number | null {
+    const reported = this.#requests.reportedIndexOf(response);
+    if (reported === null) return null;
+    return response.index?.isMatch || this.#requests.hasEnd(link, response.term, reported) ? reported : null;
+  }
+
+  /** Remembers the response's content, and returns whether a recent response on its link had the same. */
+  #recordResponse({ responses }: Pending, response: RpcResponse): boolean {
+    const { answers, term, verdict } = response;
+    const content = `${answers} ${term} ${verdict} ${this.#requests.reportedIndexOf(response)}`;
+    const isRepeated = responses.includes(content);
+    if (!isRepeated) pushBounded(responses, content);
+    return isRepeated;
+  }
 }
 
+function markAnswered(pending: Pending, position: number, response: { isRepeated: boolean; isAssumed: boolean }): void {
+  pending.unanswered.splice(pending.unanswered.indexOf(position), 1);
+  if (response.isRepeated) pending.lastRepeated = position;
+  if (response.isAssumed) pushBounded(pending.assumed, position);
+  if (pending.unanswered.length === 0) pending.assumed = [];
+}
+
+function answersVote({ answers }: RpcResponse): boolean {
+  return answers === "vote" || answers === "preVote";
+}
+
+/** Whether the kind and the term of the response fit the request. */
 function mayAnswer({ answers, term, verdict }: RpcResponse, request: RpcRequest): boolean {
-  // A voter that still has a leader refuses without adopting the term.
-  return (answers ?? kindOf(request)) === kindOf(request) &&
-    (term === 0 || request.term === term || (!verdict && (request.term < term || answers === "vote")));
+  if (answers !== null && answers !== kindOf(request)) return false;
+  if (term === 0 || term === request.term) return true;
+  // A refusal has a higher term if the request is stale, and a lower one if it comes from a voter that still has a leader.
+  return !verdict && (request.term < term || answers === "vote");
 }
 
 function pushBounded<A>(list: A[], item: A): void {
   list.push(item);
   if (list.length > MAX_CANDIDATES) list.shift();
-}
-
-/** What to add to a reported index to get the end of an append. Null if the field means something else. */
-function ackOffset(
-  rpcs: LazyList<LoggedRpc>,
-  ends: ReadonlyMap<string, ReadonlyMap<number, number>>,
-  usual: number,
-): number | null {
-  const offsets = [usual, usual - 1, usual + 1].map((value) => ({ value, fits: 0 }));
-  let acks = 0;
-  let isMatch: boolean | undefined;
-  rpcs.forEach(({ from, request, response, to }, at) => {
-    if (request !== null || !response?.verdict || response.index === null) return;
-    const known = ends.get(`${to} ${from} ${response.term}`);
-    for (const offset of offsets) if ((known?.get(response.index.value + offset.value) ?? at) < at) offset.fits++;
-    acks++;
-    isMatch ??= response.index.isMatch;
-  });
-  const best = offsets.reduce((best, offset) => offset.fits > best.fits ? offset : best);
-  if (2 * best.fits >= acks) return best.value;
-  return isMatch ? usual : null;
 }

@@ -13,7 +13,7 @@ import {
   violation,
 } from "../../../../checks/mod.ts";
 import { entryOf } from "../../../../base/collections/entry_of.ts";
-import { endOf } from "../../formats/pair_responses.ts";
+import { endOf } from "../../formats/request_index.ts";
 import { handlerReplyOf, type LogEvent, peerMessageOf } from "../../../events/log_event.ts";
 import type { Fact } from "../../test_output/driven_run.ts";
 
