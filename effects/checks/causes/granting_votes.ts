@@ -1,16 +1,15 @@
-// Why a node grants a second vote in one term, or a vote to an older log.
+// Finds the bugs that may explain why a node grants a second vote in one term, or a vote to a candidate with an older
+// log. `diagnose_violation.ts` calls one function here for each kind of violation.
 //
-// All nodes run the same code, so a correct refusal anywhere in the run refutes that a check is missing altogether.
+// Each function returns its suspects in order of likelihood. A suspect is refuted if the run lacks the event that would
+// trigger the bug, or has a correct refusal that the bug would have prevented (see `correct_refusals.ts`).
 import type { NodeId } from "../../../core/entry.ts";
-import { isNewer } from "../safety/leader_logs.ts";
 import { isSupported, type Suspect, suspect, suspectAt, unless } from "./bugs.ts";
 import {
-  endOf,
   hasRealTerm,
   type History,
   isFromLeader,
   isResponse,
-  type MessageOf,
   ofType,
   type Span,
   type Transit,
@@ -19,9 +18,7 @@ import {
 import { describeCrash, type Inquiry, restartSuspects } from "./inquiry.ts";
 import { causesOfLoss } from "./lost_entries.ts";
 import { answerInLowerTerm, answerInOldTerm } from "./terms.ts";
-
-/** The refusals that are searched for a counterexample, counted from the latest. */
-const MAX_REFUSALS = 50;
+import { refusesOlderLog, refusesSecondVote } from "./correct_refusals.ts";
 
 /** A vote, and the times of sending within which it was cast. A node's own vote has no `request`. */
 interface Vote extends Span {
@@ -29,6 +26,18 @@ interface Vote extends Span {
   readonly request: Transit | undefined;
 }
 
+/** Two votes of one node in one term, in the order in which they were cast. */
+interface DoubleVote {
+  readonly history: History;
+  readonly node: NodeId;
+  readonly term: number;
+  readonly earlier: Vote;
+  readonly later: Vote;
+  /** The times within which both were cast. */
+  readonly span: Span;
+}
+
+/** Why a node has voted for two candidates in one term. */
 export function causesOfTwoVotes({ evidence, facts, history, line }: Inquiry<"two-votes">): readonly Suspect[] {
   const { first, node, second, term } = facts;
   const voteOn = (line: number | undefined, candidate: NodeId): Vote => {
@@ -46,7 +55,7 @@ export function causesOfTwoVotes({ evidence, facts, history, line }: Inquiry<"tw
 export function causesOfSharedVoter({ facts, history }: Inquiry<"two-leaders">): readonly Suspect[] | null {
   const { node, rival, term } = facts;
   const granted = ofType(history.all, "RequestVote")
-    .filter((one) => one.message.term === term && history.replyTo(one)?.isPositive);
+    .filter((request) => request.message.term === term && history.replyTo(request)?.isPositive);
   for (const voter of new Set(granted.map(({ message }) => message.to))) {
     const votes = [rival, node].flatMap((leader): readonly Vote[] => {
       if (leader === voter) return [ownVote(history, voter, term)];
@@ -58,7 +67,7 @@ export function causesOfSharedVoter({ facts, history }: Inquiry<"two-leaders">):
       request === undefined ? [] : { line: request.line, note: `node ${voter} grants this request` }
     );
     return causesOfSecondVote(history, voter, term, votes)
-      .map((one) => ({ ...one, proof: () => [...one.proof?.(null) ?? [], ...grants] }));
+      .map((cause) => ({ ...cause, proof: () => [...cause.proof?.(null) ?? [], ...grants] }));
   }
   return null;
 }
@@ -71,76 +80,95 @@ function ownVote(history: History, node: NodeId, term: number): Vote {
 function causesOfSecondVote(history: History, node: NodeId, term: number, votes: readonly Vote[]): readonly Suspect[] {
   const [earlier, later] = votes.toSorted((a, b) => a.by - b.by);
   const span = { after: Math.min(earlier.after, later.after), by: later.by };
-  const between = history.receivedBy(node, span);
+  const doubleVote = { history, node, term, earlier, later, span };
+  // A node that campaigns after it has voted was already in that term, so its term is at fault and not its vote.
+  const campaignsAfterVote = later.isOwn && later.after >= earlier.by;
+  const hasReusedTerm = campaignsAfterVote || hasEntryOfOwnTerm(history, node, term);
+  return hasReusedTerm ? causesOfReusedTerm(doubleVote) : causesOfForgottenVote(doubleVote);
+}
+
+/** Why a node campaigns in a term that it had already reached. */
+function causesOfReusedTerm(doubleVote: DoubleVote): readonly Suspect[] {
+  const { earlier, history, later, node, span, term } = doubleVote;
+  const lostTerm = restartSuspects("term-not-persisted", history, node, span);
+  const hadAdoptedTerm = history.sentBy(node).some(({ message, sentBy }) =>
+    isResponse(message) && message.term >= term && sentBy > earlier.by && sentBy < later.by
+  );
+  const suspects = [
+    lostTerm.known,
+    suspectFallenTerm(doubleVote),
+    suspect("term-not-incremented", true),
+    lostTerm.hidden,
+  ];
+  return hadAdoptedTerm ? suspects : [suspectIgnoredTerm(doubleVote), ...suspects];
+}
+
+/** Why a node votes as if it had not voted. Bugs whose trigger the run shows come before checks that may be missing. */
+function causesOfForgottenVote(doubleVote: DoubleVote): readonly Suspect[] {
+  const { earlier, history, later, node, span, term } = doubleVote;
   const restart = restartSuspects("vote-not-persisted", history, node, span);
-  const fall = answerInLowerTerm(history, node, term, { after: earlier.by, by: later.by });
-  const fallen = suspectAt(
-    "lower-term-adopted",
-    fall,
-    `after its first vote, node ${node} gets a request of term ${fall?.message.term}, and answers it in that term`,
-  );
-  // Some correct handlers answer with the term that they had before the request, and have the new one afterwards.
-  const hasOtherNews = between.some((one) => one.message.term >= term && one.message.type !== "RequestVote");
-  const staysBehind = later.isOwn || hasOtherNews || answerInOldTerm(history, later.request) !== undefined;
-  const unadopted = suspectAt(
-    "vote-request-term-ignored",
-    staysBehind ? answerInOldTerm(history, earlier.request) : undefined,
-    `node ${node} answers this request in an earlier term`,
-  );
-
-  // A node that campaigns after it has voted was already in that term, so its vote is not at fault.
-  if ((later.isOwn && later.after >= earlier.by) || hasEntryOfOwnTerm(history, node, term)) {
-    const lostTerm = restartSuspects("term-not-persisted", history, node, span);
-    const hadAdopted = history.sentBy(node).some(({ message, sentBy }) =>
-      isResponse(message) && message.term >= term && sentBy > earlier.by && sentBy < later.by
-    );
-    return [
-      ...hadAdopted ? [] : [unadopted],
-      lostTerm.known,
-      fallen,
-      suspect("term-not-incremented", true),
-      lostTerm.hidden,
-    ];
-  }
-
-  const reply = history.replyTo(later.request);
-  const newer = between.find(({ message }) => message.term > term && hasRealTerm(message));
-  const leader = between.findLast(({ message }) => message.term === term && isFromLeader(message));
-  const higher = history.sentBy(node).find(({ message, sentBy }) =>
-    message.term > term && hasRealTerm(message) && sentBy < later.after &&
-    sentBy >= history.lifeUntil(node, later.by).after
-  );
   const crash = history.latest("crash", node, { after: earlier.by, by: later.after });
-  const hasOwn = earlier.isOwn || later.isOwn;
-  const checksOwn = hasOwn && refusesSecondVote(history, "own");
-  const checksVote = checksOwn || refusesSecondVote(history, "other");
+  const leaderMessage = history.receivedBy(node, span)
+    .findLast(({ message }) => message.term === term && isFromLeader(message));
   const triggered = [
     suspectAt("vote-not-persisted", crash, `${describeCrash(crash)} between sending the two votes`),
     restart.known,
-    fallen,
-    suspectAt(
-      "lower-term-adopted",
-      reply?.term === term ? higher : undefined,
-      `node ${node} has sent this before its second vote`,
-    ),
-    unadopted,
-    suspectAt(
-      "old-request-accepted",
-      reply?.term === term ? undefined : newer,
-      `node ${node} gets a message of term ${newer?.message.term}`,
-    ),
-    suspectAt("vote-cleared-in-term", leader, `node ${node} hears from the leader of that term`),
+    suspectFallenTerm(doubleVote),
+    suspectReturnFromHigherTerm(doubleVote),
+    suspectIgnoredTerm(doubleVote),
+    suspectOldRequest(doubleVote),
+    suspectAt("vote-cleared-in-term", leaderMessage, `node ${node} hears from the leader of that term`),
   ];
-  const unchecked = [
-    suspect("own-vote-not-recorded", hasOwn && checksVote && !checksOwn),
+
+  const involvesOwnVote = earlier.isOwn || later.isOwn;
+  const checksOwnVote = involvesOwnVote && refusesSecondVote(history, "own");
+  const checksVote = checksOwnVote || refusesSecondVote(history, "other");
+  const missingChecks = [
+    suspect("own-vote-not-recorded", involvesOwnVote && checksVote && !checksOwnVote),
     suspect("vote-not-checked", !checksVote),
     suspect("term-not-incremented", later.isOwn),
   ];
   // The second request may itself clear the vote, if a handler steps down on an equal term.
-  const cleared = suspect("vote-cleared-in-term", !checksVote || !unchecked.some(isSupported));
-  return [...triggered, ...unchecked, ...unless(triggered, cleared), restart.hidden];
+  const cleared = suspect("vote-cleared-in-term", !checksVote || !missingChecks.some(isSupported));
+  return [...triggered, ...missingChecks, ...unless(triggered, cleared), restart.hidden];
 }
 
+/** Between the votes, the node adopts a lower term, which clears its vote. */
+function suspectFallenTerm({ earlier, history, later, node, term }: DoubleVote): Suspect {
+  const request = answerInLowerTerm(history, node, term, { after: earlier.by, by: later.by });
+  const note =
+    `after its first vote, node ${node} gets a request of term ${request?.message.term}, and answers it in that term`;
+  return suspectAt("lower-term-adopted", request, note);
+}
+
+/** The node has reached a higher term, and goes back to this one for its second vote. */
+function suspectReturnFromHigherTerm({ history, later, node, term }: DoubleVote): Suspect {
+  const lifeBeganAfter = history.lifeUntil(node, later.by).after;
+  const inHigherTerm = history.sentBy(node)
+    .filter(({ sentBy }) => sentBy >= lifeBeganAfter && sentBy < later.after)
+    .find(({ message }) => message.term > term && hasRealTerm(message));
+  const proof = history.replyTo(later.request)?.term === term ? inHigherTerm : undefined;
+  return suspectAt("lower-term-adopted", proof, `node ${node} has sent this before its second vote`);
+}
+
+/** The node casts its first vote without adopting the term, so the vote is cleared when it later does. */
+function suspectIgnoredTerm({ earlier, history, later, node, span, term }: DoubleVote): Suspect {
+  // Some correct handlers answer with the term that they had before the request, and have the new one afterwards.
+  const learnsTermOtherwise = history.receivedBy(node, span)
+    .some(({ message }) => message.term >= term && message.type !== "RequestVote");
+  const staysBehind = later.isOwn || learnsTermOtherwise || answerInOldTerm(history, later.request) !== undefined;
+  const request = staysBehind ? answerInOldTerm(history, earlier.request) : undefined;
+  return suspectAt("vote-request-term-ignored", request, `node ${node} answers this request in an earlier term`);
+}
+
+/** The node has moved on to a higher term, in which it has no vote yet, and grants the outdated request. */
+function suspectOldRequest({ history, later, node, span, term }: DoubleVote): Suspect {
+  const newer = history.receivedBy(node, span).find(({ message }) => message.term > term && hasRealTerm(message));
+  const proof = history.replyTo(later.request)?.term === term ? undefined : newer;
+  return suspectAt("old-request-accepted", proof, `node ${node} gets a message of term ${newer?.message.term}`);
+}
+
+/** Why a node has voted for a candidate whose log is older than its own. */
 export function causesOfStaleVote(inquiry: Inquiry<"stale-vote">): readonly Suspect[] {
   const { facts, history, line, violations } = inquiry;
   const votedBy = history.messageAt(line, facts.node)?.sentBy ?? Infinity;
@@ -148,14 +176,13 @@ export function causesOfStaleVote(inquiry: Inquiry<"stale-vote">): readonly Susp
   // A voter whose log is empty after a compaction must take its last term from the snapshot, which is easy to forget.
   const compaction = history.latest("compaction", facts.node, until(votedBy));
   const emptying = compaction?.index === facts.held.index ? compaction : undefined;
-  const checksLog = refusesOlderLog(history);
   // A wrong comparison must explain every stale vote of the run, unless the voters may have lost entries instead.
-  const others = losses.shown.some(isSupported) ? [] : violations.map((one) => one.facts);
-  const votes = [facts, ...others.filter((one) => one.kind === "stale-vote")];
+  const others = losses.shown.some(isSupported) ? [] : violations.map(({ facts }) => facts);
+  const votes = [facts, ...others.filter((other) => other.kind === "stale-vote")];
   const isLongEnough = votes.every(({ held, last }) => last.term < held.term && last.index >= held.index);
   const comparisons = [
     suspect("up-to-date-index-ignored", votes.every(({ held, last }) => last.term === held.term)),
-    suspect("up-to-date-check-missing", !checksLog),
+    suspect("up-to-date-check-missing", !refusesOlderLog(history)),
   ];
   return [
     suspectAt("wrong-offset-after-compaction", emptying, `node ${facts.node} compacts its log up to that entry`),
@@ -172,44 +199,4 @@ function hasEntryOfOwnTerm(history: History, node: NodeId, term: number): boolea
   return ofType(history.sentBy(node), "RequestVote").some(({ message }) =>
     message.term === term && message.last.term === term && message.last.index > 0
   );
-}
-
-/** The requests that their receivers have refused, and have answered in the request's term. */
-function refusedRequests(history: History): readonly Transit<MessageOf<"RequestVote">>[] {
-  if (!history.knows.hasAllDeliveries) return [];
-  return ofType(history.all, "RequestVote").filter((request) => {
-    const reply = history.replyTo(request);
-    return reply?.isPositive === false && reply.term === request.message.term;
-  }).slice(-MAX_REFUSALS);
-}
-
-/** Whether some node refuses a request for no other possible reason than its earlier vote, for itself or another. */
-function refusesSecondVote(history: History, vote: "own" | "other"): boolean {
-  return refusedRequests(history).some(({ at, message: { from, last, term, to: voter } }) => {
-    const sent = history.sentBy(voter).filter(({ message, sentBy }) => message.term === term && sentBy < at);
-    const requests = ofType(history.receivedBy(voter, until(at)), "RequestVote").filter(({ message }) =>
-      message.term === term
-    );
-    const hasVoted = vote === "own"
-      ? ofType(sent, "RequestVote").length > 0 && !requests.some((one) => history.replyTo(one)?.isPositive !== false)
-      : ofType(sent, "RequestVoteResponse").some(({ message }) => message.granted && message.to !== from) &&
-        sent.every(({ message }) => isResponse(message));
-    return hasVoted && !sent.some(({ message }) => isFromLeader(message)) &&
-      !history.receivedBy(voter, until(at)).some(({ message }) => message.term >= term && isFromLeader(message)) &&
-      !isNewer(history.newestPossibleEntry(voter, at), last);
-  });
-}
-
-/** Whether some node refuses an older log as the first thing that it does in a term. */
-function refusesOlderLog(history: History): boolean {
-  return history.knows.hasAllSends && refusedRequests(history).some(({ at, message: { last, term, to: voter } }) => {
-    const received = history.receivedBy(voter, until(at - 1));
-    const sent = history.sentBy(voter).filter(({ sentBy }) => sentBy < at);
-    const held = [
-      ...ofType(received, "Append").filter((one) => history.replyTo(one)?.isPositive),
-      ...ofType(sent, "Append"),
-    ];
-    return [...received, ...sent].every(({ message }) => message.term < term || !hasRealTerm(message)) &&
-      held.some(({ message }) => isNewer(endOf(message), last));
-  });
 }

@@ -1,9 +1,14 @@
-// Finds the logs of `recordLog` that have lost lines without a trace: in a rotation, while `copytruncate` ran, or
-// anywhere in the output of a collector with a rate limit. Both kinds of place are seams.
+// Finds the logs of `recordLog` that have lost lines without a trace. `causal_merge.ts` calls it for each step it
+// replays.
 //
-// The replayed state is wrong after such a hole, which would blame a correct host. So the first step of a process that
-// the earlier ones cannot explain counts as a symptom of a hole, if a seam can account for it. Otherwise it is a mistake,
-// and is reported. The symptoms come from the same watchers that would later blame the host.
+// Three terms:
+// - A seam is a place where lines can be lost: a file rotation, or anywhere in the output of a rate-limited collector.
+// - A symptom is a step that the earlier steps of its process cannot explain.
+// - A hole is a seam that accounts for a symptom.
+//
+// The replayed state is wrong after a hole, which would blame a correct host, so the events after it are not trusted. A
+// symptom without a seam is a mistake of the host, and is reported. Most symptoms come from the same watchers that
+// would later blame the host.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../base/group_by.ts";
@@ -39,10 +44,13 @@ const SUSPECTED_EVENTS = 1_000;
 /** If this many processes have the same symptom and all their messages are explained, their host is at fault. */
 const MIN_RECURRENCES = 3;
 
-/** The watchers get line numbers that consist of a log's number and a position below this limit. */
+/**
+ * Watchers report line numbers, but a symptom needs a log and a position. So the watchers get pseudo line numbers,
+ * which encode a log's number and a position below this limit.
+ */
 const MAX_POSITIONS = 2 ** 32;
 
-/** Lost lines rarely have no other symptom than this one. */
+/** The kind of symptom in which a refused vote arrives as granted. On its own, it does not suggest lost lines. */
 const ALTERED_VOTE = "altered vote";
 
 /** One node in one process. */
@@ -62,13 +70,15 @@ interface Symptom {
   readonly from: number;
   readonly to: number;
   /** Set if it is also a usual mistake of hosts. */
-  readonly kind?: string;
+  readonly kind?: string | undefined;
 }
 
+/** Whether the reducer refuses the step's input. */
 export function hasObjection({ outbox }: LogStep): boolean {
   return outbox.some(({ type }) => type === "Refused" || type === "Fault");
 }
 
+/** Collects the symptoms in the steps of all logs, and matches them with seams at the end. */
 export class HoleFinder {
   readonly #lives = new Map<NodeId, Life>();
   /** For each log so far, its number and the position of its latest event. */
@@ -116,41 +126,52 @@ export class HoleFinder {
    * `isAltered`, it is a vote that the node has refused.
    */
   neverSent(node: NodeId, mayBeLost: boolean, isAltered: boolean): void {
-    const { earlier, log } = this.#lives.get(node) ?? {};
-    // The next step may be waiting for a message that the lost steps have caused.
-    const nextIn = (one: ProcessLog): number => Number(this.#logs.get(one)?.position) + 1;
-    const wasRotated = (one?: ProcessLog): boolean =>
-      one?.seams.some(({ isEverywhere, position }) => !isEverywhere && position <= nextIn(one)) === true;
-    const suspect = mayBeLost ? [log, earlier].find(wasRotated) : log;
+    const life = this.#lives.get(node);
+    if (life === undefined) return;
+    const suspect = mayBeLost ? [life.log, life.earlier].find((log) => log && this.#wasRotated(log)) : life.log;
     if (suspect === undefined) return;
     const text = `no step of node ${node} sends a message that its peer has received`;
-    this.#add({ log: suspect, text, from: 0, to: nextIn(suspect), ...isAltered && { kind: ALTERED_VOTE } });
+    const kind = isAltered ? ALTERED_VOTE : undefined;
+    this.#add({ log: suspect, text, from: 0, to: this.#nextPositionIn(suspect), kind });
   }
 
-  /** Call after the last event. */
+  /** Returns the first hole of each log. Call it after the last event. */
   finish(): Holes {
-    const logs = [...this.#logs.keys()];
-    const symptoms = [
-      ...[...this.#symptoms.values()].flatMap((byKind) => [...byKind.values()]),
-      ...[...this.#watchers].flatMap((watcher) => watcher.finish()).filter(({ mistake }) =>
-        mistake.kind !== "objection"
-      )
-        .map((finding) => symptomOf(finding, logs)),
-    ];
+    const symptoms = this.#allSymptoms();
     if (symptoms.every(({ kind }) => kind === ALTERED_VOTE)) return new Map();
     const byKind = groupBy(symptoms, ({ kind }) => kind);
-    const isHabit = ({ kind }: Symptom): boolean =>
-      !byKind.has(undefined) && Number(byKind.get(kind)?.length) >= MIN_RECURRENCES;
+    const areAllUsualMistakes = !byKind.has(undefined);
+
     const holes = new Map<ProcessLog, Hole>();
-    for (const [log, own] of groupBy(symptoms, ({ log }) => log)) {
-      const first = own.reduce((a, b) => b.to < a.to ? b : a);
-      const hole = holeBehind(first, isHabit(first));
+    for (const [log, ofLog] of groupBy(symptoms, ({ log }) => log)) {
+      const first = ofLog.reduce((a, b) => b.to < a.to ? b : a);
+      // A collector could account for any symptom, so it does not excuse a mistake that recurs.
+      const recurs = areAllUsualMistakes && (byKind.get(first.kind)?.length ?? 0) >= MIN_RECURRENCES;
+      const hole = holeBehind(first, recurs ? log.seams.filter(({ isEverywhere }) => !isEverywhere) : log.seams);
       if (hole !== null) holes.set(log, hole);
     }
     return holes;
   }
 
-  /** Returns the line number for the watchers. */
+  #allSymptoms(): readonly Symptom[] {
+    const logs = [...this.#logs.keys()];
+    const findings = [...this.#watchers].flatMap((watcher) => watcher.finish());
+    return [
+      ...[...this.#symptoms.values()].flatMap((byKind) => [...byKind.values()]),
+      ...findings.filter(({ mistake }) => mistake.kind !== "objection").map((finding) => symptomOf(finding, logs)),
+    ];
+  }
+
+  /** A seam just before the next step counts too: that step may be waiting for a message that lost steps have caused. */
+  #nextPositionIn(log: ProcessLog): number {
+    return (this.#logs.get(log)?.position ?? 0) + 1;
+  }
+
+  #wasRotated(log: ProcessLog): boolean {
+    return log.seams.some(({ isEverywhere, position }) => !isEverywhere && position <= this.#nextPositionIn(log));
+  }
+
+  /** Records the log's position, and returns it as a pseudo line number for the watchers. */
   #advance(log: ProcessLog, position: number): number {
     const state = entryOf(this.#logs, log, () => ({ number: this.#logs.size, position }));
     state.position = position;
@@ -162,7 +183,7 @@ export class HoleFinder {
   }
 }
 
-/** `logs` are in the order of their numbers. */
+/** Converts a watcher's finding, whose lines are pseudo line numbers. `logs` are in the order of their numbers. */
 function symptomOf({ mistake, quotes, since }: Finding, logs: readonly ProcessLog[]): Symptom {
   const lines = quotes.map(([line]) => line - 1).filter((line) => line >= 0);
   const log = logs[Math.floor(lines[0] / MAX_POSITIONS)];
@@ -175,31 +196,31 @@ function symptomOf({ mistake, quotes, since }: Finding, logs: readonly ProcessLo
   return { ...symptom, from: Math.min(first + 1, last - reportEventsIn(log), stalledFrom), to: last };
 }
 
+/** The number of events within which a host with this many nodes gives a report. */
 function reportEventsIn({ starts }: ProcessLog): number {
   return REPORT_EVENTS * starts.size;
 }
 
+/** The position after the latest `Persisted` of the node whose event is at `position`, or 0. */
 function afterLastPersisted({ events }: ProcessLog, position: number): number {
   for (let at = position; at > 0; at--) {
     const { happened, node } = events.get(at - 1);
-    if (node === events.get(position).node && happened.kind === "message" && happened.message.type === "Persisted") {
-      return at;
-    }
+    const isPersisted = happened.kind === "message" && happened.message.type === "Persisted";
+    if (isPersisted && node === events.get(position).node) return at;
   }
   return 0;
 }
 
-/** Null if no seam accounts for the symptom. A collector could account for any, so it does not excuse a habit. */
-function holeBehind({ from, log, text, to }: Symptom, isHabit: boolean): Hole | null {
-  const passed = log.seams.filter(({ isEverywhere, position }) => position <= to && !(isEverywhere && isHabit));
+/** The hole that accounts for the symptom, or null if none of the seams does. */
+function holeBehind({ from, log, text, to }: Symptom, seams: readonly Seam[]): Hole | null {
+  const passed = seams.filter(({ position }) => position <= to);
   const seam = passed.findLast(({ isEverywhere, position }) => isEverywhere || position >= from);
   if (seam === undefined) return null;
-  const start = to - SUSPECTED_EVENTS;
-  const suspected = passed.flatMap(({ isEverywhere, position }) => {
-    if (isEverywhere) return Math.max(position, start);
-    return position >= start ? position : [];
-  });
-  const position = suspected.at(0) ?? seam.position;
+
+  // An earlier seam may be the real hole, so the trusted events end at the first one that is recent enough.
+  const earliest = to - SUSPECTED_EVENTS;
+  const firstSuspect = passed.find(({ isEverywhere, position }) => isEverywhere || position >= earliest);
+  const position = firstSuspect === undefined ? seam.position : Math.max(firstSuspect.position, earliest);
   const lineAt = (at: number): number => log.events.get(Math.min(at, log.events.length - 1)).line;
   return { file: log.file, seam, line: lineAt(to), symptom: text, end: { position, line: lineAt(position) } };
 }
@@ -207,6 +228,7 @@ function holeBehind({ from, log, text, to }: Symptom, isHabit: boolean): Hole | 
 /** Whether a node gets a message that only a write can release, and its replayed state has never asked for that write. */
 function reportsUnknownWrite({ before: { term }, message }: LogStep, maxIndex: number): boolean {
   if (!isSelfAddressed(message) || message.type === "RequestPreVoteResponse") return false;
-  const index = message.type === "Persisted" ? message.last.index : "index" in message ? message.index : 0;
-  return message.term > term || index > maxIndex;
+  if (message.term > term) return true;
+  if (message.type === "Persisted") return message.last.index > maxIndex;
+  return "index" in message && message.index > maxIndex;
 }

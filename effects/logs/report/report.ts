@@ -1,4 +1,6 @@
-// The result of checking a message log.
+// `LogReport`, the public result of checking a message log, and the function that builds it from the internal
+// `Findings`. This is the step that puts findings into English, quotes the lines of the log, and decides the verdict.
+// `raftfold replay --json` prints the report as it is, so the order of its keys is part of the output.
 import type { NodeId } from "../../../core/entry.ts";
 import {
   describeDiagnosis,
@@ -11,7 +13,7 @@ import {
 import { many } from "../../describe/describe.ts";
 import { hasFailed } from "../check/checked_log.ts";
 import { describeGap, remedyFor } from "./describe_gap.ts";
-import type { Findings } from "./findings.ts";
+import type { Findings, ReportedViolation } from "./findings.ts";
 import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
 import type { LogFormat } from "../events/format_traits.ts";
 import type { Omission } from "../events/notes.ts";
@@ -96,60 +98,106 @@ const MAX_EXCERPT_CHARS = 320;
 
 /** Writes the findings in English. `textAt` returns a line of the log. */
 export function reportOf(findings: Findings, textAt: (line: number) => string | undefined): LogReport {
-  const { log, messages, skippedLines, statements, story: { describeLine, locate, names } } = findings;
-  const say = (text: string): string => printable(names.inText(text));
-  const quote = (line: number) => ({ ...locate(line), text: excerptOf(textAt(line) ?? "") });
-  const quoteAll = (proof: readonly ProofLine[]) =>
-    proof.map(({ line, note }) => ({ ...quote(line), note: say(note) }));
-  const nameOf = (test: LoggedTest | null) => test === null ? {} : { test: printable(test.name) };
-  // In merged files, each test already has the lines of its own file.
-  const lineOfTest = (line: number): number => log.isReordered ? line : locate(line).line;
-  const report: Omit<LogReport, "causes" | "verdict"> = {
+  const { log, messages, skippedLines, statements } = findings;
+  const writer = new ReportWriter(findings, textAt);
+  const skippedRules = findings.skippedRules.map((skip) => writer.skippedRules(skip));
+  const reasons = reasonsForIncompleteness(findings, skippedRules).map((reason) => writer.text(reason));
+  return {
     file: log.name,
     format: log.format,
     isIllustration: log.origin.kind === "foreign",
     messages,
     skippedLines,
-    notes: findings.notes.map(say),
+    notes: findings.notes.map((note) => writer.text(note)),
     ...statements && { statements },
-    leaders: findings.leaders.map(({ line, node, term }) => (
-      { term, node, name: say(String(node)), line: locate(line).line }
-    )),
-    violations: findings.violations.map((found) => {
-      const { assumption, diagnosis, facts, reducer, rule, section, test } = found;
-      const { file, line, text } = quote(found.line);
-      return {
-        line,
-        rule,
-        section,
-        message: say(describeViolation(facts)),
-        evidence: quoteAll(withProof(found, diagnosis.proof)),
-        cause: say([describeDiagnosis(diagnosis), ...assumption === undefined ? [] : [assumption]].join(" ")),
-        ...reducer !== undefined && { reducer: say(reducer) },
-        file,
-        text,
-        ...nameOf(test),
-      };
-    }),
-    hints: findings.hints.map(({ cause, evidence, kind, message, test }) => (
-      { kind, message: say(message), evidence: quoteAll(evidence), cause: say(cause), ...nameOf(test) }
-    )),
-    tests: log.tests.map((test) => ({
-      name: printable(test.name),
-      line: lineOfTest(test.line),
-      outcome: test.outcome,
-      ...test.isMarked && { isMarked: true as const },
-      assertions: hasFailed(test)
-        ? test.assertions.map(({ line, text }) => ({ line: lineOfTest(line), text: excerptOf(text) }))
-        : [],
-    })),
-    skippedRules: findings.skippedRules.map(({ gap, isPartial, rules, test }) => {
-      const clause = describeGap(gap, describeLine);
-      const reason = say(isPartial ? `the log is partial (${clause})` : clause);
-      return { rules, reason, remedy: remedyFor(gap, log.format, log.hasLostNumbers), ...nameOf(test) };
-    }),
+    leaders: findings.leaders.map((leader) => writer.leader(leader)),
+    violations: findings.violations.map((violation) => writer.violation(violation)),
+    hints: findings.hints.map((hint) => writer.hint(hint)),
+    tests: log.tests.map((test) => writer.test(test)),
+    skippedRules,
+    ...verdictOf(findings, reasons),
   };
-  return { ...report, ...verdictOf(findings, report.skippedRules, say) };
+}
+
+/** Converts each part of the findings, with the file names, line numbers and node names that the user knows. */
+class ReportWriter {
+  readonly #log: Findings["log"];
+  readonly #story: Findings["story"];
+  readonly #textAt: (line: number) => string | undefined;
+
+  constructor({ log, story }: Findings, textAt: (line: number) => string | undefined) {
+    this.#log = log;
+    this.#story = story;
+    this.#textAt = textAt;
+  }
+
+  /** Names the nodes as the log does, and makes the text safe to print. */
+  text(text: string): string {
+    return printable(this.#story.names.inText(text));
+  }
+
+  leader({ line, node, term }: Findings["leaders"][number]): LogReport["leaders"][number] {
+    return { term, node, name: this.text(String(node)), line: this.#story.locate(line).line };
+  }
+
+  violation(violation: ReportedViolation): LogViolation {
+    const { assumption, diagnosis, facts, reducer, rule, section, test } = violation;
+    const { file, line, text } = this.#quote(violation.line);
+    const cause = describeDiagnosis(diagnosis);
+    return {
+      line,
+      rule,
+      section,
+      message: this.text(describeViolation(facts)),
+      evidence: this.#evidence(withProof(violation, diagnosis.proof)),
+      cause: this.text(assumption === undefined ? cause : `${cause} ${assumption}`),
+      ...reducer !== undefined && { reducer: this.text(reducer) },
+      file,
+      text,
+      ...testFieldOf(test),
+    };
+  }
+
+  hint({ cause, evidence, kind, message, test }: Findings["hints"][number]): LogReport["hints"][number] {
+    return {
+      kind,
+      message: this.text(message),
+      evidence: this.#evidence(evidence),
+      cause: this.text(cause),
+      ...testFieldOf(test),
+    };
+  }
+
+  test(test: LoggedTest): LogReport["tests"][number] {
+    // In merged files, each test already has the lines of its own file.
+    const lineInFile = (line: number): number => this.#log.isReordered ? line : this.#story.locate(line).line;
+    const assertions = hasFailed(test) ? test.assertions : [];
+    return {
+      name: printable(test.name),
+      line: lineInFile(test.line),
+      outcome: test.outcome,
+      ...test.isMarked && { isMarked: true },
+      assertions: assertions.map(({ line, text }) => ({ line: lineInFile(line), text: excerptOf(text) })),
+    };
+  }
+
+  skippedRules({ gap, isPartial, rules, test }: Findings["skippedRules"][number]): LogReport["skippedRules"][number] {
+    const clause = describeGap(gap, this.#story.describeLine);
+    const reason = this.text(isPartial ? `the log is partial (${clause})` : clause);
+    return { rules, reason, remedy: remedyFor(gap, this.#log.format, this.#log.hasLostNumbers), ...testFieldOf(test) };
+  }
+
+  #evidence(proof: readonly ProofLine[]): LogViolation["evidence"] {
+    return proof.map(({ line, note }) => ({ ...this.#quote(line), note: this.text(note) }));
+  }
+
+  #quote(line: number): { readonly file: string; readonly line: number; readonly text: string } {
+    return { ...this.#story.locate(line), text: excerptOf(this.#textAt(line) ?? "") };
+  }
+}
+
+function testFieldOf(test: LoggedTest | null): { readonly test?: string } {
+  return test === null ? {} : { test: printable(test.name) };
 }
 
 /** Replaces control characters, so that a log cannot send escape sequences to the terminal. */
@@ -157,36 +205,43 @@ export function printable(text: string): string {
   return text.replace(/\p{C}/gu, " ");
 }
 
-/** The `XXX_` fields of generated Go structs take up a third of a line and say nothing. */
+/** Shortens a line for quoting. It drops the `XXX_` fields of generated Go structs, which are long and say nothing. */
 function excerptOf(line: string): string {
   const text = line.trim().slice(0, 4 * MAX_EXCERPT_CHARS).replace(/ XXX_\w+:(?:\{\}|\[\]|\d+)/g, "");
   return printable(text.slice(0, MAX_EXCERPT_CHARS)) + (text.length > MAX_EXCERPT_CHARS ? "…" : "");
 }
 
-const APART = "It is checked apart from the other files, which may belong to the same run.";
+const CHECKED_APART = "It is checked apart from the other files, which may belong to the same run.";
 
-/** A log passes only if all of it was checked. `say` makes a text fit for printing. */
-function verdictOf(
-  { isApart, omissions, skippedRules: skips, story: { groups, joining: { files } }, violations }: Findings,
-  skippedRules: LogReport["skippedRules"],
-  say: (text: string) => string,
-): Pick<LogReport, "causes" | "incompleteBecause" | "verdict"> {
+/** One sentence for each part of the log, and each set of rules, that was not checked. */
+function reasonsForIncompleteness(findings: Findings, skippedRules: LogReport["skippedRules"]): readonly string[] {
+  const { files } = findings.story.joining;
   const name = files.length === 1 ? files[0] : `The run of ${files[0]}`;
-  const skipped = skippedRules.map(({ reason, rules, test }) =>
-    `Skipped ${many(rules.length, "rule")}${test === undefined ? "" : ` in ${test}`}, because ${reason}.`
-  );
   // In a report of several files, every line comes with its file.
-  const omitted = omissions.map(({ namesFile, text }) => namesFile || files.length > 1 ? text : `${name}: ${text}`);
-  const ofRun = [...isApart ? [APART] : [], ...skipped].map((text) => `${name}: ${text}`);
-  const reasons = [...new Set([...omitted, ...ofRun])].map(say);
-  const failures: VerdictCause[] = [];
-  if (violations.length > 0) failures.push("violation");
-  if (groups.some(({ result }) => result.hasObjection)) failures.push("refused-input");
-  if (groups.some(({ result }) => result.hostHints.length > 0)) failures.push("broken-contract");
-  const gaps = [...omissions, ...skips].flatMap(({ omission }) => omission ?? []);
-  return {
-    verdict: failures.length > 0 ? "failed" : reasons.length > 0 ? "incomplete" : "passed",
-    causes: [...new Set([...failures, ...gaps, ...isApart ? ["unchecked-lines" as const] : []])],
-    ...reasons.length > 0 && { incompleteBecause: reasons },
-  };
+  const reasons = findings.omissions.map(({ namesFile, text }) =>
+    namesFile || files.length > 1 ? text : `${name}: ${text}`
+  );
+  if (findings.isApart) reasons.push(`${name}: ${CHECKED_APART}`);
+  for (const { reason, rules, test } of skippedRules) {
+    const where = test === undefined ? "" : ` in ${test}`;
+    reasons.push(`${name}: Skipped ${many(rules.length, "rule")}${where}, because ${reason}.`);
+  }
+  return [...new Set(reasons)];
+}
+
+/** A log passes only if all of it was checked. */
+function verdictOf(
+  { isApart, omissions, skippedRules, story: { groups }, violations }: Findings,
+  incompleteBecause: readonly string[],
+): Pick<LogReport, "causes" | "incompleteBecause" | "verdict"> {
+  const causes = new Set<VerdictCause>();
+  if (violations.length > 0) causes.add("violation");
+  if (groups.some(({ result }) => result.hasObjection)) causes.add("refused-input");
+  if (groups.some(({ result }) => result.hostHints.length > 0)) causes.add("broken-contract");
+  const isFailure = causes.size > 0;
+
+  for (const { omission } of [...omissions, ...skippedRules]) if (omission) causes.add(omission);
+  if (isApart) causes.add("unchecked-lines");
+  if (incompleteBecause.length === 0) return { verdict: isFailure ? "failed" : "passed", causes: [...causes] };
+  return { verdict: isFailure ? "failed" : "incomplete", causes: [...causes], incompleteBecause };
 }

@@ -6,7 +6,7 @@ import { many } from "../../describe/describe.ts";
 import type { CheckedGroup, LogLines } from "../check/checked_log.ts";
 import type { Note } from "../events/notes.ts";
 import type { MergedFiles } from "../join/join_logs.ts";
-import type { IgnoredTestLine } from "../runs/marked_runs.ts";
+import type { IgnoredTestLine } from "../runs/span_runs.ts";
 import type { ParallelTests } from "../runs/parallel_tests.ts";
 import type { MarkedRun } from "../parse/process_log.ts";
 

@@ -1,7 +1,9 @@
-// Figure 2's rules for terms, where they need the exact order of deliveries and crashes.
+// Checks those of the Raft paper's rules for terms (Figure 2) that need the exact order of deliveries and crashes. Only
+// a run that `raftfold fuzz` has driven shows that order, so `check_driven.ts` is the caller.
 //
-// Only the response to a vote request or an append shows that its sender has stored a term. A request or the response
-// to a heartbeat may leave before the write. A refusal may repeat the term of its request instead of the sender's own.
+// The checks compare each message with the highest term that its sender is known to have stored. Only the response to a
+// vote request or an append shows that. A request, or the response to a heartbeat, may leave before the write. A
+// refusal may echo the term of its request instead of the sender's own.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../../core/entry.ts";
 import type { Append, AppendResponse, InstallSnapshot, PeerMessage, RequestVote } from "../../../../../core/message.ts";
@@ -17,8 +19,12 @@ import { endOf } from "../../formats/request_index.ts";
 import { handlerReplyOf, type LogEvent, peerMessageOf } from "../../../events/log_event.ts";
 import type { Fact } from "../../test_output/driven_run.ts";
 
-/** `isImplied` means that the term is that of a request, and that the answer as it is written has an earlier one. */
-type StoredTerm = Observed<{ readonly term: number; readonly isImplied: boolean }>;
+/** A term that a node has stored, with the line of the response that shows it. */
+type StoredTerm = Observed<{
+  readonly term: number;
+  /** Whether the node accepted a request of this term, but wrote an earlier term in its answer. */
+  readonly isImplied: boolean;
+}>;
 
 /** The requests that one node has received from another. */
 interface Link {
@@ -42,17 +48,26 @@ interface Link {
  * may accept entries of an earlier term after a refusal, except after a crash.
  */
 export function refusesInOwnTerm(steps: readonly (LogEvent | Fact)[]): boolean {
+  /** The vote requests, as `from to term`. */
   const asked = new Set<string>();
+  /** For each node, the highest term in which it has refused a vote since its latest crash. */
   const refused = new Map<NodeId, number>();
   /** For each node, the terms of the appends that it has received since its refusal in a later term. */
   const outdated = new Map<NodeId, Set<number>>();
   let hasOwnTerm = false;
   let lineFromBeforeCrash = 0;
   for (const step of steps) {
-    if ("kind" in step && step.kind === "sentBeforeCrash") lineFromBeforeCrash = step.line + 1;
-    if ("kind" in step && step.kind === "crash") [refused, outdated].forEach((map) => map.delete(step.node));
-    const message = "happened" in step ? peerMessageOf(step) : null;
+    if ("kind" in step) {
+      if (step.kind === "sentBeforeCrash") lineFromBeforeCrash = step.line + 1;
+      if (step.kind === "crash") {
+        refused.delete(step.node);
+        outdated.delete(step.node);
+      }
+      continue;
+    }
+    const message = peerMessageOf(step);
     if (message === null) continue;
+
     const { from, term, to, type } = message;
     if (type === "RequestVote") asked.add(`${from} ${to} ${term}`);
     if (type === "RequestVoteResponse" && !message.granted && term > 0) {
@@ -65,6 +80,7 @@ export function refusesInOwnTerm(steps: readonly (LogEvent | Fact)[]): boolean {
   return hasOwnTerm;
 }
 
+/** Takes the driver's facts and the delivered messages in order, and returns the violation that each one shows. */
 export class TermOrder {
   readonly #stored = new Map<NodeId, StoredTerm>();
   /** What each node had stored at its latest crash. */
@@ -72,6 +88,7 @@ export class TermOrder {
   readonly #links = new Map<string, Link>();
   /** By index, the terms of the entries that were delivered. */
   readonly #entryTerms = new Map<number, Set<number>>();
+  /** The line of the latest message that was sent before its sender's crash, but delivered after it. */
   #lineFromBeforeCrash = 0;
   #hasCompaction = false;
 
@@ -90,12 +107,8 @@ export class TermOrder {
     const message = peerMessageOf(event);
     if (message === null || message.term === 0) return null;
     const link = this.#link(message.from, message.to);
-    if (!message.type.endsWith("Response")) {
-      link.term = Math.max(link.term, message.term);
-      link.asked.add(`${message.type} ${message.term}`);
-      const reply = handlerReplyOf(event);
-      if (reply !== undefined && reply.term < message.term) link.answeredEarlier.add(message.term);
-    }
+    if (!message.type.endsWith("Response")) recordRequest(link, message, event);
+
     switch (message.type) {
       case "RequestVote":
         if (message.term >= (link.vote?.term ?? 0)) link.vote = { ...message, line };
@@ -105,14 +118,7 @@ export class TermOrder {
         this.#store(message, line);
         return this.#checkGrant(message, line) ?? this.#checkRestart(message, line);
       case "AppendResponse":
-        if (O.isSome(message.hint)) return this.#takeRefusal(message, line);
-        this.#store(message, line);
-        if (!this.hasExactAcks) return null;
-        // The response to an outdated snapshot, or one without an index, may look positive although it is a refusal.
-        return this.#checkAck(message, line) ??
-          (message.index === 0 || this.#mayRepeat(message, "InstallSnapshot")
-            ? null
-            : this.#checkRestart(message, line));
+        return O.isSome(message.hint) ? this.#takeRefusal(message, line) : this.#takeAck(message, line);
       case "Append":
         for (const { index, term } of message.entries) entryOf(this.#entryTerms, index, () => new Set()).add(term);
         this.#receive(message, link, line);
@@ -125,14 +131,26 @@ export class TermOrder {
     }
   }
 
+  #takeAck(ack: AppendResponse, line: number): FoundViolation | null {
+    this.#store(ack, line);
+    if (!this.hasExactAcks) return null;
+    // The response to an outdated snapshot, or one without an index, may look positive although it is a refusal.
+    const mayBeRefusal = ack.index === 0 || this.#mayRepeat(ack, "InstallSnapshot");
+    return this.#checkAck(ack, line) ?? (mayBeRefusal ? null : this.#checkRestart(ack, line));
+  }
+
+  /** Records that the sender of a response has stored its term. */
   #store({ from, term, to }: PeerMessage, line: number): void {
     const stored = { term, line, isImplied: this.#link(to, from).answeredEarlier.has(term) };
     if (term > (this.#stored.get(from)?.term ?? 0)) this.#stored.set(from, stored);
+
+    // A response from before the crash also shows what the node had stored when it crashed.
     const crash = this.#crashes.get(from);
-    if (crash === undefined || line !== this.#lineFromBeforeCrash || term <= (crash.stored?.term ?? 0)) return;
-    this.#crashes.set(from, { line: crash.line, stored });
+    if (crash === undefined || line !== this.#lineFromBeforeCrash) return;
+    if (term > (crash.stored?.term ?? 0)) this.#crashes.set(from, { line: crash.line, stored });
   }
 
+  /** Whether the response may only echo the term of a request of one of these types. */
   #mayRepeat({ from, term, to }: PeerMessage, ...types: readonly PeerMessage["type"][]): boolean {
     return types.some((type) => this.#link(to, from).asked.has(`${type} ${term}`));
   }
@@ -147,51 +165,54 @@ export class TermOrder {
     return isOwnTerm ? this.#checkRestart(refusal, line) : null;
   }
 
+  /** Records whether the receiver is free to accept the request, or must refuse it as stale. */
   #receive(request: Append | InstallSnapshot, { acceptable, stale }: Link, line: number): void {
     const { term, to } = request;
     const stored = this.#stored.get(to);
     // The response to a snapshot has no verdict, so it may look positive in any case.
     if (stored === undefined || stored.term <= term || request.type === "InstallSnapshot") {
       acceptable.set(term, Math.max(endOf(request), acceptable.get(term) ?? 0));
-    } else if (request.entries.at(-1)?.term === term) stale.push({ append: request, stored, line });
+    } else if (request.entries.at(-1)?.term === term) {
+      stale.push({ append: request, stored, line });
+    }
   }
 
+  /** After a crash, a node must not be in a lower term than it had stored. */
   #checkRestart({ from, term, type }: PeerMessage, line: number): FoundViolation | null {
     const crash = this.#crashes.get(from);
+    if (crash?.stored === undefined || line === this.#lineFromBeforeCrash) return null;
     const isCampaign = type === "RequestVote";
     const termBefore = isCampaign ? term - 1 : term;
-    if (crash?.stored === undefined || line === this.#lineFromBeforeCrash || termBefore >= crash.stored.term) {
-      return null;
-    }
+    if (termBefore >= crash.stored.term) return null;
+
     const { isImplied, term: stored } = crash.stored;
     const facts = { kind: "term-forgotten", node: from, term, stored, isImplied, isCampaign } as const;
-    const proof = [
-      proofOf(crash.stored),
-      { line: crash.line, note: "it crashes" },
-    ];
-    return violation(line, facts, proof);
+    return violation(line, facts, [proofOf(crash.stored), { line: crash.line, note: "it crashes" }]);
   }
 
+  /** A candidate must report the term of its last entry, not its current term. */
   #checkLastTerm({ from, last, term }: RequestVote, line: number): FoundViolation | null {
-    const known = this.#entryTerms.get(last.index);
     // All nodes may start with an entry of the first term.
-    if (last.term < term || known === undefined || known.has(last.term) || term === 1) return null;
-    const facts = { kind: "last-term-too-high", node: from, term, last } as const;
-    return violation(line, facts);
+    if (last.term < term || term === 1) return null;
+    const entryTerms = this.#entryTerms.get(last.index);
+    if (entryTerms === undefined || entryTerms.has(last.term)) return null;
+    return violation(line, { kind: "last-term-too-high", node: from, term, last });
   }
 
+  /** A vote must not have a higher term than every request of its candidate. */
   #checkGrant({ from, term, to }: PeerMessage, line: number): FoundViolation | null {
     const { term: highest, vote } = this.#link(to, from);
     if (vote === undefined || highest >= term) return null;
     return { ...requestOfOldTerm(vote, term, line), evidence: [{ line: vote.line, note: "the request" }] };
   }
 
+  /** A node must not acknowledge an append of a lower term than it has stored. */
   #checkAck({ from, index, term, to }: AppendResponse, line: number): FoundViolation | null {
     const link = this.#link(to, from);
-    const accepted = link.stale.findLast(({ append }) =>
-      (append.term === term || link.term < term) && endOf(append) === index &&
-      index > (link.acceptable.get(append.term) ?? 0)
-    );
+    const mayBeAnswered = (append: Append): boolean =>
+      endOf(append) === index && (append.term === term || link.term < term);
+    const hasNoOtherSource = (append: Append): boolean => index > (link.acceptable.get(append.term) ?? 0);
+    const accepted = link.stale.findLast(({ append }) => mayBeAnswered(append) && hasNoOtherSource(append));
     if (accepted === undefined) return null;
     const { append, stored } = accepted;
     const facts = {
@@ -201,19 +222,16 @@ export class TermOrder {
       stored: stored.term,
       isImplied: stored.isImplied,
     } as const;
-    const proof = [
-      proofOf(stored),
-      { line: accepted.line, note: "the append" },
-    ];
-    return violation(line, facts, proof);
+    return violation(line, facts, [proofOf(stored), { line: accepted.line, note: "the append" }]);
   }
 
-  #checkSnapshot({ from, snapshot }: InstallSnapshot, line: number): FoundViolation | null {
-    const known = this.#entryTerms.get(snapshot.index);
-    if (!this.#hasCompaction || known === undefined || known.has(snapshot.term) || known.has(0)) return null;
-    const { index, term } = snapshot;
-    const facts = { kind: "wrong-snapshot-term", node: from, snapshot: { index, term }, terms: [...known] } as const;
-    return violation(line, facts);
+  /** A snapshot must have the term of the entry at its index. */
+  #checkSnapshot({ from, snapshot: { index, term } }: InstallSnapshot, line: number): FoundViolation | null {
+    const terms = this.#entryTerms.get(index);
+    if (!this.#hasCompaction || terms === undefined) return null;
+    // The term 0 stands for an entry whose term the log does not show.
+    if (terms.has(term) || terms.has(0)) return null;
+    return violation(line, { kind: "wrong-snapshot-term", node: from, snapshot: { index, term }, terms: [...terms] });
   }
 
   #link(from: NodeId, to: NodeId): Link {
@@ -223,6 +241,13 @@ export class TermOrder {
       (): Link => ({ term: 0, asked: new Set(), answeredEarlier: new Set(), acceptable: new Map(), stale: [] }),
     );
   }
+}
+
+function recordRequest(link: Link, { term, type }: PeerMessage, event: LogEvent): void {
+  link.term = Math.max(link.term, term);
+  link.asked.add(`${type} ${term}`);
+  const reply = handlerReplyOf(event);
+  if (reply !== undefined && reply.term < term) link.answeredEarlier.add(term);
 }
 
 function proofOf({ isImplied, line, term }: StoredTerm): ProofLine {
