@@ -41,7 +41,8 @@ export { matchingRanges, overlap, parseTimes, rangesAround } from "./explain/par
 export { explainStep, explainTicket, stepsWithTicket } from "./explain/step.ts";
 export { explainRange } from "./explain/time_range.ts";
 export { findingsOf } from "./findings/findings_of.ts";
-export { buildTimeline, buildTimelines, hasInferredStates } from "./timeline/build_timeline.ts";
+export { buildTimeline, buildTimelines } from "./timeline/build_timeline.ts";
+export { hasInferredStates } from "./timeline/track_builder.ts";
 export { findNodeStep, laterRun, runsOfNode } from "./timeline/index/runs.ts";
 export { buildLoggedTimeline, groupsByRelevance, type LoggedTimeline } from "./timeline/logged_timeline.ts";
 export { openTimeline } from "./timeline/open_timeline.ts";

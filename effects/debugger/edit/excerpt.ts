@@ -1,5 +1,8 @@
-// Shrinks a log by leaving out lines. The reducer cannot say what another implementation would have sent in a shorter
-// run, so every line of the result is one of the original.
+// Shrinks a log by leaving out lines, for `raftfold shrink`. This is the method for logs that cannot be played again, such
+// as those of another Raft implementation: the reducer cannot say what that one would have sent in a shorter run.
+//
+// The target is the violation or hint that the excerpt must still show. The search first reads ever larger windows around
+// the lines that the target cites, until they reproduce it. Delta debugging then removes the lines that are not needed.
 import * as E from "fp-ts/lib/Either.js";
 import { groupBy } from "../../base/group_by.ts";
 import { attempt } from "../../base/problem.ts";
@@ -111,24 +114,32 @@ class ExcerptSearch {
     };
     const cited = await this.#read(isCited);
     // The elements of an array can share a place, so a place is a range of lines.
-    const ranges = [...groupBy(cited, placeOf).values()].map((own) => ({ ...own[0], end: own[own.length - 1].number }));
+    const ranges = [...groupBy(cited, placeOf).values()].map((lines) => ({
+      log: lines[0].log,
+      first: lines[0].number,
+      last: lines[lines.length - 1].number,
+    }));
     const isWithin = (window: number) => ({ log, number }: Line): boolean =>
-      number <= window || ranges.some((one) => one.log === log && number >= one.number - window && number <= one.end);
-    const ends = new Map(ranges.map(({ end, log }) => [log, end]));
+      number <= window ||
+      ranges.some((range) => range.log === log && number >= range.first - window && number <= range.last);
+    const ends = new Map(ranges.map(({ last, log }) => [log, last]));
     const isBeforeEnd = ({ log, number }: Line): boolean => number <= (ends.get(log) ?? Infinity);
-    let previous = 0;
+
+    let previousCount = 0;
     for (const isWanted of [...WINDOWS.map(isWithin), isBeforeEnd, () => true]) {
       const lines = await this.#read(isWanted);
-      if (lines.length === previous) continue;
-      previous = lines.length;
-      if (!await this.#isEnough(lines, lines.length)) continue;
+      if (lines.length === previousCount) continue;
+      previousCount = lines.length;
+      if (!await this.#reproduces(lines, lines.length)) continue;
+
       const shorter = lines.filter(isBeforeEnd);
-      const isEnough = shorter.length < lines.length && await this.#isEnough(shorter, lines.length);
-      return await this.#withQuoted(isEnough ? shorter : lines, isCited);
+      const isShorterEnough = shorter.length < lines.length && await this.#reproduces(shorter, lines.length);
+      return await this.#withQuoted(isShorterEnough ? shorter : lines, isCited);
     }
     return null;
   }
 
+  /** Repeats delta debugging on the lines that are not quoted, until a whole round removes nothing. */
   async minimize({ lines, quoted }: Start): Promise<readonly Line[]> {
     let best = lines;
     for (let before = Infinity; best.length < before;) {
@@ -137,7 +148,7 @@ class ExcerptSearch {
       for (let next = parts.next(); !next.done && !this.tries.over;) {
         const kept = new Set(next.value);
         const fewer = best.filter((line) => kept.has(line) || quoted.has(line));
-        const isEnough = fewer.length < best.length && await this.#isEnough(fewer, best.length);
+        const isEnough = fewer.length < best.length && await this.#reproduces(fewer, best.length);
         if (isEnough) best = fewer;
         next = parts.next(isEnough ? next.value : null);
       }
@@ -153,7 +164,10 @@ class ExcerptSearch {
     return null;
   }
 
-  /** A violation that argues from a missing message could otherwise be replaced by one that a removal has made. */
+  /**
+   * Pins the lines that prove the target. Otherwise removing a line could create a new "message is missing" violation,
+   * which the search would mistake for the original one.
+   */
   async #withQuoted(lines: readonly Line[], isCited: (line: Line) => boolean): Promise<Start> {
     const parts = byLog(lines);
     const files = this.#filesOf(parts);
@@ -163,7 +177,7 @@ class ExcerptSearch {
       places.map(({ file, line }) => parts[files.findIndex(({ name }) => name === file)][line - 1]),
     );
     const quoted = [...groupBy(lines.filter(isCited), placeOf).values()]
-      .flatMap((own) => own.length === 1 ? own : own.filter((line) => proof.has(line)));
+      .flatMap((atPlace) => atPlace.length === 1 ? atPlace : atPlace.filter((line) => proof.has(line)));
     return { lines, quoted: new Set(quoted) };
   }
 
@@ -184,11 +198,11 @@ class ExcerptSearch {
       };
       await runPasses(this.mode === "asSaved" ? readAsSaved(log, take) : log.read(take), sources, checkMemory);
     }
-    return byLog(lines).flatMap((own) => own.toSorted((a, b) => a.number - b.number));
+    return byLog(lines).flatMap((ofLog) => ofLog.toSorted((a, b) => a.number - b.number));
   }
 
-  /** `bestLength` is the size of the best result so far. */
-  async #isEnough(lines: readonly Line[], bestLength: number): Promise<boolean> {
+  /** Whether `lines` alone still show the target. Counts as a try. `bestLength` is the size of the best result so far. */
+  async #reproduces(lines: readonly Line[], bestLength: number): Promise<boolean> {
     const parts = byLog(lines);
     // Without its header, a file would be checked only in part, and could not be appended to another.
     if (parts.some(([first]) => this.#recorded.has(first.log) && !isHeader(first))) return false;
@@ -197,9 +211,9 @@ class ExcerptSearch {
   }
 
   #filesOf(parts: readonly (readonly Line[])[], write = asCollectedLine): readonly LogFile[] {
-    return parts.map((own, i) => ({
+    return parts.map((lines, i) => ({
       name: this.context.nameOf(i, parts.length),
-      lines: own.map(({ saved }) => write(saved)),
+      lines: lines.map(({ saved }) => write(saved)),
     }));
   }
 
@@ -222,7 +236,7 @@ class ExcerptSearch {
   #countUnsent({ findings: { log: { origin } }, group }: Target): number {
     if (!isFromRecorder(origin)) return 0;
     const { actions } = scenarioOf(() => eventsOfLog(group.events, origin.disk, this.context.checkMemory));
-    return actions.filter((one) => one.type === "input" ? isFromPeer(one.message) : !wasSent(one)).length;
+    return actions.filter((action) => action.type === "input" ? isFromPeer(action.message) : !wasSent(action)).length;
   }
 }
 

@@ -1,4 +1,4 @@
-// Finds the first step at which two runs diverge.
+// Finds the first step at which two runs of a node diverge, or at which two reducers diverge on one run (`raftfold diff`).
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
@@ -70,8 +70,8 @@ export function firstDifference(a: Run, b: Run, reducer: Reducer = coreStep): Fi
 export function reducersDiffer(run: Run, other: Reducer, reducer: Reducer = coreStep): FirstDifference | null {
   const comparison = new StepComparer(run, commonPayloadMode(run, run));
   for (const step of stepsOf(run, reducer)) {
-    const under = rerunStep(step, other);
-    const found = "what" in under ? under : comparison.compare(step, under);
+    const rerun = rerunStep(step, other);
+    const found = "what" in rerun ? rerun : comparison.compare(step, rerun);
     if (found !== null) return found;
   }
   return null;

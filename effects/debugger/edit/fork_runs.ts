@@ -12,8 +12,10 @@ import type { ForkedTimeline } from "./forked.ts";
 import { eventsOfTimeline, nodeOf, type RunEvent, type StateEvent } from "./run_events.ts";
 
 /**
- * The recorded events up to the fork, followed by the forked ones. A forked step has the number of its recorded step as
- * its line, until the fork has changed anything. From then on, lines are infinite.
+ * Yields the recorded events up to the fork, followed by the forked ones.
+ *
+ * Callers use an event's `line` to look up the recorded step. So a forked step has the number of its recorded step until
+ * the fork's first change, and `Infinity` from then on, when no recorded step corresponds to it.
  */
 export function* eventsOfFork(timeline: Timeline, fork: ForkedTimeline): Generator<RunEvent> {
   const latest = new Map<NodeId, Node>();
@@ -26,8 +28,8 @@ export function* eventsOfFork(timeline: Timeline, fork: ForkedTimeline): Generat
   const firstChange = Math.min(...fork.diverged.values());
   for (const [i, { after, before, message, node, outbox, recorded }] of fork.steps.entries()) {
     // A restart has the time of the step after it.
-    const timed = message === null ? fork.steps.at(i + 1)?.recorded ?? null : recorded;
-    if (timed !== null) at = timeline.step(timed).at ?? at;
+    const timedStep = message === null ? fork.steps.at(i + 1)?.recorded ?? null : recorded;
+    if (timedStep !== null) at = timeline.step(timedStep).at ?? at;
     const line = i < firstChange ? recorded ?? Infinity : Infinity;
     const previous = latest.get(node);
     latest.set(node, after);
@@ -44,10 +46,15 @@ export function* eventsOfFork(timeline: Timeline, fork: ForkedTimeline): Generat
 
 /** A run under construction, or the part of one that follows a jump. */
 interface RunBuilder {
+  /** The state in which the run begins. */
   readonly node: Node;
+  /** The number of the run among those of its node, from 1. */
   readonly run: number;
+  /** The number of steps that the run has taken before `inputs`. */
   readonly before: number;
+  /** The index up to which the node applies its log when it starts, or 0. */
   readonly applies: number;
+  /** The start time in milliseconds, if it is known. */
   readonly began: number | null;
   readonly inputs: Input[];
 }
@@ -56,19 +63,23 @@ interface RunBuilder {
 export function runsOfFork(timeline: Timeline, fork: ForkedTimeline): ReadonlyMap<NodeId, readonly Run[]> {
   const runs = new Map<NodeId, RunBuilder[]>(timeline.runs.map(({ node }) => [node, []]));
   for (const event of eventsOfFork(timeline, fork)) {
-    const own = entryOf(runs, nodeOf(event), () => []);
-    const run = own.at(-1);
-    if ("state" in event) own.push(beginRun(event, run));
+    const builders = entryOf(runs, nodeOf(event), () => []);
+    const run = builders.at(-1);
+    if ("state" in event) builders.push(beginRun(event, run));
     else if (event.type === "step") {
       run?.inputs.push({ message: event.message, ms: Math.max(0, Math.round((event.at ?? 0) - (run.began ?? 0))) });
     }
   }
+
+  // A node without any step still gets its first run.
+  const at = timeline.length === 0 ? null : timeline.step(1).at;
   for (const run of timeline.runs) {
-    const own = entryOf(runs, run.node, () => []);
-    const at = timeline.length === 0 ? null : timeline.step(1).at;
-    if (own.length === 0) own.push(beginRun({ type: "start", line: 0, at, state: run.state, run }));
+    const builders = entryOf(runs, run.node, () => []);
+    if (builders.length === 0) builders.push(beginRun({ type: "start", line: 0, at, state: run.state, run }));
   }
-  return new Map([...runs].map(([id, own]) => [id, own.map((run, i) => finishRun(run, i + 1 < own.length))]));
+  return new Map(
+    [...runs].map(([id, builders]) => [id, builders.map((run, i) => finishRun(run, i + 1 < builders.length))]),
+  );
 }
 
 function beginRun({ at, run, state: node, type }: StateEvent, previous?: RunBuilder): RunBuilder {
@@ -87,8 +98,8 @@ function startupAppliedIndex({ applied, commit }: Node): number {
   return commit > applied ? commit : 0;
 }
 
-function finishRun({ applies, before, began, inputs, node, run }: RunBuilder, again: boolean): Run {
+function finishRun({ applies, before, began, inputs, node, run }: RunBuilder, hasNextRun: boolean): Run {
   const time = began !== null && began > MIN_UNIX_MS ? O.some(new Date(began).toISOString()) : O.none;
   const segment = { version: EXACT_TIMES, sequence: run, run, began: time };
-  return { ...runOf(node, [], segment), applies, before, inputs, ended: !again };
+  return { ...runOf(node, [], segment), applies, before, inputs, ended: !hasNextRun };
 }

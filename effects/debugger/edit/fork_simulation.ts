@@ -178,9 +178,9 @@ export class ForkSimulation {
   #step(id: NodeId, message: Message, origin: ForkedOrigin, recorded: number | null): void {
     const host = this.#hosts.get(id);
     if (host === undefined) return;
-    const { before, after, outbox, sent } = host.take(message);
+    const { before, after, outbox, sent } = host.step(message);
     this.#steps.push({ node: id, origin, recorded, message, before, after, outbox });
-    for (const one of sent) this.#send(id, one);
+    for (const outgoing of sent) this.#send(id, outgoing);
     if (!this.#diverged.has(id)) return;
     if (outbox.some(({ type }) => type === "SnapshotWanted")) this.#report(host, host.makeSnapshot());
     this.#completeWork(host);
@@ -211,13 +211,17 @@ export class ForkSimulation {
       const { message } = this.#timeline.step(number);
       if (isSelfAddressed(message)) this.#step(id, message, "report", null);
     }
-    host.durableUpTo(Infinity);
+    host.completeWritesUpTo(Infinity);
     this.#completeWork(host);
   }
 
   /** A diverged node's writes and applies complete immediately. */
   #completeWork(host: ForkedNode): void {
-    for (let reports = host.work(); reports !== null && !this.isAtLimit; reports = host.work()) {
+    for (
+      let reports = host.completeNextWork();
+      reports !== null && !this.isAtLimit;
+      reports = host.completeNextWork()
+    ) {
       this.#report(host, reports);
     }
   }

@@ -52,7 +52,7 @@ export interface ForkedTimeline {
   readonly vanished: readonly number[];
   /** For each node whose inputs differ from the recording, the position in `steps` of its first difference. */
   readonly diverged: ReadonlyMap<NodeId, number>;
-  /** Those of the whole forked run, if the timeline has them. Their step numbers do not count restarts. */
+  /** The stops, partitions and losses of the whole run, if the timeline has them. Step numbers do not count restarts. */
   readonly disruptions?: readonly TimedDisruption[] | undefined;
   /** The states at the end. */
   readonly nodes: ReadonlyMap<NodeId, Node>;

@@ -1,9 +1,10 @@
-// Repeats in a fork the disruptions that its log states.
+// Repeats a log's disruptions (stopped nodes, partitions and lost messages) in a fork.
 import type { NodeId } from "../../../core/entry.ts";
 import { type Disruption, isBlocked, type Link, stoppedBy, type TimedDisruption } from "../../recorder/mod.ts";
 import { disruptionsUpTo } from "../timeline/index/disruptions.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
+/** Tracks which nodes are stopped and which links are blocked, so that `ForkSimulation` knows which messages are lost. */
 export class ForkedDisruptions {
   /** The disruptions before the fork and in it, with the fork's step numbers. */
   readonly happened: TimedDisruption[];
@@ -17,7 +18,7 @@ export class ForkedDisruptions {
     this.happened = [...disruptionsUpTo(timeline, at)];
     this.#pending = (timeline.disruptions ?? []).slice(this.happened.length);
     this.#stopped = new Set(stoppedBy(this.happened));
-    this.#blocked = this.happened.findLast((one) => one.type === "links")?.blocked ?? [];
+    this.#blocked = this.happened.findLast((disruption) => disruption.type === "links")?.blocked ?? [];
   }
 
   /** Removes and returns the recorded disruptions that come before the recorded step `number`. */
@@ -26,7 +27,7 @@ export class ForkedDisruptions {
     return this.#pending.splice(0, count < 0 ? Infinity : count);
   }
 
-  /** Lets a disruption happen after the fork's step `after`. */
+  /** Records a disruption that happens after the fork's step `after`. */
   add(disruption: Disruption, after: number): void {
     this.happened.push({ ...disruption, after });
     if (disruption.type === "stop") this.#stopped.add(disruption.node);

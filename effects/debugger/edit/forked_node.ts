@@ -1,9 +1,11 @@
-// A node with a model of its disk and state machine. The model decides whether a recorded input is still possible after
-// an edit, and which state a restart recovers.
+// A node with a model of its host's disk and state machine, for forks and for shrinking.
+//
+// An edited run has no recorded host, so the model tracks the work that the reducer has requested. It decides whether a
+// recorded input is still possible, what a correct host would report next, and which state a restart recovers.
 import * as O from "fp-ts/lib/Option.js";
 import { type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
-import { type Entry, isConfChange, NO_BYTES, NO_ENTRIES, type NodeId } from "../../../core/entry.ts";
+import { type Entry, isConfChange, NO_BYTES, type NodeId } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -93,7 +95,8 @@ export class ForkedNode {
     return { node, disks, snapshots, handed, configurationAt: (index) => this.configurationAt(index) };
   }
 
-  take(message: Message): TakenStep & { readonly sent: readonly SentMessage[] } {
+  /** Runs the reducer on `message` and updates the model. */
+  step(message: Message): TakenStep & { readonly sent: readonly SentMessage[] } {
     const before = this.node;
     const [after, outbox] = this.#reducer(before, message);
     return { before, message, after, outbox, sent: this.follow({ before, message, after, outbox }) };
@@ -102,11 +105,11 @@ export class ForkedNode {
   /** Updates the model after a step that was taken elsewhere, and returns the messages of that step. */
   follow({ after, message, outbox }: TakenStep, line = 0): readonly SentMessage[] {
     this.node = after;
-    this.#takeReport(message);
+    this.#recordReport(message);
     const sent: SentMessage[] = [];
     for (const effect of outbox) {
       if (effect.type === "Send") sent.push({ message: effect.message, waitsFor: null });
-      if (effect.type === "Apply") this.#hand(effect.entries);
+      if (effect.type === "Apply") this.#passToStateMachine(effect.entries);
       if (effect.type === "RestoreSnapshot") this.restored = effect.snapshot;
       if (effect.type !== "Persist") continue;
       const waitsFor = this.#addWrite(effect, line);
@@ -116,20 +119,20 @@ export class ForkedNode {
   }
 
   /** Completes a write and all earlier ones. */
-  durable(write: Write): void {
-    if (write.before !== null) this.#complete(this.#writes.indexOf(write) + 1);
+  completeWrite(write: Write): void {
+    if (write.before !== null) this.#completeOldest(this.#writes.indexOf(write) + 1);
   }
 
   /** Completes the writes that were requested up to a line. */
-  durableUpTo(line: number): void {
-    this.#complete(this.#writes.findLastIndex((write) => write.line <= line) + 1);
+  completeWritesUpTo(line: number): void {
+    this.#completeOldest(this.#writes.findLastIndex((write) => write.line <= line) + 1);
   }
 
   /**
    * Completes a pending write, or else a pending apply. Returns the resulting messages, or null if nothing is pending.
    */
-  work(): readonly Message[] | null {
-    if (this.#writes.length > 0) return this.#complete(1)[0].persist.then.filter(isSelfAddressed);
+  completeNextWork(): readonly Message[] | null {
+    if (this.#writes.length > 0) return this.#completeOldest(1)[0].persist.then.filter(isSelfAddressed);
     const { handed, nextChange, node, restored } = this;
     if (restored !== null) return [{ type: "SnapshotAvailable", ...restored }];
     if (nextChange !== null) return [{ type: "ApplyConfChange", change: nextChange }];
@@ -158,40 +161,55 @@ export class ForkedNode {
 
   /** Starts the node in a state, with a matching disk. The crash before it has cut off `unwritten` writes. */
   begin(node: Node, { unwritten }: Pick<Recovery, "unwritten"> = { unwritten: 0 }): void {
-    const cutOff = unwritten === 0
-      ? undefined
-      : this.#writes.filter(({ persist }) => persist.sync).slice(-unwritten)[0];
-    const lost = cutOff === undefined ? [] : this.#writes.slice(this.#writes.indexOf(cutOff));
-    for (const write of lost) write.isLost = true;
-    this.#complete(Infinity);
+    this.#endProcess(unwritten);
+    this.node = node;
+    this.#resetDisk(node);
+    this.#resetStateMachine(node);
+  }
+
+  /** Loses the last `unwritten` synced writes and all writes after them. The earlier writes become durable. */
+  #endProcess(unwritten: number): void {
+    const synced = this.#writes.filter(({ persist }) => persist.sync);
+    if (unwritten > 0 && synced.length > 0) {
+      const [firstLost] = synced.slice(-unwritten);
+      for (const write of this.#writes.slice(this.#writes.indexOf(firstLost))) write.isLost = true;
+    }
+    this.#completeOldest(this.#writes.length);
     this.#process.hasCrashed = true;
     this.#process = { hasCrashed: false };
+  }
 
-    this.node = node;
-    const { applied, commit, configuration, log, pendingSnapshot, snapshot, stable } = this.node;
+  /** The entries after the stable index become one pending write. */
+  #resetDisk(node: Node): void {
+    const { log, stable } = node;
     this.#disk = diskOf(node);
     if (stable < log.lastIndex && log.knows(stable)) {
       const before = { ...this.#disk, log: Log.of(log.snapshot, log.slice(log.first, stable)) };
       this.#writes.push({ persist: { sync: true, then: [] }, line: 0, before, isLost: false, process: this.#process });
     }
+  }
+
+  #resetStateMachine(node: Node): void {
+    const { applied, commit, configuration, log, pendingSnapshot, snapshot, stable } = node;
     const newest = O.isSome(snapshot) ? snapshot.value.index : applied;
     this.snapshots = this.snapshots.filter(({ index }) => index <= newest);
     if (O.isSome(snapshot)) this.#addSnapshot(snapshot.value);
+
     this.restored = null;
     this.#reported = 0;
     this.#changes = [];
     this.handed = Math.max(applied, log.snapshot.index);
-    this.#configure(this.handed, configuration);
-    this.#hand(O.isSome(pendingSnapshot) ? NO_ENTRIES : log.slice(this.handed + 1, Math.min(commit, stable)));
+    this.#setConfiguration(this.handed, configuration);
+    if (O.isNone(pendingSnapshot)) this.#passToStateMachine(log.slice(this.handed + 1, Math.min(commit, stable)));
   }
 
-  #takeReport(message: Message): void {
+  #recordReport(message: Message): void {
     if (isSelfAddressed(message)) {
-      this.#complete(
+      this.#completeOldest(
         this.#writes.findIndex(({ persist }) => persist.then.some((one) => isSameReport(one, message))) + 1,
       );
     } else if (message.type === "ApplyConfChange") {
-      this.#configure(this.#changes.shift()?.index ?? this.node.applied, this.node.configuration);
+      this.#setConfiguration(this.#changes.shift()?.index ?? this.node.applied, this.node.configuration);
     } else if (message.type === "Applied") {
       this.#reported = message.index;
       while (this.nextChangeIndex <= message.index) this.#changes.shift();
@@ -213,18 +231,18 @@ export class ForkedNode {
       this.handed = snapshot.index;
       this.restored = null;
       this.#addSnapshot(snapshot);
-      this.#configure(snapshot.index, snapshot.configuration);
+      this.#setConfiguration(snapshot.index, snapshot.configuration);
     }
     return write;
   }
 
-  #complete(count: number): readonly Write[] {
+  #completeOldest(count: number): readonly Write[] {
     const completed = this.#writes.splice(0, count);
     for (const write of completed) write.before = null;
     return completed;
   }
 
-  #hand(entries: readonly Entry[]): void {
+  #passToStateMachine(entries: readonly Entry[]): void {
     for (const entry of entries) if (isConfChange(entry)) this.#changes.push(entry);
     this.handed = entries.at(-1)?.index ?? this.handed;
   }
@@ -234,11 +252,9 @@ export class ForkedNode {
     this.snapshots.push(snapshot);
   }
 
-  #configure(index: number, members: ConfigurationIds): void {
-    this.#configurations = [...this.#configurations.filter((one) => one.index < index), {
-      index,
-      members: idsOf(members),
-    }];
+  #setConfiguration(index: number, members: ConfigurationIds): void {
+    const earlier = this.#configurations.filter((configuration) => configuration.index < index);
+    this.#configurations = [...earlier, { index, members: idsOf(members) }];
   }
 }
 

@@ -41,17 +41,22 @@ const MAX_OFFSET = 8;
 /** Returns a small variation of the actual outcome that matches the recorded checksum, if one is found. */
 export function guess(step: UnknownOutcome): Step | null {
   const { actual: [node, outbox], check, keyframe, message, outcomes } = step;
-  const before = outcomes.at(-1)?.[0] ?? keyframe;
+  const [before] = outcomes.at(-1) ?? [keyframe];
   // Each try hashes all steps since the keyframe again.
   let triesLeft = Math.floor(MAX_HASHED_STEPS / (outcomes.length + 1));
-  const firstMatch = (candidates: readonly Step[], bits: number): Step | undefined =>
-    candidates.find((candidate) => triesLeft-- > 0 && (checksumAfter(step, candidate) & bits) === (check & bits));
+  const matches = (candidate: Step, bits: number): boolean => {
+    if (triesLeft <= 0) return false;
+    triesLeft--;
+    return (checksumAfter(step, candidate) & bits) === (check & bits);
+  };
 
   const states = [node, ...stateVariants(before, node, message)];
-  const [state] = firstMatch(states.map((one) => [one, outbox]), STATE_BITS) ?? [];
-  if (state === undefined) return null;
-  const outboxes = [outbox, ...outboxVariants(outbox, state)];
-  return firstMatch(outboxes.map((one) => [state, one]), OUTBOX_BITS) ?? null;
+  const guessedState = states.find((state) => matches([state, outbox], STATE_BITS));
+  if (guessedState === undefined) return null;
+
+  const outboxes = [outbox, ...outboxVariants(outbox, guessedState)];
+  const guessedOutbox = outboxes.find((effects) => matches([guessedState, effects], OUTBOX_BITS));
+  return guessedOutbox === undefined ? null : [guessedState, guessedOutbox];
 }
 
 function checksumAfter({ keyframe, outcomes, payloads }: UnknownOutcome, [node, outbox]: Step): number {

@@ -1,5 +1,8 @@
-// A timeline drops some details of a native message log that `replay` uses. These functions add them to the events of the
-// timeline again, so that `replay` finds the same in a log that is written from those events.
+// Restores details of a native message log that its timeline omits: each node's own clock, repeated states, and the
+// `raftfold: applied` lines.
+//
+// `fork` and `export` write a new log from a timeline's events, and `replay` must find the same in that log as in the
+// original. Each function here wraps the stream of events, and matches events to the original lines by file and line.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
@@ -7,11 +10,18 @@ import { type AppliedCommand, type Findings, isJustStarted } from "../../logs/mo
 import type { Timeline } from "../timeline/timeline.ts";
 import { nodeOf, type RunEvent } from "./run_events.ts";
 
-/** The line and the file of a recorded step. Null for other events, and for the steps of a fork after its first change. */
-function placeOf({ line, type }: RunEvent, timeline: Timeline): string | null {
+/** Identifies a line among all files of a run. */
+type PlaceKey = string;
+
+function placeKey(file: string, line: number): PlaceKey {
+  return `${line} ${file}`;
+}
+
+/** Where a recorded step was logged. Null for other events, and for the steps of a fork after its first change. */
+function placeOf({ line, type }: RunEvent, timeline: Timeline): PlaceKey | null {
   if (type !== "step" || line > timeline.length) return null;
   const { at, file } = timeline.step(line).place;
-  return `${at} ${file}`;
+  return placeKey(file, at);
 }
 
 /**
@@ -25,16 +35,20 @@ export function* asLoggedByProcesses(
 ): Generator<RunEvent> {
   const times = timesByPlace(logs);
   const files = logs.flatMap(({ story }) => story.joining.files);
-  const startOf = (own: readonly RunEvent[]): readonly [file: number, line: number] => {
-    const first = own.find((event) => placeOf(event, timeline) !== null);
-    if (first === undefined) return [files.length, 0];
+  const startOf = (ofNode: readonly RunEvent[]): { readonly fileIndex: number; readonly line: number } => {
+    const first = ofNode.find((event) => placeOf(event, timeline) !== null);
+    if (first === undefined) return { fileIndex: files.length, line: 0 };
     const { at, file } = timeline.step(first.line).place;
-    return [files.indexOf(file), at];
+    return { fileIndex: files.indexOf(file), line: at };
   };
-  const byNode = [...groupBy([...events], nodeOf).values()].map((own) => ({ own, start: startOf(own) }));
-  for (const { own } of byNode.sort(({ start: a }, { start: b }) => a[0] - b[0] || a[1] - b[1])) {
+  const nodes = [...groupBy([...events], nodeOf).values()]
+    .map((ofNode) => ({ ofNode, start: startOf(ofNode) }))
+    .sort((a, b) => a.start.fileIndex - b.start.fileIndex || a.start.line - b.start.line);
+
+  for (const { ofNode } of nodes) {
+    // How far the node's own clock is ahead of the timeline's.
     let aheadMs = 0;
-    for (const event of own) {
+    for (const event of ofNode) {
       const logged = times.get(placeOf(event, timeline));
       if (event.at !== null && logged !== undefined) aheadMs = logged - event.at;
       yield event.at === null ? event : { ...event, at: event.at + aheadMs };
@@ -42,13 +56,13 @@ export function* asLoggedByProcesses(
   }
 }
 
-function timesByPlace(logs: readonly Findings[]): ReadonlyMap<string | null, number> {
+function timesByPlace(logs: readonly Findings[]): ReadonlyMap<PlaceKey | null, number> {
   const times = new Map<string, number>();
   for (const { story: { groups, locate } } of logs) {
     for (const { events } of groups) {
       for (const { at, line: number } of events) {
         const { file, line } = locate(number);
-        if (at !== null) times.set(`${line} ${file}`, at);
+        if (at !== null) times.set(placeKey(file, line), at);
       }
     }
   }
@@ -72,7 +86,9 @@ export function* withRepeatedStates(
       const { after: { id }, at, before: state, line } = event;
       const place = placeOf(event, timeline);
       const isRepeated = places.get(place);
-      if (places.delete(place) && isRepeated) yield { type: "jump", line: line - 0.5, at, state, isRepeated };
+      places.delete(place);
+      // A state comes half a line before the step that it precedes.
+      if (isRepeated === true) yield { type: "jump", line: line - 0.5, at, state, isRepeated };
       else if (isRepeated === false && hasStepped.has(id)) {
         yield { type: isJustStarted(state) ? "restart" : "jump", line: line - 0.5, at, state };
       }
@@ -83,8 +99,8 @@ export function* withRepeatedStates(
 }
 
 /** The line and the file of each node's first message after a stated state, and whether that state follows a gap. */
-function placesAfterStates(logs: readonly Findings[]): Map<string | null, boolean> {
-  const places = new Map<string | null, boolean>();
+function placesAfterStates(logs: readonly Findings[]): Map<PlaceKey | null, boolean> {
+  const places = new Map<PlaceKey | null, boolean>();
   for (const { story: { groups, locate } } of logs.filter(({ log }) => log.origin.kind !== "foreign")) {
     for (const { events } of groups) {
       const stated = new Map<NodeId, boolean>();
@@ -93,7 +109,7 @@ function placesAfterStates(logs: readonly Findings[]): Map<string | null, boolea
         const isRepeated = stated.get(node) === true;
         if (happened.kind !== "message" || !stated.delete(node)) continue;
         const { file, line } = locate(number);
-        places.set(`${line} ${file}`, isRepeated);
+        places.set(placeKey(file, line), isRepeated);
       }
     }
   }
@@ -121,24 +137,24 @@ export function* withAppliedCommands(
   }
 }
 
-function appliedCommandsByPlace(logs: readonly Findings[]): Map<string, AppliedCommand[]> {
-  const commands = new Map<string, AppliedCommand[]>();
-  for (
-    const { story: { groups, locate } } of logs.filter(({ log }) =>
-      log.origin.kind !== "foreign" && log.origin.hasStatements
-    )
-  ) {
-    // A host may apply entries when it starts, before the first step in its file.
-    const latest = new Map<string, number>();
-    const early = new Map<string, AppliedCommand[]>();
-    for (const { events } of groups) {
+/** The applied commands, by the place of the message that precedes them in their file. */
+function appliedCommandsByPlace(logs: readonly Findings[]): Map<PlaceKey, AppliedCommand[]> {
+  const commands = new Map<PlaceKey, AppliedCommand[]>();
+  for (const { log: { origin }, story } of logs) {
+    if (origin.kind === "foreign" || !origin.hasStatements) continue;
+    const lastMessageLines = new Map<string, number>();
+    // A host may apply entries when it starts. Those commands are attached to the first message of their file.
+    const appliedAtStart = new Map<string, AppliedCommand[]>();
+    for (const { events } of story.groups) {
       for (const { happened, line: number } of events) {
-        const { file, line } = locate(number);
-        if (happened.kind === "applied" && !latest.has(file)) pushTo(early, file, happened.applied);
-        else if (happened.kind === "applied") pushTo(commands, `${latest.get(file)} ${file}`, happened.applied);
-        else if (happened.kind === "message") {
-          if (!latest.has(file)) commands.set(`${line} ${file}`, early.get(file) ?? []);
-          latest.set(file, line);
+        const { file, line } = story.locate(number);
+        const lastMessageLine = lastMessageLines.get(file);
+        if (happened.kind === "applied") {
+          if (lastMessageLine === undefined) pushTo(appliedAtStart, file, happened.applied);
+          else pushTo(commands, placeKey(file, lastMessageLine), happened.applied);
+        } else if (happened.kind === "message") {
+          if (lastMessageLine === undefined) commands.set(placeKey(file, line), appliedAtStart.get(file) ?? []);
+          lastMessageLines.set(file, line);
         }
       }
     }

@@ -1,14 +1,21 @@
-// Describes an index by its distance from a node's own indexes, such as its commit index. An edit shifts all indexes,
-// but a host that snapshots "the last applied entry" or forgets "the entries after its snapshot" still does the same.
+// Describes a log index relative to a node's own indexes, so that it stays meaningful after the run has been edited.
+//
+// Suppose that a host compacts its log up to index 38 when it has applied index 40. After `shrink` has removed 30 commands,
+// index 38 no longer exists, but "2 below the applied index" still does. The node's own indexes are the landmarks, and a
+// mark is an offset from one of them.
 
 /** Named indexes. If several are equal, the first one stands for them. */
 export type Landmarks<Name extends string> = Readonly<Record<Name, number>>;
 
-/** @ignore */
+/**
+ * An index as an offset from a landmark.
+ *
+ * @ignore
+ */
 export interface Mark<Name extends string> {
   readonly from: Name;
   readonly offset: number;
-  /** The nearest landmark below an index that lies between two of them. */
+  /** If the index lies between two landmarks, the lower one. The index must stay above it. */
   readonly above?: Name;
 }
 
@@ -22,7 +29,7 @@ export function markOf<Name extends string>(index: number, landmarks: Landmarks<
   return offset < 0 && lower !== undefined ? { from, offset, above: lower } : { from, offset };
 }
 
-/** The index that has the same place among other landmarks, as far as they leave room for it. */
+/** Converts a mark back to an index, using the landmarks of the edited run. It stays above `above` if there is room. */
 export function indexAt<Name extends string>({ above, from, offset }: Mark<Name>, landmarks: Landmarks<Name>): number {
   const lowest = above === undefined ? 0 : Math.min(landmarks[above] + 1, landmarks[from]);
   return Math.max(landmarks[from] + offset, lowest);

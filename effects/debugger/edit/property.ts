@@ -53,11 +53,11 @@ export interface Objection {
 
 /** The first violation of `property` in `script`; null if there is none. */
 export function objectionTo(script: Script, property: AnyProperty, reducer: Reducer = coreStep): Objection | null {
-  const watcher = new PropertyRunner(script.nodes, property());
+  const runner = new PropertyRunner(script.nodes, property());
   const lines: ScriptLine[] = [];
   for (const happened of play(script, reducer)) {
     lines.push(happened.line);
-    const sentence = watcher.see(happened);
+    const sentence = runner.observe(happened);
     if (sentence !== null) {
       const number = "number" in happened ? happened.number : 0;
       return { sentence, node: happened.line.node, number, lines };
@@ -89,14 +89,14 @@ export function doesTheSame(other: Reducer): Property {
     } catch (error) {
       return `the other version throws: ${error}`;
     }
-    const [one] = differencesOf([after, outbox], outcome);
-    return one === undefined
-      ? null
-      : `the other version differs in ${one.path.replace(/^\[0\]\.?/, "node.").replace(/^\[1\]/, "outbox")}`;
+    const [difference] = differencesOf([after, outbox], outcome);
+    if (difference === undefined) return null;
+    const field = difference.path.replace(/^\[0\]\.?/, "node.").replace(/^\[1\]/, "outbox");
+    return `the other version differs in ${field}`;
   };
 }
 
-/** Runs a property over the steps of a script. */
+/** Runs a property over the steps of a script. Its methods return the description of a violation, or null. */
 export class PropertyRunner {
   readonly #stepCheck: StepCheck | null;
   readonly #checks: readonly Check[];
@@ -107,11 +107,11 @@ export class PropertyRunner {
     this.#checks = typeof property === "function" ? [] : [property].flat();
     this.#hosts = nodes.map((node) => new ScriptHost(node));
     for (const host of this.#hosts) {
-      this.#guarded((check) => check.started?.(host, host.node, outboxOfStart(host.node), this.#cluster));
+      this.#runChecks((check) => check.started?.(host, host.node, outboxOfStart(host.node), this.#cluster));
     }
   }
 
-  see(happened: ScriptStep | ScriptStart): string | null {
+  observe(happened: ScriptStep | ScriptStart): string | null {
     return "outbox" in happened
       ? this.stepped({ ...happened, message: happened.line.message })
       : this.restarted(happened.node);
@@ -122,7 +122,7 @@ export class PropertyRunner {
     if (host === undefined) return null;
     host.node = node;
     host.incarnation++;
-    return this.#guarded((check) => {
+    return this.#runChecks((check) => {
       check.crashed?.(host, this.#cluster);
       check.started?.(host, node, outboxOfStart(node), this.#cluster);
     });
@@ -134,7 +134,7 @@ export class PropertyRunner {
     host.node = after;
     // A check in JavaScript may return nothing instead of null.
     if (this.#stepCheck !== null) return this.#stepCheck({ number, before, message, after, outbox }) ?? null;
-    return this.#guarded((check) => {
+    return this.#runChecks((check) => {
       // Only its arrival shows that a message has left its sender.
       if (isFromPeer(message)) check.released?.(message, this.#viewOf(message.from), this.#cluster);
       check.stepped?.({ host, before, message, after, outbox }, this.#cluster);
@@ -149,9 +149,10 @@ export class PropertyRunner {
     return { hosts: this.#hosts };
   }
 
-  #guarded(show: (check: Check) => void): string | null {
+  /** Calls `notify` for each check, and returns the message of the first violation, or null. */
+  #runChecks(notify: (check: Check) => void): string | null {
     try {
-      this.#checks.forEach((check) => show(check));
+      this.#checks.forEach((check) => notify(check));
       return null;
     } catch (error) {
       if (error instanceof Violation) return error.message;
@@ -160,7 +161,7 @@ export class PropertyRunner {
   }
 }
 
-/** A script has only the state that `start` has returned. */
+/** Reconstructs the outbox that `start` returned with this state, because a script stores only the state. */
 function outboxOfStart({ applied, commit, log, pendingSnapshot, stable }: Node): Outbox {
   const last = Math.min(commit, stable);
   return applied < last && O.isNone(pendingSnapshot) ? [{ type: "Apply", entries: log.slice(applied + 1, last) }] : [];

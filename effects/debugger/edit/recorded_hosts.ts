@@ -1,4 +1,8 @@
-// Follows the hosts of an unedited run, to learn what an edited run needs to repeat their restarts.
+// Works out how each recorded state of a node came about, so that a fork or a shrunken run can repeat it.
+//
+// A log states a node's full state at a restart, or at a "jump", where the state changes without a step (for example after
+// lost lines). That state cannot be copied into an edited run, whose node has stored other entries. So `RecordedHosts`
+// follows the unedited run and records an `Origin` for each state, and `repeatState` applies it to the edited run.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
@@ -18,7 +22,10 @@ import { eventsOfTimeline, type RunEvent, type StateEvent, type StepEvent } from
 export interface Origin {
   /** Absent if the node has not restarted. */
   readonly recovery?: Recovery;
-  /** Set if nothing but the record explains the state. It then holds only after the state with this outline. */
+  /**
+   * Set if the steps before the state do not explain it. The recorded state is then reused only if the edited node has
+   * this outline (see `outlineOf`).
+   */
   readonly follows?: string;
 }
 
@@ -36,7 +43,7 @@ export class RecordedHosts {
     return this.nodes.get(event.after.id)?.follow(event, event.line) ?? [];
   }
 
-  /** Returns null for the first state of a node. */
+  /** Follows a start, a restart or a jump, and returns its origin. Returns null for the first state of a node. */
   stated({ line, state, type }: StateEvent): Origin | null {
     const host = this.nodes.get(state.id);
     if (type === "start" || host === undefined) {
@@ -49,7 +56,7 @@ export class RecordedHosts {
       return { follows };
     }
     this.#durableLines ??= durableLinesOf(this.#events());
-    host.durableUpTo(this.#durableLines.get(line) ?? 0);
+    host.completeWritesUpTo(this.#durableLines.get(line) ?? 0);
     const recovery = recoveryOf(host.crash, state);
     const isExplained = outlineOf(recover(host.crash, recovery, state)) === outlineOf(state);
     host.begin(state, recovery);
@@ -70,7 +77,10 @@ export function originsIn(timeline: Timeline): ReadonlyMap<number, Origin> {
   return origins;
 }
 
-/** Takes the evidence from the same place as the hints of `replay`, so that both see the same losses. */
+/**
+ * For the line of each restart, the last line whose write is known to have been durable. The hints of `replay` use the same
+ * evidence, so both see the same losses.
+ */
 function durableLinesOf(events: Iterable<RunEvent>): ReadonlyMap<number, number> {
   const restarts = new Restarts(true);
   for (const event of events) {
@@ -85,11 +95,15 @@ function durableLinesOf(events: Iterable<RunEvent>): ReadonlyMap<number, number>
 /** Repeats a recorded change of state on a node of an edited run. Returns false if it no longer applies. */
 export function repeatState(host: ForkedNode, recorded: Node, { follows, recovery }: Origin): boolean {
   const isAsRecorded = follows === outlineOf(host.node) && !hasOtherCommands(host.node, recorded);
-  if (recovery !== undefined) host.begin(isAsRecorded ? recorded : recover(host.crash, recovery, recorded), recovery);
-  else if (isAsRecorded) host.node = recorded;
-  return recovery !== undefined || isAsRecorded;
+  if (recovery === undefined) {
+    if (isAsRecorded) host.node = recorded;
+    return isAsRecorded;
+  }
+  host.begin(isAsRecorded ? recorded : recover(host.crash, recovery, recorded), recovery);
+  return true;
 }
 
+/** A summary of a state for comparisons: its role, hard state, indexes and members, but no timers or payloads. */
 function outlineOf({ applied, commit, configuration, log, role, snapshot, term, vote }: Node): string {
   const snapshotIndex = O.isSome(snapshot) ? snapshot.value.index : 0;
   const indexes = [log.snapshot.index, snapshotIndex, applied, commit, log.lastIndex];

@@ -113,10 +113,8 @@ export function recoveryOf(crash: Crash, state: Node): Recovery {
   const losses: Losses = isEmpty ? { everything: true } : {
     ...hardStateLosses(disk, state),
     ...logLosses(disk, state, snapshot),
-    ...!hasSameMembers(crash.configurationAt(state.applied), state.configuration) &&
-      { configuration: idsOf(state.configuration) },
+    ...configurationLosses(crash, state),
   };
-  const commitUpToEnd = (commit: number): number => Math.min(commit, state.log.lastIndex);
   return {
     unwritten,
     snapshotAge: position < 0 ? null : snapshots.length - 1 - position,
@@ -126,23 +124,25 @@ export function recoveryOf(crash: Crash, state: Node): Recovery {
       disk: disk.log.snapshot.index,
     }),
     applied: markOf(state.applied, { snapshot, applied: node.applied, handed }),
-    commit: state.commit < commitUpToEnd(disk.syncedCommit)
-      ? "lost"
-      : state.commit < commitUpToEnd(disk.commit)
-      ? "synced"
-      : "latest",
+    commit: recoveredCommit(disk, state),
     ...Object.keys(losses).length > 0 && { losses },
   };
 }
 
-/** The position of the disk that has the state's hard state and log, or else one of them. */
+/** Which of the stored commit indexes the node has recovered. */
+function recoveredCommit(disk: Disk, { commit, log }: Node): Recovery["commit"] {
+  if (commit < Math.min(disk.syncedCommit, log.lastIndex)) return "lost";
+  return commit < Math.min(disk.commit, log.lastIndex) ? "synced" : "latest";
+}
+
+/** The position of the disk that explains `state` best. The tests go from an exact match to the weakest one. */
 function bestDisk(disks: readonly Disk[], state: Node): number {
   const hasHardState = ({ term, vote }: Disk): boolean => term === state.term && sameId(vote, state.vote);
   const hasLog = ({ log }: Disk): boolean =>
     log.lastIndex === state.log.lastIndex && log.last.term === state.log.last.term;
   const tests = [
     (disk: Disk) => hasHardState(disk) && hasLog(disk),
-    // The log has lost steps, in which the node stored more.
+    // The state is ahead of the disk, because the message log lacks some steps.
     (disk: Disk) => state.term >= disk.term && state.log.matches(disk.log.lastIndex, disk.log.last.term),
     hasLog,
   ];
@@ -154,6 +154,10 @@ function hardStateLosses(disk: Disk, { term, vote }: Node): Losses {
     return { term: markOf(term, { zero: 0, entry: disk.log.last.term, stored: disk.term }), vote: O.toNullable(vote) };
   }
   return term === disk.term && O.isSome(disk.vote) && !sameId(vote, disk.vote) ? { vote: O.toNullable(vote) } : {};
+}
+
+function configurationLosses(crash: Crash, { applied, configuration }: Node): Losses {
+  return hasSameMembers(crash.configurationAt(applied), configuration) ? {} : { configuration: idsOf(configuration) };
 }
 
 function logLosses(disk: Disk, { log }: Node, snapshot: number): Losses {
@@ -176,20 +180,22 @@ export function recover(crash: Crash, recovery: Recovery, recorded: Node): Node 
   const { disks, handed, node } = crash;
   const { losses = {} } = recovery;
   if (losses.everything) return recorded;
+
   const disk = disks[Math.min(recovery.unwritten, disks.length - 1)];
   const stored = losses.revived === undefined ? disk.log : withRevivedEntries(disk, losses.revived);
   const chosen = chooseSnapshot(crash, recovery, stored);
   const snapshot = chosen?.index ?? 0;
-  const first = stored.snapshot.index;
-  const landmarks = { snapshot, commit: disk.commit, last: stored.lastIndex };
-  const last = clamp(losses.end === undefined ? Infinity : indexAt(losses.end, landmarks), snapshot, stored.lastIndex);
-  const wanted = indexAt(recovery.applied, { snapshot, applied: node.applied, handed });
-  const applied = clamp(Math.min(wanted, handed), Math.max(first, snapshot), Math.max(first, last));
-  const base = clamp(
-    indexAt(recovery.base, { snapshot, memory: node.log.snapshot.index, disk: first }),
-    first,
-    applied,
-  );
+
+  // Convert the marks to indexes, and keep them in a possible order: stored base <= base <= applied <= last.
+  const storedBase = stored.snapshot.index;
+  const endLandmarks = { snapshot, commit: disk.commit, last: stored.lastIndex };
+  const wantedLast = losses.end === undefined ? Infinity : indexAt(losses.end, endLandmarks);
+  const last = clamp(wantedLast, snapshot, stored.lastIndex);
+  const wantedApplied = Math.min(indexAt(recovery.applied, { snapshot, applied: node.applied, handed }), handed);
+  const applied = clamp(wantedApplied, Math.max(storedBase, snapshot), Math.max(storedBase, last));
+  const wantedBase = indexAt(recovery.base, { snapshot, memory: node.log.snapshot.index, disk: storedBase });
+  const base = clamp(wantedBase, storedBase, applied);
+
   const log = Log.of(stored.idAt(base), stored.slice(base + 1, last));
   const commit = { latest: disk.commit, synced: disk.syncedCommit, lost: 0 }[recovery.commit];
   const terms = { zero: 0, entry: disk.log.last.term, stored: disk.term };

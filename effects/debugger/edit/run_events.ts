@@ -21,6 +21,7 @@ export interface StepEvent extends LogStep {
   readonly type: "step";
 }
 
+/** A node's first state, its state after a restart, or a jump: a change of state that no step explains. */
 export interface StateEvent extends Pick<LogStep, "at" | "line"> {
   readonly type: Exclude<StateKind, "same">;
   readonly state: Node;
@@ -43,19 +44,26 @@ export function nodeOf(event: RunEvent): NodeId {
   return event.type === "applied" ? event.applied.node : event.state.id;
 }
 
-/** A log shows a state only through a step, so this adds a tick after a restart that ends its node's events. */
+/** Offsets in lines that order an event between two steps: a state before its step, and a tick after that state. */
+const STATE_OFFSET = -0.5;
+const FINAL_TICK_OFFSET = 0.25;
+
+/** Appends a tick for each node whose last event is a restart or a jump, because a log shows a state only with a step. */
 export function withFinalTicks(events: readonly RunEvent[], reducer: Reducer): readonly RunEvent[] {
   const lastEvents = new Map<NodeId, RunEvent>();
   for (const event of events) if (event.type !== "applied") lastEvents.set(nodeOf(event), event);
-  return events.concat([...lastEvents.values()].flatMap((event): readonly StepEvent[] => {
-    if (event.type !== "restart" && event.type !== "jump") return [];
+
+  const ticks: StepEvent[] = [];
+  for (const event of lastEvents.values()) {
+    if (event.type !== "restart" && event.type !== "jump") continue;
     const { at, line, state: before } = event;
     const [after, outbox] = reducer(before, PATIENT_TICK);
-    return [{ type: "step", line: line + 0.25, at, before, message: PATIENT_TICK, after, outbox }];
-  }));
+    ticks.push({ type: "step", line: line + FINAL_TICK_OFFSET, at, before, message: PATIENT_TICK, after, outbox });
+  }
+  return events.concat(ticks);
 }
 
-/** The events of a timeline up to its step `last`. A state comes half a line before the step that it precedes. */
+/** The events of a timeline up to its step `last`. */
 export function* eventsOfTimeline(timeline: Timeline, last: number = timeline.length): Generator<RunEvent> {
   const runs = new Map(timeline.runs.map((run) => [run.first, run]));
   const jumps = new Set(jumpsOf(timeline));
@@ -66,7 +74,7 @@ export function* eventsOfTimeline(timeline: Timeline, last: number = timeline.le
     const run = runs.get(line);
     if (run !== undefined || jumps.has(line)) {
       const type = run === undefined ? "jump" : kindOfRun(latest.get(node), run);
-      yield { type, line: line - 0.5, at, state: before, run };
+      yield { type, line: line + STATE_OFFSET, at, state: before, run };
       if (run !== undefined) latest.set(node, run);
     }
     yield { type: "step", line, at, before, message, after: timeline.after(line), outbox };
@@ -79,6 +87,7 @@ export function kindOfRun(previous: TimelineRun | undefined, { run }: TimelineRu
   return previous.end === "gap" && previous.run === run ? "jump" : "restart";
 }
 
+/** The number of events between two calls of `checkMemory`. */
 export const EVENTS_PER_CHECK = 1_024;
 
 /** The events of a native message log. `checkMemory` is called regularly, for callers that keep them. */

@@ -79,12 +79,12 @@ export function scriptOfEvents(events: () => Iterable<RunEvent>): Script | Order
   const hosts = new RecordedHosts(events);
   const nodes = new Map<NodeId, Node>();
   const lines: ScriptLine[] = [];
-  let isOrderly = true;
+  let hasOnlyRequestedReports = true;
   for (const event of events()) {
     if (event.type === "step") {
       const { after: { id: node }, message } = event;
       const host = hosts.nodes.get(node);
-      isOrderly &&= host !== undefined && isRequested(host, message);
+      hasOnlyRequestedReports &&= host !== undefined && isRequested(host, message);
       hosts.stepped(event);
       lines.push({ type: "told", node, message });
     } else if ("state" in event) {
@@ -94,7 +94,8 @@ export function scriptOfEvents(events: () => Iterable<RunEvent>): Script | Order
       else lines.push({ type: "started", node: state.id, state, originInTimeline: origin });
     }
   }
-  return { nodes: [...nodes.values()], lines, ...isOrderly && { hasOnlyRequestedReports: true } };
+  const script = { nodes: [...nodes.values()], lines };
+  return hasOnlyRequestedReports ? { ...script, hasOnlyRequestedReports } : script;
 }
 
 /** Whether a correct host may give this report about its state machine now. True for any other message. */
@@ -111,7 +112,7 @@ function isRequested(host: ForkedNode, message: Message): boolean {
         hasSameMembers(configuration, host.configurationAt(index));
     }
     case "Compact":
-      return message.index <= (O.toUndefined(host.node.snapshot)?.index ?? -1);
+      return O.isSome(host.node.snapshot) && message.index <= host.node.snapshot.value.index;
     default:
       return true;
   }
@@ -119,78 +120,79 @@ function isRequested(host: ForkedNode, message: Message): boolean {
 
 /** Plays `script`, skipping impossible lines. */
 export function* play(script: Script, reducer: Reducer = coreStep): Generator<ScriptStep | ScriptStart> {
-  const stage = new ScriptPlayer(script, reducer);
+  const player = new ScriptPlayer(script, reducer);
   for (const line of script.lines) {
-    const happened = stage.perform(line);
+    const happened = player.perform(line);
     if (happened !== null) yield happened;
   }
 }
 
 /** Runs a script's nodes and tracks which messages are deliverable. */
 class ScriptPlayer {
-  readonly #machines = new Map<NodeId, ForkedNode>();
+  readonly #hosts = new Map<NodeId, ForkedNode>();
   readonly #numbers = new Map<NodeId, number>();
   /** The messages that scripted nodes have sent, each with the first write that it waits for. */
   readonly #sent = new Map<string, Write | null>();
-  readonly #isOrderly: boolean;
+  readonly #hasOnlyRequestedReports: boolean;
 
   constructor(script: Script, reducer: Reducer) {
-    for (const node of script.nodes) this.#machines.set(node.id, new ForkedNode(node, reducer));
-    this.#isOrderly = "hasOnlyRequestedReports" in script;
+    for (const node of script.nodes) this.#hosts.set(node.id, new ForkedNode(node, reducer));
+    this.#hasOnlyRequestedReports = "hasOnlyRequestedReports" in script;
   }
 
   perform(line: ScriptLine): ScriptStep | ScriptStart | null {
-    const machine = this.#machines.get(line.node);
-    if (machine === undefined) return null;
+    const host = this.#hosts.get(line.node);
+    if (host === undefined) return null;
     if (line.type === "started") {
-      if (line.originInTimeline === undefined) restartFromDisk(machine, line.state);
-      else if (!repeatState(machine, line.state, line.originInTimeline)) return null;
+      if (line.originInTimeline === undefined) restartFromDisk(host, line.state);
+      else if (!repeatState(host, line.state, line.originInTimeline)) return null;
       this.#numbers.set(line.node, 0);
-      return { line, node: machine.node };
+      return { line, node: host.node };
     }
-    if (!this.#isPossible(machine, line.message)) return null;
-    const { before, after, outbox, sent } = machine.take(line.message);
+    if (!this.#isPossible(host, line.message)) return null;
+    const { before, after, outbox, sent } = host.step(line.message);
     const number = (this.#numbers.get(line.node) ?? 0) + 1;
     this.#numbers.set(line.node, number);
     for (const { message, waitsFor } of sent) {
-      const key = sentBy(machine.id, message);
+      const key = sentKey(host.id, message);
       if (!this.#sent.has(key) || this.#sent.get(key)?.isLost) this.#sent.set(key, waitsFor);
     }
     return { line, number, before, after, outbox };
   }
 
-  #isPossible(machine: ForkedNode, message: Message): boolean {
-    if (isFromPeer(message)) return !this.#machines.has(message.from) || this.#wasSent(message.from, message);
-    if (isSelfAddressed(message)) return this.#wasSent(machine.id, message);
-    if (this.#isOrderly && !isRequested(machine, message)) return false;
+  #isPossible(host: ForkedNode, message: Message): boolean {
+    if (isFromPeer(message)) return !this.#hosts.has(message.from) || this.#wasSent(message.from, message);
+    if (isSelfAddressed(message)) return this.#wasSent(host.id, message);
+    if (this.#hasOnlyRequestedReports && !isRequested(host, message)) return false;
     switch (message.type) {
       case "Applied":
-        return message.index <= machine.handed && message.index <= machine.node.commit;
+        return message.index <= host.handed && message.index <= host.node.commit;
       case "Compact":
-        return message.index <= machine.node.applied;
+        return message.index <= host.node.applied;
       default: // a host may submit any other input at any time
         return true;
     }
   }
 
+  /** Whether the message was sent. Its arrival proves that the write before it is durable, so this completes that write. */
   #wasSent(by: NodeId, message: Message): boolean {
-    const write = this.#sent.get(sentBy(by, message));
+    const write = this.#sent.get(sentKey(by, message));
     if (write === undefined || write?.isLost) return false;
-    if (write !== null) this.#machines.get(by)?.durable(write);
+    if (write !== null) this.#hosts.get(by)?.completeWrite(write);
     return true;
   }
 }
 
 /** Restarts a node in the `stated` state if that has the durable term, vote and log, and otherwise from its disk. */
-function restartFromDisk(machine: ForkedNode, stated: Node): void {
-  const { crash } = machine;
+function restartFromDisk(host: ForkedNode, stated: Node): void {
+  const { crash } = host;
   const { log, term, vote } = crash.disks[crash.disks.length - 1];
   // The commit index may lag, or be derived from the applied index.
   const isOnDisk = differencesOf([stated.term, stated.vote, stated.log], [term, vote, log]).length === 0;
-  machine.begin(isOnDisk ? stated : recover(crash, FROM_DURABLE_DISK, stated));
+  host.begin(isOnDisk ? stated : recover(crash, FROM_DURABLE_DISK, stated));
 }
 
-function sentBy(id: NodeId, message: Message): string {
+function sentKey(id: NodeId, message: Message): string {
   return `${id} ${messageKey(message)}`;
 }
 
@@ -209,11 +211,11 @@ export function runsOfScript(script: Script, reducer: Reducer = coreStep): Reado
   const runs = new Map<NodeId, { node: Node; inputs: Input[] }[]>();
   for (const node of script.nodes) runs.set(node.id, [{ node, inputs: [] }]);
   for (const happened of play(script, reducer)) {
-    const mine = runs.get(happened.line.node) ?? [];
-    if ("outbox" in happened) mine[mine.length - 1].inputs.push({ message: happened.line.message, ms: 0 });
-    else mine.push({ node: happened.node, inputs: [] });
+    const ofNode = runs.get(happened.line.node) ?? [];
+    if ("outbox" in happened) ofNode[ofNode.length - 1].inputs.push({ message: happened.line.message, ms: 0 });
+    else ofNode.push({ node: happened.node, inputs: [] });
   }
-  return new Map([...runs].map(([id, mine]) => {
-    return [id, mine.map(({ node, inputs }, i) => ({ ...runOf(node, [], { sequence: i + 1, run: i + 1 }), inputs }))];
+  return new Map([...runs].map(([id, ofNode]) => {
+    return [id, ofNode.map(({ node, inputs }, i) => ({ ...runOf(node, [], { sequence: i + 1, run: i + 1 }), inputs }))];
   }));
 }

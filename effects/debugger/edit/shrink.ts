@@ -47,20 +47,19 @@ export function shrink(script: Script, property: AnyProperty, options: ShrinkOpt
     return { ...candidate, lines: found.lines };
   };
   let best: Script = { ...script, lines: first.lines };
-  for (const late of suffixScripts(best, step)) {
+  for (const suffix of suffixScripts(best, step)) {
     tries.take(best.lines.length);
-    const found = attempt(late);
+    const found = attempt(suffix);
     if (found === null) continue;
     best = found;
     break;
   }
+
   for (let size = Infinity; size > sizeOf(best) && !tries.over;) {
     size = sizeOf(best);
-    const whole = best;
-    best = {
-      ...whole,
-      lines: minimizeWith(whole.lines, (lines) => attempt({ ...whole, lines })?.lines ?? null, tries),
-    };
+    const script = best;
+    const fewerLines = minimizeWith(script.lines, (lines) => attempt({ ...script, lines })?.lines ?? null, tries);
+    best = { ...script, lines: fewerLines };
     if (simplify) best = simplifyScript(best, attempt, tries);
   }
   // The last attempt may have been rejected, so replay the best script to get its violation.
@@ -74,7 +73,7 @@ function* suffixScripts(script: Script, reducer: Reducer): Generator<Script> {
   if (lines.length <= LONG_SCRIPT_LINES || nodes.length !== 1) return;
   const states = nodes.slice();
   for (const happened of play(script, reducer)) states.push("outbox" in happened ? happened.after : happened.node);
-  for (let length = 16; length <= LONG_SCRIPT_LINES; length *= 4) {
+  for (let length = SHORTEST_SUFFIX_LINES; length <= LONG_SCRIPT_LINES; length *= 4) {
     const from = lines.length - length;
     yield { nodes: [states[from]], lines: lines.slice(from) };
   }
@@ -82,6 +81,10 @@ function* suffixScripts(script: Script, reducer: Reducer): Generator<Script> {
 
 /** For longer scripts, suffixes are tried first. */
 const LONG_SCRIPT_LINES = 1_024;
+const SHORTEST_SUFFIX_LINES = 16;
+
+/** Makes one line outweigh any simplification of values. */
+const LINE_WEIGHT = 1e6;
 
 /** Simplifies the whole script and then each line, until nothing improves. */
 function simplifyScript(script: Script, attempt: (candidate: Script) => Script | null, tries: Tries): Script {
@@ -119,5 +122,5 @@ function* withSimplerLine(script: Script, i: number): Generator<Script> {
 
 /** Ranks scripts by number of lines, then by the size of their values. */
 function sizeOf({ nodes, lines }: Script): number {
-  return 1e6 * lines.length + complexityOf(lines) + complexityOf(nodes);
+  return LINE_WEIGHT * lines.length + complexityOf(lines) + complexityOf(nodes);
 }

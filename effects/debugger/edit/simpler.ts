@@ -1,4 +1,5 @@
-// Generates simpler scripts, whose states and messages have smaller values.
+// Generates the candidates that `shrink` tries once no more lines can be removed: scripts and lines with smaller terms,
+// smaller numbers and shorter payloads. A candidate need not be valid, because `shrink` plays it before accepting it.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { isVoter } from "../../../core/configuration.ts";
@@ -14,15 +15,17 @@ import type { Script, ScriptLine } from "./script.ts";
 export function* simplerScripts(script: Script): Generator<Script> {
   const fresh = script.nodes.map(asFreshNode);
   if (fresh.some((node, i) => node !== script.nodes[i])) yield { ...script, nodes: fresh };
+
+  // Renumber all terms consecutively, or else close one gap between terms at a time.
   const terms = termsIn(script);
   const ranks = new Map(terms.map((term, i) => [term, i]));
   if (terms.some((term, i) => term !== i)) yield mapTerms(script, (term) => ranks.get(term) ?? term);
   for (let i = terms.length - 1; i > 0; i--) {
-    const lower = terms[i - 1];
-    const term = terms[i];
-    if (term > lower + 1) yield mapTerms(script, (other) => other >= term ? other - (term - lower - 1) : other);
+    const gap = terms[i] - terms[i - 1] - 1;
+    if (gap > 0) yield mapTerms(script, (term) => term >= terms[i] ? term - gap : term);
   }
-  yield mapLines(script, (message) => withEmptyPayloads(message));
+
+  yield mapLines(script, withEmptyPayloads);
 }
 
 /** Lines that are simpler than `line`, the simplest first. */
@@ -79,12 +82,9 @@ function termsIn({ nodes, lines }: Script): readonly number[] {
 function mapTermFields(value: unknown, change: (term: number) => number): unknown {
   if (typeof value !== "object" || value === null || isInstance(value, Uint8Array)) return value;
   if (value instanceof Log) {
-    const moved = (id: { readonly term: number }) => ({ ...id, term: change(id.term) });
     const { index, term } = value.snapshot;
-    return Log.of(
-      { index, term: change(term) },
-      value.slice(value.first, value.last.index).map((entry) => ({ ...entry, ...moved(entry) })),
-    );
+    const entries = value.slice(value.first, value.last.index);
+    return Log.of({ index, term: change(term) }, entries.map((entry) => ({ ...entry, term: change(entry.term) })));
   }
   if (Array.isArray(value)) return value.map((field) => mapTermFields(field, change));
   const changed: Record<string, unknown> = {};

@@ -1,4 +1,4 @@
-// Writes the events of a run as a message log.
+// Writes the events of a run as a message log in the format of `recordLog`, for `shrink`, `fork` and `export`.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
@@ -29,73 +29,113 @@ export interface LogStyle {
   readonly attachesEmptyRestarts?: boolean;
 }
 
+/** A line of the log, with the events that it stands for. They are the same unless the line merges several ticks. */
 export interface WrittenLine {
   readonly text: string;
-  /** For merged ticks, the first one. */
+  /** The first event. */
   readonly event: RunEvent;
-  /** The last of them. */
+  /** The last event. */
   readonly last: RunEvent;
 }
 
 export function* writeLog(events: Iterable<RunEvent>, style: LogStyle): Generator<WrittenLine> {
-  if (!style.isByProcess) return yield* linesOf(events, style);
+  if (!style.isByProcess) return yield* new LineWriter(style).write(events);
   const byNode = new Map<NodeId, RunEvent[]>();
   for (const event of events) pushTo(byNode, nodeOf(event), event);
-  for (const own of byNode.values()) yield* linesOf(own, style);
+  for (const ofNode of byNode.values()) yield* new LineWriter(style).write(ofNode);
 }
 
-/** Like `recordLog`, writes a state only when the node takes a step in it. */
-function* linesOf(events: Iterable<RunEvent>, style: LogStyle): Generator<WrittenLine> {
-  const { attachesEmptyRestarts, hasTimes, isByProcess, mergesTicks, startsLate } = style;
-  const timeOf = ({ at }: RunEvent): number | null => hasTimes && at !== null ? Math.round(at) : null;
-  const states = new Map<NodeId, StateEvent>();
-  const ticks = new Map<NodeId, StepEvent[]>();
-  const latest = new Map<NodeId, Node>();
-  let writer = new LogWriter(style.traits);
+/** Converts events to lines. It holds back states and ticks until it knows how to write them. */
+class LineWriter {
+  readonly #style: LogStyle;
+  /** Like `recordLog`, the writer emits a state only when the node takes a step in it. */
+  readonly #pendingStates = new Map<NodeId, StateEvent>();
+  /** The consecutive ticks of each node that will share a line. */
+  readonly #pendingTicks = new Map<NodeId, StepEvent[]>();
+  readonly #latestStates = new Map<NodeId, Node>();
+  #writer: LogWriter;
 
-  function* flushTicks(node: NodeId): Generator<WrittenLine> {
-    const own = ticks.get(node);
-    if (own === undefined) return;
-    ticks.delete(node);
-    const event = own[0];
-    const last = own[own.length - 1];
-    const message = Object.assign({}, Message.encode(event.message), own.length > 1 && { count: own.length });
-    yield { text: JSON.stringify({ node, at: timeOf(last) ?? undefined, message }), event, last };
+  constructor(style: LogStyle) {
+    this.#style = style;
+    this.#writer = new LogWriter(style.traits);
   }
 
-  for (const event of events) {
-    const node = nodeOf(event);
-    const isTick = mergesTicks && event.type === "step" && event.message.type === "Tick";
-    if (!isTick || !continuesTicks(ticks.get(node) ?? [], event)) yield* flushTicks(node);
-    if (event.type === "applied") {
-      const { index, text } = event.applied;
-      yield { text: `raftfold: applied ${node} ${index} ${text}`, event, last: event };
-    } else if (event.type !== "step") {
-      states.set(node, states.get(node)?.type === "restart" ? { ...event, type: "restart" } : event);
+  *write(events: Iterable<RunEvent>): Generator<WrittenLine> {
+    for (const event of events) {
+      const node = nodeOf(event);
+      if (event.type === "step") {
+        yield* this.#writeStep(node, event);
+        continue;
+      }
+      yield* this.#flushTicks(node);
+      if (event.type === "applied") {
+        yield lineFor(event, `raftfold: applied ${node} ${event.applied.index} ${event.applied.text}`);
+      } else {
+        // A state that replaces an unwritten restart still follows that restart.
+        const followsRestart = this.#pendingStates.get(node)?.type === "restart";
+        this.#pendingStates.set(node, followsRestart ? { ...event, type: "restart" } : event);
+      }
+    }
+    yield* this.#flushAllTicks();
+  }
+
+  *#writeStep(node: NodeId, step: StepEvent): Generator<WrittenLine> {
+    const isMerged = this.#style.mergesTicks && step.message.type === "Tick";
+    if (!isMerged || !continuesTicks(this.#pendingTicks.get(node) ?? [], step)) yield* this.#flushTicks(node);
+
+    const state = this.#pendingStates.get(node);
+    this.#pendingStates.delete(node);
+    if (state !== undefined) yield* this.#writeState(node, state, this.#timeOf(step));
+    this.#latestStates.set(node, step.after);
+
+    // One of the sender's ticks may have sent this message, so they must come first.
+    if (isFromPeer(step.message)) yield* this.#flushTicks(step.message.from);
+    if (isMerged) entryOf(this.#pendingTicks, node, () => []).push(step);
+    else yield lineFor(step, this.#writer.message(node, step.message, this.#timeOf(step)));
+  }
+
+  *#writeState(node: NodeId, event: StateEvent, time: number | null): Generator<WrittenLine> {
+    const { attachesEmptyRestarts, isByProcess, startsLate, traits } = this.#style;
+    const beginsProcess = event.type === "restart" && !(attachesEmptyRestarts && isEmpty(event.state));
+    if (isByProcess && beginsProcess) this.#writer = new LogWriter(traits);
+
+    if (event.isRepeated) {
+      yield* this.#flushAllTicks();
+      this.#latestStates.set(node, event.state);
+      yield lineFor(event, this.#writer.repeat([...this.#latestStates.values()]));
     } else {
-      const state = states.get(node);
-      states.delete(node);
-      if (isByProcess && state?.type === "restart" && !(attachesEmptyRestarts && isEmpty(state.state))) {
-        writer = new LogWriter(style.traits);
-      }
-      if (state?.isRepeated) {
-        for (const other of [...ticks.keys()]) yield* flushTicks(other);
-        yield { text: writer.repeat([...latest.set(node, state.state).values()]), event: state, last: state };
-      } else if (state !== undefined) {
-        for (const text of writer.begin(state.state, timeOf(event), startsLate)) {
-          yield { text, event: state, last: state };
-        }
-      }
-      latest.set(node, event.after);
-      if (isFromPeer(event.message)) yield* flushTicks(event.message.from);
-      if (isTick) entryOf(ticks, node, () => []).push(event);
-      else yield { text: writer.message(node, event.message, timeOf(event)), event, last: event };
+      for (const text of this.#writer.begin(event.state, time, startsLate)) yield lineFor(event, text);
     }
   }
-  for (const node of [...ticks.keys()]) yield* flushTicks(node);
+
+  *#flushAllTicks(): Generator<WrittenLine> {
+    for (const node of [...this.#pendingTicks.keys()]) yield* this.#flushTicks(node);
+  }
+
+  *#flushTicks(node: NodeId): Generator<WrittenLine> {
+    const ticks = this.#pendingTicks.get(node);
+    if (ticks === undefined) return;
+    this.#pendingTicks.delete(node);
+    const first = ticks[0];
+    const last = ticks[ticks.length - 1];
+    const count = ticks.length > 1 ? ticks.length : undefined;
+    const message = Object.assign({}, Message.encode(first.message), { count });
+    yield { text: JSON.stringify({ node, at: this.#timeOf(last) ?? undefined, message }), event: first, last };
+  }
+
+  #timeOf({ at }: RunEvent): number | null {
+    return this.#style.hasTimes && at !== null ? Math.round(at) : null;
+  }
 }
 
-/** Whether a tick has the same result with the random number of the ticks before it, and misleads no hint. */
+function lineFor(event: RunEvent, text: string): WrittenLine {
+  return { text, event, last: event };
+}
+
+/**
+ * Whether a tick can share the line of `ticks`. A merged line has one random number, so the tick must either have that
+ * number or not depend on its own.
+ */
 function continuesTicks(ticks: readonly StepEvent[], { before, message, outbox }: StepEvent): boolean {
   const first = ticks.at(0);
   const latest = ticks.at(-1);

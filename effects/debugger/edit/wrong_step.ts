@@ -61,7 +61,7 @@ export class DetailedReplay {
   #state: Node | null = null;
   #payloads: Payloads = "full";
   /** The state of the last keyframe, and the outcomes since then. */
-  #since: Node | null = null;
+  #stateAtKeyframe: Node | null = null;
   #outcomes: Step[] = [];
 
   /** `reducer` defaults to the core's `step`. */
@@ -71,7 +71,7 @@ export class DetailedReplay {
       watch: {
         started: ({ node }) => {
           this.#state = node;
-          this.#since = node;
+          this.#stateAtKeyframe = node;
           this.#outcomes = [];
         },
         stepped: (step) => {
@@ -116,7 +116,7 @@ export class DetailedReplay {
 
   #beginKeyframe(record: KeyframeRecord): void {
     this.#keyframe = new Keyframe(record);
-    this.#since = this.#state;
+    this.#stateAtKeyframe = this.#state;
     this.#outcomes = [];
   }
 
@@ -159,7 +159,7 @@ export class DetailedReplay {
   }
 
   #unknownOutcome({ after, message, number, outbox }: ReplayedStep, record: RecordingRecord): UnknownOutcome | null {
-    const keyframe = this.#since;
+    const keyframe = this.#stateAtKeyframe;
     if (record.type !== "Steps" || keyframe === null || this.#outcomes.length > MAX_KEPT_OUTCOMES) return null;
     const check = record.checks[number - record.before - 1];
     const outcomes = this.#outcomes.slice(0, -1);
@@ -198,8 +198,8 @@ export async function withExpected(
       },
     },
   });
-  for await (const some of records) {
-    for (const placed of some) replayer.take(placed);
+  for await (const batch of records) {
+    for (const placed of batch) replayer.take(placed);
     if (reached) break;
   }
   if (!reached || replayer.differences.some((other) => other.run === run && other.step <= step)) return wrong;

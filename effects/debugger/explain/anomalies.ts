@@ -1,4 +1,4 @@
-// Lists the anomalies in a timeline, other than elections.
+// Lists the anomalies in a timeline for the overview of `raftfold explain`. Elections are covered by `leadership.ts`.
 import { groupBy } from "../../base/group_by.ts";
 import { listInWords } from "../../base/words.ts";
 import {
@@ -18,6 +18,7 @@ import { laterRun, runsOfNode } from "../timeline/index/runs.ts";
 import { ignoredIn, objectionsIn, rejectionsIn, sentIn, type StepRange, stepsWhere } from "../timeline/index/steps.ts";
 import { describeAbsence } from "./describe_delivery.ts";
 import { formatStepTime } from "./format_time.ts";
+import type { NodeId } from "../../../core/entry.ts";
 
 /** The maximum number of anomalies of one kind that are described in full. */
 const MAX_LISTED = 5;
@@ -28,7 +29,7 @@ const MAX_LISTED_LINKS = 8;
 export function explainOddities(timeline: Timeline): readonly Sentence[] {
   const narrator = new Narrator();
   narrateRefusalsAndFaults(timeline, narrator);
-  // The rest would take the two processes for one that has restarted.
+  // If two processes share an id, the other checks would mistake them for one process that has restarted.
   if (timeline.duplicateId !== undefined) return narrator.sentences;
   narrateRejections(timeline, narrator);
   narrateReplaced(timeline, narrator);
@@ -113,57 +114,60 @@ function narrateLosses(timeline: Timeline, narrator: Narrator): void {
 
 /** Lists the largest groups of messages and summarizes the rest. */
 function narrateLargestGroups(
-  ways: ReadonlyMap<string, readonly number[]>,
-  others: (rest: number) => string,
+  groups: ReadonlyMap<string, readonly number[]>,
+  describeRest: (rest: number) => string,
   narrator: Narrator,
 ): void {
-  const sorted = [...ways].sort(([, a], [, b]) => b.length - a.length);
+  const sorted = [...groups].sort(([, a], [, b]) => b.length - a.length);
   for (const [what, steps] of sorted.slice(0, MAX_LISTED_LINKS)) {
     narrator.say(0, `${many(steps.length, "message")} ${what} (${formatSteps(steps)}).`, steps);
   }
   const rest = sorted.slice(MAX_LISTED_LINKS);
   if (rest.length === 0) return;
   const count = rest.reduce((sum, [, steps]) => sum + steps.length, 0);
-  narrator.say(0, `${many(count, "message")} ${others(rest.length)}.`);
+  narrator.say(0, `${many(count, "message")} ${describeRest(rest.length)}.`);
 }
 
-function narrateRuns({ nodes, runs }: Timeline, narrator: Narrator): void {
-  const isBreak = (run: TimelineRun): boolean =>
-    run.end === "gap" && run.leftOut === 0 && !laterRun({ runs }, run)?.followsMissing;
-  const broken = groupBy(runs.filter(isBreak), ({ node }) => node);
-  for (const [node, parts] of broken) {
+function narrateRuns(timeline: Timeline, narrator: Narrator): void {
+  const { nodes, runs } = timeline;
+  const endsInJump = (run: TimelineRun): boolean =>
+    run.end === "gap" && run.leftOut === 0 && !laterRun(timeline, run)?.followsMissing;
+  const jumpsByNode = groupBy(runs.filter(endsInJump), ({ node }) => node);
+  for (const [node, parts] of jumpsByNode) {
     const steps = parts.map(({ last }) => last);
     const text = `After ${formatSteps(steps)}, node ${node} continues in a state that its logged steps do not explain.`;
     narrator.say(0, text, steps);
   }
-  for (
-    const { before, end, first, followsMissing, isOutlived, last, leftOut, node, run } of runs.filter(({ node }) =>
-      !broken.has(node)
-    )
-  ) {
+  for (const run of runs) if (!jumpsByNode.has(run.node)) narrateMissingSteps(timeline, run, narrator);
+  for (const node of nodes) narrateCrashes(timeline, node, narrator);
+}
+
+/** Reports the steps before and after `run` that the recording lacks. */
+function narrateMissingSteps({ runs }: Timeline, run: TimelineRun, narrator: Narrator): void {
+  const { before, first, last, leftOut, node } = run;
+  if (before > 0) {
     // A message log shows only that at least one step is missing.
     const start = before === 1 ? "while the node is already running" : `after its step ${before}`;
-    if (before > 0) narrator.say(0, `The recording of run ${run} of node ${node} begins ${start}.`);
-    if (followsMissing && runs.some((other) => other.node === node && other.first < first)) {
-      narrator.say(0, `Files of the recording of node ${node} are missing before step ${first}.`, [first]);
-    }
-    if (isOutlived) narrator.say(0, `Node ${node} ran again after step ${last}, but its recording ends there.`, [last]);
-    if (end === "gap" && leftOut > 0) {
-      narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} after step ${last}.`, [last]);
-    }
+    narrator.say(0, `The recording of run ${run.run} of node ${node} begins ${start}.`);
   }
-  for (const node of nodes) {
-    const mine = runsOfNode({ runs }, node);
-    const stops = mine.filter(({ end }, i) => end === "cut" && i < mine.length - 1).map(({ last }) => last);
-    if (stops.length === 0) continue;
-    const often = stops.length === 1 ? "" : ` ${many(stops.length, "time")}`;
-    const again = stops.length === 1 ? "later" : "each time";
-    narrator.say(
-      0,
-      `Node ${node} stopped abruptly${often}, after ${formatSteps(stops)}, and restarted ${again}.`,
-      stops,
-    );
+  if (run.followsMissing && runs.some((other) => other.node === node && other.first < first)) {
+    narrator.say(0, `Files of the recording of node ${node} are missing before step ${first}.`, [first]);
   }
+  if (run.isOutlived) {
+    narrator.say(0, `Node ${node} ran again after step ${last}, but its recording ends there.`, [last]);
+  }
+  if (run.end === "gap" && leftOut > 0) {
+    narrator.say(0, `The recorder of node ${node} left out ${many(leftOut, "step")} after step ${last}.`, [last]);
+  }
+}
+
+/** A run without an end record has crashed only if another run follows it. */
+function narrateCrashes(timeline: Timeline, node: NodeId, narrator: Narrator): void {
+  const stops = runsOfNode(timeline, node).slice(0, -1).filter(({ end }) => end === "cut").map(({ last }) => last);
+  if (stops.length === 0) return;
+  const times = stops.length === 1 ? "" : ` ${many(stops.length, "time")}`;
+  const when = stops.length === 1 ? "later" : "each time";
+  narrator.say(0, `Node ${node} stopped abruptly${times}, after ${formatSteps(stops)}, and restarted ${when}.`, stops);
 }
 
 /** Reports uncommitted entries and lagging followers at the end of the timeline. */

@@ -1,4 +1,7 @@
-// Finds the retries of a client request: other proposals that carry the same request.
+// Reports the retries of a client request, as part of explaining an entry or a step.
+//
+// An attempt is any proposal that carries the same request. RaftKV's requests are identified by their session and sequence
+// number, or by their idempotency key. For other commands, only equal bytes suggest a retry.
 import type { EntryId, Proposal } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { LeftOut } from "../../wire/left_out.ts";
@@ -10,42 +13,78 @@ import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { findWrites, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { capital, listInWords } from "../../base/words.ts";
 
-/** Reports the attempts of the request in `entry`, other than the one proposed in step `first` or stored at `own`. */
-export function narrateAttempts(
-  timeline: Timeline,
-  entry: Proposal,
-  { first, own }: { readonly first: number; readonly own: EntryId | null },
-  narrator: Narrator,
-): void {
+/** The attempt that the caller is explaining. */
+interface KnownAttempt {
+  /** The first step that handled its proposal. */
+  readonly firstStep: number;
+  /** Its log position, or null if it was never appended. */
+  readonly id: EntryId | null;
+}
+
+interface AppendedAttempt {
+  readonly id: EntryId;
+  /** The step of its own proposal, or null if it has none that is recorded. */
+  readonly proposedIn: number | null;
+}
+
+interface OtherAttempts {
+  /** The steps that proposed an attempt that was never appended, by the reason. */
+  readonly failed: ReadonlyMap<string, readonly number[]>;
+  /** In log order. */
+  readonly appended: readonly AppendedAttempt[];
+}
+
+/** Reports the attempts of the request in `entry`, other than the `known` one. */
+export function narrateAttempts(timeline: Timeline, entry: Proposal, known: KnownAttempt, narrator: Narrator): void {
   // Empty and unrecorded payloads cannot be compared.
   if (entry.data.length === 0 || entry.data instanceof LeftOut) return;
   const request = entry.type === "normal" ? kvRequestIn(entry.data) : null;
-  const isSame = ({ data, type }: Proposal): boolean =>
-    type === entry.type && !(data instanceof LeftOut) &&
-    (request === null ? equalBytes(data, entry.data) : kvRequestIn(data) === request);
+  const isSameRequest = ({ data, type }: Proposal): boolean => {
+    if (type !== entry.type || data instanceof LeftOut) return false;
+    return request === null ? equalBytes(data, entry.data) : kvRequestIn(data) === request;
+  };
+  const { appended, failed } = findOtherAttempts(timeline, isSameRequest, known);
+
+  const subject = request === null ? "The same bytes were" : `${capital(request)} was`;
+  for (const [reason, steps] of failed) {
+    narrator.say(1, `${subject} also proposed in ${formatSteps(steps)}, but never appended: ${reason}.`, steps);
+  }
+  if (request === null || appended.length === 0) return;
+
+  const also = known.id === null ? "" : " also";
+  const hasDuplicates = known.id !== null || appended.length > 1;
+  const note = hasDuplicates ? ": only the first committed copy is applied, and the duplicates return its result" : "";
+  const steps = appended.map(({ proposedIn }) => proposedIn);
+  narrator.say(1, `${capital(request)} is${also} at ${formatPositions(appended)}${note}.`, steps);
+}
+
+function findOtherAttempts(
+  timeline: Timeline,
+  isSameRequest: (entry: Proposal) => boolean,
+  known: KnownAttempt,
+): OtherAttempts {
   const failed = new Map<string, number[]>();
-  const places: (EntryId & { readonly asked: number | null })[] = [];
-  for (const { id, outcome, step } of findWrites(timeline, (other) => isSame(other) || null)) {
-    const asked = outcome === null || step === first ? null : step;
-    const why = id === null && outcome !== null ? whyNotAppended(outcome) : null;
-    if (why !== null && asked !== null && !failed.get(why)?.includes(asked)) pushTo(failed, why, asked);
-    if (id !== null && (id.index !== own?.index || id.term !== own.term)) places.push({ ...id, asked });
+  const appended: AppendedAttempt[] = [];
+  for (const { id, outcome, step } of findWrites(timeline, (entry) => isSameRequest(entry) ? entry : null)) {
+    const proposedIn = outcome === null || step === known.firstStep ? null : step;
+    if (id !== null) {
+      const isKnown = id.index === known.id?.index && id.term === known.id.term;
+      if (!isKnown) appended.push({ id, proposedIn });
+    } else if (outcome !== null && proposedIn !== null) {
+      const reason = whyNotAppended(outcome);
+      if (reason !== null && !failed.get(reason)?.includes(proposedIn)) pushTo(failed, reason, proposedIn);
+    }
   }
-  const what = request === null ? "The same bytes were" : `${capital(request)} was`;
-  for (const [why, steps] of failed) {
-    narrator.say(1, `${what} also proposed in ${formatSteps(steps)}, but never appended: ${why}.`, steps);
-  }
-  if (request === null || places.length === 0) return;
-  places.sort((a, b) => a.index - b.index || a.term - b.term);
-  const shown = places.slice(0, MAX_POSITIONS).map((place) => {
-    return place.asked === null ? position(place) : `${position(place)} (proposed in step ${place.asked})`;
-  });
-  if (places.length > shown.length) shown.push(`${places.length - shown.length} more`);
-  const where = `${capital(request)} is${own === null ? "" : " also"} at ${listInWords(shown)}`;
-  const once = own !== null || places.length > 1
-    ? ": only the first committed copy is applied, and the duplicates return its result"
-    : "";
-  narrator.say(1, `${where}${once}.`, places.map(({ asked }) => asked));
+  appended.sort((a, b) => a.id.index - b.id.index || a.id.term - b.id.term);
+  return { failed, appended };
+}
+
+function formatPositions(attempts: readonly AppendedAttempt[]): string {
+  const shown = attempts.slice(0, MAX_POSITIONS).map(({ id, proposedIn }) =>
+    proposedIn === null ? position(id) : `${position(id)} (proposed in step ${proposedIn})`
+  );
+  if (attempts.length > shown.length) shown.push(`${attempts.length - shown.length} more`);
+  return listInWords(shown);
 }
 
 /** The maximum number of other log positions listed. */

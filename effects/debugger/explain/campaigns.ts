@@ -10,32 +10,33 @@ import { describeReason, many, whyIgnored } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeAbsence, whyNotReceived } from "./describe_delivery.ts";
 import { narrateElectionTimeout } from "./election_timeout.ts";
-import type { Campaign, CampaignOutcome, VoteRound } from "../timeline/index/elections.ts";
+import type { Campaign, CampaignOutcome, VoteResponse, VoteRound } from "../timeline/index/elections.ts";
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { knownLeaders, takeoverRequestAt } from "../timeline/index/leaders.ts";
 import { neverArrived } from "../timeline/index/steps.ts";
 import { formatStepTime } from "./format_time.ts";
 
-export function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator, isShort: boolean): void {
+/** An overview of all terms leaves out repetitions and the voters' reasons. `--term` asks for the full detail. */
+export type Detail = "overview" | "full";
+
+export function narrateCampaign(timeline: Timeline, campaign: Campaign, narrator: Narrator, detail: Detail): void {
   const { node, preVote, reason, step, last, end } = campaign;
-  const what = preVote ? "starts a pre-vote" : "campaigns";
-  const why = reason.type === "ElectionTimeout" && !isFirstCampaign(timeline, step)
-    ? "its previous campaign timed out"
-    : reason.type === "TransferRequested"
-    ? describeTimeoutNow(timeline, step, reason)
-    : describeEarlyCampaign(timeline, step) ?? describeReason(reason);
-  narrator.say(
-    1,
-    `Node ${node} ${what} in step ${step}${formatStepTime(timeline, step)}: ${why}. Its log ends at ${last}.`,
-    [
-      step,
-    ],
-  );
+  const action = preVote ? "starts a pre-vote" : "campaigns";
+  const when = `in step ${step}${formatStepTime(timeline, step)}`;
+  narrator.say(1, `Node ${node} ${action} ${when}: ${describeTrigger(timeline, campaign)}. Its log ends at ${last}.`, [
+    step,
+  ]);
   if (reason.type === "ElectionTimeout" && isFirstCampaign(timeline, step)) {
     narrateElectionTimeout(timeline, node, step, narrator);
   }
-  narrateRounds(timeline, campaign, narrator, isShort);
+  narrateRounds(timeline, campaign, narrator, detail);
   narrateCampaignOutcome(timeline, node, end, narrator);
+}
+
+function describeTrigger(timeline: Timeline, { reason, step }: Campaign): string {
+  if (reason.type === "ElectionTimeout" && !isFirstCampaign(timeline, step)) return "its previous campaign timed out";
+  if (reason.type === "TransferRequested") return describeTimeoutNow(timeline, step, reason);
+  return describeEarlyCampaign(timeline, step) ?? describeReason(reason);
 }
 
 /** Why the node did not wait for its election timer in `step`, or null if it did. */
@@ -74,20 +75,20 @@ function describeTimeoutNow(
 const MAX_RESULTS = 4;
 
 /** Reports the answers to the first round, and to each later round that had another result than the one before it. */
-function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrator, isShort: boolean): void {
+function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrator, detail: Detail): void {
   const groups: VoteRound[][] = [[campaign]];
   for (const round of campaign.repeats) {
     const group = groups[groups.length - 1];
     if (resultOf(round) === resultOf(group[0])) group.push(round);
     else groups.push([round]);
   }
-  const omitted = isShort ? groups.splice(1, groups.length - MAX_RESULTS).flat() : [];
+  const omitted = detail === "overview" ? groups.splice(1, groups.length - MAX_RESULTS).flat() : [];
   for (const [i, [{ answers, step }, ...same]] of groups.entries()) {
     if (i === 1 && omitted.length > 0) {
       narrator.say(2, `It asks ${many(omitted.length, "more time")} (use --term ${campaign.term} for details).`);
     }
     if (i > 0) narrator.say(2, `It asks again in step ${step}${formatStepTime(timeline, step)}.`, [step]);
-    narrateVotes(timeline, { answers, preVote: campaign.preVote, step }, narrator, isShort);
+    narrateVotes(timeline, { answers, preVote: campaign.preVote, step }, narrator, detail);
     if (same.length === 0) continue;
     const steps = same.map(({ step }) => step);
     narrator.say(2, `It asks ${many(same.length, "more time")} with the same result (${formatSteps(steps)}).`, steps);
@@ -96,11 +97,16 @@ function narrateRounds(timeline: Timeline, campaign: Campaign, narrator: Narrato
 
 /** Equal for rounds in which every voter answered alike. */
 function resultOf({ answers }: VoteRound): string {
-  return JSON.stringify(
-    answers.map((
-      { granted, heard, request: { fate, ignored, to }, response, whyType },
-    ) => [to, fate, granted, heard === null, whyType, ignored?.reason, response?.ignored?.reason]),
-  );
+  const results = answers.map(({ granted, heard, request, response, whyType }) => ({
+    voter: request.to,
+    fate: request.fate,
+    granted,
+    wasHeard: heard !== null,
+    whyType,
+    requestIgnored: request.ignored?.reason,
+    responseIgnored: response?.ignored?.reason,
+  }));
+  return JSON.stringify(results);
 }
 
 /** Whether the campaign was started by a follower, rather than retried by a candidate. */
@@ -108,52 +114,61 @@ function isFirstCampaign(timeline: Timeline, step: number): boolean {
   return timeline.before(step).role === "follower";
 }
 
-function narrateVotes(
-  timeline: Timeline,
-  { answers, preVote, step }: Pick<Campaign, "answers" | "preVote" | "step">,
-  narrator: Narrator,
-  isShort: boolean,
-): void {
-  const votes = preVote ? ["would vote", "would vote"] : ["votes", "vote"];
-  const heard = answers.filter(({ granted, heard }) => granted === true && heard !== null);
-  if (heard.length > 0) {
-    const steps = heard.flatMap(({ heard }) => heard === null ? [] : [heard]);
-    const voters = heard.map(({ request }) => request.to);
-    const receipts = formatSteps(steps);
-    narrator.say(
-      2,
-      `${capital(nodesInWords(voters))} ${votes[voters.length === 1 ? 0 : 1]} for it (received in ${receipts}).`,
-      steps,
-    );
-    for (const { request: { received, to }, why } of isShort ? [] : heard) {
+function narrateVotes(timeline: Timeline, round: Round, narrator: Narrator, detail: Detail): void {
+  const counted = round.answers.filter(({ granted, heard }) => granted === true && heard !== null);
+  if (counted.length > 0) {
+    const steps = counted.flatMap(({ heard }) => heard ?? []);
+    const voters = capital(nodesInWords(counted.map(({ request }) => request.to)));
+    narrator.say(2, `${voters} ${voteVerb(round, counted.length)} for it (received in ${formatSteps(steps)}).`, steps);
+  }
+  if (detail === "full") {
+    for (const { request: { received, to }, why } of counted) {
       if (received !== null) narrator.say(3, `Node ${to} agrees in step ${received}: ${why}.`, [received]);
     }
   }
-  narrateUnreachedVoters(timeline, { answers, step }, narrator);
-  for (const { granted, heard, request: { fate, ignored, received: asked, to: voter }, response, why } of answers) {
-    const isResponseLost = neverArrived(response);
-    const responseIgnored = response?.ignored;
-    if (ignored !== undefined) {
-      const { step } = ignored;
-      narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${whyIgnored(ignored)}.`, [step]);
-    }
-    if (fate === "unknown" && granted === false) {
-      narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
-    }
-    if (asked === null) continue;
-    if (granted === false) {
-      const never = isResponseLost ? " The answer never arrived." : "";
-      narrator.say(2, `Node ${voter} refuses in step ${asked}: ${why}.${never}`, [asked]);
-    } else if (granted === null) narrator.say(2, `Node ${voter} does not answer in step ${asked}: ${why}.`, [asked]);
-    else if (heard === null) {
-      const result = responseIgnored !== undefined
-        ? `the candidate ignores the answer in step ${responseIgnored.step}, because ${whyIgnored(responseIgnored)}`
-        : isResponseLost
-        ? "the answer never arrived"
-        : "the candidate's recording does not cover the answer";
-      narrator.say(2, `Node ${voter} ${votes[0]} for it in step ${asked}, but ${result}.`, [asked]);
-    }
+  narrateUnreachedVoters(timeline, round, narrator);
+  for (const answer of round.answers) narrateMissingVote(round, answer, narrator);
+}
+
+interface Round extends VoteRound {
+  readonly preVote: boolean;
+}
+
+function voteVerb({ preVote }: Round, voters: number): string {
+  if (preVote) return "would vote";
+  return voters === 1 ? "votes" : "vote";
+}
+
+/** Reports a voter that the request has reached, but whose vote the candidate has not counted. */
+function narrateMissingVote(round: Round, answer: VoteResponse, narrator: Narrator): void {
+  const { granted, heard, request, response, why } = answer;
+  const { ignored, received, to: voter } = request;
+  if (ignored !== undefined) {
+    const { step } = ignored;
+    narrator.say(2, `Node ${voter} ignores the request in step ${step}, because ${whyIgnored(ignored)}.`, [step]);
   }
+  if (request.fate === "unknown" && granted === false) {
+    narrator.say(2, `Node ${voter} refuses (received in step ${heard}).`, [heard]);
+  }
+  if (received === null) return;
+
+  if (granted === null) {
+    narrator.say(2, `Node ${voter} does not answer in step ${received}: ${why}.`, [received]);
+  } else if (!granted) {
+    const loss = neverArrived(response) ? " The answer never arrived." : "";
+    narrator.say(2, `Node ${voter} refuses in step ${received}: ${why}.${loss}`, [received]);
+  } else if (heard === null) {
+    const vote = `Node ${voter} ${voteVerb(round, 1)} for it in step ${received}`;
+    narrator.say(2, `${vote}, but ${whyUncounted(answer)}.`, [received]);
+  }
+}
+
+function whyUncounted({ response }: VoteResponse): string {
+  const ignored = response?.ignored;
+  if (ignored !== undefined) {
+    return `the candidate ignores the answer in step ${ignored.step}, because ${whyIgnored(ignored)}`;
+  }
+  return neverArrived(response) ? "the answer never arrived" : "the candidate's recording does not cover the answer";
 }
 
 /** Reports the voters with no recorded receipt of the vote request, grouped by reason. */

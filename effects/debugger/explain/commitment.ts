@@ -15,25 +15,29 @@ import { formatStepTime } from "./format_time.ts";
 export function narrateCommit(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
   const committed = history.copies.filter((copy) => copy.committed !== null);
   if (committed.length === 0) return narrateUncommitted(timeline, history, all, narrator);
-  const inSteps = committed.filter((copy): copy is EntryCopy & { committed: number } => (copy.committed ?? 0) > 0)
-    .sort((a, b) => a.committed - b.committed);
-  const [first, ...others] = inSteps;
+  // Step 0 stands for a commit before the recording begins.
+  const commits = committed.map((copy) => ({ node: copy.node, step: copy.committed ?? 0 }));
+  const [first, ...others] = commits.filter(({ step }) => step > 0).sort((a, b) => a.step - b.step);
   if (first === undefined) return narrator.say(1, "The entry was committed before the recordings begin.");
-  const { message } = timeline.step(first.committed);
-  const after = timeline.after(first.committed);
-  const how = after.role === "leader"
-    ? `${majorityHoldsPhrase(after.configuration)} the log up to this index: ` +
-      nodesInWords(matchedVoters(after, history.entry.index))
-    : "from" in message
-    ? `leader ${message.from} sent its commit index`
-    : "its host reported it";
-  const time = formatStepTime(timeline, first.committed);
+
+  const how = whyCommitted(timeline, first.step, history.entry.index);
+  const time = formatStepTime(timeline, first.step);
   narrator.say(
     1,
-    `The entry is committed: node ${first.node} learns this in step ${first.committed}${time}, because ${how}.`,
-    [first.committed],
+    `The entry is committed: node ${first.node} learns this in step ${first.step}${time}, because ${how}.`,
+    [first.step],
   );
-  for (const { committed: step, node } of others) narrator.say(2, `Node ${node} learns this in step ${step}.`, [step]);
+  for (const { node, step } of others) narrator.say(2, `Node ${node} learns this in step ${step}.`, [step]);
+}
+
+function whyCommitted(timeline: Timeline, step: number, index: number): string {
+  const after = timeline.after(step);
+  if (after.role === "leader") {
+    const voters = nodesInWords(matchedVoters(after, index));
+    return `${majorityHoldsPhrase(after.configuration)} the log up to this index: ${voters}`;
+  }
+  const { message } = timeline.step(step);
+  return "from" in message ? `leader ${message.from} sent its commit index` : "its host reported it";
 }
 
 function matchedVoters(node: Node, index: number): readonly NodeId[] {
@@ -61,76 +65,71 @@ function describeMajority({ voters, votersOutgoing }: ConfigurationIds): string 
 }
 
 function narrateUncommitted(timeline: Timeline, history: EntryHistory, all: IndexHistory, narrator: Narrator): void {
-  const { entry: { index, term }, copies } = history;
   narrator.say(1, "The entry is not committed anywhere in these recordings.");
-  const states = timeline.state(timeline.length);
-  const holders = copies.filter(({ lost, replaced }) => lost === null && replaced === null).map(({ node }) => node);
-  const replacedBy = all.entries.find((other) =>
-    other.entry.term > term && other.copies.some(({ committed }) => committed !== null)
+  for (const reason of whyUncommitted(timeline, history, all)) narrator.say(2, reason);
+}
+
+/** The sentences that say what stands in the way of a commit when the recordings end. */
+function whyUncommitted(timeline: Timeline, { copies, entry }: EntryHistory, all: IndexHistory): readonly string[] {
+  const winner = all.entries.find((other) =>
+    other.entry.term > entry.term && other.copies.some(({ committed }) => committed !== null)
   );
-  if (replacedBy !== undefined) {
-    return narrator.say(
-      2,
-      `An entry from term ${replacedBy.entry.term} was committed at index ${index} instead, so this entry will never be applied.`,
-    );
+  if (winner !== undefined) {
+    const replacement = `An entry from term ${winner.entry.term} was committed at index ${entry.index} instead`;
+    return [`${replacement}, so this entry will never be applied.`];
   }
+
   const [leader] = finalLeaders(timeline);
   const unrecorded = unrecordedMembers(timeline);
-  const isLatestLeader = leader !== undefined && [...states.values()].every((node) => node.term <= leader.term);
+  const finalStates = [...timeline.state(timeline.length).values()];
+  const isLatestLeader = leader !== undefined && finalStates.every((node) => node.term <= leader.term);
   if (unrecorded.length > 0 && !isLatestLeader) {
-    return narrator.say(
-      2,
-      `The entry may still have been committed: there is no recording of ${nodesInWords(unrecorded)}.`,
-    );
+    return [`The entry may still have been committed: there is no recording of ${nodesInWords(unrecorded)}.`];
   }
+
+  const holders = copies.filter(({ lost, replaced }) => lost === null && replaced === null).map(({ node }) => node);
   if (holders.length + unrecorded.length === 0) {
-    return narrator.say(2, "No node holds the entry any more, so it will never be applied.");
+    return ["No node holds the entry any more, so it will never be applied."];
   }
   if (leader === undefined) {
-    const verb = holders.length === 1 ? "holds" : "hold";
-    const subject = capital(nodesInWords(holders));
-    return narrator.say(
-      2,
-      `${subject} ${verb} the entry, but there is no leader to commit it when the recordings end.`,
-    );
+    return [`${capital(nodesHold(holders))} the entry, but there is no leader to commit it when the recordings end.`];
   }
-  const known = matchedVoters(leader, index);
-  const voters = allVoters(leader.configuration);
   if (!holders.includes(leader.id)) {
-    return narrator.say(
-      2,
-      `Leader ${leader.id} of term ${leader.term} does not hold the entry, and will overwrite the remaining copies.`,
-    );
+    const subject = `Leader ${leader.id} of term ${leader.term}`;
+    return [`${subject} does not hold the entry, and will overwrite the remaining copies.`];
   }
-  const missing = voters.filter((id) => !known.includes(id));
-  const isMajority =
-    voteResult(leader.configuration, leader.configuration.members.map((id) => known.includes(id))) === "won";
+  return whyLeaderWaits(leader, entry, holders);
+}
+
+/** Why a leader that holds the entry has not committed it. */
+function whyLeaderWaits(leader: Node, { index, term }: EntryId, holders: readonly NodeId[]): readonly string[] {
+  const { configuration } = leader;
+  const matched = matchedVoters(leader, index);
+  const isMajority = voteResult(configuration, configuration.members.map((id) => matched.includes(id))) === "won";
   if (isMajority && term < leader.term) {
-    const majority = capital(nodesInWords(known));
-    return narrator.say(
-      2,
-      `${majority} (a majority) hold the entry, but it is from term ${term}: ` +
-        `leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), ` +
-        "and has not committed one yet.",
-    );
+    return [
+      `${capital(nodesInWords(matched))} (a majority) hold the entry, but it is from term ${term}: ` +
+      `leader ${leader.id} of term ${leader.term} counts replicas only for entries from its own term (§5.4.2), ` +
+      "and has not committed one yet.",
+    ];
   }
-  const holding = known.length === 0
-    ? "no voter holds"
-    : `${nodesInWords(known)} ${known.length === 1 ? "holds" : "hold"}`;
-  const awaited = nodesInWords(missing);
-  const needed = describeMajority(leader.configuration);
-  narrator.say(
-    2,
-    `Leader ${leader.id} knows that ${holding} the entry, which is not a ${needed}: no acknowledgement from ${awaited}.`,
-  );
-  const silent = holders.filter((id) => id !== leader.id && !known.includes(id));
+
+  const holding = matched.length === 0 ? "no voter holds" : nodesHold(matched);
+  const awaited = allVoters(configuration).filter((id) => !matched.includes(id));
+  const sentences = [
+    `Leader ${leader.id} knows that ${holding} the entry, which is not a ${describeMajority(configuration)}: ` +
+    `no acknowledgement from ${nodesInWords(awaited)}.`,
+  ];
+  const silent = holders.filter((id) => id !== leader.id && !matched.includes(id));
   if (silent.length > 0) {
-    const verb = silent.length === 1 ? "holds" : "hold";
-    narrator.say(
-      2,
-      `${capital(nodesInWords(silent))} ${verb} the entry, but the leader has not received an acknowledgement.`,
-    );
+    sentences.push(`${capital(nodesHold(silent))} the entry, but the leader has not received an acknowledgement.`);
   }
+  return sentences;
+}
+
+/** `node 2 holds`, or `nodes 2 and 3 hold`. */
+function nodesHold(ids: readonly NodeId[]): string {
+  return `${nodesInWords(ids)} ${ids.length === 1 ? "holds" : "hold"}`;
 }
 
 /** Reports which nodes applied the entry. */

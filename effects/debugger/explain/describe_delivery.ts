@@ -1,4 +1,5 @@
-// Describes the route of a request, and why a message or a node was missing.
+// Phrases that several explanations share: the route of a forwarded request, why a message has no recorded receipt, and why
+// a node was absent. A message's `fate` (see `Fate` in `timeline/timeline.ts`) says how much the recordings prove about it.
 import type { NodeId } from "../../../core/entry.ts";
 import { many, whyIgnored } from "../../describe/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
@@ -48,8 +49,8 @@ export const HOST_NOT_NOTIFIED = "Its host is not notified and waits until it ti
 /** `node 3 forwarded it to node 2, which forwarded it in step 40 to leader 1`. `last` labels the final receiver. */
 export function describeRoute(hops: readonly SentDelivery[], last: "leader" | "node" = "leader"): string {
   return hops.map(({ from, sent, to }, i) => {
-    const whom = `${i === hops.length - 1 ? last : "node"} ${to}`;
-    return i === 0 ? `node ${from} forwarded it to ${whom}` : `which forwarded it in step ${sent} to ${whom}`;
+    const receiver = `${i === hops.length - 1 ? last : "node"} ${to}`;
+    return i === 0 ? `node ${from} forwarded it to ${receiver}` : `which forwarded it in step ${sent} to ${receiver}`;
   }).join(", ");
 }
 
@@ -71,9 +72,9 @@ export function narrateLost(
   narrator: Narrator,
 ): void {
   const sent = hops.length === 1 ? ` in step ${lost.sent}` : "";
-  const way = capital(describeRoute(hops, "node"));
+  const route = capital(describeRoute(hops, "node"));
   const result = lost.fate === "unknown" ? "The outcome is unknown." : HOST_NOT_NOTIFIED;
-  narrator.say(1, `${way}${sent}, but ${whyNotReceived(timeline, lost)}. ${result}`, [lost.sent]);
+  narrator.say(1, `${route}${sent}, but ${whyNotReceived(timeline, lost)}. ${result}`, [lost.sent]);
 }
 
 /**
@@ -104,9 +105,9 @@ export function describeRunEnd(
   if (end === "gap" && next?.followsMissing) return `lacks files of its recording${at}`;
   if (end === "gap" && leftOut === 0) return `has a gap in its log${at}`;
   if (end === "gap") return `has a recording gap${at}, where its recorder left out ${many(leftOut, "step")}`;
-  const again = next === undefined || next.followsMissing ? "" : `; it restarted in step ${next.first}`;
-  if (why !== undefined) return `stopped with an error${at} (${why.replace(/\.$/, "")})${again}`;
-  if (end === "closed") return `shut down gracefully${at}${again}`;
+  const restart = next === undefined || next.followsMissing ? "" : `; it restarted in step ${next.first}`;
+  if (why !== undefined) return `stopped with an error${at} (${why.replace(/\.$/, "")})${restart}`;
+  if (end === "closed") return `shut down gracefully${at}${restart}`;
   const isKnown = next !== undefined || isStopLogged({ disruptions }, { last, node });
-  return isKnown ? `crashed${at}${again}` : `stopped abruptly${at}: it crashed, or its recording ends`;
+  return isKnown ? `crashed${at}${restart}` : `stopped abruptly${at}: it crashed, or its recording ends`;
 }

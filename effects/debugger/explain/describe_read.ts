@@ -55,12 +55,9 @@ function narrateRouteOutcome(timeline: Timeline, read: ReadHistory, end: ReadOut
       ],
     );
   }
-  const waits = end.held || end.round !== null;
-  if (!waits) {
-    narrator.say(1, `Node ${node} knew of no leader in step ${step}, and dropped the read. ${HOST_NOT_NOTIFIED}`, [
-      step,
-    ]);
-  } else narrator.say(1, "There is no answer in these recordings.");
+  const isPending = end.held || end.round !== null;
+  if (isPending) return narrator.say(1, "There is no answer in these recordings.");
+  narrator.say(1, `Node ${node} knew of no leader in step ${step}, and dropped the read. ${HOST_NOT_NOTIFIED}`, [step]);
 }
 
 function narrateHeartbeatRound(
@@ -87,12 +84,9 @@ function narrateHeartbeatRound(
     [round],
   );
   if (confirmed.length > 0) {
-    const who = nodesInWords(confirmed.map(({ from }) => from));
-    narrator.say(
-      2,
-      `${capital(who)} confirmed the leadership (received in ${formatSteps(confirmed.map((one) => one.step))}).`,
-      confirmed.map((one) => one.step),
-    );
+    const voters = capital(nodesInWords(confirmed.map(({ from }) => from)));
+    const steps = confirmed.map(({ step }) => step);
+    narrator.say(2, `${voters} confirmed the leadership (received in ${formatSteps(steps)}).`, steps);
   }
   if (answered !== null) return;
   for (const id of asked) {
@@ -102,14 +96,14 @@ function narrateHeartbeatRound(
 
 /** Explains why the leader got no heartbeat response from node `id`. */
 function narrateMissingResponse(id: NodeId, heartbeats: readonly SentDelivery[], narrator: Narrator): void {
-  const mine = heartbeats.filter(({ to }) => to === id);
-  const steps = mine.map(({ sent }) => sent);
-  const arrived = mine.find(({ received }) => received !== null);
-  if (arrived === undefined && mine.some(({ fate }) => fate === "unknown")) {
+  const toNode = heartbeats.filter(({ to }) => to === id);
+  const steps = toNode.map(({ sent }) => sent);
+  const arrived = toNode.find(({ received }) => received !== null);
+  if (arrived === undefined && toNode.some(({ fate }) => fate === "unknown")) {
     return narrator.say(2, `The leader got no response from node ${id}, which has no recording of that time.`);
   }
   if (arrived === undefined) {
-    const all = mine.length === 1 ? "the heartbeat never" : `none of ${many(mine.length, "heartbeat")}`;
+    const all = toNode.length === 1 ? "the heartbeat never" : `none of ${many(toNode.length, "heartbeat")}`;
     return narrator.say(2, `Node ${id} did not respond: ${all} arrived (sent in ${formatSteps(steps)}).`, steps);
   }
   narrator.say(2, `Node ${id} got the heartbeat in step ${arrived.received}, but no answer arrived.`, [
@@ -119,7 +113,7 @@ function narrateMissingResponse(id: NodeId, heartbeats: readonly SentDelivery[],
 
 function narrateAnswered(
   timeline: Timeline,
-  { asked, node: asker, ticket }: ReadHistory,
+  { asked, node: origin, ticket }: ReadHistory,
   { back, hops, node, round }: ReadOutcome,
   { index, step }: { readonly index: number; readonly step: number },
   narrator: Narrator,
@@ -129,7 +123,7 @@ function narrateAnswered(
   narrator.say(1, `Leader ${node} answered ${at}: ${why}, and the read may be served once index ${index} is applied.`, [
     step,
   ]);
-  if (hops.length === 0) return narrateServed(timeline, { node: asker, from: step, index, ticket }, narrator);
+  if (hops.length === 0) return narrateServed(timeline, { node: origin, from: step, index, ticket }, narrator);
   if (back === null || asked === null) return;
   if (back.fate === "unknown") {
     return narrator.say(
@@ -140,19 +134,19 @@ function narrateAnswered(
   if (back.received === null) {
     return narrator.say(
       1,
-      `Node ${asker} got no answer: ${whyNotReceived(timeline, back)}. ${HOST_NOT_NOTIFIED}`,
+      `Node ${origin} got no answer: ${whyNotReceived(timeline, back)}. ${HOST_NOT_NOTIFIED}`,
     );
   }
   const ready = timeline.step(back.received).outbox.some(({ type }) => type === "ForwardedReadReady");
   if (!ready) {
     return narrator.say(
       1,
-      `Node ${asker} got the answer in step ${back.received}, but was no longer a follower in that term. ${HOST_NOT_NOTIFIED}`,
+      `Node ${origin} got the answer in step ${back.received}, but was no longer a follower in that term. ${HOST_NOT_NOTIFIED}`,
       [back.received],
     );
   }
-  narrator.say(1, `Node ${asker} got the answer in step ${back.received}.`, [back.received]);
-  narrateServed(timeline, { node: asker, from: back.received, index, ticket }, narrator);
+  narrator.say(1, `Node ${origin} got the answer in step ${back.received}.`, [back.received]);
+  narrateServed(timeline, { node: origin, from: back.received, index, ticket }, narrator);
 }
 
 function whyNoHeartbeatRound(timeline: Timeline, step: number): string {
@@ -160,24 +154,24 @@ function whyNoHeartbeatRound(timeline: Timeline, step: number): string {
   return configuration.voters.length === 1 ? "it is the only voter" : `it has a lease (${options.readOnlyOption})`;
 }
 
+/** A read whose read index has reached the node on which it was submitted. */
+interface ReadyRead {
+  readonly node: NodeId;
+  /** The step in which the node learned the read index. */
+  readonly from: number;
+  readonly index: number;
+  readonly ticket: number | null;
+}
+
 /** Reports when the read could be served, which requires the node to have applied the read index. */
-function narrateServed(
-  timeline: Timeline,
-  { from, index, node, ticket }: {
-    readonly node: NodeId;
-    readonly from: number;
-    readonly index: number;
-    readonly ticket: number | null;
-  },
-  narrator: Narrator,
-): void {
-  const whose = `The host of node ${node} could answer the read with ticket ${ticket}`;
+function narrateServed(timeline: Timeline, { from, index, node, ticket }: ReadyRead, narrator: Narrator): void {
+  const subject = `The host of node ${node} could answer the read with ticket ${ticket}`;
   if (timeline.after(from).applied >= index) {
-    return narrator.say(1, `${whose} immediately: index ${index} was already applied.`, [from]);
+    return narrator.say(1, `${subject} immediately: index ${index} was already applied.`, [from]);
   }
   const step = findLaterStep(timeline, from, (step) => timeline.after(step).applied >= index);
   if (step !== null) {
-    return narrator.say(1, `${whose} in step ${step}, when index ${index} was reported as applied.`, [step]);
+    return narrator.say(1, `${subject} in step ${step}, when index ${index} was reported as applied.`, [step]);
   }
   narrator.say(1, `The host of node ${node} could not answer the read: the node has not applied index ${index}.`);
 }

@@ -75,24 +75,56 @@ interface Silence {
   readonly to: number;
 }
 
-function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: Silence, narrator: Narrator): void {
-  const lost: number[] = [];
-  const late: number[] = [];
-  const down: number[] = [];
-  const ignored: NonNullable<Delivery["ignored"]>[] = [];
-  let taken = 0;
-  for (const number of stepsWhere(timeline, { node: leader, first: from, last: to - 1 })) {
-    taken++;
+/** What happened to the leader's messages to the follower. The numbers are those of the sending steps. */
+interface MissedMessages {
+  readonly lost: number[];
+  readonly late: number[];
+  /** Sent while the follower was not running. */
+  readonly down: number[];
+  readonly ignored: NonNullable<Delivery["ignored"]>[];
+}
+
+function narrateLeaderActivity(timeline: Timeline, silence: Silence, narrator: Narrator): void {
+  const { leader, from, to } = silence;
+  const leaderSteps = [...stepsWhere(timeline, { node: leader, first: from, last: to - 1 })];
+  const missed = missedMessagesIn(timeline, leaderSteps, silence);
+  narrateMissedMessages(timeline, missed, silence, narrator);
+
+  if (unrecordedDuring(timeline, from, to).some((period) => period.node === leader)) {
+    return narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording does not cover that time.`);
+  }
+  const run = latestRun(timeline, leader, to);
+  if (run !== undefined && run.last < to && run.end !== "gap") {
+    return narrator.say(2, `Leader ${leader} ${describeRunEnd(timeline, run, ` after step ${run.last}`)}.`, [run.last]);
+  }
+
+  // Without timestamps, the steps of two nodes cannot be aligned.
+  const hasTimePassed = timeAt(timeline, Math.max(from, 1)) < timeAt(timeline, to);
+  if (!hasTimePassed) return;
+  if (leaderSteps.length === 0) {
+    narrator.say(2, `Leader ${leader} took no steps meanwhile: its process or clock stalled.`);
+  } else if (Object.values(missed).every((messages) => messages.length === 0)) {
+    narrator.say(2, `Leader ${leader} took ${many(leaderSteps.length, "step")} meanwhile, but sent it nothing.`);
+  }
+}
+
+function missedMessagesIn(timeline: Timeline, leaderSteps: readonly number[], { node, to }: Silence): MissedMessages {
+  const missed: MissedMessages = { lost: [], late: [], down: [], ignored: [] };
+  for (const number of leaderSteps) {
     for (const delivery of timeline.step(number).deliveries) {
       if (delivery.to !== node || delivery.message.type === "Persisted") continue;
-      if (delivery.ignored !== undefined) ignored.push(delivery.ignored);
-      else if (delivery.fate === "lost") lost.push(number);
-      else if (delivery.fate === "down") down.push(number);
-      else if (delivery.received !== null && delivery.received > to) late.push(number);
+      if (delivery.ignored !== undefined) missed.ignored.push(delivery.ignored);
+      else if (delivery.fate === "lost") missed.lost.push(number);
+      else if (delivery.fate === "down") missed.down.push(number);
+      else if (delivery.received !== null && delivery.received > to) missed.late.push(number);
     }
   }
-  const last = latestRun(timeline, leader, to);
-  const ended = last !== undefined && last.last < to && last.end !== "gap" ? last : null;
+  return missed;
+}
+
+function narrateMissedMessages(timeline: Timeline, missed: MissedMessages, silence: Silence, narrator: Narrator): void {
+  const { down, ignored, late, lost } = missed;
+  const { leader, node } = silence;
   if (lost.length > 0) {
     const steps = formatSteps(lost);
     narrator.say(
@@ -121,18 +153,6 @@ function narrateLeaderActivity(timeline: Timeline, { leader, node, from, to }: S
       `${what} from leader ${leader} could not arrive while the node ${absence} (sent in ${formatSteps(down)}).`,
       down,
     );
-  }
-  if (unrecordedDuring(timeline, from, to).some((period) => period.node === leader)) {
-    narrator.say(2, `What leader ${leader} did meanwhile is not known: its recording does not cover that time.`);
-  } else if (ended !== null) {
-    const how = describeRunEnd(timeline, ended, ` after step ${ended.last}`);
-    narrator.say(2, `Leader ${leader} ${how}.`, [ended.last]);
-  } else if (!(timeAt(timeline, Math.max(from, 1)) < timeAt(timeline, to))) {
-    return; // without timestamps, the steps of two nodes cannot be aligned
-  } else if (taken === 0) {
-    narrator.say(2, `Leader ${leader} took no steps meanwhile: its process or clock stalled.`);
-  } else if (lost.length + ignored.length + late.length + down.length === 0) {
-    narrator.say(2, `Leader ${leader} took ${many(taken, "step")} meanwhile, but sent it nothing.`);
   }
 }
 

@@ -46,16 +46,11 @@ export function knowsIndex(timeline: Timeline, index: number): boolean {
 function narrateMissingIndex(timeline: Timeline, index: number, { covered }: IndexHistory, narrator: Narrator): void {
   if (covered.length > 0) return;
   const ends = [...timeline.state(timeline.length)].map(([node, { log }]) => `node ${node} to ${position(log.last)}`);
-  const begins = [...timeline.state(0).values()].filter(({ log }) => log.snapshot.index >= index);
-  if (begins.length > 0) {
-    narrator.say(
-      0,
-      `No node holds index ${index} in these recordings: it was compacted before they begin, so it was committed.`,
-    );
-  } else {narrator.say(
-      0,
-      `No recorded node held an entry at index ${index}. The logs end as follows: ${ends.join(", ")}.`,
-    );}
+  const wasCompacted = [...timeline.state(0).values()].some(({ log }) => log.snapshot.index >= index);
+  const text = wasCompacted
+    ? `No node holds index ${index} in these recordings: it was compacted before they begin, so it was committed.`
+    : `No recorded node held an entry at index ${index}. The logs end as follows: ${ends.join(", ")}.`;
+  narrator.say(0, text);
 }
 
 function narrateEntry(
@@ -71,14 +66,18 @@ function narrateEntry(
   narrateOutcome(timeline, { all, entry, origin }, narrator);
 }
 
+interface TracedEntry {
+  readonly entry: EntryHistory;
+  /** All entries at the same index. */
+  readonly all: IndexHistory;
+  /** Null if the entry has no recorded proposal. */
+  readonly origin: EntryOrigin | null;
+}
+
 /** Reports an entry's replication, commit and application, and the reply to its client. */
 export function narrateOutcome(
   timeline: Timeline,
-  { all, entry, origin }: {
-    readonly all: IndexHistory;
-    readonly entry: EntryHistory;
-    readonly origin: EntryOrigin | null;
-  },
+  { all, entry, origin }: TracedEntry,
   narrator: Narrator,
 ): void {
   narrateReplication(timeline, entry, narrator);
@@ -131,16 +130,16 @@ function narrateOrigin(
     narrator.say(1, `The host of leader ${leader} proposed it ${at}, with ticket ${proposal.ticket}${batch}.`, [step]);
   } else {
     const asked = proposal.asked === null ? "" : ` in step ${proposal.asked}, with ticket ${proposal.ticket}`;
-    const way = describeRoute(end.hops);
+    const route = describeRoute(end.hops);
     narrator.say(
       1,
-      `The host of node ${proposal.node} proposed it${asked}${batch}; ${way}, which appended it ${at}.`,
+      `The host of node ${proposal.node} proposed it${asked}${batch}; ${route}, which appended it ${at}.`,
       [proposal.asked, step],
     );
   }
   narrateReplaced(timeline, origin, entry, narrator, options);
   narrateDuplicates(origin, entry, narrator);
-  narrateAttempts(timeline, entry, { first: proposal.first, own: entry }, narrator);
+  narrateAttempts(timeline, entry, { firstStep: proposal.first, id: entry }, narrator);
   return origin;
 }
 
@@ -185,7 +184,7 @@ function narrateDuplicates({ end, proposal: { ends } }: EntryOrigin, { index }: 
 function narrateClientReply(
   timeline: Timeline,
   { proposal, end }: EntryOrigin,
-  { all, entry }: { readonly all: IndexHistory; readonly entry: EntryHistory },
+  { all, entry }: Omit<TracedEntry, "origin">,
   narrator: Narrator,
 ): void {
   const { asked, node, ticket } = proposal;
@@ -193,37 +192,37 @@ function narrateClientReply(
   if (entry.entry.type === "empty" && end.rejected !== null) return narrateRejected(proposal, end, narrator);
   const { run } = timeline.step(asked);
   const applied = appliedStep(timeline, entry, node, run);
-  const whose = `The host of node ${node}`;
+  const host = `The host of node ${node}`;
   const forwarded = end.hops.length > 0;
   if (applied !== null) {
     const at = position(entry.entry);
     const how = forwarded
       ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: the host recognizes the entry by its content`
       : `ticket ${ticket} was assigned to entry ${at}, which its node reported as applied in step ${applied}`;
-    return narrator.say(1, `${whose} could answer its client: ${how}.`, [applied]);
+    return narrator.say(1, `${host} could answer its client: ${how}.`, [applied]);
   }
   const other = appliedInstead(timeline, all, entry, { node, run });
   if (other !== null) {
     const learned = forwarded
-      ? `${whose} is not notified that the entry was discarded. ${NO_TICKET}, so the request times out.`
-      : `${whose} could report the failure to its client: its node applied entry ${other.what} instead, in step ${other.step}.`;
+      ? `${host} is not notified that the entry was discarded. ${NO_TICKET}, so the request times out.`
+      : `${host} could report the failure to its client: its node applied entry ${other.what} instead, in step ${other.step}.`;
     return narrator.say(1, learned, forwarded ? [] : [other.step]);
   }
   const covered = all.covered.find((one) => one.node === node && timeline.step(one.step).run === run);
   if (covered !== undefined) {
     return narrator.say(
       1,
-      `${whose} does not know the outcome: a snapshot covered the index in step ${covered.step}.`,
+      `${host} does not know the outcome: a snapshot covered the index in step ${covered.step}.`,
       [covered.step],
     );
   }
   const part = lastRunPart(timeline, asked);
   if (isOver(timeline, part)) {
-    return narrator.say(1, `${whose} stopped after step ${part.last}, before it could answer its client.`, [part.last]);
+    return narrator.say(1, `${host} stopped after step ${part.last}, before it could answer its client.`, [part.last]);
   }
   narrator.say(
     1,
-    `${whose} could not answer its client in these recordings: its node did not report the entry as applied.`,
+    `${host} could not answer its client in these recordings: its node did not report the entry as applied.`,
   );
 }
 
@@ -248,11 +247,11 @@ function appliedStep(timeline: Timeline, { copies }: EntryHistory, node: NodeId,
 function appliedInstead(
   timeline: Timeline,
   { entries }: IndexHistory,
-  own: EntryHistory,
+  history: EntryHistory,
   { node, run }: Pick<TimelineRun, "node" | "run">,
 ): { readonly what: string; readonly step: number } | null {
   for (const other of entries) {
-    const step = other === own ? null : appliedStep(timeline, other, node, run);
+    const step = other === history ? null : appliedStep(timeline, other, node, run);
     if (step !== null) return { what: position(other.entry), step };
   }
   return null;

@@ -1,4 +1,5 @@
-// Formats the findings with which `explain` begins.
+// Formats the findings with which `raftfold explain` begins: incidents such as a crash, a partition or a slow disk.
+// `findings/findings_of.ts` finds them in the recordings, and the caller may add what the nodes' text logs show.
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
@@ -30,6 +31,11 @@ export interface KnownElsewhere {
   readonly of: (finding: number) => readonly string[];
 }
 
+interface FindingsSource {
+  /** Whether the user's own code runs the reducer, and not one of raftfold's nodes. */
+  readonly hasOwnHost?: boolean;
+}
+
 /**
  * Describes `findings` (default: all in the timeline), or says that there are none. Returns nothing for a recording
  * without times.
@@ -38,24 +44,27 @@ export function explainFindings(
   timeline: Timeline,
   findings?: readonly Finding[],
   elsewhere: KnownElsewhere = { incidents: [], of: () => [] },
-  { hasOwnHost = false }: { readonly hasOwnHost?: boolean } = {},
+  { hasOwnHost = false }: FindingsSource = {},
 ): readonly Sentence[] {
   const { at } = timeline.columns;
   const narrator = new Narrator();
   const { alarms = [] } = elsewhere;
   for (const { text } of alarms) narrator.say(0, text);
-  if (!(at[at.length - 1] > at[0])) return narrator.sentences;
+  const hasTimes = at[at.length - 1] > at[0];
+  if (!hasTimes) return narrator.sentences;
+
   const all = findings ?? findingsOf(timeline);
   const others = elsewhere.findings ?? [];
-  // The caller may have selected the notes of a time range, which say nothing about the rest.
+  // A planned move of the leader is only a note. `findings` may cover just a time range, so check the whole timeline too.
   const hasOnlyNotes = all.length === 0 || (all.every(isPlannedMove) && findingsOf(timeline).every(isPlannedMove));
-  if (hasOnlyNotes && alarms.length + others.length + elsewhere.incidents.length === 0 && hasTicks(timeline)) {
-    narrator.say(0, `No problem was found in ${describeScope(timeline, hasOwnHost)}.`);
+  const hasOtherEvidence = alarms.length + others.length + elsewhere.incidents.length > 0;
+  if (hasOnlyNotes && !hasOtherEvidence && hasTicks(timeline)) {
+    narrator.say(0, `No problem was found in ${describeScope(timeline, { hasOwnHost })}.`);
   }
+
   for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
-    narrator.say(0, (isPlannedMove(finding) ? "Note: " : "") + describeFinding(finding), [
-      lastStepUpTo(timeline, finding.from),
-    ]);
+    const prefix = isPlannedMove(finding) ? "Note: " : "";
+    narrator.say(0, prefix + describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
     for (const line of elsewhere.of(i)) narrator.say(1, line);
   }
   if (all.length > MAX_FINDINGS) {
@@ -70,7 +79,7 @@ export function explainFindings(
   return narrator.sentences;
 }
 
-function describeScope(timeline: Timeline, hasOwnHost: boolean): string {
+function describeScope(timeline: Timeline, { hasOwnHost }: FindingsSource): string {
   const { columns: { at }, nodes } = timeline;
   const members = [...timeline.state(timeline.length).values()].flatMap(({ configuration }) => configuration.members);
   const missing = [...new Set(members)].filter((id) => !nodes.includes(id)).sort((a, b) => a - b);

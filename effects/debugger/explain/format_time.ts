@@ -24,16 +24,15 @@ export function isDated({ from }: TimeRange): boolean {
 
 /** `00:46:16.147`; with the date if the recordings span several days; `1.250 s` if they have no date. */
 export function formatTime(at: number, extent: TimeRange): string {
-  if (!isDated(extent)) return `${((at - extent.from) / 1000).toFixed(3)} s`;
-  const text = new Date(at).toISOString().replace("Z", "");
-  return text.slice(formatDate(extent.from) === formatDate(extent.to) ? 11 : 0);
+  if (!isDated(extent)) return formatSeconds(at - extent.from);
+  return isOneDay(extent) ? formatTimeOfDay(at) : `${formatDate(at)}T${formatTimeOfDay(at)}`;
 }
 
 /** `from 2026-12-18T00:46:05.068Z to 00:46:25.285Z`. */
 export function formatExtent(extent: TimeRange): string {
   if (!isDated(extent)) return `from 0 to ${formatTime(extent.to, extent)}`;
   const [from, to] = [extent.from, extent.to].map((at) => new Date(at).toISOString());
-  return `from ${from} to ${formatDate(extent.from) === formatDate(extent.to) ? to.slice(11) : to}`;
+  return `from ${from} to ${isOneDay(extent) ? `${formatTimeOfDay(extent.to)}Z` : to}`;
 }
 
 /** The date of an instant: `2026-12-18`. */
@@ -45,9 +44,9 @@ export function formatDate(at: number): string {
 export function formatStepTime(timeline: Timeline, step: number): string {
   const at = timeline.step(step).at;
   if (at === null || timeline.length === 0) return "";
-  if (at > MIN_UNIX_MS) return ` (at ${new Date(at).toISOString().slice(11, 23)})`;
+  if (at > MIN_UNIX_MS) return ` (at ${formatTimeOfDay(at)})`;
   const since = at - (timeline.step(1).at ?? 0);
-  return since === 0 && timeline.step(timeline.length).at === at ? "" : ` (at ${(since / 1000).toFixed(3)} s)`;
+  return since === 0 && timeline.step(timeline.length).at === at ? "" : ` (at ${formatSeconds(since)})`;
 }
 
 /** Formats the start of a timeline: ` from 2026-03-01T02:13:00.000Z on`. Empty if no dates are recorded. */
@@ -59,7 +58,20 @@ export function formatStartTime(timeline: Timeline): string {
 /** Formats the distance between two steps: `12 steps, 0.310 s`. */
 export function formatStepDistance(timeline: Timeline, from: number, to: number): string {
   const steps = `${(to - from).toLocaleString("en")} ${to - from === 1 ? "step" : "steps"}`;
-  const a = timeline.step(from).at;
-  const b = timeline.step(to).at;
-  return a === null || b === null || a === b ? steps : `${steps}, ${((b - a) / 1000).toFixed(3)} s`;
+  const start = timeline.step(from).at;
+  const end = timeline.step(to).at;
+  return start === null || end === null || start === end ? steps : `${steps}, ${formatSeconds(end - start)}`;
+}
+
+/** `00:46:16.147`, in UTC. */
+function formatTimeOfDay(at: number): string {
+  return new Date(at).toISOString().slice(11, 23);
+}
+
+function formatSeconds(ms: number): string {
+  return `${(ms / 1000).toFixed(3)} s`;
+}
+
+function isOneDay({ from, to }: TimeRange): boolean {
+  return formatDate(from) === formatDate(to);
 }

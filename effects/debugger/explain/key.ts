@@ -1,4 +1,4 @@
-// Explains the outcome of the writes to a key.
+// Explains the outcome of the writes to a key, for `raftfold explain --key`. `key_writes.ts` finds those writes.
 import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import { many, position } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
@@ -38,7 +38,7 @@ function narrateWrite(narrator: Narrator, timeline: Timeline, write: KeyWrite, o
   for (const cause of causesOfDelays(timeline, [write])) narrator.say(1, cause);
   if (write.id === null) return;
   const story = explainIndex(timeline, write.id.index, onlyDescriber(options));
-  narrator.sentences.push(...story.map((one) => ({ ...one, depth: one.depth + 1 })));
+  narrator.sentences.push(...story.map((sentence) => ({ ...sentence, depth: sentence.depth + 1 })));
 }
 
 function narrateList(narrator: Narrator, timeline: Timeline, writes: readonly KeyWrite[]): void {
@@ -84,22 +84,24 @@ function formatWritePosition(timeline: Timeline, { at, id }: KeyWrite): string {
 }
 
 export function writeOutcome(timeline: Timeline, { at, id, step, failure }: Omit<KeyWrite, "what">): WriteOutcome {
-  const never = (text: string, step: number | null = null): WriteOutcome => ({ text, step, took: Infinity });
+  const uncommitted = (text: string, step: number | null = null): WriteOutcome => ({ text, step, took: Infinity });
   if (id === null) {
-    return never(failure === null ? "The outcome of the write is not recorded." : `The write failed: ${failure}.`);
+    return uncommitted(
+      failure === null ? "The outcome of the write is not recorded." : `The write failed: ${failure}.`,
+    );
   }
   const committed = commitAt(timeline, id.index);
-  if (committed === null) return never("The write is not committed in these recordings.");
+  if (committed === null) return uncommitted("The write is not committed in these recordings.");
   if (committed.term === null) {
     return { text: "Its index was compacted, so the outcome is unknown.", step: null, took: null };
   }
-  const decided = committed.isRecorded ? committed.step : null;
+  const decidingStep = committed.isRecorded ? committed.step : null;
   if (committed.term !== id.term) {
     const other = position({ index: id.index, term: committed.term });
-    return never(`The write was discarded: entry ${other} was committed at its index instead.`, decided);
+    return uncommitted(`The write was discarded: entry ${other} was committed at its index instead.`, decidingStep);
   }
-  const end = decided === null || step === null ? null : timeline.step(decided).at;
+  const end = decidingStep === null || step === null ? null : timeline.step(decidingStep).at;
   const took = end === null || at === null ? null : Math.max(0, end - at);
   const after = took === null ? "" : ` after ${durationInWords(took)}`;
-  return { text: `It ${decided === null ? "is" : "was"} committed${after}.`, step: decided, took };
+  return { text: `It ${decidingStep === null ? "is" : "was"} committed${after}.`, step: decidingStep, took };
 }

@@ -1,19 +1,19 @@
-// Finds the proposals that write a key.
-import * as O from "fp-ts/lib/Option.js";
+// Finds the proposals that write a key, for `raftfold explain --key`.
+//
+// A user may type or paste a key with quotes, escapes or URL encoding. So the input has several possible "readings"
+// (`key_readings.ts`), and the likeliest reading that was ever written wins. RaftKV commands are matched by their keys, and
+// other payloads by searching their text.
 import type { Bytes, EntryId } from "../../../core/entry.ts";
-import { COMMANDS_WITHOUT_SCRIPTS } from "../../kv/commands/without_scripts.ts";
-import { CommandTable, fitsArity, keysIn } from "../../kv/engine/command_table.ts";
-import { asLatin1 } from "../../kv/engine/words.ts";
 import type { KvCommand } from "../../kv/machine/command.ts";
-import { isQuery } from "../../kv/machine/transaction_codec.ts";
 import { LeftOut } from "../../wire/left_out.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import type { DescribeOptions, Describer } from "./describe_entry.ts";
 import { quoted } from "../../describe/quoted.ts";
 import { decodeKvEntry, describeKvCommand } from "./kv_data.ts";
-import { splitInline } from "../../kv/redis/inline.ts";
 import { findWrites } from "../timeline/index/requests.ts";
+import { keyInterpretations, keyText } from "./key_readings.ts";
+import { keysChangedBy, partAffectingKey } from "./kv_keys.ts";
 
 const UTF_8 = new TextEncoder();
 const LATIN_1 = new TextDecoder("latin1");
@@ -70,18 +70,20 @@ export function findKeyWrites(
   options: KeyOptions = {},
 ): KeyWrites {
   const texts = typeof typed === "string" ? [typed] : typed;
-  const mentionIn = keyMatcher(texts, options);
+  const matcher = new KeyMatcher(texts, options);
   let leftOut = 0;
   const found = findWrites(timeline, ({ data, type }) => {
     if (type !== "normal" || data.length === 0) return null;
-    if (!(data instanceof LeftOut)) return mentionIn(data);
+    if (!(data instanceof LeftOut)) return matcher.match(data);
     leftOut++;
     return null;
   });
   const likeliest = found.reduce((min, { match }) => Math.min(min, match.reading), Infinity);
   const named = found.find(({ match }) => match.reading === likeliest && likeliest < Infinity);
-  const meant = named === undefined ? [] : found.filter(({ match }) => [likeliest, Infinity].includes(match.reading));
-  const writes = meant.map(({ id, match: { what }, outcome, step }): KeyWrite => {
+  const matching = named === undefined
+    ? []
+    : found.filter(({ match }) => [likeliest, Infinity].includes(match.reading));
+  const writes = matching.map(({ id, match: { what }, outcome, step }): KeyWrite => {
     const failure = id === null && outcome !== null ? whyNotAppended(outcome) : null;
     return { what, id, step, at: step === null ? null : timeline.step(step).at, failure };
   }).sort((a, b) => (b.step ?? 0) - (a.step ?? 0) || (b.id?.index ?? 0) - (a.id?.index ?? 0));
@@ -93,7 +95,9 @@ export function similarKeys(timeline: Timeline, typed: string, limit: number): r
   const wanted = keyInterpretations(typed).map((key) => key.toLowerCase());
   const isSimilar = (key: Bytes): boolean => {
     const text = keyText(key).toLowerCase();
-    return wanted.some((one) => text.includes(one) || (one.includes(text) && text.length > one.length / 2));
+    return wanted.some((reading) =>
+      text.includes(reading) || (reading.includes(text) && text.length > reading.length / 2)
+    );
   };
   const similar = new Set<string>();
   // Only the keys matter, so no write is traced.
@@ -105,52 +109,67 @@ export function similarKeys(timeline: Timeline, typed: string, limit: number): r
   return [...similar].slice(0, limit);
 }
 
-/** Returns a matcher that finds the keys in RaftKV commands, in `describe` output, or in text payloads. */
-function keyMatcher(
-  typed: readonly string[],
-  { describe, fullText = describe, onlyKeys = false }: KeyOptions,
-): (data: Bytes) => KeyMatch | null {
-  const readings = typed.flatMap(keyInterpretations);
-  const firstReadings = typed.map((text) => readings.indexOf(keyInterpretations(text)[0]));
-  const readingOf = (key: Bytes): number => {
-    const text = keyText(key);
-    return readings.findIndex((one) =>
-      one === text || (one.endsWith(ELLIPSIS) && text.startsWith(one.slice(0, -ELLIPSIS.length)))
-    );
-  };
-  // A Latin-1 substring search is a cheap filter before the slower UTF-8 validation.
-  const needles = typed.map((text) => LATIN_1.decode(UTF_8.encode(text)));
-  const mayName = (data: Bytes): boolean => {
-    const text = onlyKeys ? "" : LATIN_1.decode(data);
-    return needles.some((needle) => text.includes(needle));
-  };
-  const inWords = (words: string | null): KeyMatch | null => {
-    const at = words === null || onlyKeys ? -1 : typed.findIndex((text) => hasWord(words, text));
-    return words === null || at < 0
-      ? null
-      : { reading: firstReadings[at], key: quoted(UTF_8.encode(typed[at])), what: truncate(words) };
-  };
-  return (data) => {
+/** Finds the typed keys in RaftKV commands, in `describe` output, or in text payloads. */
+class KeyMatcher {
+  readonly #typed: readonly string[];
+  /** All readings of the typed keys, the likeliest first. */
+  readonly #readings: readonly string[];
+  /** The typed keys as Latin-1, for a cheap substring search before the slower UTF-8 validation. */
+  readonly #needles: readonly string[];
+  readonly #fullText: Describer | undefined;
+  readonly #onlyKeys: boolean;
+
+  constructor(typed: readonly string[], { describe, fullText = describe, onlyKeys = false }: KeyOptions) {
+    this.#typed = typed;
+    this.#readings = typed.flatMap(keyInterpretations);
+    this.#needles = typed.map((text) => LATIN_1.decode(UTF_8.encode(text)));
+    this.#fullText = fullText;
+    this.#onlyKeys = onlyKeys;
+  }
+
+  match(data: Bytes): KeyMatch | null {
     const command = decodeKvEntry(data);
-    if (command === null) return inWords(fullText?.(data) ?? (mayName(data) ? printableText(data) : null));
-    let reading = Infinity;
-    let key = "";
-    const part = partAffectingKey(command, (one) => {
-      const found = readingOf(one);
-      if (found >= 0 && found < reading) {
-        reading = found;
-        key = quoted(one);
-      }
-      return found >= 0;
+    if (command === null) return this.#matchText(this.#fullText?.(data) ?? this.#textWithNeedle(data));
+    return this.#matchCommand(command) ?? this.#matchText(this.#fullText?.(data) ?? null);
+  }
+
+  #matchCommand(command: KvCommand): KeyMatch | null {
+    let best = { reading: Infinity, key: "" };
+    const part = partAffectingKey(command, (key) => {
+      const text = keyText(key);
+      const reading = this.#readings.findIndex((candidate) => isReadingOf(candidate, text));
+      if (reading >= 0 && reading < best.reading) best = { reading, key: quoted(key) };
+      return reading >= 0;
     });
-    if (part === null) return inWords(fullText?.(data) ?? null);
-    const others = new Set(keysChangedBy(command).map(keyText)).size - new Set(keysChangedBy(part).map(keyText)).size;
-    const along = others > 0 ? `, along with ${others} other ${others === 1 ? "key" : "keys"}` : "";
-    const onlyIf = part.type === "Transaction" && part.expected.length > 0
-      ? ", if the keys it read were unchanged"
-      : "";
-    return { reading, key, what: `${describeKvCommand(part)}${along}${onlyIf}` };
-  };
+    return part === null ? null : { ...best, what: describePart(part, command) };
+  }
+
+  #matchText(text: string | null): KeyMatch | null {
+    if (text === null || this.#onlyKeys) return null;
+    const key = this.#typed.find((word) => hasWord(text, word));
+    if (key === undefined) return null;
+    const reading = this.#readings.indexOf(keyInterpretations(key)[0]);
+    return { reading, key: quoted(UTF_8.encode(key)), what: truncate(text) };
+  }
+
+  #textWithNeedle(data: Bytes): string | null {
+    if (this.#onlyKeys) return null;
+    const text = LATIN_1.decode(data);
+    return this.#needles.some((needle) => text.includes(needle)) ? printableText(data) : null;
+  }
+}
+
+function isReadingOf(reading: string, key: string): boolean {
+  return reading === key || (reading.endsWith(ELLIPSIS) && key.startsWith(reading.slice(0, -ELLIPSIS.length)));
+}
+
+/** Describes the part of `command` that writes the key, and mentions the rest. */
+function describePart(part: KvCommand, command: KvCommand): string {
+  const countKeys = (command: KvCommand): number => new Set(keysChangedBy(command).map(keyText)).size;
+  const others = countKeys(command) - countKeys(part);
+  const along = others > 0 ? `, along with ${others} other ${others === 1 ? "key" : "keys"}` : "";
+  const isConditional = part.type === "Transaction" && part.expected.length > 0;
+  return `${describeKvCommand(part)}${along}${isConditional ? ", if the keys it read were unchanged" : ""}`;
 }
 
 /** Whether `text` contains `word` as a whole word. */
@@ -179,106 +198,3 @@ function truncate(words: string): string {
 
 /** The maximum number of characters shown of a payload that is not a RaftKV command. */
 const MAX_SHOWN_CHARS = 120;
-
-// ---- Kv keys ----
-// Finds the keys that a RaftKV command writes.
-
-const COMMANDS = new CommandTable(COMMANDS_WITHOUT_SCRIPTS);
-
-/** Returns the part of `command` that may change a key accepted by `meant`, or null. */
-function partAffectingKey(command: KvCommand, meant: (key: Bytes) => boolean): KvCommand | null {
-  switch (command.type) {
-    case "SetMany":
-    case "SetNew": {
-      const pairs = command.pairs.filter(({ key }) => meant(key));
-      return pairs.length === 0 ? null : { ...command, pairs };
-    }
-    case "Delete": {
-      const keys = command.keys.filter(meant);
-      return keys.length === 0 ? null : { ...command, keys };
-    }
-    case "Transaction": {
-      const steps = command.steps.flatMap((step) => {
-        const part = isQuery(step) ? null : partAffectingKey(step, meant);
-        return part === null || part.type === "Transaction" || part.type === "Run" ? [] : [part];
-      });
-      return steps.length === 0 ? null : { ...command, steps };
-    }
-    case "Run": {
-      const calls = command.calls
-        .map((call) => ({ ...call, requests: call.requests.filter((request) => mayWrite(request, meant)) }))
-        .filter(({ requests }) => requests.length > 0);
-      return calls.length === 0 ? null : { ...command, calls };
-    }
-    case "Copy":
-      return meant(command.to) || (command.remove && meant(command.key)) ? command : null;
-    case "Publish":
-      return null;
-    case "Clear":
-      return command;
-    default:
-      return meant(command.key) ? command : null;
-  }
-}
-
-/** The keys that `command` may change. */
-function keysChangedBy(command: KvCommand): readonly Bytes[] {
-  const keys: Bytes[] = [];
-  partAffectingKey(command, (key) => keys.push(key) === 0);
-  return keys;
-}
-
-/** For a script, only the keys that it declares are known. */
-function mayWrite(request: readonly Bytes[], meant: (key: Bytes) => boolean): boolean {
-  if (request.length > 2 && /^eval(sha)?$/i.test(asLatin1(request[0]))) {
-    return request.slice(3, 3 + Math.max(0, Number(asLatin1(request[2])) || 0)).some((key) => meant(key));
-  }
-  const spec = request.length === 0 ? undefined : O.toUndefined(COMMANDS.commandOf(request))?.spec;
-  if (!spec?.isWrite || spec.name === "watch" || !fitsArity(spec, request.length)) return false;
-  return /^flush(db|all)$/.test(spec.name) || keysIn(spec, request).some((key) => meant(key));
-}
-
-/** The possible interpretations of `typed` as Latin-1 strings, likeliest first. */
-export function keyInterpretations(typed: string): readonly string[] {
-  const trimmed = typed.trim();
-  const inner = /^(["'`“„«‘‚])(.*)["'`”“»’‘]$/su.exec(trimmed)?.[2];
-  const readings = [
-    typed,
-    parseQuoted(trimmed),
-    ...(inner === undefined ? [] : [parseQuoted(`"${inner}"`), inner]),
-    trimmed,
-  ];
-  readings.push(...[typed, trimmed].flatMap((text) => [text.normalize("NFC"), text.normalize("NFD"), urlDecode(text)]));
-  readings.push(parseQuoted(`"${trimmed}"`));
-  return [...new Set(readings.flatMap((key) => key === null || key.length === 0 ? [] : [toLatin1(key)]))];
-}
-
-/** Converts a key to a Latin-1 string, for comparison and lookup. */
-export function keyText(key: Bytes): string {
-  return asLatin1(key);
-}
-
-function toLatin1(key: string | Bytes): string {
-  return keyText(typeof key === "string" ? UTF_8.encode(key) : key);
-}
-
-/**
- * Parses one quoted word as `redis-cli` does. Also accepts `\u{…}`, which `explain` prints for invisible characters.
- */
-function parseQuoted(text: string): Bytes | null {
-  if (!text.startsWith('"')) return null;
-  const line = text.replaceAll(/\\u\{([0-9a-f]{1,6})\}/gi, (escape, code) => {
-    const point = parseInt(code, 16);
-    return point > 0x10ffff ? escape : String.fromCodePoint(point);
-  });
-  const words = splitInline(UTF_8.encode(line));
-  return O.isSome(words) && words.value.length === 1 ? words.value[0] : null;
-}
-
-function urlDecode(text: string): string | null {
-  try {
-    return decodeURIComponent(text);
-  } catch {
-    return null;
-  }
-}

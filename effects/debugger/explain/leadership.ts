@@ -1,11 +1,14 @@
-// Explains leadership changes, term by term.
+// Explains leadership changes term by term, for `raftfold explain` and its option `--term`.
+//
+// A leader is "recorded" if its own recording shows the election, and "inferred" if only its followers name it. The
+// recordings may be incomplete, so a sentence claims that there was no leader only if `Leaders.isComplete`.
 import { isFit } from "../../../core/campaign.ts";
 import { listInWords, nodesInWords } from "../../base/words.ts";
 import { describeReason, many } from "../../describe/describe.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeRunEnd } from "./describe_delivery.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
-import { campaignsOf } from "../timeline/index/elections.ts";
+import { type Campaign, campaignsOf } from "../timeline/index/elections.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { knownLeaders, type Leadership, leadersOf } from "../timeline/index/leaders.ts";
 import { hasStopped, latestRun } from "../timeline/index/runs.ts";
@@ -13,7 +16,7 @@ import { unrecordedDuring } from "../timeline/index/unrecorded.ts";
 import { neverArrived } from "../timeline/index/steps.ts";
 import { formatStartTime, formatStepDistance, formatStepTime } from "./format_time.ts";
 import { describeMove } from "../../runtime/findings/move_reasons.ts";
-import { narrateCampaign } from "./campaigns.ts";
+import { type Detail, narrateCampaign } from "./campaigns.ts";
 
 /**
  * Explains every term that had a campaign or a leader. Only the last `limit` are explained in full; the default is all.
@@ -34,7 +37,7 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
     );
   }
   for (const terms of groups.slice(first)) {
-    if (terms.length === 1) narrateTerm(timeline, terms[0], narrator, limit < Infinity);
+    if (terms.length === 1) narrateTerm(timeline, terms[0], narrator, limit < Infinity ? "overview" : "full");
     else narrateLeaderlessTerms(timeline, terms, narrator);
   }
   return narrator.sentences;
@@ -44,14 +47,11 @@ export function explainLeadership(timeline: Timeline, limit = Infinity): readonl
 function groupTerms(timeline: Timeline): readonly (readonly number[])[] {
   const groups: number[][] = [];
   const ledTerms = new Set(knownLeaders(timeline).map(({ term }) => term));
-  let failed: number[] = [];
   for (const term of activeTerms(timeline)) {
-    const led = ledTerms.has(term);
-    if (led || failed.length === 0) {
-      failed = [term];
-      groups.push(failed);
-    } else failed.push(term);
-    if (led) failed = [];
+    const previous = groups.at(-1);
+    const continuesGroup = previous !== undefined && !ledTerms.has(previous[0]) && !ledTerms.has(term);
+    if (continuesGroup) previous.push(term);
+    else groups.push([term]);
   }
   return groups;
 }
@@ -77,15 +77,20 @@ function narrateLeaderlessTerms(
       `failed, from step ${from} to step ${to}${formatStepTime(timeline, to)} (use --term for details).`,
     [from, to],
   );
-  const answers = failed.flatMap((campaign) => [campaign, ...campaign.repeats]).flatMap((round) => round.answers);
+  narrateFailedRequests(failed, narrator);
+}
+
+/** Counts the ways in which the vote requests of these campaigns have failed. */
+function narrateFailedRequests(campaigns: readonly Campaign[], narrator: Narrator): void {
+  const answers = campaigns.flatMap((campaign) => [campaign, ...campaign.repeats]).flatMap((round) => round.answers);
   const refused = answers.filter(({ granted }) => granted === false).length;
-  const unasked = answers.map(({ request }) => request).filter(neverArrived);
-  const down = unasked.filter(({ fate }) => fate === "down").length;
+  const undelivered = answers.map(({ request }) => request).filter(neverArrived);
+  const down = undelivered.filter(({ fate }) => fate === "down").length;
   const whileDown = down === 0 ? "" : `${down} could not arrive while the voter was absent, `;
   const ignored = answers.filter(({ request }) => request.ignored !== undefined).length;
   const whileIgnored = ignored === 0 ? "" : `${ignored} arrived and ${ignored === 1 ? "was" : "were"} ignored, `;
   const unheard = answers.filter(({ response }) => neverArrived(response)).length;
-  const lost = unasked.length - down;
+  const lost = undelivered.length - down;
   const verb = refused === 1 ? "was" : "were";
   const requests = many(answers.length, "vote request");
   narrator.say(
@@ -104,7 +109,7 @@ export function activeTerms(timeline: Timeline): readonly number[] {
 /** Explains the campaigns, votes and leader of one term. */
 export function explainTerm(timeline: Timeline, term: number): readonly Sentence[] {
   const narrator = new Narrator();
-  if (activeTerms(timeline).includes(term)) narrateTerm(timeline, term, narrator);
+  if (activeTerms(timeline).includes(term)) narrateTerm(timeline, term, narrator, "full");
   else {
     const terms = activeTerms(timeline);
     const known = terms.length === 0 ? "no term" : `terms ${listInWords(terms)}`;
@@ -117,7 +122,7 @@ function summarize(
   timeline: Timeline,
   narrator: Narrator,
 ): void {
-  const { inferred, isComplete, leaderships } = leadersOf(timeline);
+  const { inferred, leaderships } = leadersOf(timeline);
   const campaigns = campaignsOf(timeline);
   const unrecorded = inferred.filter(({ step }) => step !== null).length;
   // A host that steps an old state may make its node win the same election twice.
@@ -132,6 +137,11 @@ function summarize(
     `${many(timeline.length, "step")} of ${nodesInWords(timeline.nodes)}${startTime}: ${winners} elected, in ` +
       `${many(campaigns.filter(({ preVote }) => !preVote).length + unrecorded, "election")}.`,
   );
+  narrateFinalLeader(timeline, narrator);
+}
+
+function narrateFinalLeader(timeline: Timeline, narrator: Narrator): void {
+  const { inferred, isComplete, leaderships } = leadersOf(timeline);
   // After a gap in its recording, a leader has a second leadership of the same term.
   const last = leaderships.toSorted((a, b) => a.term - b.term || Number(a.until === null) - Number(b.until === null))
     .at(-1);
@@ -159,11 +169,11 @@ function narrateTerm(
   timeline: Timeline,
   term: number,
   narrator: Narrator,
-  isShort = false,
+  detail: Detail,
 ): void {
   const leaders = leadersOf(timeline);
   const campaigns = campaignsOf(timeline).filter((campaign) => campaign.term === term);
-  const listed = isShort && campaigns.length > MAX_CAMPAIGNS
+  const listed = detail === "overview" && campaigns.length > MAX_CAMPAIGNS
     ? campaigns.filter(({ end }) => end.how === "won")
     : campaigns;
   const leaderships = leaders.leaderships.filter((leadership) => leadership.term === term);
@@ -172,12 +182,12 @@ function narrateTerm(
   narrator.say(0, entered ? `Term ${term}` : `Term ${term}, which no node entered`);
   const move = leaders.changes.find((change) => change.term === term);
   if (move?.moveReason !== undefined) narrator.say(1, describeMove(move.node, move.moveReason));
-  const left = campaigns.length - listed.length;
-  if (left > 0) narrator.say(1, `${many(left, "campaign")} failed (use --term ${term} for details).`);
+  const unlisted = campaigns.length - listed.length;
+  if (unlisted > 0) narrator.say(1, `${many(unlisted, "campaign")} failed (use --term ${term} for details).`);
   const events = [
     ...listed.map((campaign) => ({
       step: campaign.step,
-      narrate: () => narrateCampaign(timeline, campaign, narrator, isShort),
+      narrate: () => narrateCampaign(timeline, campaign, narrator, detail),
     })),
     ...leaderships.map((leadership) => ({
       step: leadership.from ?? 0,

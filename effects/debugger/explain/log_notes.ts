@@ -1,11 +1,11 @@
 // Groups the warnings and errors in node logs by the incident that they coincide with. Memory is bounded: repeated
 // lines are counted, and the number of distinct lines is limited.
-import { stripVTControlCharacters } from "node:util";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { formatTime, type TimeRange } from "./format_time.ts";
 import { overlap } from "./parse_time.ts";
 import { type ReplicaAlarm, replicaAlarmIn } from "./replica_alarms.ts";
+import { type LogEvent, parseLogLine } from "./log_line.ts";
 
 /** A log message and its repetitions. */
 export interface LogNote {
@@ -37,6 +37,18 @@ export interface LogIncident extends TimeRange {
   readonly finding: string;
 }
 
+/** What the lines of a file have shown so far. */
+interface FileReading {
+  readonly file: string | undefined;
+  /** The node that writes the file. */
+  node: NodeId | null;
+  /** The time of the latest line that had one. */
+  lastAt: number | null;
+  /** The first line of a crash, until the next event dates it. */
+  crashMessage: string | null;
+  hasEvent: boolean;
+}
+
 /** Collects log messages for each incident, and those that match no incident. */
 export class LogNotes {
   /** The number of lines written by nodes. */
@@ -49,22 +61,22 @@ export class LogNotes {
   extent: TimeRange | null = null;
   /** When a node reported the disk of `node` as nearly full, or with null, that no disk is. */
   readonly #diskEvents: { readonly node: NodeId | null; readonly at: number; readonly what: string }[] = [];
-  readonly #subjects: readonly LogIncident[];
+  readonly #incidents: readonly LogIncident[];
   readonly #notes: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
   readonly #whole: TimeRange;
   readonly #alarms = new Map<string, ReplicaAlarm>();
 
   /** Lines outside the time range `whole` are ignored. */
-  constructor(subjects: readonly LogIncident[], whole: TimeRange) {
-    this.#subjects = subjects;
+  constructor(incidents: readonly LogIncident[], whole: TimeRange) {
+    this.#incidents = incidents;
     this.#whole = whole;
-    this.#notes = subjects.map(() => new Map());
+    this.#notes = incidents.map(() => new Map());
   }
 
   /** The messages for incident `index`: errors first, then those of the affected nodes. */
   of(index: number): readonly LogNote[] {
-    return sortNotes(this.#notes[index], this.#subjects[index].nodes);
+    return sortNotes(this.#notes[index], this.#incidents[index].nodes);
   }
 
   /** Incidents that appear only in the logs, and messages that match no incident. */
@@ -82,8 +94,9 @@ export class LogNotes {
     const periods: { readonly node: NodeId; readonly from: number; to: number | null; readonly what: string }[] = [];
     for (const { at, node, what } of this.#diskEvents.toSorted((a, b) => a.at - b.at)) {
       const open = periods.filter(({ to }) => to === null);
-      if (node === null) { for (const period of open) period.to = at; }
-      else if (!open.some((period) => period.node === node)) periods.push({ node, from: at, to: null, what });
+      if (node === null) {
+        for (const period of open) period.to = at;
+      } else if (!open.some((period) => period.node === node)) periods.push({ node, from: at, to: null, what });
     }
     return periods.filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#whole))
       .map(({ from, node, to, what }) => ({
@@ -95,45 +108,50 @@ export class LogNotes {
   }
 
   /** Reads the lines of one file, in order. */
-  async read(lines: AsyncIterable<readonly string[]>, file?: string): Promise<void> {
-    let node: NodeId | null = null;
-    let last: number | null = null;
-    let dying: string | null = null;
-    let hasEvent = false;
-    for await (const some of lines) {
-      for (const text of some) {
-        if (text.trim() === "") continue;
-        const line = parseLogLine(text);
-        if (line === null) {
-          this.foreign++;
-          // A crash message has no timestamp, so it is dated between the surrounding lines.
-          if (dying === null && CRASH_MESSAGE.test(text)) dying = text.trim();
-          continue;
-        }
-        this.known++;
-        if ("ready" in line) {
-          node = line.ready;
-          continue;
-        }
-        const isDated = !Number.isNaN(line.at);
-        if (dying !== null) {
-          this.#died(dying, node, { from: last ?? line.at, to: isDated ? line.at : last ?? NaN }, file);
-        }
-        dying = null;
-        node = line.node ?? node;
-        hasEvent = true;
-        if (isDated) {
-          last = line.at;
-          this.extent = {
-            from: Math.min(last, this.extent?.from ?? last),
-            to: Math.max(last, this.extent?.to ?? last),
-          };
-          this.#trackDisks(line);
-        } else this.undated++;
-        if (line.level === "warn" || line.level === "error") this.#take({ ...line, node }, file);
-      }
+  async read(batches: AsyncIterable<readonly string[]>, file?: string): Promise<void> {
+    const reading: FileReading = { file, node: null, lastAt: null, crashMessage: null, hasEvent: false };
+    for await (const lines of batches) {
+      for (const text of lines) if (text.trim() !== "") this.#readLine(text, reading);
     }
-    if (dying !== null && hasEvent) this.#died(dying, node, { from: last ?? NaN, to: last ?? NaN }, file);
+    if (reading.hasEvent) this.#flushCrash(reading, NaN);
+  }
+
+  #readLine(text: string, reading: FileReading): void {
+    const line = parseLogLine(text);
+    if (line === null) {
+      this.foreign++;
+      if (reading.crashMessage === null && CRASH_MESSAGE.test(text)) reading.crashMessage = text.trim();
+      return;
+    }
+    this.known++;
+    if ("ready" in line) {
+      reading.node = line.ready;
+      return;
+    }
+
+    this.#flushCrash(reading, line.at);
+    reading.node = line.node ?? reading.node;
+    reading.hasEvent = true;
+    const { at } = line;
+    if (Number.isNaN(at)) this.undated++;
+    else {
+      reading.lastAt = at;
+      this.extent = { from: Math.min(at, this.extent?.from ?? at), to: Math.max(at, this.extent?.to ?? at) };
+      this.#trackDisks(line);
+    }
+    if (line.level === "warn" || line.level === "error") this.#take({ ...line, node: reading.node }, reading.file);
+  }
+
+  /** A crash message has no timestamp, so it is dated between the previous line and the next, which has the time `nextAt`. */
+  #flushCrash(reading: FileReading, nextAt: number): void {
+    const { crashMessage, lastAt, node } = reading;
+    if (crashMessage === null) return;
+    reading.crashMessage = null;
+    const from = lastAt ?? nextAt;
+    const range = { from, to: Number.isNaN(nextAt) ? from : nextAt };
+    const file = Number.isNaN(from) ? reading.file : undefined;
+    const text = displayText(crashMessage);
+    this.#note({ node, level: "error", text, at: from, range, file, finding: null, count: 1 }, crashMessage);
   }
 
   #trackDisks({ at, fields, message }: LogEvent): void {
@@ -173,11 +191,6 @@ export class LogNotes {
     if (this.#isWanted({ from: at, to: at }) && !this.#alarms.has(key)) this.#alarms.set(key, alarm);
   }
 
-  #died(text: string, node: NodeId | null, range: TimeRange, file: string | undefined): void {
-    const place = { at: range.from, range, file: Number.isNaN(range.from) ? file : undefined };
-    this.#note({ node, level: "error", text: displayText(text), ...place, finding: null, count: 1 }, text);
-  }
-
   /** A line without a time may belong to any range. */
   #isWanted(range: TimeRange): boolean {
     return Number.isNaN(range.from + range.to) || overlap(range, this.#whole);
@@ -185,15 +198,15 @@ export class LogNotes {
 
   #note(note: LogNote, kind: string): void {
     if (!this.#isWanted(note.range)) return;
-    const then = this.#subjects.flatMap((subject, i) =>
-      overlap(note.range, { from: subject.from - MARGIN_MS, to: subject.to + MARGIN_MS }) ? [{ i, ...subject }] : []
+    const concurrent = this.#incidents.flatMap((incident, i) =>
+      overlap(note.range, { from: incident.from - MARGIN_MS, to: incident.to + MARGIN_MS }) ? [{ i, ...incident }] : []
     );
-    const own = then.filter(({ nodes }) => note.node !== null && nodes.includes(note.node));
+    const ofNode = concurrent.filter(({ nodes }) => note.node !== null && nodes.includes(note.node));
     // Skip findings that the recordings already show.
-    if (note.finding !== null && own.some(({ finding }) => finding === note.finding)) return;
+    if (note.finding !== null && ofNode.some(({ finding }) => finding === note.finding)) return;
     // A finding about an otherwise unaffected node is a separate incident.
-    const [subject] = own.length > 0 || note.finding !== null ? own : then;
-    countNote(subject === undefined ? this.#elsewhere : this.#notes[subject.i], note, kind);
+    const [incident] = ofNode.length > 0 || note.finding !== null ? ofNode : concurrent;
+    countNote(incident === undefined ? this.#elsewhere : this.#notes[incident.i], note, kind);
   }
 }
 
@@ -243,67 +256,4 @@ function legacyDiskFields(text: string): LogEvent["fields"] {
   const member = /^A disk is nearly full.* Node (\d+) has only/.exec(text)?.[1];
   if (member !== undefined) return { code: "DiskFull", member };
   return text.startsWith("No disk blocks writes") ? { code: "DiskFreed" } : {};
-}
-
-export interface LogEvent {
-  /** Unix time in milliseconds, or NaN. The default logger writes no time. */
-  readonly at: number;
-  /** The node that logged the event, if the line names it. */
-  readonly node: NodeId | null;
-  readonly level: string;
-  readonly message: string;
-  /** The remaining structured fields. */
-  readonly fields: Readonly<Record<string, unknown>>;
-}
-
-/** An event, a node's ready message, or null for a line that no node wrote. */
-export type LogLine = LogEvent | { readonly ready: NodeId } | null;
-
-const TEXT_LINE_PATTERN = /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d+Z) (debug|info|warn|error) +(.*)$/;
-/** The level is padded to five characters. A collector's prefix ends in `:` or `|`, or in the flag of a Kubernetes line. */
-const UNDATED_LINE_PATTERN = /^(|.*?(?:[:|\]]| [FP]|\d\d:\d\d:\d\d\S*) +)(debug|info |warn |error) (\S.*)$/;
-const PREFIX_TIME_PATTERN = /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)/;
-const FIELD_PATTERN = / ([\w.]+)=("(?:[^"\\]|\\.)*"|[^\s"=]+)/g;
-
-export function parseLogLine(text: string): LogLine {
-  const line = stripVTControlCharacters(text);
-  const begin = line.search(/\{"(?:time|level|ready|log|message)":/);
-  if (begin >= 0) return fromJson(line.slice(begin, line.lastIndexOf("}") + 1));
-  const ready = /\bNode (\d+) runs\. Peers: /.exec(line)?.[1];
-  if (ready !== undefined) return { ready: Number(ready) };
-  const [, prefix, paddedLevel, rest] = TEXT_LINE_PATTERN.exec(line) ?? UNDATED_LINE_PATTERN.exec(line) ?? [];
-  if (prefix === undefined) return null;
-  const time = PREFIX_TIME_PATTERN.exec(prefix)?.[0];
-  const level = paddedLevel.trim();
-  const end = rest.search(/ [\w.]+=(?:"|\S)/);
-  const fields: Record<string, unknown> = {};
-  for (const [, name, value] of end < 0 ? [] : rest.slice(end).matchAll(FIELD_PATTERN)) {
-    fields[name] = parseFieldValue(value);
-  }
-  return toLogEvent({ ...fields, time, level, message: end < 0 ? rest : rest.slice(0, end) });
-}
-
-function fromJson(text: string): LogLine {
-  let value: Record<string, unknown>;
-  try {
-    value = Object(JSON.parse(text));
-  } catch {
-    return null;
-  }
-  if (typeof value.log === "string") return parseLogLine(value.log.trimEnd()); // Docker's json-file log driver
-  return value.ready === true && typeof value.id === "number" ? { ready: value.id } : toLogEvent(value);
-}
-
-function toLogEvent({ level, message, node, time, ...fields }: Readonly<Record<string, unknown>>): LogEvent | null {
-  const at = typeof time === "string" ? Date.parse(time) : NaN;
-  if ((time !== undefined && Number.isNaN(at)) || typeof level !== "string" || typeof message !== "string") return null;
-  return { at, node: typeof node === "number" ? node : null, level, message, fields };
-}
-
-function parseFieldValue(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
 }

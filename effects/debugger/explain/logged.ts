@@ -4,12 +4,14 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { nodesInWords } from "../../base/words.ts";
-import { type CheckedGroup, type LogEvent, type LogStory, peerMessageOf } from "../../logs/mod.ts";
+import { type CheckedGroup, type LogEvent, type LogStory, type NodeStatus, peerMessageOf } from "../../logs/mod.ts";
 import { addressed, many, position } from "../../describe/describe.ts";
-import { describeStatus, type LoggedTimeline } from "../timeline/logged_timeline.ts";
+import type { LoggedTimeline } from "../timeline/logged_timeline.ts";
+import { describeStatus } from "../timeline/logged_state.ts";
 import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { formatStepTime, type TimeRange } from "./format_time.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 
 /** Limits the sentences of one term. */
 const MAX_FACTS = 40;
@@ -36,7 +38,7 @@ class TermFacts {
   }
 
   /** Keeps the statement with the highest value. */
-  raise(topic: string, value: number, line: number, text: string): void {
+  noteHighest(topic: string, value: number, line: number, text: string): void {
     if (value <= (this.#highest.get(topic) ?? 0)) return;
     this.#highest.set(topic, value);
     this.facts.delete(topic);
@@ -46,44 +48,73 @@ class TermFacts {
 
 /** The terms of a group in ascending order. `range` selects events by time. */
 export function loggedTerms({ events }: CheckedGroup, range: TimeRange | null = null): ReadonlyMap<number, TermFacts> {
-  const terms = new Map<number, TermFacts>();
-  const factsOf = (term: number): TermFacts => {
-    const known = terms.get(term) ?? new TermFacts();
-    terms.set(term, known);
-    return known;
-  };
-  /** The term of the latest vote request on each link. */
-  const requests = new Map<string, number>();
-  const nodeTerms = new Map<NodeId, number>();
+  const collector = new TermCollector();
   for (const event of events) {
     const { at, happened, line, node } = event;
     if (range !== null && (at === null || at < range.from || at > range.to)) continue;
     const message = happened.kind === "sent" ? happened.sent : peerMessageOf(event);
-    if (message !== null) {
-      const { from, to, type } = message;
-      if (type === "RequestVote" || type === "RequestPreVote") requests.set(`${type} ${from} ${to}`, message.term);
-      // A vote belongs to its request's term, but the response may carry an earlier one, or a refusal a later one.
-      const asked = requests.get(`${type.replace("Response", "")} ${to} ${from}`) ?? 0;
-      const isOpen = terms.get(message.term)?.facts.has(`RequestVote ${to} ${from}`);
-      const term = "granted" in message && !isOpen ? asked || message.term : message.term;
-      if (term > 0) noteMessage(factsOf(term), message, line, happened.kind === "message");
-    } else if (happened.kind === "status") {
-      const { isStart, leader, role, reason, term = nodeTerms.get(node) ?? 0 } = happened.status;
-      nodeTerms.set(node, term);
-      if (leader && happened.status.term !== undefined) {
-        noteLeader(factsOf(term), leader, line, `Node ${node} reports that node ${leader} is leader`);
-      }
-      // A role without a term cannot be placed.
-      if (happened.status.term === undefined && (role === "leader" || role === "candidate")) continue;
-      if (role === "leader") noteLeader(factsOf(term), node, line);
-      else if (role === "candidate") noteCampaign(factsOf(happened.status.soughtTerm ?? term), node, line, "");
-      else if ((isStart && term > 0) || reason !== undefined || (isStart && terms.size > 0)) {
-        const text = `Node ${node} reports that ${describeStatus(happened.status)}`;
-        factsOf(isStart ? [...terms.keys()].reduce((a, b) => Math.max(a, b), term) : term).note(text, line, text, 0);
-      }
-    }
+    if (message !== null) collector.addMessage(message, line, { isDelivered: happened.kind === "message" });
+    else if (happened.kind === "status") collector.addStatus(node, happened.status, line);
   }
-  return new Map([...terms].filter(([, { facts }]) => facts.size > 0).sort(([a], [b]) => a - b));
+  return new Map([...collector.terms].filter(([, { facts }]) => facts.size > 0).sort(([a], [b]) => a - b));
+}
+
+/** Whether the line shows the receipt of a message, or only that it was sent. */
+interface Sighting {
+  readonly isDelivered: boolean;
+}
+
+/** Assigns each message and status line to its term. */
+class TermCollector {
+  readonly terms = new Map<number, TermFacts>();
+  /** The term of the latest vote request, by its type and link. */
+  readonly #requestTerms = new Map<string, number>();
+  /** The term that each node has last reported. */
+  readonly #nodeTerms = new Map<NodeId, number>();
+
+  addMessage(message: PeerMessage, line: number, sighting: Sighting): void {
+    const { from, to, type } = message;
+    if (type === "RequestVote" || type === "RequestPreVote") {
+      this.#requestTerms.set(`${type} ${from} ${to}`, message.term);
+    }
+    const term = this.#termOf(message);
+    if (term > 0) noteMessage(this.#factsOf(term), message, line, sighting);
+  }
+
+  addStatus(node: NodeId, status: NodeStatus, line: number): void {
+    const { isStart, leader, role, reason } = status;
+    const term = status.term ?? this.#nodeTerms.get(node) ?? 0;
+    this.#nodeTerms.set(node, term);
+    if (leader && status.term !== undefined) {
+      noteLeader(this.#factsOf(term), leader, line, `Node ${node} reports that node ${leader} is leader`);
+    }
+
+    if (role === "leader" || role === "candidate") {
+      if (status.term === undefined) return; // a role without a term cannot be placed
+      if (role === "leader") noteLeader(this.#factsOf(term), node, line);
+      else noteCampaign(this.#factsOf(status.soughtTerm ?? term), node, line, "");
+      return;
+    }
+    const isRestart = isStart && (term > 0 || this.terms.size > 0);
+    if (!isRestart && reason === undefined) return;
+    // A restarted node may be in an old term, but the restart happens in the cluster's latest one.
+    const shownIn = isStart ? [...this.terms.keys()].reduce((a, b) => Math.max(a, b), term) : term;
+    const text = `Node ${node} reports that ${describeStatus(status)}`;
+    this.#factsOf(shownIn).note(text, line, text, 0);
+  }
+
+  /** A vote belongs to its request's term, but the response may carry an earlier one, or a refusal a later one. */
+  #termOf(message: PeerMessage): number {
+    const { from, term, to, type } = message;
+    if (!("granted" in message)) return term;
+    const answersOpenRequest = this.terms.get(term)?.facts.has(`RequestVote ${to} ${from}`);
+    if (answersOpenRequest) return term;
+    return this.#requestTerms.get(`${type.replace("Response", "")} ${to} ${from}`) || term;
+  }
+
+  #factsOf(term: number): TermFacts {
+    return entryOf(this.terms, term, () => new TermFacts());
+  }
 }
 
 function noteCampaign(facts: TermFacts, node: NodeId, line: number, details: string): void {
@@ -96,7 +127,7 @@ function noteLeader(facts: TermFacts, node: NodeId, line: number, text = `Node $
   facts.note(`leader ${node}`, line, text, 0);
 }
 
-function noteMessage(facts: TermFacts, message: PeerMessage, line: number, isDelivered: boolean): void {
+function noteMessage(facts: TermFacts, message: PeerMessage, line: number, { isDelivered }: Sighting): void {
   const { from, to, type } = message;
   const topic = `${type} ${from} ${to}`;
   switch (type) {
@@ -126,8 +157,8 @@ function noteMessage(facts: TermFacts, message: PeerMessage, line: number, isDel
     case "Heartbeat": {
       noteLeader(facts, from, line);
       const last = type === "Append" ? message.entries.at(-1)?.index ?? 0 : 0;
-      facts.raise(`last ${from}`, last, line, `Leader ${from} sends entries up to index ${last}`);
-      return facts.raise(
+      facts.noteHighest(`last ${from}`, last, line, `Leader ${from} sends entries up to index ${last}`);
+      return facts.noteHighest(
         `commit ${from}`,
         message.commit,
         line,
@@ -137,13 +168,13 @@ function noteMessage(facts: TermFacts, message: PeerMessage, line: number, isDel
     case "InstallSnapshot": {
       noteLeader(facts, from, line);
       const { index } = message.snapshot;
-      return facts.raise(topic, index, line, `Leader ${from} sends node ${to} a snapshot at index ${index}`);
+      return facts.noteHighest(topic, index, line, `Leader ${from} sends node ${to} a snapshot at index ${index}`);
     }
     case "AppendResponse":
       if (O.isSome(message.hint)) {
         return facts.note(`rejects ${from} ${to}`, line, `Node ${from} rejects an append of node ${to}`);
       }
-      return facts.raise(topic, message.index, line, `Node ${from} acknowledges up to index ${message.index}`);
+      return facts.noteHighest(topic, message.index, line, `Node ${from} acknowledges up to index ${message.index}`);
     case "TimeoutNow":
       return facts.note(topic, line, `Node ${from} transfers leadership to node ${to}`, 0);
   }

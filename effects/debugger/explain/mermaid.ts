@@ -129,10 +129,10 @@ function messageLabel(message: Extract<Message, { readonly from: NodeId }>): str
   return `${message.type}, term ${message.term}${details === "" ? "" : `: ${details}`}`;
 }
 
-function note(node: NodeId, what: string): string {
-  return `Note over n${node}: ${escapeMermaid(what)}`;
+function note(node: NodeId, text: string): string {
+  return `Note over n${node}: ${escapeMermaid(text)}`;
 }
 
-function escapeMermaid(what: string): string {
-  return what.replace(/[#;<>{}%]/g, (sign) => `#${sign.charCodeAt(0)};`).replace(/\s+/g, " ");
+function escapeMermaid(text: string): string {
+  return text.replace(/[#;<>{}%]/g, (character) => `#${character.charCodeAt(0)};`).replace(/\s+/g, " ");
 }

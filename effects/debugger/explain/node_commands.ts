@@ -4,7 +4,6 @@ import type { Bytes } from "../../../core/entry.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
 import { decodeValue } from "../../machine/values/decode.ts";
 import { isTagged } from "../../machine/values/format.ts";
-import type { Describer } from "./describe_entry.ts";
 import type { KeyOptions } from "./key_writes.ts";
 import { commandIn, describeKvData } from "./kv_data.ts";
 import { orNull } from "../../base/or_null.ts";
@@ -15,22 +14,35 @@ const MAX_SHOWN_CHARS = 200;
 const ONE_LINE = { breakLength: Infinity, compact: true, depth: 16, maxArrayLength: null, maxStringLength: null };
 
 /** A user's function, which may throw or return anything. */
-type OwnDescriber = (data: Bytes) => unknown;
+type CustomDescriber = (data: Bytes) => unknown;
 
-/** Describes a command with `own`, or else as JSON or as one of RaftKV. */
-export function nodeCommandWords(own?: OwnDescriber): KeyOptions {
-  const describerOf = (show: (json: string) => string): Describer => (data) => {
-    const command = commandIn(data);
-    const said = command === null ? null : own?.(command);
-    if (typeof said === "string") return said;
-    const json = command === null ? null : jsonIn(command);
-    // A few bytes, such as a number, can be both.
-    return json !== null && /^[[{]/.test(json) ? show(json) : describeKvData(data) ?? (json && show(json));
+/** Returns the describers for such a recording: a short one for output, and a full one for searches. */
+export function nodeCommandWords(custom?: CustomDescriber): KeyOptions {
+  return {
+    describe: (data) => describeEntryData(data, custom, abridge),
+    fullText: (data) => describeEntryData(data, custom, (json) => json),
   };
-  return { describe: describerOf(abridge), fullText: describerOf((json) => json) };
 }
 
-/** The text on one line, if the bytes are JSON, or a value that JSON cannot hold. */
+/** Tries the user's describer first, then JSON, and then RaftKV's commands. */
+function describeEntryData(
+  data: Bytes,
+  custom: CustomDescriber | undefined,
+  formatJson: (json: string) => string,
+): string | null {
+  const command = commandIn(data);
+  if (command === null) return describeKvData(data);
+  const description = custom?.(command);
+  if (typeof description === "string") return description;
+
+  const json = jsonIn(command);
+  if (json === null) return describeKvData(data);
+  // The few bytes of a JSON number or string can also decode as a RaftKV command, which is then the likelier meaning.
+  const isArrayOrObject = /^[[{]/.test(json);
+  return isArrayOrObject ? formatJson(json) : describeKvData(data) ?? formatJson(json);
+}
+
+/** The command as one line of text, if it is JSON or a tagged value such as a `Map`. Null otherwise. */
 function jsonIn(command: Bytes): string | null {
   return orNull(() => {
     if (isTagged(command)) return escapeControls(inspect(decodeValue(command), ONE_LINE));

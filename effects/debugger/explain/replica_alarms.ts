@@ -5,7 +5,7 @@ import type { Finding } from "../../runtime/findings/finding.ts";
 export interface ReplicaAlarm {
   /** The sentence to print. */
   readonly text: string;
-  /** It selects the next steps. Its time may be unknown, so it is never printed. */
+  /** Used only to choose the advice that `explain` ends with. It is never printed, because its time may be unknown. */
   readonly finding: Finding;
 }
 

@@ -1,9 +1,9 @@
-// Explains what a step did, and why.
+// Explains what a step did and why, for `raftfold explain --step` and `--ticket`, and for the viewer.
 import * as E from "fp-ts/lib/Either.js";
 import { campaign } from "../../../core/campaign.ts";
 import type { Message, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { capital, nodesInWords } from "../../base/words.ts";
+import { nodesInWords } from "../../base/words.ts";
 import { changesOf, describeChanged, type Difference } from "../../describe/difference.ts";
 import {
   addressed,
@@ -12,20 +12,13 @@ import {
   describeNode,
   describeObjection,
   describeReason,
-  describeRejection,
   many,
   position,
   roleInWords,
 } from "../../describe/describe.ts";
 import { describeVote, isVoteRequest } from "../../describe/describe_vote.ts";
 import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
-import {
-  describeRoute,
-  HOST_NOT_NOTIFIED,
-  narrateLost,
-  narrateSubmitter,
-  whyNotReceived,
-} from "./describe_delivery.ts";
+import { whyNotReceived } from "./describe_delivery.ts";
 import { DESCRIBE_OPTIONS, describeEntry, type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { isTimerExpired, whyNoCampaign } from "./election_timeout.ts";
@@ -33,11 +26,8 @@ import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { formatStepTime } from "./format_time.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
-import { narrateAttempts } from "./attempts.ts";
-import { narrateOutcome } from "./entry.ts";
-import { indexHistory } from "../timeline/index/entry_history.ts";
-import { proposalAt, type ProposalHistory, type ProposalOutcome } from "../timeline/index/requests.ts";
 import { type SentDelivery, sentIn, stepsWhere, TICKETED_TYPES } from "../timeline/index/steps.ts";
+import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
 
 /** Explains a step: its input, the state changes, the effects, and the delivery of its messages. */
 export function explainStep(timeline: Timeline, number: number, given: DescribeOptions = {}): readonly Sentence[] {
@@ -89,17 +79,21 @@ function narrateSender(timeline: Timeline, { cause, message, node, number }: Tim
 function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: Node, narrator: Narrator): void {
   for (const effect of outbox) {
     if (effect.type !== "RoleChanged") continue;
-    const turned = effect.from === effect.to ? `stays ${roleInWords(effect.to)}` : `becomes ${roleInWords(effect.to)}`;
-    narrator.say(1, `It ${turned} in term ${effect.term}, because ${describeReason(effect.reason)}.`);
+    const transition = effect.from === effect.to
+      ? `stays ${roleInWords(effect.to)}`
+      : `becomes ${roleInWords(effect.to)}`;
+    narrator.say(1, `It ${transition} in term ${effect.term}, because ${describeReason(effect.reason)}.`);
   }
   const why = isVoteRequest(message)
     ? `It ${describeVote(before, message, outbox)}.`
-    : explainResponse(message, before, outbox.length === 0);
+    : explainResponse(message, before, outbox);
   if (why !== "") narrator.say(1, why);
   if (before === after && outbox.length === 0 && why === "") narrator.say(1, "The state is unchanged.");
 }
 
-function explainResponse(message: Message, before: Node, silent: boolean): string {
+/** Why the node has not done what `message` asks for, or "" if there is nothing to explain. */
+function explainResponse(message: Message, before: Node, outbox: TimelineStep["outbox"]): string {
+  const silent = outbox.length === 0;
   if (message.type === "TimeoutNow" && message.term === before.term && before.role === "follower") {
     const begun = campaign(before, "transfer");
     if (E.isLeft(begun)) return `It does not campaign now: ${describeObjection(begun.left)}.`;
@@ -130,14 +124,14 @@ function narrateChanges(before: Node, after: Node, narrator: Narrator, options: 
   const changes = changesOf(before, after);
   if (changes.length === 0) return;
   narrator.say(1, "State changes:");
-  const flights = new Set<string>();
+  const inFlightPeers = new Set<string>();
   for (const change of changes) {
     const [, peer] = /^own\.progress\.(\d+)\.inflights/.exec(change.path) ?? [];
-    if (peer !== undefined) flights.add(peer);
+    if (peer !== undefined) inFlightPeers.add(peer);
     else narrator.say(2, describeEntryChange(change, before, after, options) ?? describeChanged(change));
   }
-  if (flights.size > 0) {
-    narrator.say(2, `own.progress: in-flight appends to ${nodesInWords([...flights].map(Number))}`);
+  if (inFlightPeers.size > 0) {
+    narrator.say(2, `own.progress: in-flight appends to ${nodesInWords([...inFlightPeers].map(Number))}`);
   }
 }
 
@@ -221,85 +215,4 @@ export function listSteps(
   for (const step of steps.slice(0, max)) narrator.say(1, describeStep(timeline, step), [step]);
   if (steps.length > max) narrator.say(1, `And ${steps.length - max} more, up to step ${steps[steps.length - 1]}.`);
   return narrator.sentences;
-}
-
-/** The maximum number of entries described per proposal. */
-const MAX_LISTED = 3;
-
-/** Reports the content and origin of the proposal in step `number`. Does nothing for other steps. */
-function narrateProposalOrigin(
-  timeline: Timeline,
-  number: number,
-  narrator: Narrator,
-  options: DescribeOptions,
-): void {
-  const proposal = proposalAt(timeline, number);
-  if (proposal === null) return;
-  const { entries } = proposal;
-  narrateSubmitter(proposal, number, narrator);
-  const { configuration } = timeline.before(number);
-  const what = entries.slice(0, MAX_LISTED).map((entry) => describeEntry(entry, options, configuration));
-  const more = entries.length > MAX_LISTED ? `; and ${entries.length - MAX_LISTED} more` : "";
-  if (entries.length > 0) narrator.say(1, `The proposal contains ${what.join("; ")}${more}.`);
-}
-
-/** Reports the outcome of the proposal in step `number`. Does nothing for other steps. */
-function narrateProposalOutcome(timeline: Timeline, number: number, narrator: Narrator): void {
-  const proposal = proposalAt(timeline, number);
-  if (proposal === null) return;
-  const { ends, entries: [entry], first } = proposal;
-  narrator.say(1, "Outcome of the proposal:");
-  for (const end of ends) narrateRouteOutcome(timeline, proposal, end, narrator.deeper(1));
-  if (entry === undefined) return;
-  const place = ends.find(({ appended }) => appended !== null)?.appended ?? null;
-  const own = place === null ? null : { index: place.first, term: place.term };
-  narrateAttempts(timeline, entry, { first, own }, narrator.deeper(1));
-}
-
-function narrateRouteOutcome(
-  timeline: Timeline,
-  proposal: ProposalHistory,
-  end: ProposalOutcome,
-  narrator: Narrator,
-): void {
-  const { appended, hops, lost, node, refused, rejected, step } = end;
-  if (appended !== null) return narrateAppended(timeline, proposal, end, narrator);
-  if (lost !== null) return narrateLost(timeline, hops, lost, narrator);
-  const who = hops.length === 0 ? `node ${node}` : `${describeRoute(hops, "node")}, which`;
-  const notification = hops.length > 0 ? HOST_NOT_NOTIFIED : "Its host is notified immediately and may retry.";
-  const why = rejected !== null
-    ? `rejected it in step ${step}, because ${describeRejection(rejected)}. ${notification}`
-    : refused !== null
-    ? `refused it in step ${step}: ${describeObjection(refused)}.`
-    : `ignored it in step ${step}.`;
-  narrator.say(1, capital(`${who} ${why}`), [step]);
-}
-
-function narrateAppended(
-  timeline: Timeline,
-  proposal: ProposalHistory,
-  end: ProposalOutcome,
-  narrator: Narrator,
-): void {
-  const { again, appended, hops, node, rejected, step } = end;
-  if (appended === null) return;
-  const { first, term } = appended;
-  const who = hops.length === 0 ? `leader ${node}` : `${describeRoute(hops)}, which`;
-  const count = proposal.entries.length;
-  const where = count === 1 ? `entry ${first}` : `entries ${first} to ${first + count - 1}`;
-  const once = again ? ", since the message was duplicated" : "";
-  narrator.say(
-    1,
-    capital(`${who} appended it in step ${step}${formatStepTime(timeline, step)} as ${where} of term ${term}${once}.`),
-    [step],
-  );
-  if (rejected !== null) {
-    const why = describeRejection(rejected);
-    narrator.say(2, `Its configuration change was rejected: ${why}. An empty entry was appended instead.`);
-  }
-  const all = indexHistory(timeline, first);
-  const entry = all.entries.find((one) => one.entry.term === term);
-  if (entry === undefined) return;
-  if (count > 1) narrator.say(2, `Entry ${first} (use --index for the others):`);
-  narrateOutcome(timeline, { all, entry, origin: { proposal, end } }, narrator.deeper(count > 1 ? 2 : 1));
 }

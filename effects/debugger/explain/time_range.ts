@@ -32,7 +32,8 @@ export function explainRange(
   { elsewhere, findings = findingsInRanges(timeline, [range]) }: RangeContext = {},
 ): readonly Sentence[] {
   const narrator = new Narrator();
-  if (findings.length + (elsewhere?.incidents.length ?? 0) + (elsewhere?.findings?.length ?? 0) > 0) {
+  const otherEvidence = (elsewhere?.incidents.length ?? 0) + (elsewhere?.findings?.length ?? 0);
+  if (findings.length + otherEvidence > 0) {
     narrator.sentences.push(...explainFindings(timeline, findings, elsewhere));
   } else if (hasTicks(timeline)) narrator.say(0, "No problem was found in this time range.");
   narrateLeaders(timeline, range, narrator);
@@ -43,10 +44,15 @@ export function explainRange(
 
 function narrateLeaders(timeline: Timeline, range: TimeRange, narrator: Narrator): void {
   const extent = timeRangeOf(timeline) ?? range;
-  const timeOf = (step: number | null | undefined, none: number): number => step ? timeAt(timeline, step) : none;
+  const timeOf = (step: number | null | undefined, fallback: number): number =>
+    step ? timeAt(timeline, step) : fallback;
   const { inferred, leaderships } = leadersOf(timeline);
   const spans = leaderships
-    .map((one) => ({ ...one, begin: timeOf(one.from, -Infinity), end: timeOf(one.until?.step, Infinity) }))
+    .map((leadership) => ({
+      ...leadership,
+      begin: timeOf(leadership.from, -Infinity),
+      end: timeOf(leadership.until?.step, Infinity),
+    }))
     .filter(({ begin, end }) => begin <= range.to && end >= range.from)
     .sort((a, b) => a.begin - b.begin);
   const others = inferred.filter(({ followed: { first, last } }) =>
@@ -64,23 +70,25 @@ function narrateLeaders(timeline: Timeline, range: TimeRange, narrator: Narrator
 }
 
 function narrateWrites(timeline: Timeline, range: TimeRange, narrator: Narrator, options: DescribeOptions): void {
-  const waits = writeLatenciesIn(timeline, range);
-  if (waits.length === 0) return narrator.say(0, "No writes are recorded.");
-  const lengthOf = ({ from, isReplaced, to }: WriteLatency): number => to === null || isReplaced ? Infinity : to - from;
-  const sorted = [...waits].sort((a, b) => lengthOf(b) - lengthOf(a));
-  const long = sorted.filter((wait) => lengthOf(wait) >= SLOW_WRITE_MS);
-  const count = countWrites(waits);
-  const usual = durationInWords(lengthOf(sorted[long.length] ?? sorted[0]));
-  if (long.length === 0) return narrator.say(0, `${many(count, "write")} took at most ${usual} each.`);
-  const others = count === countWrites(long) ? "" : `; the others took at most ${usual} each`;
-  const colon = long.length > MAX_LISTED ? ". The longest:" : ":";
-  const lost = long.some((wait) => lengthOf(wait) === Infinity) ? ", or were not committed" : "";
+  const writes = writeLatenciesIn(timeline, range);
+  if (writes.length === 0) return narrator.say(0, "No writes are recorded.");
+  const latencyOf = ({ from, isReplaced, to }: WriteLatency): number =>
+    to === null || isReplaced ? Infinity : to - from;
+  const sorted = [...writes].sort((a, b) => latencyOf(b) - latencyOf(a));
+  const slow = sorted.filter((write) => latencyOf(write) >= SLOW_WRITE_MS);
+  const count = countWrites(writes);
+  const normalLatency = durationInWords(latencyOf(sorted[slow.length] ?? sorted[0]));
+  if (slow.length === 0) return narrator.say(0, `${many(count, "write")} took at most ${normalLatency} each.`);
+
+  const others = count === countWrites(slow) ? "" : `; the others took at most ${normalLatency} each`;
+  const colon = slow.length > MAX_LISTED ? ". The longest:" : ":";
+  const lost = slow.some((write) => latencyOf(write) === Infinity) ? ", or were not committed" : "";
   narrator.say(
     0,
-    `${countWrites(long)} of ${many(count, "write")} waited for more than ${SLOW_WRITE_MS} ms${lost}${others}${colon}`,
+    `${countWrites(slow)} of ${many(count, "write")} waited for more than ${SLOW_WRITE_MS} ms${lost}${others}${colon}`,
   );
   const extent = timeRangeOf(timeline) ?? range;
-  for (const { count, from, id, step } of long.slice(0, MAX_LISTED)) {
+  for (const { count, from, id, step } of slow.slice(0, MAX_LISTED)) {
     const more = count === 1 ? "" : ` and ${count - 1} more in the same batch`;
     const { text, step: end } = writeOutcome(timeline, { id, step, at: from, failure: null });
     const what = describeEntry(timeline.after(step).log.at(id.index), options);
@@ -88,6 +96,6 @@ function narrateWrites(timeline: Timeline, range: TimeRange, narrator: Narrator,
   }
 }
 
-function countWrites(waits: readonly WriteLatency[]): number {
-  return waits.reduce((sum, { count }) => sum + count, 0);
+function countWrites(writes: readonly WriteLatency[]): number {
+  return writes.reduce((sum, { count }) => sum + count, 0);
 }

@@ -1,4 +1,8 @@
-// Finds the faults in the network, the storage, the state machine or the ids of a cluster that runs one of our shells.
+// Refines the findings of a cluster that runs one of raftfold's shells, `startNode` or `startHost`.
+//
+// A shell drives the reducer correctly, so a gap in its steps points at the deployment: the network drops large messages,
+// the storage never completes a write, the state machine blocks, or two processes share an id. A "symptom" is a general
+// finding, such as slow writes, that one of these causes may explain.
 import { type Shell, shellOf } from "../../json/shell_marks.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import {
@@ -33,18 +37,28 @@ export function findingOfDuplicateId(found: DuplicateId): Finding {
 /** Puts the causes that only a shell's steps show before `findings`, and in place of the symptoms that they explain. */
 export function withDeploymentFindings(findings: readonly Finding[], cluster: RecordedCluster): readonly Finding[] {
   const { timeline } = cluster;
-  const shell = timeline.runs.map(({ state }) => shellOf(state)).find((one) => one !== undefined);
+  const shell = timeline.runs.map(({ state }) => shellOf(state)).find((name) => name !== undefined);
   if (shell === undefined) return findings;
-  const work = shell === "startHost" ? [workThatStops(cluster), longestApply(timeline)] : [];
-  const explained = findings.map((finding) => asUndelivered(finding, shell, cluster) ?? finding);
-  // Each peer that is behind, and the writes that wait for them, are symptoms of one stall.
-  const distinct = explained.filter((one, i) =>
-    one === findings[i] || !explained.slice(0, i).some((other, k) => other !== findings[k] && other.from === one.from)
-  );
-  return [...work.flatMap((one) => one === null ? [] : findingOfWork(one, timeline)), ...distinct];
+  const stuckWork = shell === "startHost" ? [workThatStops(cluster), longestApply(timeline)] : [];
+  const result = stuckWork.filter((work) => work !== null).map((work) => findingOfWork(work, timeline));
+
+  // Each peer that is behind, and the writes that wait for them, are symptoms of one stall, which is reported once.
+  const stallStarts = new Set<number>();
+  for (const finding of findings) {
+    const stall = asUndelivered(finding, shell, cluster);
+    if (stall === null) result.push(finding);
+    else if (!stallStarts.has(stall.from)) {
+      stallStarts.add(stall.from);
+      result.push(stall);
+    }
+  }
+  return result;
 }
 
-/** Only the time of an unexplained symptom is replayed, which keeps this cheap. */
+/**
+ * Returns the finding that the leader's data is not delivered, if that explains `symptom`. Only the time of the symptom is
+ * replayed, which keeps this cheap.
+ */
 function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: RecordedCluster): Finding | null {
   const { cause, from, to } = symptom;
   if (cause.type !== "WritesWaited" && cause.type !== "Behind") return null;
@@ -60,7 +74,9 @@ function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: 
   if (found === null || (cause.type === "Behind" && !found.peers.includes(cause.node))) return null;
   // If the first message has arrived after all, it was only slow.
   const [peer] = found.peers;
-  if (timeline.step(found.sentAt).deliveries.every((one) => one.to !== peer || one.received !== null)) return null;
+  if (timeline.step(found.sentAt).deliveries.every((delivery) => delivery.to !== peer || delivery.received !== null)) {
+    return null;
+  }
   const what = withCauses(describeUndelivered(found, "its"), diagnoseUndelivered(found));
   const ms = cause.type === "WritesWaited" ? cause.slowestMs : undefined;
   return {

@@ -1,4 +1,7 @@
-// Collects evidence from recordings and passes it to the diagnosis that running clusters use too.
+// Finds the incidents in a timeline, such as crashes, partitions and slow disks.
+//
+// The collectors in this directory extract "facts": raw observations with a time span. `diagnose`, which running clusters
+// use too, then merges related facts into findings, each with one cause and its effects.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { diagnose } from "../../runtime/diagnosis/diagnose.ts";
@@ -39,12 +42,11 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   const isComplete = [...voters, ...cluster.elections.map(({ before }) => before)].every((id) =>
     timeline.nodes.some((node) => node === id)
   );
-  const collectors = [
-    ...[invalidInputs, fullDisks, logRepairs, transfers, linkFacts, slowSyncs],
-    ...isTimed ? [hungSyncs, slowApplies, slowWrites, backlogs, lags, unrecordedSilences] : [],
-    ...isTimed && isComplete ? [leaderlessFacts] : [],
-  ];
-  const collected = [processFacts, ...collectors].flatMap((collect) => [...collect(cluster)]);
+  const collectors = [processFacts, invalidInputs, fullDisks, logRepairs, transfers, linkFacts, slowSyncs];
+  if (isTimed) collectors.push(hungSyncs, slowApplies, slowWrites, backlogs, lags, unrecordedSilences);
+  if (isTimed && isComplete) collectors.push(leaderlessFacts);
+
+  const collected = collectors.flatMap((collect) => [...collect(cluster)]);
   const facts = withMembership(withBusyProcesses(withoutUnknownPeriods(collected, cluster), cluster), cluster);
   const votersAt = votersByTime(timeline);
   const findings = diagnose({
@@ -58,22 +60,24 @@ export function findingsOf(timeline: Timeline): readonly Finding[] {
   return isTimed ? withDeploymentFindings(findings, cluster) : findings;
 }
 
-/** A leader seems to do nothing while it is not recorded, although it kept running. */
+/** Drops claims of a missing leader or of slow writes for periods in which an unrecorded node may have been leading. */
 function withoutUnknownPeriods(
   facts: readonly TimedCause[],
   { leaderAt, span, timeline, timeoutMs, uptimes }: RecordedCluster,
 ): readonly TimedCause[] {
   const periods = unrecordedPeriodsOf(timeline).filter(({ mayHaveLed }) => mayHaveLed);
   const unknown = groupNearby(periods, 0).map(enclosingSpan);
-  return facts.flatMap((one) => {
-    const { cause, from, to } = one;
-    if (cause.type !== "NoLeader" && cause.type !== "WritesWaited") return [one];
-    if (coveredMs({ from, to: Math.min(to, span.to) }, unknown) === 0) return [one];
+  return facts.flatMap((observed) => {
+    const { cause, from, to } = observed;
+    if (cause.type !== "NoLeader" && cause.type !== "WritesWaited") return [observed];
+    if (coveredMs({ from, to: Math.min(to, span.to) }, unknown) === 0) return [observed];
     if (cause.type === "NoLeader") {
-      return subtract([one], unknown).filter((part) => lengthOf(part) >= timeoutMs).map((part) => fact(cause, part));
+      return subtract([observed], unknown).filter((part) => lengthOf(part) >= timeoutMs).map((part) =>
+        fact(cause, part)
+      );
     }
     const isRecorded = uptimes.get(cause.node)?.some((run) => run.from <= from && Math.min(to, span.to) <= run.to);
-    return isRecorded && leaderAt(from) === cause.node && leaderAt(to) === cause.node ? [one] : [];
+    return isRecorded && leaderAt(from) === cause.node && leaderAt(to) === cause.node ? [observed] : [];
   });
 }
 

@@ -9,21 +9,27 @@ import { beginsEmpty } from "../timeline/clusters.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
 import { MARKS } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
+import { timeAt } from "../timeline/index/steps.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 
 /** The facts that describe a node's contact with the cluster, as opposed to its own process or disk. */
 const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];
 
+/** The periods in which each node was a member, in order. An open period ends at infinity. */
+type Memberships = ReadonlyMap<NodeId, readonly Span[]>;
 /** Trims `facts` to the times when their nodes were members, and adds the removed and the empty nodes. */
 export function withMembership(facts: readonly TimedCause[], cluster: RecordedCluster): readonly TimedCause[] {
   const memberships = membershipsIn(cluster);
-  const trimmed = facts.flatMap((one): readonly TimedCause[] => {
-    const { cause } = one;
-    if (!CONTACT.includes(cause.type)) return [one];
+  const trimmed = facts.flatMap((observed): readonly TimedCause[] => {
+    const { cause } = observed;
+    if (!CONTACT.includes(cause.type)) return [observed];
     const nodes = "node" in cause ? [cause.node] : nodesOf(cause);
-    const [span] = nodes.reduce<readonly Span[]>((spans, id) => intersect(spans, memberships.get(id) ?? []), [one]);
-    if (span?.from === one.from && span.to === one.to) return [one];
+    const [span] = nodes.reduce<readonly Span[]>((spans, id) => intersect(spans, memberships.get(id) ?? []), [
+      observed,
+    ]);
+    if (span?.from === observed.from && span.to === observed.to) return [observed];
     if (span === undefined || lengthOf(span) < THRESHOLDS.recoveryTimeouts * cluster.timeoutMs) return [];
-    return [fact(cause.type === "Unheard" && span.to < one.to ? { ...cause, isRemoved: true } : cause, span)];
+    return [fact(cause.type === "Unheard" && span.to < observed.to ? { ...cause, isRemoved: true } : cause, span)];
   });
   return [
     ...trimmed,
@@ -34,34 +40,37 @@ export function withMembership(facts: readonly TimedCause[], cluster: RecordedCl
 }
 
 /** When each node was a member, according to whichever node had applied the most at the time. */
-export function membershipsIn({ timeline }: RecordedCluster): ReadonlyMap<NodeId, readonly Span[]> {
-  const { at, marks } = timeline.columns;
-  const starts = new Set(timeline.runs.map(({ first }) => first));
-  const spans = new Map<NodeId, { from: number; to: number }[]>();
-  let applied = -1;
-  for (let i = 0; i < at.length; i++) {
-    if ((marks[i] & MARKS.configuration) === 0 && !starts.has(i + 1)) continue;
-    const node = timeline.after(i + 1);
-    const { members } = node.configuration;
+export function membershipsIn({ timeline }: RecordedCluster): Memberships {
+  const runStarts = new Set(timeline.runs.map(({ first }) => first));
+  const memberships = new Map<NodeId, { from: number; to: number }[]>();
+  let highestApplied: number | null = null;
+  for (let step = 1; step <= timeline.length; step++) {
+    const isRunStart = runStarts.has(step);
+    if (!isRunStart && (timeline.columns.marks[step - 1] & MARKS.configuration) === 0) continue;
+    const { applied, configuration: { members } } = timeline.after(step);
     // A step that applies a change does not count its entry as applied yet, so it outranks a restart at the same index.
-    const isOutdated = starts.has(i + 1) ? node.applied <= applied : node.applied < applied;
+    const isOutdated = highestApplied !== null && (isRunStart ? applied <= highestApplied : applied < highestApplied);
     if (isOutdated || members.length === 0) continue;
-    for (const [id, own] of spans) {
-      if (!members.includes(id) && own[own.length - 1].to === Infinity) own[own.length - 1].to = at[i];
+
+    const at = timeAt(timeline, step);
+    for (const [id, spans] of memberships) {
+      const latest = spans[spans.length - 1];
+      if (!members.includes(id) && latest.to === Infinity) latest.to = at;
     }
+    // The members of the first known configuration have been members all along.
+    const from = highestApplied === null ? -Infinity : at;
     for (const id of members) {
-      const own = spans.get(id) ?? [];
-      if (own.at(-1)?.to !== Infinity) spans.set(id, [...own, { from: applied < 0 ? -Infinity : at[i], to: Infinity }]);
+      if (memberships.get(id)?.at(-1)?.to !== Infinity) pushTo(memberships, id, { from, to: Infinity });
     }
-    applied = node.applied;
+    highestApplied = applied;
   }
-  return spans;
+  return memberships;
 }
 
 /** Nodes that still ran long after their removal. Stopping one takes the operator a moment, which is no incident. */
 function* removedNodes(
   { span, uptimes }: RecordedCluster,
-  memberships: ReadonlyMap<NodeId, readonly Span[]>,
+  memberships: Memberships,
 ): Iterable<TimedCause> {
   for (const [node, runs] of uptimes) {
     const removedAt = memberships.get(node)?.at(-1)?.to ?? Infinity;
@@ -77,7 +86,7 @@ function* removedNodes(
 /** Runs that began with an empty data directory, under an id that had been in use. */
 function* emptyNodes(
   { span, steps, timeline, uptimes }: RecordedCluster,
-  memberships: ReadonlyMap<NodeId, readonly Span[]>,
+  memberships: Memberships,
 ): Iterable<TimedCause> {
   for (const [node, runs] of uptimes) {
     const firstHeard = steps.from.indexOf(node) + 1;
@@ -98,7 +107,7 @@ function* emptyNodes(
 /** Members in whose place an empty node has bootstrapped, or joined, a second cluster. */
 function* replacedNodes(
   { span, timeline }: RecordedCluster,
-  memberships: ReadonlyMap<NodeId, readonly Span[]>,
+  memberships: Memberships,
 ): Iterable<TimedCause> {
   for (const { from, node, to } of timeline.replacements ?? []) {
     if (from > span.to || !memberships.get(node)?.some((member) => member.from <= from && from < member.to)) continue;

@@ -1,5 +1,8 @@
-// Extracts facts about the network from recordings, by comparing sent and received messages.
-import { entryOf } from "../../base/collections/entry_of.ts";
+// Extracts facts about the network from recordings, by comparing the sent and the received messages of each link.
+//
+// A link is judged only while both of its nodes are responsive. A "silence" lasts from a late or lost message to the next
+// arrival. A long series of silences is a partition (`Cut`), and a series with many losses is a lossy link. Time limits
+// are multiples of the cluster's election timeout, `timeoutMs`.
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import {
@@ -14,13 +17,12 @@ import {
   subtract,
 } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import type { Ways } from "../../runtime/findings/finding.ts";
 import { groupBy } from "../../base/group_by.ts";
-import { countUpTo } from "../../base/collections/binary_search.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
-import { stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
+import { stepsDuring, stepsWhere, timeAt } from "../timeline/index/steps.ts";
 import { membershipsIn } from "./member_facts.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
+import { arrivalsUpTo, delaysOf, hasPromptMessage, type Link, linksOf, waysOf } from "./links.ts";
 
 /** A link counts as down if it is silent for this share of the time, and as slow if this share of its messages is. */
 const MIN_SHARE = 0.6;
@@ -66,9 +68,9 @@ function* slowPeriods(link: Link, bothUp: readonly Span[], cluster: RecordedClus
     const arrivals = enclosingSpan(group.map(({ from, ms }) => ({ from: from + ms, to: from + ms })));
     if (!isPersistent || Math.max(coveredMs(span, bothUp), coveredMs(arrivals, bothUp)) < 2 * timeoutMs) continue;
     const slowestMs = maxOf(group, ({ ms }) => ms);
-    const isOngoing = link.heard[link.heard.length - 1] > whole.to - Math.max(slowestMs, timeoutMs) &&
+    const isOngoing = link.arrivals[link.arrivals.length - 1] > whole.to - Math.max(slowestMs, timeoutMs) &&
       !hasPromptMessage(link, { from: span.to + 1, to: Infinity });
-    yield { ...span, ...isOngoing && { to: Infinity }, slowestMs };
+    yield { from: span.from, to: isOngoing ? Infinity : span.to, slowestMs };
   }
 }
 
@@ -114,15 +116,15 @@ function* lossFacts(
 /** One fact for each long outage. An arrival ends an outage, so a message that was lost shortly before is no part of it. */
 function* cutFacts(link: Link, silences: readonly Span[], cluster: RecordedCluster): Iterable<TimedCause> {
   const { span: whole, timeoutMs } = cluster;
-  const { heard } = link;
+  const { arrivals } = link;
   for (const [next, parts] of groupBy(silences, ({ to }) => arrivalsUpTo(link, to - 1))) {
     const span = enclosingSpan(parts);
     if (lengthOf(span) < timeoutMs) continue;
-    const healed = heard[next] ?? Infinity;
+    const healed = arrivals[next] ?? Infinity;
     // A campaigning node sends only every one or two election timeouts.
     const isOngoing = span.to > whole.to - 2 * timeoutMs && healed === Infinity;
     const end = isOngoing ? { to: Infinity } : { isEndUnknown: healed - span.to >= timeoutMs };
-    const betweenArrivals = { from: heard[next - 1] ?? -Infinity, to: healed };
+    const betweenArrivals = { from: arrivals[next - 1] ?? -Infinity, to: healed };
     yield { ...fact({ type: "Cut", ...waysOf(link) }, { ...span, ...end }), betweenArrivals };
   }
 }
@@ -181,14 +183,14 @@ function responsiveSpans({ span, timeoutMs, uptimes }: RecordedCluster, node: No
 }
 
 /** The spans from each late or lost message to the next arrival. */
-function silencesOf({ heard, received, sent }: Link, timeoutMs: number): readonly Span[] {
+function silencesOf({ arrivals, received, sent }: Link, timeoutMs: number): readonly Span[] {
   const silences: Span[] = [];
   const isOnTime = (i: number): boolean => received[i] - sent[i] < timeoutMs / 2;
   for (let i = 0, next = 0; i < sent.length; i++) {
     if (isOnTime(i)) continue;
     const from = sent[i];
-    while (heard[next] < from) next++;
-    const healed = heard[next] ?? Infinity;
+    while (arrivals[next] < from) next++;
+    const healed = arrivals[next] ?? Infinity;
     let lastFailure = from;
     // A link that nobody tried for a while may have worked in the meantime.
     const isTried = (): boolean => sent[i + 1] - sent[i] < THRESHOLDS.recoveryTimeouts * timeoutMs;
@@ -207,10 +209,10 @@ export function* unrecordedSilences(
   const { sent, to: receiver, waits } = steps.messages;
   for (const node of new Set(steps.from)) {
     if (node === 0 || nodes.includes(node)) continue;
-    const heard = at.filter((_, i) => steps.from[i] === node);
+    const arrivals = at.filter((_, i) => steps.from[i] === node);
     const requests = Array.from(sent.filter((_, i) => receiver[i] === node && waits[i] === 0), (step) => at[step - 1]);
-    for (const [i, from] of heard.entries()) {
-      const to = heard[i + 1] ?? Infinity;
+    for (const [i, from] of arrivals.entries()) {
+      const to = arrivals[i + 1] ?? Infinity;
       if (from < span.from || Math.min(to, span.to) - from < (to === Infinity ? SHUTDOWN_MS : timeoutMs)) continue;
       const leader = leaderAt(from + timeoutMs / 2) === node;
       if (leader || requests.filter((time) => time >= from && time < to).length >= MIN_UNANSWERED) {
@@ -219,71 +221,4 @@ export function* unrecordedSilences(
       }
     }
   }
-}
-
-// ---- Links ----
-// Groups recorded messages by directed link.
-
-/**
- * The messages from one node to another, in sending order. `sent` and `received` omit messages that waited for an
- * fsync.
- */
-interface Link {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  /** The send time of each message. */
-  readonly sent: readonly number[];
-  /** The arrival time of each message; NaN if it never arrived. */
-  readonly received: readonly number[];
-  /** The sorted arrival times of all messages, including those that waited for an fsync. */
-  readonly heard: readonly number[];
-}
-
-function waysOf({ from, to }: Link): Ways {
-  return { senders: [from], receivers: [to], bothWays: false };
-}
-
-/** How long each message took that was sent during `span`; NaN if it never arrived. */
-function delaysOf({ received, sent }: Link, { from, to }: Span): readonly number[] {
-  const [first, end] = [from - 1, to].map((at) => countUpTo(sent.length, (i) => sent[i], at));
-  return received.slice(first, end).map((at, i) => at - sent[first + i]);
-}
-
-function arrivalsUpTo({ heard }: Link, at: number): number {
-  return countUpTo(heard.length, (i) => heard[i], at);
-}
-
-function hasPromptMessage(link: Link, sentDuring: Span): boolean {
-  return delaysOf(link, sentDuring).some((ms) => ms < THRESHOLDS.slowMessageMs);
-}
-
-/** The links between recorded nodes. */
-function linksOf(
-  { steps: { messages: { received, sent, superseded, to, waits } }, timeline }: RecordedCluster,
-): readonly Link[] {
-  const { columns: { at, node }, nodes } = timeline;
-  const links = new Map<number, { from: NodeId; to: NodeId; sent: number[]; received: number[]; heard: number[] }>();
-  const positions = new Map(nodes.map((id, i) => [id, i]));
-  for (let i = 0; i < sent.length; i++) {
-    const from = node[sent[i] - 1];
-    const receiver = positions.get(to[i]);
-    if (receiver === undefined || receiver === from || superseded?.[i] === 1) continue;
-    const way = from * nodes.length + receiver;
-    const link = entryOf(links, way, () => ({ from: nodes[from], to: to[i], sent: [], received: [], heard: [] }));
-    const arrival = received[i] === 0 ? NaN : at[received[i] - 1];
-    if (!Number.isNaN(arrival)) link.heard.push(arrival);
-    // A heartbeat response makes the reducer repeat an `Append`, which the node does not send while it is in flight.
-    if (waits[i] === 1 || (Number.isNaN(arrival) && typeAt(timeline, sent[i]) === "HeartbeatResponse")) continue;
-    // Nodes merge the messages of one turn, so a message that is missing beside one that arrived was not lost.
-    const sentAt = at[sent[i] - 1];
-    const last = link.sent.length - 1;
-    const isSameTurn = link.sent[last] === sentAt;
-    if (isSameTurn && Number.isNaN(link.received[last])) link.received[last] = arrival;
-    else if (!isSameTurn || !Number.isNaN(arrival)) {
-      link.sent.push(sentAt);
-      link.received.push(arrival);
-    }
-  }
-  for (const { heard } of links.values()) heard.sort((a, b) => a - b);
-  return [...links.values()];
 }

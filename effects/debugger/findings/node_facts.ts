@@ -1,4 +1,5 @@
-// Extracts facts about processes and disks from recordings.
+// Extracts facts about each node's process and disk from recordings: stalls, crashes, lost data, and slow fsyncs or applies.
+// A fact whose span ends at infinity is still ongoing when the recordings end.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
@@ -24,58 +25,83 @@ import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** Stalls, wrong clocks, and how each run ended. */
 export function* processFacts(cluster: RecordedCluster): Iterable<TimedCause> {
-  const { leaderAt, span, timeline, uptimes } = cluster;
-  for (const [node, runs] of uptimes) {
-    for (const [i, uptime] of runs.entries()) {
-      const { from, run, stalls, to } = uptime;
-      const next = runs.at(i + 1);
-      for (const stall of [...stalls, ...lateTicks(timeline, uptime)]) {
-        if (overlaps(stall, span) && stall.from >= firstTermAt(timeline, run)) {
-          yield fact({ type: "StoodStill", node, leader: leaderAt(stall.from) === node }, stall);
-        }
-      }
-      const byMs = run.aheadMs ?? 0;
-      // The times of a log may count from the start of each process, as those of `performance.now` do.
-      const hasWallClock = run.place.unit !== "line" || from >= MIN_UNIX_MS;
-      if (hasWallClock && Math.abs(byMs) >= THRESHOLDS.clockOffsetMs) {
-        yield fact({ type: "ClockDiffers", node, byMs }, { from, to: next?.from ?? Infinity });
-      }
-      if (run.end === "gap" || next?.run.followsMissing) continue;
+  for (const uptimes of cluster.uptimes.values()) {
+    for (const [i, uptime] of uptimes.entries()) {
+      const next = uptimes.at(i + 1);
+      yield* stallFacts(cluster, uptime);
+      yield* clockFacts(uptime, next);
+      if (uptime.run.end === "gap" || next?.run.followsMissing) continue;
 
-      const downtime = { from: to, to: next?.from ?? Infinity };
-      const leader = leaderAt(to) === node;
-      if (run.why !== undefined) {
-        yield fact({ type: "Refused", node, what: run.why.replace(/\.$/, ""), stopped: true }, downtime);
-      } else if (next !== undefined) {
-        yield fact(
-          run.end === "closed" ? { type: "Restarted", nodes: [node] } : { type: "Crashed", node, leader, times: 1 },
-          downtime,
-        );
-      } else if (to < span.to && hasTicks(timeline)) {
-        const heardAt = timeline.columns.at[lastSignOfLife(timeline, run) - 1];
-        const outlivedRecording = heardAt - to > cluster.timeoutMs;
-        if ((!outlivedRecording || span.to - heardAt >= SHUTDOWN_MS) && isMissed(cluster, node, heardAt)) {
-          const recordingEnd = run.end === "closed" && !run.isOutlived ? "closed" : "cut";
-          yield fact({ type: "Down", node, leader, recordingEnd }, {
-            from: outlivedRecording ? heardAt : to,
-            to: Infinity,
-          });
-        }
-      }
-      if (next === undefined) continue;
-
-      // A crash may cut off the write of a received snapshot, or of a new term.
-      const { applied, commit, pendingSnapshot, stable, term: lastTerm } = timeline.after(run.last);
-      const entries = Math.max(0, (O.isSome(pendingSnapshot) ? applied : stable) - next.run.state.log.last.index);
-      const term = next.run.state.term < lastTerm ? durableTerm(cluster, run) : lastTerm;
-      // An empty directory is reported with the membership.
-      if (next.run.state.term === 0 || (entries === 0 && next.run.state.term >= term)) continue;
-      // A repair remembers what it has removed, so the node is safe to keep. A repair never lowers the term.
-      if (next.run.state.term >= term && repairStart(timeline, next.run) !== null) continue;
-      const hasCaughtUp = timeline.columns.commit[next.run.last - 1] >= commit;
-      yield fact({ type: "LostData", node, entries }, { from: next.from, to: hasCaughtUp ? next.from : Infinity });
+      const end = endFact(cluster, uptime, next);
+      if (end !== null) yield end;
+      const loss = next === undefined ? null : dataLossFact(cluster, uptime.run, next);
+      if (loss !== null) yield loss;
     }
   }
+}
+
+function* stallFacts({ leaderAt, span, timeline }: RecordedCluster, uptime: Uptime): Iterable<TimedCause> {
+  const { node } = uptime.run;
+  for (const stall of [...uptime.stalls, ...lateTicks(timeline, uptime)]) {
+    if (overlaps(stall, span) && stall.from >= firstTermAt(timeline, uptime.run)) {
+      yield fact({ type: "StoodStill", node, leader: leaderAt(stall.from) === node }, stall);
+    }
+  }
+}
+
+function* clockFacts({ from, run }: Uptime, next: Uptime | undefined): Iterable<TimedCause> {
+  const byMs = run.aheadMs ?? 0;
+  // The times of a log may count from the start of each process, as those of `performance.now` do.
+  const hasWallClock = run.place.unit !== "line" || from >= MIN_UNIX_MS;
+  if (hasWallClock && Math.abs(byMs) >= THRESHOLDS.clockOffsetMs) {
+    yield fact({ type: "ClockDiffers", node: run.node, byMs }, { from, to: next?.from ?? Infinity });
+  }
+}
+
+/** How a run ended. Null if it lasted until the cluster was shut down, or if no node missed it. */
+function endFact(cluster: RecordedCluster, { run, to }: Uptime, next: Uptime | undefined): TimedCause | null {
+  const { leaderAt, span, timeline, timeoutMs } = cluster;
+  const { node } = run;
+  const downtime = { from: to, to: next?.from ?? Infinity };
+  const leader = leaderAt(to) === node;
+  if (run.why !== undefined) {
+    return fact({ type: "Refused", node, what: run.why.replace(/\.$/, ""), stopped: true }, downtime);
+  }
+  if (next !== undefined) {
+    if (run.end === "closed") return fact({ type: "Restarted", nodes: [node] }, downtime);
+    return fact({ type: "Crashed", node, leader, times: 1 }, downtime);
+  }
+
+  const endedEarly = to < span.to && hasTicks(timeline);
+  if (!endedEarly) return null;
+  const heardAt = timeAt(timeline, lastSignOfLife(timeline, run));
+  const outlivedRecording = heardAt - to > timeoutMs;
+  const ranUntilShutdown = outlivedRecording && span.to - heardAt < SHUTDOWN_MS;
+  if (ranUntilShutdown || !isMissed(cluster, node, heardAt)) return null;
+  const recordingEnd = run.end === "closed" && !run.isOutlived ? "closed" : "cut";
+  return fact({ type: "Down", node, leader, recordingEnd }, { from: outlivedRecording ? heardAt : to, to: Infinity });
+}
+
+/** The entries or the term that were durable in `run`, and are missing when the `next` run starts. */
+function dataLossFact(cluster: RecordedCluster, run: TimelineRun, next: Uptime): TimedCause | null {
+  const { timeline } = cluster;
+  const before = timeline.after(run.last);
+  const after = next.run.state;
+  // An empty directory is reported with the membership.
+  if (after.term === 0) return null;
+
+  // A crash may legitimately lose the write of a received snapshot, or of a new term.
+  const durableIndex = O.isSome(before.pendingSnapshot) ? before.applied : before.stable;
+  const entries = Math.max(0, durableIndex - after.log.last.index);
+  const hasKeptTerm = after.term >= before.term || after.term >= durableTerm(cluster, run);
+  // A repair remembers what it has removed, so the node is safe to keep. A repair never lowers the term.
+  if (hasKeptTerm && (entries === 0 || repairStart(timeline, next.run) !== null)) return null;
+
+  const hasCaughtUp = timeline.columns.commit[next.run.last - 1] >= before.commit;
+  return fact({ type: "LostData", node: run.node, entries }, {
+    from: next.from,
+    to: hasCaughtUp ? next.from : Infinity,
+  });
 }
 
 /** When a run first has a term. Until then, a founder that waits for the others gives its reducer no ticks. */
@@ -131,13 +157,15 @@ export function withBusyProcesses(facts: readonly TimedCause[], cluster: Recorde
   for (const { cause, ...span } of facts) {
     if (cause.type !== "SlowMessages") continue;
     const { receivers: [node], slowestMs } = cause;
-    const own = syncs.filter((sync) => "node" in sync.cause && sync.cause.node === node && overlaps(sync, span));
-    const syncMs = maxOf(own, lengthOf);
+    const syncsOfNode = syncs.filter((sync) =>
+      "node" in sync.cause && sync.cause.node === node && overlaps(sync, span)
+    );
+    const syncMs = maxOf(syncsOfNode, lengthOf);
     if (Math.max(syncMs / slowestMs, slowestMs / syncMs) > MAX_WAITS_PER_WRITE) continue;
     // With punctual ticks, the disk and the link are both slow.
     const late = uptimes.get(node)?.flatMap((uptime) => [...lateTicks(timeline, uptime, uptime.tickMs / 2)]);
     if (!late?.some((gap) => overlaps(gap, span))) continue;
-    for (const sync of own) {
+    for (const sync of syncsOfNode) {
       const leader = cluster.leaderAt(sync.from) === node;
       stalls.set(`${node} ${sync.from}`, fact({ type: "StoodStill", node, leader }, sync));
     }
@@ -197,28 +225,33 @@ export function* slowSyncs(
 }
 
 /** The fsyncs that had not returned when the recordings ended. */
-export function* hungSyncs({ leaderAt, span, steps, timeline, uptimes }: RecordedCluster): Iterable<TimedCause> {
-  const { received, sent, to: receiver } = steps.messages;
+export function* hungSyncs(cluster: RecordedCluster): Iterable<TimedCause> {
+  const { leaderAt, span, timeline, uptimes } = cluster;
   for (const [node, runs] of uptimes) {
     const { run, stalls, to } = runs[runs.length - 1];
     // One report can answer several writes, so an unanswered write alone does not show a pending fsync.
     const { log, stable } = timeline.after(run.last);
     if (stable === log.last.index) continue;
-    let sync: Span | null = null;
-    for (let i = sent.length - 1; i >= 0 && sent[i] >= run.first; i--) {
-      if (receiver[i] !== 0 || nodeAt(timeline, sent[i]) !== node) continue;
-      // The fsync began with its oldest write, or when the one before it returned.
-      const from = timeAt(timeline, received[i] || sent[i]);
-      if (received[i] === 0) sync = { from, to };
-      else {
-        if (sync !== null) sync = { from: Math.max(sync.from, from), to };
-        break;
-      }
-    }
-    if (sync === null || lengthOf(sync) - coveredMs(sync, stalls) < THRESHOLDS.totalDelayMs) continue;
+    const from = pendingSyncStart(cluster, run);
+    if (from === null) continue;
+    const sync = { from, to };
+    if (lengthOf(sync) - coveredMs(sync, stalls) < THRESHOLDS.totalDelayMs) continue;
     const cause = { type: "SlowDisk", node, leader: leaderAt(sync.from) === node, slowestMs: lengthOf(sync) } as const;
     yield fact(cause, to < span.to ? sync : { ...sync, to: Infinity });
   }
+}
+
+/** When the fsync began that is pending at the end of `run`: with its oldest write, or when the previous fsync returned. */
+function pendingSyncStart({ steps, timeline }: RecordedCluster, run: TimelineRun): number | null {
+  const { received, sent, to } = steps.messages;
+  let oldestWriteAt: number | null = null;
+  for (let i = sent.length - 1; i >= 0 && sent[i] >= run.first; i--) {
+    const isPersistedMessage = to[i] === 0 && nodeAt(timeline, sent[i]) === run.node;
+    if (!isPersistedMessage) continue;
+    if (received[i] === 0) oldestWriteAt = timeAt(timeline, sent[i]);
+    else return oldestWriteAt === null ? null : Math.max(oldestWriteAt, timeAt(timeline, received[i]));
+  }
+  return oldestWriteAt;
 }
 
 /** The times when a state machine did not apply entries that were committed and durable. */
@@ -236,7 +269,7 @@ export function* slowApplies({ span, steps, timeline, uptimes }: RecordedCluster
         const isApplied = typeAt(timeline, step) === "Applied";
         if (isApplied || step === run.last) {
           // Only long waits are replayed to find their start, which keeps this cheap.
-          const early = waiting.filter((one) => to - timeAt(timeline, one) >= THRESHOLDS.totalDelayMs);
+          const early = waiting.filter((step) => to - timeAt(timeline, step) >= THRESHOLDS.totalDelayMs);
           const first = early.at(countUpTo(early.length, (i) => Number(isWaiting(early[i])), 0));
           const wait = { from: first === undefined ? to : timeAt(timeline, first), to };
           if (lengthOf(wait) - coveredMs(wait, stalls) >= THRESHOLDS.totalDelayMs) {
@@ -287,8 +320,8 @@ export function invalidInputs({ timeline, timeoutMs }: RecordedCluster): Iterabl
     const restart = run?.end === "cut" && timeAt(timeline, run.last) - at < timeoutMs
       ? laterRun(timeline, run)
       : undefined;
-    const own = restart === undefined ? key : `${key} ${restart.first}`;
-    facts.set(own, { cause, from: at, ...facts.get(own), to: timeAt(timeline, restart?.first ?? number) });
+    const factKey = restart === undefined ? key : `${key} ${restart.first}`;
+    facts.set(factKey, { cause, from: at, ...facts.get(factKey), to: timeAt(timeline, restart?.first ?? number) });
   }
   return facts.values();
 }

@@ -2,65 +2,92 @@
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { roleAfter, stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
+import { nodeAt, roleAfter, stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
+import type { NodeId } from "../../../core/entry.ts";
 
 /** Times without an active leader. Recordings do not show requests that wait for one. */
 export function* leaderlessFacts({ span, timeline, timeoutMs }: RecordedCluster): Iterable<TimedCause> {
-  let led = span.from;
+  let lastLedAt = span.from;
   for (const step of stepsWhere(timeline, { role: "leader", last: stepsDuring(timeline, span).last })) {
     const at = timeAt(timeline, step);
-    if (at - led >= timeoutMs) yield fact({ type: "NoLeader" }, { from: led, to: at });
-    led = at;
+    if (at - lastLedAt >= timeoutMs) yield fact({ type: "NoLeader" }, { from: lastLedAt, to: at });
+    lastLedAt = at;
   }
-  if (span.to - led >= THRESHOLDS.recoveryTimeouts * timeoutMs) {
-    yield fact({ type: "NoLeader" }, { from: led, to: Infinity });
+  if (span.to - lastLedAt >= THRESHOLDS.recoveryTimeouts * timeoutMs) {
+    yield fact({ type: "NoLeader" }, { from: lastLedAt, to: Infinity });
   }
+}
+
+/** The entry whose commit latency is being measured. */
+interface Probe {
+  /** When clients began to wait. */
+  readonly from: number;
+  /** The leader at that time. */
+  readonly node: NodeId;
+  index: number;
 }
 
 /** Follows one entry at a time from its append on the leader to its commit, also across a leader change. */
 export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<TimedCause> {
-  const { columns: { at, commit, node, term }, nodes } = timeline;
-  let probe: { readonly from: number; readonly node: number; index: number } | null = null;
-  let committed = 0;
-  let committedAt = NaN;
-  let commitGapMs = NaN;
+  const { commit, term } = timeline.columns;
+  const traffic = new WriteTraffic();
+  let probe: Probe | null = null;
   let leaderTerm = 0;
-  /** When a leader last heard a follower while it had no write to commit. */
-  let idleAt = -Infinity;
-  for (let i = 0; i < at.length && at[i] <= span.to; i++) {
-    if (roleAfter(timeline, i + 1) === "leader" && term[i] > leaderTerm) {
-      // Clients that were writing steadily until the leader failed have been waiting since the last commit.
-      const wereWriting = Math.max(commitGapMs, idleAt - committedAt) < THRESHOLDS.longDelayMs;
-      if (wereWriting && at[i] - committedAt < THRESHOLDS.lagMs) {
-        probe ??= { from: committedAt, node: nodes[node[i]], index: 0 };
-      }
-      if (probe !== null) probe.index = committed + 1;
-      leaderTerm = term[i];
+  for (let step = 1; step <= timeline.length && timeAt(timeline, step) <= span.to; step++) {
+    const at = timeAt(timeline, step);
+    const node = nodeAt(timeline, step);
+    const unapplied = steps.unapplied[step - 1];
+    const leads = roleAfter(timeline, step) === "leader" && term[step - 1] >= leaderTerm;
+
+    if (leads && term[step - 1] > leaderTerm) {
+      leaderTerm = term[step - 1];
+      // The wait for a new leader ends with its first commit.
+      const index = traffic.committed + 1;
+      if (probe !== null) probe.index = index;
+      else if (traffic.wasInterruptedAt(at)) probe = { from: traffic.committedAt, node, index };
     }
-    if (commit[i] > committed) {
-      committed = commit[i];
-      commitGapMs = at[i] - committedAt;
-      committedAt = at[i];
-    }
-    const isLeader = roleAfter(timeline, i + 1) === "leader" && term[i] === leaderTerm;
-    if (isLeader && steps.unapplied[i] === 0 && typeAt(timeline, i + 1) === "HeartbeatResponse") idleAt = at[i];
-    if (probe !== null && (committed >= probe.index || (isLeader && steps.unapplied[i] === 0))) {
-      const slowestMs = at[i] - probe.from;
+    traffic.observeCommit(commit[step - 1], at);
+    const isIdle = leads && unapplied === 0;
+    if (isIdle && typeAt(timeline, step) === "HeartbeatResponse") traffic.idleAt = at;
+
+    if (probe !== null && (traffic.committed >= probe.index || isIdle)) {
+      const slowestMs = at - probe.from;
       if (slowestMs >= THRESHOLDS.slowWriteMs) {
-        yield fact({ type: "WritesWaited", node: probe.node, slowestMs }, { from: probe.from, to: at[i] });
+        yield fact({ type: "WritesWaited", node: probe.node, slowestMs }, { from: probe.from, to: at });
       }
       probe = null;
     }
-    if (isLeader && steps.unapplied[i] > 0) {
-      probe ??= { from: at[i], node: nodes[node[i]], index: committed + steps.unapplied[i] };
-    }
+    if (leads && unapplied > 0) probe ??= { from: at, node, index: traffic.committed + unapplied };
   }
-  if (probe !== null && span.to - probe.from >= THRESHOLDS.totalDelayMs) {
-    yield fact({ type: "WritesWaited", node: probe.node, slowestMs: span.to - probe.from }, {
-      from: probe.from,
-      to: Infinity,
-    });
+
+  if (probe === null) return;
+  const slowestMs = span.to - probe.from;
+  if (slowestMs >= THRESHOLDS.totalDelayMs) {
+    yield fact({ type: "WritesWaited", node: probe.node, slowestMs }, { from: probe.from, to: Infinity });
+  }
+}
+
+/** The rhythm of the cluster's commits, which shows whether clients are writing. */
+class WriteTraffic {
+  /** The highest commit index so far, and when it was reached. */
+  committed = 0;
+  committedAt = -Infinity;
+  /** When a leader last heard a follower while it had no write to commit. */
+  idleAt = -Infinity;
+  #commitGapMs = Infinity;
+
+  observeCommit(index: number, at: number): void {
+    if (index <= this.committed) return;
+    this.committed = index;
+    this.#commitGapMs = at - this.committedAt;
+    this.committedAt = at;
+  }
+
+  /** Whether clients were writing steadily until shortly before `at`. They have then been waiting since the last commit. */
+  wasInterruptedAt(at: number): boolean {
+    const wereWriting = Math.max(this.#commitGapMs, this.idleAt - this.committedAt) < THRESHOLDS.longDelayMs;
+    return wereWriting && at - this.committedAt < THRESHOLDS.lagMs;
   }
 }
 
@@ -95,27 +122,48 @@ export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iter
 }
 
 /** Members that ran but stayed behind the cluster's commit index for a long time. */
-export function* lags({ span, timeline, timeoutMs, uptimes }: RecordedCluster): Iterable<TimedCause> {
-  const { columns: { at, commit, node }, nodes } = timeline;
-  for (const [position, id] of nodes.entries()) {
-    const periods: { readonly from: number; to: number; entries: number }[] = [];
-    // `expected` is the highest commit index as of one election timeout ago.
-    for (let i = 0, old = 0, expected = 0, wasBehind = false; i < at.length && at[i] <= span.to; i++) {
-      if (node[i] !== position) continue;
-      for (; at[old] < at[i] - timeoutMs; old++) expected = Math.max(expected, commit[old]);
-      const entries = expected - commit[i];
-      if (entries > 0 && !wasBehind) periods.push({ from: at[i], to: at[i], entries });
-      wasBehind = entries > 0;
-      if (wasBehind) Object.assign(periods[periods.length - 1], { to: at[i], entries });
-    }
-    for (const period of periods) {
-      for (const { from, to } of intersect([period], uptimes.get(id) ?? [])) {
+export function* lags(cluster: RecordedCluster): Iterable<TimedCause> {
+  const { span, timeline, timeoutMs, uptimes } = cluster;
+  for (const node of timeline.nodes) {
+    for (const period of lagPeriodsOf(cluster, node)) {
+      for (const { from, to } of intersect([period], uptimes.get(node) ?? [])) {
         if (to - from < THRESHOLDS.lagMs) continue;
-        yield fact({ type: "Behind", node: id, entries: period.entries }, {
-          from,
-          to: to > span.to - timeoutMs ? Infinity : to,
-        });
+        const isOngoing = to > span.to - timeoutMs;
+        yield fact({ type: "Behind", node, entries: period.entries }, { from, to: isOngoing ? Infinity : to });
       }
     }
   }
+}
+
+interface LagPeriod {
+  readonly from: number;
+  to: number;
+  /** How far the node was behind at the end of the period. */
+  entries: number;
+}
+
+/** The periods in which `node` lacked a commit index that another node had reached one election timeout earlier. */
+function lagPeriodsOf({ span, timeline, timeoutMs }: RecordedCluster, node: NodeId): readonly LagPeriod[] {
+  const { commit } = timeline.columns;
+  const periods: LagPeriod[] = [];
+  let current: LagPeriod | null = null;
+  let expected = 0;
+  // This cursor trails the node's steps by one election timeout.
+  let earlierStep = 1;
+  for (const step of stepsWhere(timeline, { node, last: stepsDuring(timeline, span).last })) {
+    const at = timeAt(timeline, step);
+    for (; timeAt(timeline, earlierStep) < at - timeoutMs; earlierStep++) {
+      expected = Math.max(expected, commit[earlierStep - 1]);
+    }
+    const entries = expected - commit[step - 1];
+    if (entries <= 0) current = null;
+    else if (current === null) {
+      current = { from: at, to: at, entries };
+      periods.push(current);
+    } else {
+      current.to = at;
+      current.entries = entries;
+    }
+  }
+  return periods;
 }

@@ -5,11 +5,17 @@ import { firstLinesOf } from "../../base/input/text_lines.ts";
 import { FORMATS, startsWithMagic } from "../../wire/version.ts";
 import { HEADER_FIELD } from "../../recording/mod.ts";
 
-/** Any unrecognized text counts as a "log", because messages may follow unrelated lines. */
+/**
+ * A "segment" is a binary recording, "lines" is a recording exported as JSON Lines, and "log" is a message log. Any
+ * unrecognized text counts as a "log", because messages may follow unrelated lines.
+ */
 export type FileKind = "segment" | "lines" | "log" | "other";
 
 /** The number of leading bytes that {@linkcode kindOfContent} needs. */
 export const HEAD_BYTES = 64;
+
+/** The number of leading bytes that identify a compression format. */
+export const SIGNATURE_BYTES = 8;
 
 /** A file that was truncated under its writer begins with zero bytes. */
 export function withoutLeadingZeros(bytes: Bytes): Bytes {

@@ -2,6 +2,9 @@
 //
 // If the directory has `*.jsonl` logs in the native format, those are its current run. Other files are then read only if
 // they complete that run, because `explain` would refuse an earlier run beside the current one.
+//
+// A "rotation" is the series of files that log rotation has made of one log, such as `a.jsonl.2`, `a.jsonl.1` and `a.jsonl`.
+// The "opening" of a file is what its first lines show: a header, steps, or other text.
 import { readdir, realpath, stat } from "node:fs/promises";
 import type { NodeId } from "../../../core/entry.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
@@ -23,6 +26,7 @@ import {
 import { hasLogHeader, kindOfFile } from "./file_kind.ts";
 import { LINK_NOT_FOLLOWED, type LogNames, logNamesIn, readFileLines } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
+import { SIGNATURE_BYTES } from "./content_kind.ts";
 
 export interface FolderLogs {
   readonly files: readonly string[];
@@ -69,27 +73,23 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
   const directory = folder.replace(/[\\/]+$/, "");
   const native = new Set(nativeLogs);
   const isInScope = (name: string): boolean => native.size === 0 || !name.includes("/", directory.length + 1);
-  let names = NO_NAMES;
-  let rotations: Rotation[] = [];
-  let depth = 0;
-  while (depth < (native.size > 0 ? 1 : MAX_LOG_DEPTH) && !rotations.flat().some(hasMessages)) {
-    depth++;
-    rotations = [];
-    names = await logNamesIn(directory, depth).catch(() => NO_NAMES);
-    for (const group of rotationsIn(names.files)) {
-      if (group.some(({ name }) => isInScope(name))) rotations.push(await opened(group));
-    }
-  }
-  const isCurrentRun = (one: Candidate): boolean =>
-    native.has(one.name) ||
-    (native.size === 0 && isCurrent(one) && one.name.endsWith(".jsonl") && one.opening.kind === "steps");
+  const { depth, names, rotations } = await searchLevels(directory, native.size > 0 ? 1 : MAX_LOG_DEPTH, isInScope);
+
+  const isCurrentRun = (candidate: Candidate): boolean =>
+    native.has(candidate.name) ||
+    (native.size === 0 && isCurrent(candidate) && candidate.name.endsWith(".jsonl") &&
+      candidate.opening.kind === "steps");
   const logs = rotations.filter((rotation) => rotation.some(hasMessages) || rotation.some(isCurrentRun))
     .map((rotation) =>
-      rotation.filter((one) => native.size === 0 || isCurrentRun(one) || !isStandaloneLog(one.opening, rotation))
+      rotation.filter((candidate) =>
+        native.size === 0 || isCurrentRun(candidate) || !isStandaloneLog(candidate.opening, rotation)
+      )
     );
   const hasRun = native.size > 0 || logs.some((rotation) => rotation.length > 1 && rotation.some(isCurrentRun));
-  const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, native.size > 0) : logs.flat());
+  const otherNames = native.size > 0 ? "exclude" : "include";
+  const chosen = new Set(hasRun ? currentRunIn(logs, isCurrentRun, otherNames) : logs.flat());
   const files = [...chosen].filter(({ obstacle }) => obstacle === null).map(({ name }) => name);
+
   const links = await skippedLinks(names.links.filter(isInScope), files);
   const known = rotations.flat().map(({ name }) => name);
   const directories = await skippedDirectories(directory, native.size > 0 ? 0 : depth, known);
@@ -97,6 +97,22 @@ export async function logsInFolder(folder: string, nativeLogs: readonly string[]
     files: [...new Set([...nativeLogs, ...files])].sort(),
     skipped: [...skippedIn(rotations, new Set(files)), ...links, ...directories],
   };
+}
+
+/** Searches ever deeper, until a level has messages or `maxDepth` is reached. */
+async function searchLevels(
+  directory: string,
+  maxDepth: number,
+  isInScope: (name: string) => boolean,
+): Promise<{ readonly depth: number; readonly names: LogNames; readonly rotations: readonly Rotation[] }> {
+  for (let depth = 1;; depth++) {
+    const names = await logNamesIn(directory, depth).catch(() => NO_NAMES);
+    const rotations: Rotation[] = [];
+    for (const files of rotationsIn(names.files)) {
+      if (files.some(({ name }) => isInScope(name))) rotations.push(await openCandidates(files));
+    }
+    if (depth === maxDepth || rotations.flat().some(hasMessages)) return { depth, names, rotations };
+  }
 }
 
 /** The message logs in a directory whose `recordings` are read. */
@@ -107,7 +123,7 @@ export async function logsBesideRecordings(
   const read = new Set(recordings);
   const directory = folder.replace(/[\\/]+$/, "");
   const { files, links } = await logNamesIn(directory, 0).catch(() => NO_NAMES);
-  const candidates = await opened(rotationsIn(files.filter((name) => !read.has(name))).flat());
+  const candidates = await openCandidates(rotationsIn(files.filter((name) => !read.has(name))).flat());
   return [
     ...candidates.filter(hasMessages).map(({ name }) => ({ file: name, reason: OTHER_LOG, mayHoldMessages: true })),
     ...await skippedLinks(links, recordings),
@@ -131,14 +147,16 @@ async function skippedDirectories(
     const file = `${directory}/${entry.name}`;
     if (!(entry.isSymbolicLink() ? await stat(file).catch(() => null) : entry)?.isDirectory()) continue;
     const isSearched = entry.isDirectory() && !entry.name.startsWith(".") && level <= MAX_LOG_DEPTH;
-    const own = known.filter((name) => name.startsWith(`${file}/`));
+    const knownInside = known.filter((name) => name.startsWith(`${file}/`));
     if (isSearched && level <= readDepth) {
-      for (const one of await skippedDirectories(file, readDepth, own, level + 1)) skipped.push(one);
+      for (const deeper of await skippedDirectories(file, readDepth, knownInside, level + 1)) skipped.push(deeper);
       continue;
     }
-    const logs = isSearched ? await otherLogsIn(file, MAX_LOG_DEPTH - level, new Set(own)) : [];
+    const logs = isSearched ? await otherLogsIn(file, MAX_LOG_DEPTH - level, new Set(knownInside)) : [];
     const reason = logs.length > 0 ? `${NOT_SEARCHED}. It has the message log ${logs[0]}` : NOT_SEARCHED;
-    if (logs.length > 0 || own.length === 0) skipped.push({ file, reason, mayHoldMessages: logs.length > 0, logs });
+    if (logs.length > 0 || knownInside.length === 0) {
+      skipped.push({ file, reason, mayHoldMessages: logs.length > 0, logs });
+    }
   }
   return skipped;
 }
@@ -156,7 +174,7 @@ async function otherLogsIn(directory: string, depth: number, known: ReadonlySet<
 async function isMessageLog(name: string): Promise<boolean> {
   return await kindOfFile(name) === "log" &&
     ((NATIVE_NAME.test(name) && await hasLogHeader(name)) ||
-      (await opened(rotationsIn([name]).flat())).some(hasMessages));
+      (await openCandidates(rotationsIn([name]).flat())).some(hasMessages));
 }
 
 /** Leaves out what another argument of the command has `read`. */
@@ -169,9 +187,10 @@ export async function stillSkipped(
   const areRead = async (paths: readonly string[]): Promise<boolean> =>
     paths.length > 0 && (await Promise.all(paths.map(resolve))).every((path) => targets.has(path));
   const rest: SkippedFile[] = [];
-  for (const one of skipped) {
-    const isRead = one.logs === undefined ? names.has(one.file) : await areRead([one.file]) || await areRead(one.logs);
-    if (!isRead) rest.push(one);
+  for (const entry of skipped) {
+    const { file, logs } = entry;
+    const isRead = logs === undefined ? names.has(file) : await areRead([file]) || await areRead(logs);
+    if (!isRead) rest.push(entry);
   }
   return rest;
 }
@@ -186,22 +205,22 @@ async function skippedLinks(links: readonly string[], read: readonly string[]): 
   const skipped: SkippedFile[] = [];
   for (const file of links) {
     const isOtherFile = (await stat(file).catch(() => null))?.isFile() && !targets.has(await resolve(file));
-    const mayHoldMessages = (await opened(isOtherFile ? rotationsIn([file]).flat() : []))
+    const mayHoldMessages = (await openCandidates(isOtherFile ? rotationsIn([file]).flat() : []))
       .some(({ obstacle, opening: { kind } }) => obstacle !== null || (kind !== "text" && kind !== "empty"));
     skipped.push({ file, reason: LINK_NOT_FOLLOWED, mayHoldMessages });
   }
   return skipped;
 }
 
-async function opened(files: readonly Generation[]): Promise<Rotation> {
+async function openCandidates(files: readonly Generation[]): Promise<Rotation> {
   const candidates: Candidate[] = [];
-  for (const one of files) {
-    const { name } = one;
-    const obstacle = await readFirstBytes(name, 8).then(describeOtherCompression, () => UNREADABLE);
+  for (const candidate of files) {
+    const { name } = candidate;
+    const obstacle = await readFirstBytes(name, SIGNATURE_BYTES).then(describeOtherCompression, () => UNREADABLE);
     const source = { name, open: (decoding: TextLinesOptions) => readFileLines(name, decoding) };
     const log = new SavedLog([{ file: 0, name }], MAX_OPENING_CHARS);
     const opening = obstacle === null ? await runPasses(openingOf(log), [source]) : NOT_OPENED;
-    candidates.push({ ...one, opening, obstacle });
+    candidates.push({ ...candidate, opening, obstacle });
   }
   return candidates;
 }
@@ -217,11 +236,14 @@ function hasMessages({ opening }: Candidate): boolean {
   return opensWithMessages(opening);
 }
 
-/** The files of the current run: back from the newest of each log, until each node's first start. */
+/**
+ * The files of the current run: back from the newest of each log, until each node's first start. `otherNames` says whether
+ * logs that are not named `*.jsonl` may belong to it.
+ */
 function currentRunIn(
   logs: readonly Rotation[],
-  isCurrentRun: (one: Candidate) => boolean,
-  isExclusive: boolean,
+  isCurrentRun: (candidate: Candidate) => boolean,
+  otherNames: "include" | "exclude",
 ): readonly Candidate[] {
   const chosen: Candidate[] = [];
   /** The nodes for which no older file can continue the run backwards. */
@@ -229,19 +251,20 @@ function currentRunIn(
   const choose = (files: Rotation): void => {
     chosen.push(...files);
     const first = files.find(isNative);
-    if (first?.opening.isFirstStart) { for (const node of first.opening.nodes) finished.add(node); }
+    if (!first?.opening.isFirstStart) return;
+    for (const node of first.opening.nodes) finished.add(node);
   };
   const stretches = logs.flatMap((rotation) =>
     splitAtHeaders(rotation).map((files, age) => ({ files, age, rotation }))
   );
   const isKept = ({ files, rotation }: typeof stretches[number]): boolean =>
-    files.some(isCurrentRun) || (!isExclusive && !rotation.some(isCurrentRun));
+    files.some(isCurrentRun) || (otherNames === "include" && !rotation.some(isCurrentRun));
   for (const { files } of stretches.filter(isKept)) choose(files);
   // Only the logs of `recordLog` are joined.
-  if (chosen.some((one) => isCurrentRun(one) && !one.opening.isRecorded)) return chosen;
-  for (const { files } of stretches.filter((one) => !isKept(one)).sort((a, b) => a.age - b.age)) {
+  if (chosen.some((candidate) => isCurrentRun(candidate) && !candidate.opening.isRecorded)) return chosen;
+  for (const { files } of stretches.filter((stretch) => !isKept(stretch)).sort((a, b) => a.age - b.age)) {
     // Beside `*.jsonl` logs, a file with another name is usually a copy, or is from another run.
-    if (isExclusive && !NATIVE_NAME.test(files[0].original)) continue;
+    if (otherNames === "exclude" && !NATIVE_NAME.test(files[0].original)) continue;
     const nodes = files.flatMap(({ opening }) => opening.nodes);
     if (nodes.length > 0 && !nodes.some((node) => finished.has(node))) choose(files);
   }
@@ -251,9 +274,9 @@ function currentRunIn(
 /** Each file with a header, together with the files that continue it. The newest come first. */
 function splitAtHeaders(rotation: Rotation): readonly Rotation[] {
   const stretches: Candidate[][] = [];
-  for (const one of rotation) {
-    if (stretches.length === 0 || one.opening.kind === "header") stretches.unshift([]);
-    stretches[0].push(one);
+  for (const candidate of rotation) {
+    if (stretches.length === 0 || candidate.opening.kind === "header") stretches.unshift([]);
+    stretches[0].push(candidate);
   }
   return stretches;
 }
@@ -263,21 +286,23 @@ function skippedIn(rotations: readonly Rotation[], read: ReadonlySet<string>): r
   const patterns = new Set([...read].map(patternOf));
   // If only some nodes begin anew in a file, they may have lost their disks just when it was rotated.
   const logs = rotations.filter((rotation) => rotation.some(isRead));
-  const isCreatedAgain = logs.every((rotation) => rotation.some((one) => hasMessages(one) && !isRead(one)));
+  const isCreatedAgain = logs.every((rotation) =>
+    rotation.some((candidate) => hasMessages(candidate) && !isRead(candidate))
+  );
   return rotations.flatMap((rotation) =>
-    rotation.filter((one) => !isRead(one)).map((one): SkippedFile => {
-      const { name: file, obstacle, opening: { kind } } = one;
+    rotation.filter((candidate) => !isRead(candidate)).map((candidate): SkippedFile => {
+      const { name: file, obstacle, opening: { kind } } = candidate;
       const isLikeLog = patterns.has(patternOf(file));
       if (obstacle !== null) return { file, reason: obstacle, mayHoldMessages: isLikeLog || read.size === 0 };
       if (kind === "damaged") {
         return { file, reason: "its messages cannot be read. Replay it alone to see why", mayHoldMessages: true };
       }
-      if (!hasMessages(one)) {
+      if (!hasMessages(candidate)) {
         const reason = kind === "empty" ? "it is empty" : "it has no Raft messages";
         return { file, reason, mayHoldMessages: isLikeLog && !rotation.some(isRead), isEmpty: true };
       }
-      if (!rotation.some(isRead) || !isNative(one) || isStandaloneLog(one.opening, rotation)) {
-        const lacksHeader = kind === "steps" && one.opening.isProgramOutput && one.opening.clock === null;
+      if (!rotation.some(isRead) || !isNative(candidate) || isStandaloneLog(candidate.opening, rotation)) {
+        const lacksHeader = kind === "steps" && candidate.opening.isProgramOutput && candidate.opening.clock === null;
         return { file, reason: lacksHeader ? NO_HEADER : OTHER_LOG, mayHoldMessages: true };
       }
       const advice = isCreatedAgain ? "" : ". If they only restarted, concatenate each node's files, the oldest first";

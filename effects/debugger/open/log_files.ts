@@ -8,6 +8,7 @@ import { MixedEncodings } from "../../base/input/text_decoder.ts";
 import { firstLinesOf, TextLines, type TextLinesOptions } from "../../base/input/text_lines.ts";
 import { LineRestorer } from "../../logs/mod.ts";
 import { contentHead } from "./file_kind.ts";
+import { expandPatterns } from "./path_patterns.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
@@ -44,15 +45,19 @@ async function textLogsIn(folder: string): Promise<readonly string[]> {
   return found;
 }
 
+interface SkippedLog {
+  readonly file: string;
+  readonly reason: string;
+}
+
 /** The symbolic links and the compressed files that `findLogs` leaves out, with the reasons. */
-export async function findSkippedLogs(
-  paths: readonly string[],
-): Promise<readonly { readonly file: string; readonly reason: string }[]> {
+export async function findSkippedLogs(paths: readonly string[]): Promise<readonly SkippedLog[]> {
   const named = await expandPatterns(paths);
-  const skipped: { readonly file: string; readonly reason: string }[] = [];
+  const skipped: SkippedLog[] = [];
   for (const path of named) {
-    const { files = [], links = [] } = await logNamesIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH).catch(() => null) ??
-      {};
+    const names = await logNamesIn(path.replace(/\/+$/, ""), MAX_SEARCH_DEPTH).catch(() => null);
+    if (names === null) continue;
+    const { files, links } = names;
     for (const file of links) if (!named.includes(file)) skipped.push({ file, reason: LINK_NOT_FOLLOWED });
     for (const file of files) {
       const reason = describeOtherCompression(await contentHead(file));
@@ -60,26 +65,6 @@ export async function findSkippedLogs(
     }
   }
   return skipped;
-}
-
-/** Expands `*` and `?`, which Windows shells leave to the program. A path that exists or matches nothing is kept. */
-export async function expandPatterns(paths: readonly string[]): Promise<readonly string[]> {
-  const expanded = await Promise.all(paths.map(matchesOf));
-  return expanded.flatMap((matches, i) => matches.length > 0 ? matches : [paths[i]]);
-}
-
-async function matchesOf(path: string): Promise<readonly string[]> {
-  if (await stat(path).catch(() => null) !== null) return [path];
-  const wildcard = path.search(/[*?]/);
-  if (wildcard < 0) return [];
-  const folder = path.slice(0, Math.max(path.lastIndexOf("/", wildcard), path.lastIndexOf("\\", wildcard)) + 1);
-  const [part] = path.slice(folder.length).split(/[\\/]/);
-  const source = part.replace(/[^\w*?]/g, "\\$&").replace(/\*+/g, ".*").replaceAll("?", ".");
-  // As in a shell, a wildcard does not match a hidden file.
-  const pattern = new RegExp(`^${part.startsWith(".") ? "" : "(?!\\.)"}${source}$`);
-  const names = (await readdir(folder || ".").catch(() => [])).filter((name) => pattern.test(name)).sort();
-  const rest = path.slice(folder.length + part.length);
-  return (await Promise.all(names.map((name) => matchesOf(folder + name + rest)))).flat();
 }
 
 /** Yields the lines that a program wrote to a log, each after its collector's prefix. */
@@ -124,7 +109,7 @@ export interface LogNames {
 
 /** The entries with log-like names, down to `depth` subdirectories. */
 export async function logNamesIn(folder: string, depth: number): Promise<LogNames> {
-  const found = { files: new Array<string>(), links: new Array<string>() };
+  const found: { files: string[]; links: string[] } = { files: [], links: [] };
   const entries = await readdir(folder, { withFileTypes: true });
   for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
     const path = `${folder}/${entry.name}`;

@@ -1,4 +1,7 @@
-// Adds the files with numbered lines to the logs of a directory, whatever their names are.
+// Finds the numbered logs in a directory, whatever their names are.
+//
+// With `numbered: true`, `recordLog` marks each line with a sequence number. Such lines can be put in order from any set of
+// files, and a missing line shows as a gap. So a file with numbered lines is always read, even if `folder_logs.ts` skipped it.
 import { readdir } from "node:fs/promises";
 import { describeOtherCompression } from "../../base/input/gzip.ts";
 import { hasMarker, type LogSource, patternOf, runPasses } from "../../logs/mod.ts";
@@ -12,35 +15,43 @@ import { parentDirectory } from "./search_folder.ts";
 const MAX_SEARCHED_LINES = 1_000;
 const MAX_LINE_CHARS = 2 ** 24;
 
-/** Hidden files, and those that only quote numbered lines. */
-const NO_LOG = /^\.|\.(?:[cm]?[jt]sx?|md|html|snap)$/;
+/** Hidden files, and source code or documents, which may quote numbered lines. */
+const IGNORED_NAME = /^\.|\.(?:[cm]?[jt]sx?|md|html|snap)$/;
 
 /** Searches `folder`, its subdirectories that are not skipped, and the deeper ones from which logs are read anyway. */
 export async function withNumberedLogs(folder: string, { files, skipped }: FolderLogs): Promise<FolderLogs> {
   const read = new Set(files);
-  const unread = new Set(skipped.flatMap(({ file, mayHoldMessages }) => mayHoldMessages ? file : []));
+  const skippedPaths = new Set(skipped.map(({ file }) => file));
+  const likelyLogs = new Set(skipped.filter(({ mayHoldMessages }) => mayHoldMessages).map(({ file }) => file));
   const top = folder.replace(/[\\/]+$/, "");
+
+  // The loop also visits the directories that it adds to this set.
   const directories = new Set([top, ...files.map(parentDirectory)]);
   for (const directory of directories) {
     for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
-      const file = `${directory}/${entry.name}`;
-      if (directory === top && entry.isDirectory() && !skipped.some((one) => one.file === file)) directories.add(file);
-      if (!entry.isFile() || NO_LOG.test(entry.name) || read.has(file)) continue;
-      if (await isNumbered(file, unread.has(file) ? Infinity : MAX_SEARCHED_LINES)) read.add(file);
+      const path = `${directory}/${entry.name}`;
+      if (directory === top && entry.isDirectory() && !skippedPaths.has(path)) directories.add(path);
+      if (!entry.isFile() || IGNORED_NAME.test(entry.name) || read.has(path)) continue;
+      if (await isNumbered(path, likelyLogs.has(path) ? Infinity : MAX_SEARCHED_LINES)) read.add(path);
     }
   }
   return { files: [...read].sort(), skipped: skipped.filter(({ file }) => !read.has(file)) };
 }
 
-/** A file without messages may be a log that has lost them. If the logs like it are numbered, they would show that. */
+/**
+ * Clears the warning about an empty file if a similarly named log is numbered. The file may have lost messages, but the
+ * numbers in the other logs would then show a gap.
+ */
 export async function withHarmlessEmptyFiles(
   skipped: readonly SkippedFile[],
   read: readonly string[],
 ): Promise<readonly SkippedFile[]> {
   const result: SkippedFile[] = [];
-  for (const one of skipped) {
-    const like = one.isEmpty && one.mayHoldMessages && read.find((file) => patternOf(file) === patternOf(one.file));
-    result.push(like && await isNumbered(like, MAX_SEARCHED_LINES) ? { ...one, mayHoldMessages: false } : one);
+  for (const entry of skipped) {
+    const isSuspect = entry.isEmpty && entry.mayHoldMessages;
+    const sibling = isSuspect ? read.find((file) => patternOf(file) === patternOf(entry.file)) : undefined;
+    const isHarmless = sibling !== undefined && await isNumbered(sibling, MAX_SEARCHED_LINES);
+    result.push(isHarmless ? { ...entry, mayHoldMessages: false } : entry);
   }
   return result;
 }

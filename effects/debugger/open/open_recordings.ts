@@ -39,11 +39,11 @@ export async function openFound(
   options: ReadOptions = {},
 ): Promise<readonly OpenRecording[]> {
   const opened: OpenRecording[] = [];
-  for (const one of found) {
-    const bytes = await sizeOf(one);
-    for (const recording of await readRecordings(one, FILE_READER, options)) {
+  for (const source of found) {
+    const bytes = await sizeOf(source);
+    for (const recording of await readRecordings(source, FILE_READER, options)) {
       // Message logs were already read completely.
-      opened.push({ ...recording, files: one.files, bytes: recording.report ? 0 : bytes });
+      opened.push({ ...recording, files: source.files, bytes: recording.report ? 0 : bytes });
     }
   }
   return opened;

@@ -93,10 +93,10 @@ export async function readRecordings(
     case "lines":
       return [{ name, records: (count) => readJsonLines(name, reader.lines(file, count)) }];
     case "log": {
-      const sources = files.map(async (one): Promise<LogSource> => ({
-        name: files.length === 1 ? name : reader.nameOf(one),
+      const sources = files.map(async (path): Promise<LogSource> => ({
+        name: files.length === 1 ? name : reader.nameOf(path),
         maxLineChars,
-        open: reader.canReread ? reopenPerPass(one, reader, count) : await bufferLines(reader.lines(one, count)),
+        open: reader.canReread ? reopenPerPass(path, reader, count) : await bufferLines(reader.lines(path, count)),
       }));
       return await translateLogs(await Promise.all(sources), run, checkMemory);
     }
@@ -109,7 +109,7 @@ export function foreignLogOf(
 ): { readonly report: LogReport; readonly story: LogStory } | null {
   const { report, story } = recordings.find(({ report }) => report !== undefined && report.format !== "raftfold") ?? {};
   if (report === undefined || story === undefined) return null;
-  const other = recordings.find((one) => one.report !== report);
+  const other = recordings.find((recording) => recording.report !== report);
   if (other === undefined) return { report, story };
   const otherName = other.report?.file ?? other.name;
   throw new BadInput(

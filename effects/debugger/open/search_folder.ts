@@ -33,8 +33,8 @@ export async function recordingsIn(path: string): Promise<readonly FoundRecordin
     const path = `${folder}/${name}`;
     const kind = await kindOfFile(path);
     // Require a header, so that other programs' JSON Lines are not picked up.
-    const isOne = kind === "lines" || (kind === "log" && await hasLogHeader(path));
-    if (isOne) found.push({ name: path, format: kind, files: [path] });
+    const isRecording = kind === "lines" || (kind === "log" && await hasLogHeader(path));
+    if (isRecording) found.push({ name: path, format: kind, files: [path] });
   }
   for (const name of folders) {
     const path = `${folder}/${name}`;
@@ -88,14 +88,16 @@ export async function clustersBelow(folder: string): Promise<readonly FoundClust
 }
 
 function clustersOf(folder: string, recordings: readonly FoundRecording[]): readonly FoundCluster[] {
-  const together = [...groupBy(recordings, ({ name }) => parentDirectory(name))];
-  if (together.every(([, some]) => some.every(({ name }) => name === some[0].name))) return [{ folder, recordings }];
-  return together.map(([folder, recordings]) => ({ folder, recordings }));
+  const byParent = [...groupBy(recordings, ({ name }) => parentDirectory(name))];
+  if (byParent.every(([, siblings]) => siblings.every(({ name }) => name === siblings[0].name))) {
+    return [{ folder, recordings }];
+  }
+  return byParent.map(([folder, recordings]) => ({ folder, recordings }));
 }
 
 export function parentDirectory(path: string): string {
-  const cut = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\"));
-  return cut < 0 ? "." : path.slice(0, cut) || "/";
+  const separator = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\"));
+  return separator < 0 ? "." : path.slice(0, separator) || "/";
 }
 
 /** One recording per node id: a node that is replaced under a new id may keep recording into the same directory. */
@@ -120,9 +122,14 @@ async function segmentsIn(folder: string, names: readonly string[]): Promise<rea
 export async function recordingsOfSegments(files: readonly string[]): Promise<readonly FoundRecording[]> {
   const owners = new Map<string, number | undefined>();
   const isAnyRenamed = files.some((file) => !isSegment(basename(file)));
-  if (isAnyRenamed) { for (const file of files) owners.set(file, await nodeOf(file)); }
+  if (isAnyRenamed) {
+    for (const file of files) owners.set(file, await nodeOf(file));
+  }
   const groups = groupBy(files, (file) => `${parentDirectory(file)} ${owners.get(file)}`);
-  return Array.from(groups.values(), (own) => ({ name: parentDirectory(own[0]), format: "segments", files: own }));
+  return Array.from(
+    groups.values(),
+    (group) => ({ name: parentDirectory(group[0]), format: "segments", files: group }),
+  );
 }
 
 /** The node that wrote a segment. A corrupt file is reported later, when it is read in full. */

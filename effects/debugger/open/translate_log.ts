@@ -1,4 +1,7 @@
 // Translates a message log into one recording per node, so that the other replay tools handle a single kind of input.
+//
+// While the log is checked, `RunParts` collects each node's "parts": a state and the inputs that follow it. A new part begins
+// at each restart and at each gap. The parts are then numbered as runs, and written as the records that a recorder would write.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { markShell } from "../../json/shell_marks.ts";
@@ -49,7 +52,7 @@ export interface LoggedNode {
 
 /** What the checks have found in the message logs that `recordings` come from. */
 export function findingsBehind(recordings: readonly object[]): readonly Findings[] {
-  const isLogged = (one: object): one is LoggedNode => "findings" in one;
+  const isLogged = (recording: object): recording is LoggedNode => "findings" in recording;
   return [...new Set(recordings.filter(isLogged).map(({ findings }) => findings))];
 }
 
@@ -152,7 +155,8 @@ export async function translateLogs(
 ): Promise<readonly LoggedNode[]> {
   const collected: RunParts[] = [];
   const logs = await replayLogs(sources, () => {
-    const parts = collected[collected.push(new RunParts()) - 1];
+    const parts = new RunParts();
+    collected.push(parts);
     return {
       test,
       onEvent: (event, steps) => {
@@ -160,55 +164,79 @@ export async function translateLogs(
       },
     };
   }, { onProgress: checkMemory });
-  return logs.flatMap(({ findings, report, story }, i) => {
-    const { moments, nodes } = collected[i];
-    const { file } = report;
-    const { firstTime } = moments;
-    const active = [...nodes].filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
-    // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
-    // The log of a whole run has every node, even one that has taken no step.
-    const listed = story.disruptions !== undefined || (active.length === 0 && report.isIllustration)
-      ? [...nodes]
-      : active;
-    if (listed.length === 0 && report.isIllustration) {
-      throw new BadInput(
-        [`${file}: no messages to explain${test === undefined ? "" : ` in ${test}`}.`, ...report.notes].join(" "),
-      );
-    }
-    if (listed.length === 0) throw noMessagesError(file);
-    const placeOf = (line: number): OrderedPlace => {
-      const place = story.isJoined || (story.isRenumbered && report.format === "raftfold")
-        ? story.locate(line)
-        : { file, line };
-      return { file: place.file, at: place.line, unit: "line" };
-    };
-    const sequenced = !story.isJoined || firstTime === null;
-    const times = { moments, needsAlignment: !sequenced };
-    const fileOf = ([first]: readonly RunPart[]): string => placeOf(first?.line ?? 0).file;
-    const positionOf = (parts: readonly RunPart[]): number => story.joining.files.indexOf(fileOf(parts));
-    // The order of the nodes determines the numbers of concurrent steps, so it follows the order of the given files.
-    const ordered = listed.toSorted(([, a], [, b]) => positionOf(a) - positionOf(b));
-    const isAloneInFile = (parts: readonly RunPart[]): boolean =>
-      story.joining.isJoined && !impliesPeers(parts[0].node) &&
-      listed.every(([, other]) => other === parts || fileOf(other) !== fileOf(parts));
-    const stepsOldStates = findings.hints.some((hint) => isHostHint(hint) && hint.finding.mistake.kind === "old-state");
-    // Only a header names the shell, and a restart may have a state line of its own.
-    const shell = story.groups.map(({ result }) => result.shell).find((one) => one !== undefined);
-    const marked = (part: RunPart): RunPart =>
-      shell === undefined
-        ? part
-        : { ...part, node: { ...part.node, options: markShell({ ...part.node.options }, shell) } };
-    return ordered.map(([id, parts]): LoggedNode => ({
-      name: nodes.size === 1 ? file : isAloneInFile(parts) ? fileOf(parts) : `${fileOf(parts)}/node-${id}`,
-      sequenced,
-      timed: firstTime !== null,
-      report,
-      story,
-      findings,
-      records: () =>
-        batches(recordsWithPositions(placeOf, numbered(parts.map(marked), stepsOldStates), times), checkMemory),
-    }));
-  });
+  return logs.flatMap((log, i) => recordingsOfLog(log, collected[i], { checkMemory, test }));
+}
+
+type CheckedLog = Pick<LoggedNode, "findings" | "report" | "story">;
+type NodeParts = readonly [id: NodeId, parts: readonly RunPart[]];
+
+function recordingsOfLog(
+  log: CheckedLog,
+  { moments, nodes }: RunParts,
+  { checkMemory, test }: { readonly checkMemory: () => void; readonly test: string | undefined },
+): readonly LoggedNode[] {
+  const { findings, report, story } = log;
+  const listed = nodesToList(log, [...nodes], test);
+  const timed = moments.firstTime !== null;
+  const sequenced = !story.isJoined || !timed;
+  const times = { moments, needsAlignment: !sequenced };
+  const stepsOldStates = findings.hints.some((hint) => isHostHint(hint) && hint.finding.mistake.kind === "old-state");
+
+  const placeOf = (line: number): OrderedPlace => placeInLog(log, line);
+  const fileOf = ([first]: readonly RunPart[]): string => placeOf(first?.line ?? 0).file;
+  const nameOf = ([id, parts]: NodeParts): string => {
+    if (nodes.size === 1) return report.file;
+    const file = fileOf(parts);
+    const isAloneInFile = story.joining.isJoined && !impliesPeers(parts[0].node) &&
+      listed.every(([, other]) => other === parts || fileOf(other) !== file);
+    return isAloneInFile ? file : `${file}/node-${id}`;
+  };
+
+  // The order of the nodes determines the numbers of concurrent steps, so it follows the order of the given files.
+  const fileIndexOf = ([, parts]: NodeParts): number => story.joining.files.indexOf(fileOf(parts));
+  return listed.toSorted((a, b) => fileIndexOf(a) - fileIndexOf(b)).map(([id, parts]) => ({
+    name: nameOf([id, parts]),
+    sequenced,
+    timed,
+    report,
+    story,
+    findings,
+    records: () => {
+      const runs = numbered(withShell(parts, story), { stepsOldStates });
+      return batches(recordsWithPositions(placeOf, runs, times), checkMemory);
+    },
+  }));
+}
+
+/** The nodes that get a recording. Throws if there are none. */
+function nodesToList({ report, story }: CheckedLog, all: readonly NodeParts[], test?: string): readonly NodeParts[] {
+  const active = all.filter(([, parts]) => parts.some(({ inputs }) => inputs.length > 0));
+  // The log of a whole run has every node, even one that has taken no step.
+  const isWholeRun = story.disruptions !== undefined;
+  // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
+  const hasOnlyRoles = active.length === 0 && report.isIllustration;
+  const listed = isWholeRun || hasOnlyRoles ? all : active;
+  if (listed.length > 0) return listed;
+
+  if (!report.isIllustration) throw noMessagesError(report.file);
+  const scope = test === undefined ? "" : ` in ${test}`;
+  throw new BadInput([`${report.file}: no messages to explain${scope}.`, ...report.notes].join(" "));
+}
+
+function placeInLog({ report, story }: CheckedLog, line: number): OrderedPlace {
+  const isMoved = story.isJoined || (story.isRenumbered && report.format === "raftfold");
+  const place = isMoved ? story.locate(line) : { file: report.file, line };
+  return { file: place.file, at: place.line, unit: "line" };
+}
+
+/** Marks every state with the log's shell. Only a header names the shell, and a restart may have just a state line. */
+function withShell(parts: readonly RunPart[], { groups }: LogStory): readonly RunPart[] {
+  const shell = groups.map(({ result }) => result.shell).find((name) => name !== undefined);
+  if (shell === undefined) return parts;
+  return parts.map((part) => ({
+    ...part,
+    node: { ...part.node, options: markShell({ ...part.node.options }, shell) },
+  }));
 }
 
 /** Whether `recordLog` writes this first state as a list of voters, which gives a state to each of them. */
@@ -223,12 +251,15 @@ interface NumberedPart extends RunPart {
 }
 
 /** If a host steps old states, a state that the node has had before proves no restart. */
-function numbered(parts: readonly RunPart[], stepsOldStates: boolean): readonly NumberedPart[] {
+function numbered(
+  parts: readonly RunPart[],
+  { stepsOldStates }: { readonly stepsOldStates: boolean },
+): readonly NumberedPart[] {
   let run = 0;
   let steps = 0;
   return parts.map((part) => {
     if (run === 0 || (part.isStart && !(stepsOldStates && part.isKnown))) {
-      run = run + 1;
+      run++;
       steps = part.isRepeated ? 1 : 0;
     } else if (!part.isKnown) steps++; // at least one step is missing, which makes a gap in the recording
     const before = steps;

@@ -13,6 +13,7 @@ import { ARCHIVE, isArchive } from "./archives.ts";
 import { LINK_NOT_FOLLOWED } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH } from "./search_folder.ts";
+import { SIGNATURE_BYTES } from "./content_kind.ts";
 
 /** The maximum number of files and directories examined. */
 const MAX_ENTRIES = 20_000;
@@ -36,7 +37,7 @@ export async function unreadRecordings(folder: string, read: readonly string[]):
     const unread = (await Promise.all(found.map(resolve))).filter((target) => !targets.has(target));
     const reason = unread.length === 0 ? null : isLink ? LINK_NOT_FOLLOWED : await whyUnread(file);
     if (reason === null) continue;
-    // An archive beside what is read has usually been unpacked there, and a copy adds nothing.
+    // An archive next to readable recordings is usually their source, and a copy adds nothing.
     const isRedundant = reason === ARCHIVE ? read.length > 0 : !isLink && await isCopy(file);
     const logs = isLink ? unread : [file];
     skipped.push({ file, reason, mayHoldMessages: !isRedundant, logs });
@@ -46,7 +47,7 @@ export async function unreadRecordings(folder: string, read: readonly string[]):
 
 /** Says why a file cannot be read as a recording, if it is an archive or a compressed recording. */
 export async function describePackedFile(path: string): Promise<string | null> {
-  const head = await readFirstBytes(path, 8).catch(() => new Uint8Array());
+  const head = await readFirstBytes(path, SIGNATURE_BYTES).catch(() => new Uint8Array());
   if (await isArchive(path)) return ARCHIVE;
   const isCompressed = isGzip(head)
     ? isRecording(await contentHead(path))
@@ -68,10 +69,10 @@ async function linkedRecordings(link: string): Promise<readonly string[]> {
   if (info?.isDirectory()) {
     return (await clustersBelow(link)).flatMap(({ recordings }) => recordings.flatMap(({ files }) => files));
   }
-  const isOne = info === null
+  const isRecordingFile = info === null
     ? basename(link).includes(SEGMENT_SUFFIX)
     : info.isFile() && await whyUnread(link) !== null;
-  return isOne ? [link] : [];
+  return isRecordingFile ? [link] : [];
 }
 
 /** The returned function tells whether a file in `read` has the same bytes, or is the one from which `file` was compressed. */

@@ -31,7 +31,7 @@ const NO_BLOCK_YET = -1;
 /** Packs messages into blocks. */
 export class BlockWriter {
   readonly #writer = new Writer(1 << 14);
-  #notes = new PayloadStripper("full");
+  #stripper = new PayloadStripper("full");
   #payloads: Payloads = "full";
   #first = NO_BLOCK_YET;
   #length = 0;
@@ -45,7 +45,7 @@ export class BlockWriter {
 
   /** Begins a block whose first step is at `first`, in the state `node`. */
   begin(first: number, node: Node, payloads: Payloads): void {
-    if (payloads !== this.#payloads) this.#notes = new PayloadStripper(payloads);
+    if (payloads !== this.#payloads) this.#stripper = new PayloadStripper(payloads);
     this.#payloads = payloads;
     this.#first = first;
     this.#node = node;
@@ -57,7 +57,7 @@ export class BlockWriter {
   add(message: Message): void {
     const at = this.#writer.length;
     try {
-      writeMessage(this.#writer, this.#notes.message(message));
+      writeMessage(this.#writer, this.#stripper.message(message));
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#writer.reset(at);

@@ -1,13 +1,22 @@
-// Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start
-// time. Messages constrain the offsets, because none is received before it is sent.
+// Aligns the clocks of all runs. A recording has times relative to its run's start, and possibly the wall-clock start time.
+//
+// The offset of a run converts its times to the shared clock. Messages bound the offsets, because none is received before it
+// is sent: if A's message of time 10 reaches B at B's time 4, then B's offset exceeds A's by at least 6. The runs are aligned
+// one by one. Each keeps its recorded start time, as far as the runs that are already aligned allow it.
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import type { Track, TrackRun } from "./track.ts";
+import type { TrackRun } from "./track.ts";
 
 /** A run, or a part of one. All its steps get the same offset. */
 export interface ClockRun extends Pick<TrackRun, "afterLast" | "began" | "end" | "first" | "isExact" | "run"> {
   /** The time of its first step, if it continues a run after a jump in the times. */
   readonly resumesAt?: number;
+}
+
+export interface UnalignedRun extends ClockRun {
+  /** The index of the node's previous run or part, if there is one. */
+  readonly previous: number | null;
+  /** The time of the last step on the run's own clock, or 0 if it has no steps. */
+  readonly lastMs: number;
 }
 
 /** A send and a receipt that certainly belong to the same message. */
@@ -28,48 +37,6 @@ interface OffsetBounds {
   max: number;
 }
 
-/**
- * The step times of a track on its own clock. Before format 1.2, only the first step of a record has a time. The other
- * steps are spread evenly up to the next record, excluding any pause.
- */
-export function localTimes(track: Track): Float64Array<ArrayBuffer> {
-  const times = track.times.finish();
-  for (const { afterLast, first, isExact = false } of track.runs) {
-    if (isExact) continue;
-    const tickMs = estimateTickMs(track, times, { afterLast, first });
-    for (let from = first; from < afterLast;) {
-      let to = from + 1;
-      let ticks = 0;
-      for (; to < afterLast && times[to] === times[from]; to++) if (isRegularTick(track, to)) ticks++;
-      const room = to < afterLast ? Math.min(times[to] - times[from], FLUSH_INTERVAL_MS + ticks * tickMs) : 0;
-      for (let i = from + 1; i < to; i++) times[i] = times[from] + room * (i - from) / (to - from);
-      from = to;
-    }
-  }
-  return times;
-}
-
-/** The flush interval of older recorders. A slow disk delayed the flush, which the number of ticks reveals. */
-const FLUSH_INTERVAL_MS = 100;
-
-const TICK = MESSAGE_TYPES.code("Tick");
-
-/** Whether a step is a regular tick. Catch-up ticks directly follow another tick. */
-function isRegularTick({ tags }: Track, local: number): boolean {
-  return tags.at(local) === TICK && tags.at(local - 1) !== TICK;
-}
-
-/** Estimates the node's tick interval in milliseconds. */
-function estimateTickMs(
-  { tags }: Track,
-  times: Float64Array,
-  { afterLast, first }: Pick<TrackRun, "afterLast" | "first">,
-): number {
-  let ticks = 0;
-  for (let i = first; i < afterLast; i++) if (tags.at(i) === TICK) ticks++;
-  return ticks === 0 ? 0 : (times[afterLast - 1] - times[first]) / ticks;
-}
-
 /** Aligning takes quadratic time in the number of parts, so only the largest jumps of a run divide it. */
 const MAX_JUMPS = 8;
 
@@ -85,56 +52,32 @@ export function splitAtJumps(run: ClockRun, times: Float64Array): readonly Clock
     if (gapMs < 0 || gapMs >= THRESHOLDS.lateTickMs) jumps.push(local);
   }
   const largest = jumps.sort((a, b) => sizeAt(b) - sizeAt(a)).slice(0, MAX_JUMPS).sort((a, b) => a - b);
-  return [run.first, ...largest].map((first, i) => ({
-    ...run,
-    first,
-    afterLast: largest.at(i) ?? run.afterLast,
-    ...i > 0 && { resumesAt: times[first] },
-  }));
+  return [run.first, ...largest].map((first, i) => {
+    const part = { ...run, first, afterLast: largest.at(i) ?? run.afterLast };
+    return i === 0 ? part : { ...part, resumesAt: times[first] };
+  });
 }
 
 /** Returns the offset from each run's clock to the median wall clock. `runs` lists each track's runs in order. */
-export function clockOffsets(
-  runs: readonly ClockRun[],
-  lasts: readonly number[],
-  before: readonly (number | null)[],
-  pairs: Iterable<SendReceivePair>,
-): readonly number[] {
-  const ways = linkDelaysOf(runs.length, pairs);
-  const offsets = offsetsFromFirstRun(runs, lasts, before, ways);
-  // A wrong clock must not become the reference just because it was processed first.
-  const ahead = runs
-    .flatMap(({ began }, i) => began === null || before[i] !== null || ways[i].size === 0 ? [] : [began - offsets[i]])
-    .sort((a, b) => a - b);
-  const shift = ahead[(ahead.length - 1) >> 1] ?? 0;
-  if (Math.abs(shift) < MIN_CLOCK_ERROR_MS) return offsets;
-  // A run that its messages do not date was placed by its own clock, and must not be shifted with the others.
-  const reference = ways.findIndex(({ size }) => size > 0);
-  const corrected = offsetsFromFirstRun(
-    runs.with(reference, { ...runs[reference], began: offsets[reference] + shift }),
-    lasts,
-    before,
-    ways,
-  );
-  const shifted = offsets.map((offset) => offset + shift);
-  return shifted.every((offset, i) => Math.abs(offset - corrected[i]) < THRESHOLDS.lateTickMs) ? shifted : corrected;
-}
+export function clockOffsets(runs: readonly UnalignedRun[], pairs: Iterable<SendReceivePair>): readonly number[] {
+  const links = linkDelaysOf(runs.length, pairs);
+  const offsets = new ClockAligner(runs, links).align();
 
-function offsetsFromFirstRun(
-  runs: readonly ClockRun[],
-  lasts: readonly number[],
-  before: readonly (number | null)[],
-  ways: readonly ReadonlyMap<number, LinkDelay>[],
-): readonly number[] {
-  const offsets = new Array<number>(runs.length).fill(NaN);
-  /** Whether each run exchanged messages with a run whose offset is known. */
-  const talks = new Array<boolean>(runs.length).fill(false);
-  for (let placed = 0; placed < runs.length; placed++) {
-    const next = nextRunToAlign(offsets, talks, before);
-    offsets[next] = estimateOffset(next, runs, lasts, before, offsets, ways);
-    for (const other of ways[next].keys()) talks[other] = true;
-  }
-  return offsets;
+  // A wrong clock must not become the reference just because it was aligned first.
+  const clockErrors = runs
+    .flatMap(({ began, previous }, i) =>
+      began === null || previous !== null || links[i].size === 0 ? [] : [began - offsets[i]]
+    )
+    .sort((a, b) => a - b);
+  const medianError = clockErrors[(clockErrors.length - 1) >> 1] ?? 0;
+  if (Math.abs(medianError) < MIN_CLOCK_ERROR_MS) return offsets;
+
+  // A run that its messages do not date was placed by its own clock, and must not be shifted with the others.
+  const reference = links.findIndex(({ size }) => size > 0);
+  const correctedRuns = runs.with(reference, { ...runs[reference], began: offsets[reference] + medianError });
+  const corrected = new ClockAligner(correctedRuns, links).align();
+  const shifted = offsets.map((offset) => offset + medianError);
+  return shifted.every((offset, i) => Math.abs(offset - corrected[i]) < THRESHOLDS.lateTickMs) ? shifted : corrected;
 }
 
 /** Smaller clock differences are ignored. */
@@ -142,89 +85,116 @@ const MIN_CLOCK_ERROR_MS = 1_000;
 
 /** The minimum apparent message delay between two runs in each direction, including their clock offset. */
 interface LinkDelay {
-  there: number;
-  back: number;
+  outgoing: number;
+  incoming: number;
 }
 
 /** For each run, the delays to every run with which it exchanged messages. */
 function linkDelaysOf(count: number, pairs: Iterable<SendReceivePair>): readonly ReadonlyMap<number, LinkDelay>[] {
-  const ways = Array.from({ length: count }, () => new Map<number, LinkDelay>());
+  const links = Array.from({ length: count }, () => new Map<number, LinkDelay>());
   for (const { from, sent, to, received } of pairs) {
     const delay = received - sent;
-    const out = linkDelayTo(ways[from], to);
-    const home = linkDelayTo(ways[to], from);
-    out.there = Math.min(out.there, delay);
-    home.back = Math.min(home.back, delay);
+    const ofSender = linkDelayTo(links[from], to);
+    const ofReceiver = linkDelayTo(links[to], from);
+    ofSender.outgoing = Math.min(ofSender.outgoing, delay);
+    ofReceiver.incoming = Math.min(ofReceiver.incoming, delay);
   }
-  return ways;
+  return links;
 }
 
-function linkDelayTo(ways: Map<number, LinkDelay>, other: number): LinkDelay {
-  const known = ways.get(other);
+function linkDelayTo(links: Map<number, LinkDelay>, other: number): LinkDelay {
+  const known = links.get(other);
   if (known !== undefined) return known;
-  const way = { there: Infinity, back: Infinity };
-  ways.set(other, way);
-  return way;
+  const link = { outgoing: Infinity, incoming: Infinity };
+  links.set(other, link);
+  return link;
 }
 
-/** Picks the next run to align, preferring one that exchanged messages with an aligned run, then a successor of one. */
-function nextRunToAlign(
-  offsets: readonly number[],
-  talks: readonly boolean[],
-  before: readonly (number | null)[],
-): number {
-  let ready = -1;
-  let open = -1;
-  for (let run = 0; run < offsets.length; run++) {
-    if (!Number.isNaN(offsets[run])) continue;
-    if (open < 0) open = run;
-    const previous = before[run];
-    if (previous !== null && Number.isNaN(offsets[previous])) continue;
-    if (talks[run]) return run;
-    if (ready < 0) ready = run;
-  }
-  return ready >= 0 ? ready : open;
-}
+/** Gives each run an offset, in an order in which the earlier ones bound the later ones. */
+class ClockAligner {
+  readonly #runs: readonly UnalignedRun[];
+  readonly #links: readonly ReadonlyMap<number, LinkDelay>[];
+  /** NaN until the run is aligned. */
+  readonly #offsets: number[];
+  /** The runs that have exchanged messages with an aligned run. */
+  readonly #connected = new Set<number>();
 
-function estimateOffset(
-  run: number,
-  runs: readonly ClockRun[],
-  lasts: readonly number[],
-  before: readonly (number | null)[],
-  offsets: readonly number[],
-  ways: readonly ReadonlyMap<number, LinkDelay>[],
-): number {
-  const previous = before[run];
-  const { began, isExact = false, resumesAt } = runs[run];
-  const followsJump = previous !== null && resumesAt !== undefined;
-  // A run keeps its clock across a gap in the recording.
-  if (previous !== null && !followsJump && runs[previous].run === runs[run].run && runs[previous].end === "gap") {
-    return offsets[previous];
+  constructor(runs: readonly UnalignedRun[], links: readonly ReadonlyMap<number, LinkDelay>[]) {
+    this.#runs = runs;
+    this.#links = links;
+    this.#offsets = runs.map(() => NaN);
   }
-  const bounds: OffsetBounds = { min: -Infinity, max: Infinity };
-  if (previous !== null) bounds.min = offsets[previous] + lasts[previous] - (resumesAt ?? 0);
-  for (const [other, { back }] of ways[run]) {
-    if (!Number.isNaN(offsets[other])) bounds.min = Math.max(bounds.min, offsets[other] - back);
-  }
-  // A part may send nothing that dates it, but it must end before the later parts of its run.
-  let jumpsMs = 0;
-  for (let part = run; !Number.isNaN(jumpsMs); part++) {
-    for (const [other, { there }] of ways[part]) {
-      if (!Number.isNaN(offsets[other])) bounds.max = Math.min(bounds.max, offsets[other] + there + jumpsMs);
+
+  align(): readonly number[] {
+    for (let aligned = 0; aligned < this.#runs.length; aligned++) {
+      const run = this.#nextRun();
+      this.#offsets[run] = this.#estimateOffset(run);
+      for (const other of this.#links[run].keys()) this.#connected.add(other);
     }
-    jumpsMs += (runs.at(part + 1)?.resumesAt ?? NaN) - lasts[part];
+    return this.#offsets;
   }
-  if (followsJump) return clampToBounds(bounds, offsets[previous], isExact);
-  // A clock that was wrong before a restart is still wrong, unless the messages decide.
-  const errorMs = previous === null ? NaN : (runs[previous].began ?? NaN) - offsets[previous];
-  const keepsError = Math.abs(errorMs) >= MIN_CLOCK_ERROR_MS && bounds.max - bounds.min >= MIN_CLOCK_ERROR_MS;
-  return clampToBounds(bounds, keepsError && began !== null ? began - errorMs : began, isExact);
+
+  #isAligned(run: number): boolean {
+    return !Number.isNaN(this.#offsets[run]);
+  }
+
+  /** Prefers a run whose predecessor is aligned, and among those one that is connected to an aligned run. */
+  #nextRun(): number {
+    const open = [...this.#runs.keys()].filter((run) => !this.#isAligned(run));
+    const ready = open.filter((run) => {
+      const { previous } = this.#runs[run];
+      return previous === null || this.#isAligned(previous);
+    });
+    return ready.find((run) => this.#connected.has(run)) ?? ready[0] ?? open[0];
+  }
+
+  #estimateOffset(index: number): number {
+    const run = this.#runs[index];
+    const bounds = { min: this.#minOffset(index), max: this.#maxOffset(index) };
+    if (run.previous === null) return clampToBounds(bounds, run.began, run);
+
+    const previous = this.#runs[run.previous];
+    const previousOffset = this.#offsets[run.previous];
+    if (run.resumesAt !== undefined) return clampToBounds(bounds, previousOffset, run);
+    // A run keeps its clock across a gap in the recording.
+    if (previous.run === run.run && previous.end === "gap") return previousOffset;
+    if (run.began === null || previous.began === null) return clampToBounds(bounds, run.began, run);
+
+    // A clock that was wrong before a restart is still wrong, unless the messages decide.
+    const errorMs = previous.began - previousOffset;
+    const keepsError = Math.abs(errorMs) >= MIN_CLOCK_ERROR_MS && bounds.max - bounds.min >= MIN_CLOCK_ERROR_MS;
+    return clampToBounds(bounds, keepsError ? run.began - errorMs : run.began, run);
+  }
+
+  /** A run begins after its predecessor ends, and receives each message after it was sent. */
+  #minOffset(index: number): number {
+    const { previous, resumesAt = 0 } = this.#runs[index];
+    let min = previous === null ? -Infinity : this.#offsets[previous] + this.#runs[previous].lastMs - resumesAt;
+    for (const [other, { incoming }] of this.#links[index]) {
+      if (this.#isAligned(other)) min = Math.max(min, this.#offsets[other] - incoming);
+    }
+    return min;
+  }
+
+  /** A run sends each message before it is received. The messages of its later parts count too, because it ends before them. */
+  #maxOffset(index: number): number {
+    let max = Infinity;
+    let jumpsMs = 0;
+    for (let part = index;; part++) {
+      for (const [other, { outgoing }] of this.#links[part]) {
+        if (this.#isAligned(other)) max = Math.min(max, this.#offsets[other] + outgoing + jumpsMs);
+      }
+      const nextPartAt = this.#runs.at(part + 1)?.resumesAt;
+      if (nextPartAt === undefined) return max;
+      jumpsMs += nextPartAt - this.#runs[part].lastMs;
+    }
+  }
 }
 
 /**
  * Clamps the recorded start time to the bounds. Uses their midpoint if there is no such time or the bounds conflict.
  */
-function clampToBounds({ min, max }: OffsetBounds, began: number | null, isExact: boolean): number {
+function clampToBounds({ min, max }: OffsetBounds, began: number | null, { isExact }: ClockRun): number {
   const middle = Number.isFinite(min) && Number.isFinite(max) ? (min + max) / 2 : null;
   if (began === null || (middle !== null && min > max)) {
     return middle ?? [min, max].find(Number.isFinite) ?? 0;

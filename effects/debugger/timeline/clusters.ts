@@ -10,7 +10,7 @@ import type { Replacement } from "./timeline.ts";
 import type { Track, TrackRun } from "./track.ts";
 
 /** The runs of a track that used one data directory. Times are Unix milliseconds, or NaN without dates. */
-interface Life {
+interface Incarnation {
   readonly track: Track;
   readonly runs: readonly TrackRun[];
   readonly from: number;
@@ -23,7 +23,7 @@ interface Life {
   readonly committedAt: number;
 }
 
-type Group = readonly Life[];
+type Group = readonly Incarnation[];
 
 export interface ClusterTracks {
   /** One track per node. */
@@ -34,32 +34,37 @@ export interface ClusterTracks {
 
 /** Returns the clusters, the oldest first. Throws if two recordings of a node cannot be put in order. */
 export function sortIntoClusters(tracks: readonly Track[], keys: number): readonly ClusterTracks[] {
-  const lives = tracks.flatMap(livesOf);
-  let groups: readonly Group[] = lives.toSorted(byStart).map((life) => [life]);
-  const unite = (pairs: readonly (readonly [Life, Life])[], areApart: (a: Group, b: Group) => boolean): void => {
+  const incarnations = tracks.flatMap(incarnationsOf);
+  let groups: readonly Group[] = incarnations.toSorted(byStart).map((incarnation) => [incarnation]);
+  const mergeGroups = (
+    pairs: readonly (readonly [Incarnation, Incarnation])[],
+    areApart: (a: Group, b: Group) => boolean,
+  ): void => {
     for (const pair of pairs) {
-      const [a, b] = groups.filter((group) => pair.some((life) => group.includes(life)));
+      const [a, b] = groups.filter((group) => pair.some((incarnation) => group.includes(incarnation)));
       if (b === undefined || areApart(a, b)) continue;
       groups = groups.filter((group) => group !== b).map((group) => group === a ? [...a, ...b] : group);
     }
   };
+
+  // From the strongest evidence to the weakest: a common cluster id, replication, and finally the absence of a conflict.
   const pairs = groups.flatMap(([a], i) => groups.slice(0, i).map(([b]) => [b, a] as const));
-  unite(pairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
-  unite(replicationPairs(lives, keys), areIncompatible);
-  unite(pairs, (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a));
+  mergeGroups(pairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
+  mergeGroups(replicationPairs(incarnations, keys), areIncompatible);
+  mergeGroups(pairs, (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a));
   return groups.map((group) => ({
-    tracks: tracksOf(lives.filter((life) => group.includes(life))),
+    tracks: tracksOf(incarnations.filter((incarnation) => group.includes(incarnation))),
     replacements: groups.filter((other) => other !== group).flatMap((other) => replacementsIn(other, group)),
   }));
 }
 
-function livesOf(track: Track): readonly Life[] {
+function incarnationsOf(track: Track): readonly Incarnation[] {
   const parts: TrackRun[][] = [];
   for (const run of track.runs) {
     if (parts.length === 0 || beginsEmpty(run)) parts.push([]);
     parts[parts.length - 1].push(run);
   }
-  return parts.map((runs): Life => {
+  return parts.map((runs): Incarnation => {
     const last = runs[runs.length - 1];
     const firstTime = (stepOf: (run: TrackRun) => number | undefined): number =>
       Math.min(...runs.map((run) => {
@@ -93,7 +98,7 @@ function dateOf({ times }: Track, { afterLast, began, first }: TrackRun, step: n
   return (began ?? NaN) + (afterLast > first ? times.at(step) : 0);
 }
 
-function byStart(a: Life, b: Life): number {
+function byStart(a: Incarnation, b: Incarnation): number {
   return a.track === b.track ? a.runs[0].first - b.runs[0].first : a.from - b.from || 0;
 }
 
@@ -108,12 +113,12 @@ function haveDifferentIds(a: Group, b: Group): boolean {
 }
 
 /** Whether two nodes may have used one id at the same time. */
-function overlap(a: Life, b: Life): boolean {
+function overlap(a: Incarnation, b: Incarnation): boolean {
   return a.track !== b.track && a.track.node === b.track.node && !(a.to < b.from || b.to < a.from);
 }
 
-/** Whether nothing tells two recordings of a node apart. */
-function isCopy(a: Life, b: Life): boolean {
+/** Whether two recordings of a node are copies of the same one, as far as can be known. */
+function isCopy(a: Incarnation, b: Incarnation): boolean {
   if (!overlap(a, b) || haveDifferentIds([a], [b])) return false;
   return Number.isNaN(a.from + b.from) ||
     a.runs.some((one) => b.runs.some((other) => shareSteps(a.track, one, b.track, other)));
@@ -135,19 +140,22 @@ function areIncompatible(a: Group, b: Group): boolean {
 }
 
 function isFoundedAfter(later: Group, earlier: Group): boolean {
-  const foundedAt = Math.min(...later.map((life) => life.foundedAt));
+  const foundedAt = Math.min(...later.map((incarnation) => incarnation.foundedAt));
   return foundedAt < Infinity && earlier.some(({ committedAt }) => committedAt < foundedAt);
 }
 
-/** Other messages say too little about the log, so that those of two clusters are often equal. */
+/** The only message types that identify a cluster. Messages of other types are often equal in two clusters. */
 const REPLICATION = [MESSAGE_TYPES.code("Append"), MESSAGE_TYPES.code("Heartbeat")];
 
 /** The leaders and their followers, from the messages that only one node can have sent. */
-function replicationPairs(lives: readonly Life[], keys: number): readonly (readonly [Life, Life])[] {
+function replicationPairs(
+  incarnations: readonly Incarnation[],
+  keys: number,
+): readonly (readonly [Incarnation, Incarnation])[] {
   const SEVERAL = -1;
-  /** For each message key, the position of its sender in `lives` plus 1. */
+  /** For each message key, the position of its sender in `incarnations` plus 1. */
   const senders = new Int32Array(keys);
-  lives.forEach(({ runs, track }, i) => {
+  incarnations.forEach(({ runs, track }, i) => {
     const from = track.sentBefore(runs[0].first);
     const to = track.sentBefore(runs[runs.length - 1].afterLast);
     for (let sent = from; sent < to; sent++) {
@@ -155,23 +163,25 @@ function replicationPairs(lives: readonly Life[], keys: number): readonly (reado
       senders[key] = senders[key] === 0 || senders[key] === i + 1 ? i + 1 : SEVERAL;
     }
   });
-  return lives.flatMap((life) => {
-    const { runs, track: { receives, tags } } = life;
+  return incarnations.flatMap((incarnation) => {
+    const { runs, track: { receives, tags } } = incarnation;
     const leaders = new Set<number>();
     for (let step = runs[0].first; step < runs[runs.length - 1].afterLast; step++) {
       if (REPLICATION.includes(tags.at(step))) leaders.add(senders[receives.at(step)]);
     }
-    return [...leaders].filter((sender) => sender > 0).map((sender) => [lives[sender - 1], life] as const);
+    return [...leaders].filter((sender) => sender > 0).map((sender) =>
+      [incarnations[sender - 1], incarnation] as const
+    );
   });
 }
 
 function tracksOf(group: Group): readonly Track[] {
   return Array.from(groupBy(group, ({ track }) => track.node).values(), (unsorted) => {
-    const lives = unsorted.toSorted(byStart);
-    const clash = unsorted.find((life, i) => unsorted.slice(0, i).some((other) => overlap(life, other)));
+    const incarnations = unsorted.toSorted(byStart);
+    const clash = unsorted.find((incarnation, i) => unsorted.slice(0, i).some((other) => overlap(incarnation, other)));
     if (clash !== undefined) throw duplicateError(clash.track);
-    const [{ track }] = lives;
-    const parts = lives.flatMap(({ runs, track }) => runs.map((run) => ({ run, track })));
+    const [{ track }] = incarnations;
+    const parts = incarnations.flatMap(({ runs, track }) => runs.map((run) => ({ run, track })));
     const isWhole = parts.length === track.runs.length && parts.every((part) => part.track === track);
     return isWhole ? track : track.joined(parts);
   });
@@ -187,12 +197,12 @@ export function duplicateError({ node, runs }: Track): RecordingError {
 function replacementsIn(second: Group, first: Group): readonly Replacement[] {
   const replacements = second.filter(({ runs }) => beginsEmpty(runs[0]))
     .map(({ from, to, track: { node } }) => ({ node, from, to }));
-  const isIndependent = replacements.some((one) => first.some((life) => wasActive(one, life)));
+  const isIndependent = replacements.some((one) => first.some((incarnation) => wasActive(one, incarnation)));
   return isFoundedAfter(second, first) && !isIndependent ? replacements : [];
 }
 
-/** Whether `life` used the id `node`, or heard from it, during a time. */
-function wasActive({ from, node, to }: Replacement, { runs, track }: Life): boolean {
+/** Whether `incarnation` used the id `node`, or heard from it, during a time. */
+function wasActive({ from, node, to }: Replacement, { runs, track }: Incarnation): boolean {
   return runs.some((run) => {
     for (let step = run.first; step < run.afterLast; step++) {
       const isOwn = track.node === node || (track.senders.at(step) === node && track.tags.at(step) !== IGNORED);

@@ -6,15 +6,16 @@ import type { StepOrder } from "./order.ts";
 import { MARKS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
 import type { Track } from "./track.ts";
 
-export function columnsOf(
-  { uptime, ordered, timed, tracks }: {
-    readonly tracks: readonly Track[];
-    readonly ordered: StepOrder;
-    readonly uptime: NodeUptime;
-    readonly timed: boolean;
-  },
-  nodes: readonly NodeId[],
-): TimelineColumns {
+interface MergedTracks {
+  readonly tracks: readonly Track[];
+  readonly ordered: StepOrder;
+  readonly uptime: NodeUptime;
+  /** Whether the steps have times. */
+  readonly timed: boolean;
+}
+
+/** Copies the per-node columns of the tracks into timeline order. */
+export function columnsOf({ ordered, timed, tracks, uptime }: MergedTracks, nodes: readonly NodeId[]): TimelineColumns {
   const { length } = ordered.track;
   const node = new Uint16Array(length);
   const message = new Uint8Array(length);
@@ -62,7 +63,10 @@ export function evidenceOf(
   return { from, unapplied, unappliedKib, messages: { sent, to, received, waits, superseded } };
 }
 
-/** A repetition that would count as lost may never have left its host. */
+/**
+ * Marks as superseded the repeated messages that would otherwise count as lost. Our shells withhold a repetition while the
+ * first copy is in flight (`withheld.ts`), so it may never have been sent.
+ */
 export function markWithheld({ fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
   for (const [t, { node, receivers, repeats, runs, sends }] of tracks.entries()) {
     if (runs.every(({ state }) => shellOf(state) === undefined)) continue;
@@ -95,11 +99,11 @@ function markLost(
 ): void {
   for (const [t, track] of tracks.entries()) {
     for (let local = 0; local < track.length; local++) {
-      const to = local + 1 < track.length ? track.sendsBefore.at(local + 1) : track.sends.length;
-      for (let i = track.sendsBefore.at(local); i < to; i++) {
-        if (fates.received[fates.bases[t] + i] !== 0 || fates.superseded[fates.bases[t] + i] === 1) continue;
+      for (let i = track.sentBefore(local); i < track.sentBefore(local + 1); i++) {
+        const message = fates.bases[t] + i;
+        if (fates.received[message] !== 0 || fates.superseded[message] === 1) continue;
         const number = numbers[t][local];
-        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), fates.bases[t] + i) !== "unknown") {
+        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), message) !== "unknown") {
           marks[number - 1] |= MARKS.lost;
         }
       }

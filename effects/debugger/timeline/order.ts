@@ -3,14 +3,13 @@
 //
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `logs/join/` need no common clock, only an order in which the rules can be checked.
-import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { lastUpTo } from "../../base/collections/binary_search.ts";
-import { clockOffsets, type ClockRun, localTimes, type SendReceivePair, splitAtJumps } from "./clocks.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import type { OrderedPlace } from "../../recording/mod.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
 import { supersededAppends } from "./superseded.ts";
-import { NO_KEY, type Track } from "./track.ts";
+import type { Track } from "./track.ts";
+import { MIN_UNIX_MS } from "./index/steps.ts";
+import { sharedTimes, TIME_TOLERANCE_MS } from "./shared_times.ts";
 
 /** All steps in one order. */
 export interface StepOrder {
@@ -30,14 +29,7 @@ export interface StepOrder {
   readonly fates: DeliveryOutcomes;
 }
 
-/** The tolerated timestamp error in milliseconds. It is larger for recordings without per-step times. */
-const TIME_TOLERANCE_MS = { exact: 50, coarse: 2_000 } as const;
-
-const APPEND = MESSAGE_TYPES.code("Append");
-
 const NONE = -1;
-/** Larger times are Unix milliseconds. */
-const MIN_UNIX_MS = 1e11;
 
 /** Orders the steps by causality and time. `keys` is the number of distinct messages. */
 export function orderSteps(tracks: readonly Track[], keys: number): StepOrder {
@@ -61,143 +53,6 @@ export function orderByPlaces(tracks: readonly Track[], keys: number): StepOrder
   const sends = new SendIndex(tracks, keys);
   const times = tracks.map(({ times }) => times.finish());
   return new TrackMerger(tracks, sends, times, sends.matched(positions, 0)).along(sequence);
-}
-
-interface OrderOptions {
-  /** The number of distinct messages. */
-  readonly keys: number;
-  /** Whether every step has its own time. */
-  readonly isExact: boolean;
-}
-
-/** The times of all steps on a clock that all tracks share. */
-function sharedTimes(
-  tracks: readonly Track[],
-  sends: SendIndex,
-  known: OrderOptions,
-): readonly Float64Array<ArrayBuffer>[] {
-  const times = tracks.map(localTimes);
-  const input = { ...known, times };
-  const whole = alignParts(tracks, sends, { ...input, parts: tracks.map(({ runs }) => runs), usesFirstCopies: false });
-  // A jump in the times is a stall, unless the messages contradict that.
-  const split = whole.contradictions === 0 ? whole : alignParts(tracks, sends, {
-    ...input,
-    parts: tracks.map(({ runs }, t) => runs.flatMap((run) => splitAtJumps(run, times[t]))),
-    usesFirstCopies: true,
-  });
-  const { offsets, parts } = split.contradictions < whole.contradictions ? split : whole;
-  tracks.forEach(({ runs }, t) => {
-    let last = -Infinity;
-    let position = -1;
-    parts[t].forEach(({ afterLast, began, first, resumesAt }, i) => {
-      const run = runs[resumesAt === undefined ? ++position : position];
-      const aheadMs = began === null ? null : Math.round(began - offsets[t][i]);
-      // No single difference describes a clock that was set during the run.
-      if (resumesAt === undefined) run.aheadMs = aheadMs;
-      else if (Math.abs(offsets[t][i] - offsets[t][i - 1]) > TIME_TOLERANCE_MS.exact) run.aheadMs = null;
-      for (let at = first; at < afterLast; at++) {
-        last = Math.max(last, times[t][at] + offsets[t][i]);
-        times[t][at] = last;
-      }
-    });
-  });
-  return times;
-}
-
-interface Alignment {
-  /** For each track, the parts that have an offset of their own, and their offsets to the shared clock. */
-  readonly parts: readonly (readonly ClockRun[])[];
-  readonly offsets: readonly (readonly number[])[];
-  /** The number of messages that still arrive before they are sent, and of steps that precede the previous one. */
-  readonly contradictions: number;
-}
-
-interface AlignmentInput extends OrderOptions, Pick<Alignment, "parts"> {
-  /** The times of each track on its own clock. */
-  readonly times: readonly Float64Array[];
-  /** Whether to pair the first of several identical messages too. A follower sends few others in a short part. */
-  readonly usesFirstCopies: boolean;
-}
-
-function alignParts(tracks: readonly Track[], sends: SendIndex, input: AlignmentInput): Alignment {
-  const { isExact, parts, times } = input;
-  const runs: ClockRun[] = [];
-  const before: (number | null)[] = [];
-  const lasts: number[] = [];
-  const bases: number[] = [];
-  const toleranceMs = isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse;
-  let contradictions = 0;
-  parts.forEach((own, t) => {
-    bases.push(runs.length);
-    own.forEach((run, i) => {
-      before.push(i === 0 ? null : runs.length - 1);
-      lasts.push(run.afterLast > run.first ? times[t][run.afterLast - 1] : 0);
-      runs.push(run);
-      for (let at = run.first + 1; at < run.afterLast; at++) {
-        if (times[t][at] < times[t][at - 1] - toleranceMs) contradictions++;
-      }
-    });
-  });
-  const isWhole = tracks.every(({ resumptions }) => resumptions.length === 0);
-  const pairsOf = (usesFirstCopies: boolean): Iterable<SendReceivePair> => {
-    const pairs = (): Iterable<MessagePair> => unambiguousPairs(tracks, sends, { ...input, bases, usesFirstCopies });
-    return isWhole ? pairs() : inBothDirections(pairs);
-  };
-  const pairs = pairsOf(input.usesFirstCopies);
-  const offsets = clockOffsets(runs, lasts, before, pairs);
-  for (const { from, received, sent, to } of pairsOf(true)) {
-    if (received + offsets[to] < sent + offsets[from] - toleranceMs) contradictions++;
-  }
-  return { parts, offsets: parts.map(({ length }, t) => offsets.slice(bases[t], bases[t] + length)), contradictions };
-}
-
-interface MessagePair extends SendReceivePair {
-  readonly isAppend: boolean;
-}
-
-/**
- * Yields unambiguous send/receipt pairs. Coarse timestamps need more samples, so identical messages are then paired
- * too.
- */
-function* unambiguousPairs(
-  tracks: readonly Track[],
-  sends: SendIndex,
-  { bases, isExact, keys, parts, times, usesFirstCopies }: AlignmentInput & { readonly bases: readonly number[] },
-): Generator<MessagePair> {
-  const counts = new Int32Array(keys);
-  const lacksSteps = tracks.map(({ resumptions }) => resumptions.length > 0);
-  for (const [t, track] of tracks.entries()) {
-    for (const [r, { first, afterLast }] of parts[t].entries()) {
-      for (let local = first; local < afterLast; local++) {
-        const key = track.receives.at(local);
-        if (key === NO_KEY || (isExact && track.isAmbiguous(key))) continue;
-        const nth = counts[key]++;
-        const message = sends.certain(key, nth, !isExact || (usesFirstCopies && nth === 0));
-        if (message === NO_MESSAGE) continue;
-        const sender = sends.trackOf(message);
-        // An unrecorded step may have sent an equal message.
-        if (sender === t || (isExact && lacksSteps[sender] && sends.receiptsOf(key) > 1)) continue;
-        const sentAt = sends.localOf(message);
-        const runs = parts[sender];
-        const run = lastUpTo(runs.length, (i) => runs[i].first, sentAt);
-        const from = bases[sender] + run;
-        const to = bases[t] + r;
-        const isAppend = track.tags.at(local) === APPEND;
-        yield { from, sent: times[sender][sentAt], to, received: times[t][local], isAppend };
-      }
-    }
-  }
-}
-
-/**
- * If steps are missing, a receipt may be paired with an equal message from another run of its sender, as when a node asks
- * for the same votes after a restart. Two runs that really overlapped have also answered each other. An `Append`
- * needs no answer, because only one run leads in its term.
- */
-function* inBothDirections(pairs: () => Iterable<MessagePair>): Generator<SendReceivePair> {
-  const ways = new Set<string>();
-  for (const { from, to } of pairs()) ways.add(`${from} ${to}`);
-  for (const pair of pairs()) if (pair.isAppend || ways.has(`${pair.to} ${pair.from}`)) yield pair;
 }
 
 /** A k-way merge of the tracks. */
@@ -250,7 +105,9 @@ class TrackMerger {
     const numbers = this.#numbers;
     // Without wall-clock times, make times relative to the first step.
     const [first] = at;
-    if (first < MIN_UNIX_MS) { for (let i = 0; i < at.length; i++) at[i] -= first; }
+    if (first < MIN_UNIX_MS) {
+      for (let i = 0; i < at.length; i++) at[i] -= first;
+    }
     return { track, local, at, numbers, ...this.#fates() };
   }
 
@@ -263,16 +120,16 @@ class TrackMerger {
     for (let t = 0; t < this.#tracks.length; t++) {
       if (this.#heads[t] < this.#tracks[t].length && (next === NONE || this.#timeOf(t) < this.#timeOf(next))) next = t;
     }
-    let sender = this.#awaited(next);
+    let sender = this.#awaitedTrack(next);
     if (sender === NONE) return next;
-    const row = [next];
-    for (; sender !== NONE; sender = this.#awaited(sender)) {
+    const chain = [next];
+    for (; sender !== NONE; sender = this.#awaitedTrack(sender)) {
       // A cycle means that a message was mismatched. Break it at the earliest step.
-      const circle = row.indexOf(sender);
-      if (circle >= 0) return row.slice(circle).reduce((a, b) => this.#timeOf(b) < this.#timeOf(a) ? b : a);
-      row.push(sender);
+      const cycleStart = chain.indexOf(sender);
+      if (cycleStart >= 0) return chain.slice(cycleStart).reduce((a, b) => this.#timeOf(b) < this.#timeOf(a) ? b : a);
+      chain.push(sender);
     }
-    return row[row.length - 1];
+    return chain[chain.length - 1];
   }
 
   #timeOf(t: number): number {
@@ -280,7 +137,7 @@ class TrackMerger {
   }
 
   /** The track that has yet to send the message that track `t` receives next, or -1. */
-  #awaited(t: number): number {
+  #awaitedTrack(t: number): number {
     const message = this.#messages[t][this.#heads[t]];
     if (message === NO_MESSAGE) return NONE;
     const sender = this.#sends.trackOf(message);
@@ -319,11 +176,11 @@ class TrackMerger {
       if (received[message] === 0) received[message] = i + 1;
       else pushTo(duplicates, message, i + 1);
       const sender = this.#sends.trackOf(message);
-      const way = this.#track[i] * length + sender;
+      const link = this.#track[i] * length + sender;
       const waits = this.#tracks[sender].waits.at(message - bases[sender]) === 1;
-      if (message <= (waits ? waited : arrived)[way]) late.add(i + 1);
-      arrived[way] = Math.max(arrived[way], message);
-      if (waits) waited[way] = Math.max(waited[way], message);
+      if (message <= (waits ? waited : arrived)[link]) late.add(i + 1);
+      arrived[link] = Math.max(arrived[link], message);
+      if (waits) waited[link] = Math.max(waited[link], message);
     }
     const superseded = new Uint8Array(count);
     this.#tracks.forEach((track, t) => {

@@ -1,4 +1,8 @@
-// The timeline implementation. States and outboxes are replayed on demand from the nearest stored state.
+// Implements `Timeline` over the merged tracks of a cluster.
+//
+// To save memory, states and outboxes are not stored. Each track keeps its messages in blocks that begin with a state
+// (`block.ts`), and a block is replayed when one of its steps is asked for. Below, `t` is the index of a track, `local` is a
+// step's position in its track, and `position` is its position in the timeline, which is its number minus 1.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -25,7 +29,7 @@ import type {
   TimelineRun,
   TimelineStep,
 } from "./timeline.ts";
-import type { PackedTrack, Track } from "./track.ts";
+import type { PackedTrack, Track, TrackRun } from "./track.ts";
 import { columnsOf, evidenceOf, markWithheld } from "./columns.ts";
 
 /** The number of replayed blocks cached per node. */
@@ -120,7 +124,7 @@ class PackedTimeline implements Timeline {
   readonly replacements: readonly Replacement[];
   readonly duplicateId: Timeline["duplicateId"];
   readonly disruptions: Timeline["disruptions"];
-  readonly #open: BlockReplayer[][];
+  readonly #cachedBlocks: BlockReplayer[][];
   readonly #parts: TimelineParts;
 
   constructor(parts: TimelineParts) {
@@ -134,11 +138,11 @@ class PackedTimeline implements Timeline {
     this.replacements = parts.replacements;
     this.duplicateId = parts.duplicateId;
     this.disruptions = parts.disruptions;
-    this.#open = tracks.map(() => []);
+    this.#cachedBlocks = tracks.map(() => []);
   }
 
   step(number: number): TimelineStep {
-    return new PackedStep(this.#parts, this.#checked(number), (position) => this.#locate(position));
+    return new PackedStep(this.#parts, this.#positionOf(number), (position) => this.#locate(position));
   }
 
   state(number: number): ReadonlyMap<NodeId, Node> {
@@ -161,12 +165,12 @@ class PackedTimeline implements Timeline {
   }
 
   before(number: number): Node {
-    const { at, block } = this.#locate(this.#checked(number));
+    const { at, block } = this.#locate(this.#positionOf(number));
     return block.before(at);
   }
 
   after(number: number): Node {
-    const { at, block } = this.#locate(this.#checked(number));
+    const { at, block } = this.#locate(this.#positionOf(number));
     return block.after(at);
   }
 
@@ -198,7 +202,7 @@ class PackedTimeline implements Timeline {
   }
 
   #blockAt(t: number, local: number): LocatedStep {
-    const open = this.#open[t];
+    const open = this.#cachedBlocks[t];
     const found = open.find(({ block: { first, length } }) => local >= first && local < first + length);
     if (found !== undefined) return { block: found, at: local - found.block.first };
     const { step, tracks } = this.#parts;
@@ -210,7 +214,7 @@ class PackedTimeline implements Timeline {
   }
 
   /** Validates a step number and returns its zero-based position. */
-  #checked(number: number): number {
+  #positionOf(number: number): number {
     if (!Number.isSafeInteger(number) || number < 1 || number > this.length) throw this.#outOfRange(number);
     return number - 1;
   }
@@ -262,15 +266,15 @@ class PackedStep implements TimelineStep {
   }
 
   get deliveries(): readonly Delivery[] {
-    const { ordered: { fates: { bases, duplicates: again, received: by, superseded }, local, track }, tracks } =
-      this.#parts;
+    const { ordered: { fates, local, track }, tracks } = this.#parts;
+    const { bases, superseded } = fates;
     const t = track[this.#position];
     let next = bases[t] + tracks[t].sendsBefore[local[this.#position]];
     const deliveries: Delivery[] = [];
     forEachSent(this.outbox, (sent) => {
       const message = next++;
-      const received = by[message];
-      const duplicates = again.get(message) ?? [];
+      const received = fates.received[message];
+      const duplicates = fates.duplicates.get(message) ?? [];
       const isSuperseded = superseded[message] === 1;
       const to = "to" in sent ? sent.to : this.node;
       if (received === 0 && sent.type === "Persisted") return;
@@ -311,17 +315,18 @@ function nodesOf(tracks: readonly { readonly node: NodeId }[]): readonly NodeId[
 }
 
 function runsOf({ ordered: { numbers }, tracks }: TimelineParts): readonly TimelineRun[] {
-  const runs = tracks.flatMap(({ node, runs }, t) =>
-    runs.map(
-      ({ aheadMs, afterLast, before, why, end, first, leftOut, outbox, place, run, state, ...known }): TimelineRun => {
-        const [begin, last] = afterLast > first ? [numbers[t][first], numbers[t][afterLast - 1]] : [0, 0];
-        const missing = {
-          ...known.followsMissing && { followsMissing: true },
-          ...known.isOutlived && { isOutlived: true },
-        };
-        return { node, run, before, first: begin, last, state, outbox, aheadMs, end, why, leftOut, place, ...missing };
-      },
-    )
-  );
+  const runs = tracks.flatMap(({ node, runs }, t) => runs.map((run) => timelineRunOf(node, run, numbers[t])));
   return runs.sort((a, b) => a.first - b.first);
+}
+
+/** `numbers` has the timeline number of each step of the node's track. */
+function timelineRunOf(node: NodeId, trackRun: TrackRun, numbers: Int32Array): TimelineRun {
+  const { afterLast, aheadMs, before, end, leftOut, outbox, place, run, state, why } = trackRun;
+  const hasSteps = afterLast > trackRun.first;
+  const first = hasSteps ? numbers[trackRun.first] : 0;
+  const last = hasSteps ? numbers[afterLast - 1] : 0;
+  let result: TimelineRun = { node, run, before, first, last, state, outbox, aheadMs, end, why, leftOut, place };
+  if (trackRun.followsMissing) result = { ...result, followsMissing: true };
+  if (trackRun.isOutlived) result = { ...result, isOutlived: true };
+  return result;
 }

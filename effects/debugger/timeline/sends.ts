@@ -1,13 +1,16 @@
-// Matches received messages to sent ones. Identical messages, such as an idle leader's heartbeats, are matched by time
-// (`matchByDelay`).
+// Matches each received message to the step that sent it.
+//
+// Recordings have no message ids, so messages are identified by content, and equal messages share a "key". A key that was
+// sent once is trivial. For repeated keys, such as an idle leader's heartbeats, the sends and receipts are matched by time.
 import { startOffsets } from "../../base/collections/start_offsets.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { NO_KEY, type Track } from "./track.ts";
+import { isCloser, matchByDelay } from "./match_by_delay.ts";
 
 /** Marks a receipt with no recorded send. */
 export const NO_MESSAGE: number = -1;
 
-/** Delivery outcomes by message number. The types are numbered from 0, track by track. */
+/** Delivery outcomes by message number. The messages are numbered from 0, track by track. */
 export interface DeliveryOutcomes {
   /** The receiving step of each message, or 0. */
   readonly received: Int32Array<ArrayBuffer>;
@@ -59,13 +62,13 @@ export class SendIndex {
 
   /**
    * Returns the send that matches the `nth` receipt of `key`, or {@linkcode NO_MESSAGE} if that is ambiguous. It is
-   * unambiguous if there is one send or, with `many`, as many sends as receipts.
+   * unambiguous if there is one send or, with `acceptsRepeats`, as many sends as receipts.
    */
-  certain(key: number, nth: number, many: boolean): number {
+  certain(key: number, nth: number, acceptsRepeats: boolean): number {
     const { begins, items } = this.#byKey;
     const { begins: received } = this.#receipts;
     const sent = begins[key + 1] - begins[key];
-    const isCertain = sent === 1 || (many && sent === received[key + 1] - received[key]);
+    const isCertain = sent === 1 || (acceptsRepeats && sent === received[key + 1] - received[key]);
     return isCertain ? items[begins[key] + Math.min(nth, sent - 1)] : NO_MESSAGE;
   }
 
@@ -86,80 +89,162 @@ export class SendIndex {
 
   /** For each track, the message that each step received. `slack` is the tolerated error of the step `times`. */
   matched(times: readonly ArrayLike<number>[], slack: number): readonly Int32Array<ArrayBuffer>[] {
+    const tracks = this.#tracks.map((track, t) => timedTrackOf(track, times[t]));
     const matches = this.#tracks.map(({ length }) => new Int32Array(length).fill(NO_MESSAGE));
-    const steps = startOffsets(this.#tracks.map(({ length }) => length));
+    const stepBases = startOffsets(this.#tracks.map(({ length }) => length));
     const sends = this.#byKey;
     const receipts = this.#receipts;
-    const unrecorded = this.#tracks.map(({ resumptions }, t) =>
-      resumptions.map((first) => ({ from: times[t][first - 1] ?? -Infinity, to: times[t][first] }))
-    );
     for (let key = 0; key < this.#keys; key++) {
-      const from = sends.begins[key];
-      const first = receipts.begins[key];
-      const sent = sends.begins[key + 1] - from;
-      let received = receipts.begins[key + 1] - first;
-      if (sent === 0 || received === 0) continue;
-      const track = trackOfItem(steps, receipts.items[first]);
-      const local = (receipt: number): number => receipts.items[first + receipt] - steps[track];
-      const sender = this.trackOf(sends.items[from]);
-      const sentAt = (message: number): number => this.#locals[sends.items[from + message]];
-      // Messages from a node to itself are ordered by step position, which is exact.
-      const delay = sender === track
-        ? (message: number, receipt: number): number => local(receipt) - sentAt(message) - 0.5
-        : (message: number, receipt: number): number => times[track][local(receipt)] - times[sender][sentAt(message)];
-      const early = sender === track ? 0 : slack;
-      // A receiver that restarted has missed messages. If its recording also ends later than the sender's, the last
-      // receipts would take the place of the missed ones, and every message between them would seem delayed.
-      // Without slack, all steps come from one log, which ends for all nodes at once.
-      if (
-        slack > 0 && sender !== track &&
-        (this.#tracks[track].runs.length > 1 || unrecorded[track].length > 0 ||
-          this.#tracks[sender].runs.at(-1)?.end === "closed")
-      ) {
-        const end = times[sender][this.#tracks[sender].length - 1];
-        while (received > 1 && times[track][local(received - 1)] > end + slack) received--;
-      }
-      if (sender === track && sent > received) {
-        const { runs } = this.#tracks[track];
-        for (let receipt = 0, send = 0; receipt < received; receipt++) {
-          // Disk completions are coalesced, not lost: one answers all pending writes, so it belongs to the oldest.
-          // Matching by shortest delay would hide a slow fsync.
-          const at = local(receipt);
-          const runStart = runs[lastUpTo(runs.length, (i) => runs[i].first, at)].first;
-          const pendingSince = Math.max(runStart, receipt === 0 ? 0 : local(receipt - 1));
-          while (send + 1 < sent && sentAt(send) < pendingSince && sentAt(send + 1) < at) send++;
-          if (sentAt(send) < at) matches[track][at] = sends.items[from + send];
-          if (send + 1 < sent && sentAt(send) < at && receipt + 1 < received && sentAt(send + 1) < local(receipt + 1)) {
-            send++;
-          }
-        }
-        continue;
-      }
-      // A receipt for which every earlier send is used up is a duplicate, or a heartbeat that the node made up. If it
-      // took part in the matching, it would shift all later pairs.
-      // The same goes for a receipt at a time for which the sender has no recording.
-      const isUnexplained = (receipt: number): boolean => {
-        const at = times[track][local(receipt)];
-        return slack > 0 && sender !== track && unrecorded[sender].some(({ from, to }) => at > from + slack && at < to);
+      const firstSend = sends.begins[key];
+      const firstReceipt = receipts.begins[key];
+      const sendCount = sends.begins[key + 1] - firstSend;
+      const receiptCount = receipts.begins[key + 1] - firstReceipt;
+      if (sendCount === 0 || receiptCount === 0) continue;
+
+      // The key includes the link, so all these messages have one sender and one receiver.
+      const receiver = trackOfItem(stepBases, receipts.items[firstReceipt]);
+      const receiptStep = (receipt: number): number => receipts.items[firstReceipt + receipt] - stepBases[receiver];
+      const copies: Copies = {
+        sender: tracks[this.trackOf(sends.items[firstSend])],
+        receiver: tracks[receiver],
+        sendCount,
+        receiptCount,
+        sendStep: (send) => this.#locals[sends.items[firstSend + send]],
+        receiptStep,
+        pair: (receipt, send) => matches[receiver][receiptStep(receipt)] = sends.items[firstSend + send],
       };
-      const fresh: number[] = [];
-      for (let receipt = 0; receipt < received && fresh.length < sent; receipt++) {
-        if (isUnexplained(receipt)) continue;
-        const ms = delay(fresh.length, receipt);
-        const fitsPrevious = ms < -early / 2 && fresh.length > 0 && isCloser(delay(fresh.length - 1, receipt), ms);
-        if (ms >= -early && !fitsPrevious) fresh.push(receipt);
-      }
-      const pairs = fresh.length === sent
-        ? null
-        : matchByDelay(fresh.length, sent, (i, message) => delay(message, fresh[i]), { early, late: LATE_MS });
-      for (let receipt = 0, i = 0, last = -1; receipt < received; receipt++) {
-        const next = fresh[i] !== receipt ? last : pairs === null ? i++ : pairs[i++];
-        if (next >= 0 && delay(next, receipt) >= -early) last = next;
-        if (last >= 0 && !isUnexplained(receipt)) matches[track][local(receipt)] = sends.items[from + last];
-      }
+      if (copies.sender !== copies.receiver) pairPeerMessages(copies, slack);
+      else if (sendCount > receiptCount) pairCoalescedCompletions(copies);
+      else pairOwnMessages(copies);
     }
     return matches;
   }
+}
+
+interface TimedTrack {
+  readonly track: Track;
+  readonly times: ArrayLike<number>;
+  /** The periods in which the node may have taken unrecorded steps. */
+  readonly unrecorded: readonly { readonly from: number; readonly to: number }[];
+}
+
+function timedTrackOf(track: Track, times: ArrayLike<number>): TimedTrack {
+  const unrecorded = track.resumptions.map((first) => ({ from: times[first - 1] ?? -Infinity, to: times[first] }));
+  return { track, times, unrecorded };
+}
+
+/** The sends and the receipts of one key. Both are numbered from 0, in order. */
+interface Copies {
+  readonly sender: TimedTrack;
+  readonly receiver: TimedTrack;
+  readonly sendCount: number;
+  readonly receiptCount: number;
+  /** The position of a send's step in the sender's track. */
+  readonly sendStep: (send: number) => number;
+  /** The position of a receipt's step in the receiver's track. */
+  readonly receiptStep: (receipt: number) => number;
+  /** Stores a match. */
+  readonly pair: (receipt: number, send: number) => void;
+}
+
+interface Timing {
+  /** The delay that a pair of a send and a receipt implies. */
+  readonly delay: (send: number, receipt: number) => number;
+  /** The tolerated negative delay. */
+  readonly early: number;
+  /** Whether the receipt may come from a send that is not recorded. */
+  readonly isUnexplained: (receipt: number) => boolean;
+}
+
+function pairPeerMessages(copies: Copies, slack: number): void {
+  const { receiptStep, receiver, sendStep, sender } = copies;
+  const receivedAt = (receipt: number): number => receiver.times[receiptStep(receipt)];
+
+  // A receiver that restarted has missed messages. If its recording also ends later than the sender's, the last
+  // receipts would take the place of the missed ones, and every message between them would seem delayed.
+  // Without slack, all steps come from one log, which ends for all nodes at once.
+  let { receiptCount } = copies;
+  const hasMissedMessages = receiver.track.runs.length > 1 || receiver.unrecorded.length > 0;
+  if (slack > 0 && (hasMissedMessages || sender.track.runs.at(-1)?.end === "closed")) {
+    const senderEnd = sender.times[sender.track.length - 1];
+    while (receiptCount > 1 && receivedAt(receiptCount - 1) > senderEnd + slack) receiptCount--;
+  }
+
+  pairInOrder(copies, receiptCount, {
+    delay: (send, receipt) => receivedAt(receipt) - sender.times[sendStep(send)],
+    early: slack,
+    isUnexplained: (receipt) => {
+      const at = receivedAt(receipt);
+      return slack > 0 && sender.unrecorded.some(({ from, to }) => at > from + slack && at < to);
+    },
+  });
+}
+
+/** A node's messages to itself are ordered by step position, which is exact. */
+function pairOwnMessages(copies: Copies): void {
+  pairInOrder(copies, copies.receiptCount, {
+    // The half step makes the delay negative if a step would receive its own message.
+    delay: (send, receipt) => copies.receiptStep(receipt) - copies.sendStep(send) - 0.5,
+    early: 0,
+    isUnexplained: () => false,
+  });
+}
+
+/**
+ * Disk completions are coalesced, not lost: one answers all pending writes, so it belongs to the oldest. Matching by
+ * shortest delay would hide a slow fsync.
+ */
+function pairCoalescedCompletions({ pair, receiptCount, receiptStep, receiver, sendCount, sendStep }: Copies): void {
+  const { runs } = receiver.track;
+  let send = 0;
+  const isNextSentBefore = (step: number): boolean => send + 1 < sendCount && sendStep(send + 1) < step;
+  for (let receipt = 0; receipt < receiptCount; receipt++) {
+    const step = receiptStep(receipt);
+    const runStart = runs[lastUpTo(runs.length, (i) => runs[i].first, step)].first;
+    const pendingSince = Math.max(runStart, receipt === 0 ? 0 : receiptStep(receipt - 1));
+    while (sendStep(send) < pendingSince && isNextSentBefore(step)) send++;
+    if (sendStep(send) >= step) continue;
+    pair(receipt, send);
+    if (receipt + 1 < receiptCount && isNextSentBefore(receiptStep(receipt + 1))) send++;
+  }
+}
+
+/** Pairs the first `receiptCount` receipts. A duplicate gets the send of the receipt before it. */
+function pairInOrder({ pair, sendCount }: Copies, receiptCount: number, timing: Timing): void {
+  const { delay, early, isUnexplained } = timing;
+  const originals = originalReceipts(sendCount, receiptCount, timing);
+  // Null if no message was lost, so that the originals and the sends correspond one to one.
+  const sendOfOriginal = originals.length === sendCount
+    ? null
+    : matchByDelay(originals.length, sendCount, (i, send) => delay(send, originals[i]), { early, late: LATE_MS });
+
+  let lastSend: number | null = null;
+  let nextOriginal = 0;
+  for (let receipt = 0; receipt < receiptCount; receipt++) {
+    if (originals[nextOriginal] === receipt) {
+      const send = sendOfOriginal?.[nextOriginal] ?? nextOriginal;
+      nextOriginal++;
+      if (delay(send, receipt) >= -early) lastSend = send;
+    }
+    if (lastSend !== null && !isUnexplained(receipt)) pair(receipt, lastSend);
+  }
+}
+
+/**
+ * The receipts that have a send of their own. A receipt for which every earlier send is used up is a duplicate, or a
+ * heartbeat that the node made up. If it took part in the matching, it would shift all later pairs.
+ */
+function originalReceipts(sendCount: number, receiptCount: number, timing: Timing): readonly number[] {
+  const { delay, early, isUnexplained } = timing;
+  const originals: number[] = [];
+  for (let receipt = 0; receipt < receiptCount && originals.length < sendCount; receipt++) {
+    if (isUnexplained(receipt)) continue;
+    const send = originals.length;
+    const ms = delay(send, receipt);
+    const fitsPrevious = ms < -early / 2 && send > 0 && isCloser(delay(send - 1, receipt), ms);
+    if (ms >= -early && !fitsPrevious) originals.push(receipt);
+  }
+  return originals;
 }
 
 /** The delay above which a message counts as lost, if another send can explain the receipt. */
@@ -191,89 +276,4 @@ function groupByKey(lists: readonly { readonly length: number; at(index: number)
     base += list.length;
   }
   return { items, begins };
-}
-
-// ---- Match by delay ----
-// Matches the sends and receipts of identical messages by time. Identical messages are assumed to arrive in order. If
-// some were lost, the matching with the lowest total delay is chosen, so one inaccurate timestamp does not affect the
-// result.
-
-/** The range of plausible message delays. */
-interface Tolerance {
-  /** How long before its send a message may appear to arrive, due to clock error. */
-  readonly early: number;
-  /** The delay above which a message counts as lost, if another send can explain the receipt. */
-  readonly late: number;
-}
-
-/** The cost factor for negative delays. */
-const NEGATIVE_DELAY_COST = 5;
-
-/** The maximum number of sends considered for each receipt. */
-const MAX_CANDIDATES = 250;
-
-/**
- * Matches each of `fewer` events to one of `more` events, preserving order. `delay` returns the message delay that a
- * pair of positions implies.
- */
-export function matchByDelay(
-  fewer: number,
-  more: number,
-  delay: (few: number, many: number) => number,
-  { early, late }: Tolerance,
-): Int32Array {
-  const pairs = new Int32Array(fewer);
-  const [min, max] = candidateRanges(fewer, more, delay, { early, late });
-  // Dynamic programming: `sums` holds the lowest total cost up to each candidate, and `isBest` marks where it improved.
-  const isBest: Uint8Array[] = [];
-  let sums = new Float64Array(0);
-  for (let i = 0; i < fewer; i++) {
-    const width = max[i] - min[i] + 1;
-    const best = new Float64Array(width);
-    const is = new Uint8Array(width);
-    for (let at = 0; at < width; at++) {
-      const before = i === 0 ? 0 : sums[Math.min(min[i] + at - 1 - min[i - 1], sums.length - 1)];
-      const took = delay(i, min[i] + at);
-      const sum = before + (took < 0 ? -NEGATIVE_DELAY_COST * took : took);
-      is[at] = at === 0 || sum < best[at - 1] ? 1 : 0;
-      best[at] = is[at] === 1 ? sum : best[at - 1];
-    }
-    isBest.push(is);
-    sums = best;
-  }
-  let limit = more;
-  for (let i = fewer - 1; i >= 0; i--) {
-    let at = Math.min(limit - 1, max[i]) - min[i];
-    while (isBest[i][at] === 0) at--;
-    limit = min[i] + at;
-    pairs[i] = limit;
-  }
-  return pairs;
-}
-
-/** The range of candidates among `more` for each of `fewer`. */
-function candidateRanges(
-  fewer: number,
-  more: number,
-  delay: (few: number, many: number) => number,
-  { early, late }: Tolerance,
-): readonly [min: Int32Array, max: Int32Array] {
-  const min = new Int32Array(fewer);
-  const max = new Int32Array(fewer);
-  const spare = more - fewer;
-  for (let i = 0, low = 0, high = 0; i < fewer; i++) {
-    const isIn = (at: number): boolean => delay(i, at) >= -early && delay(i, at) <= late;
-    low = Math.max(low, i);
-    while (low < i + spare && !isIn(low) && isCloser(delay(i, low + 1), delay(i, low))) low++;
-    high = Math.max(high, low);
-    while (high < i + spare && high - low < MAX_CANDIDATES && isIn(high + 1)) high++;
-    min[i] = low;
-    max[i] = high;
-    low++;
-  }
-  return [min, max];
-}
-
-function isCloser(one: number, other: number): boolean {
-  return Math.abs(one) < Math.abs(other);
 }

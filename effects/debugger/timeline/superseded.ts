@@ -1,11 +1,12 @@
-// Finds the empty appends that a host may have omitted, because its next append to that peer carries the commit index too.
+// Finds the empty appends that a host may have omitted, so that they are not reported as lost.
 //
-// A log has no record of that decision, so such an append is not known to be lost if it never arrives.
+// A leader announces a new commit index with an `Append` without entries. If another `Append` to the same peer follows at
+// once, it carries that index too, and `startHost` of release 0.14.0 dropped the first one. Its log does not show that.
 import type { NodeId } from "../../../core/entry.ts";
-import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { SegmentRecord } from "../../recording/mod.ts";
 import { APPEND_KINDS, type Track } from "./track.ts";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 
 const TICK = MESSAGE_TYPES.code("Tick");
 
@@ -13,8 +14,8 @@ const TICK = MESSAGE_TYPES.code("Tick");
 const MAX_MS_AROUND_TICK = 5;
 
 /**
- * Only `startHost` of 0.14.0 has omitted appends, and it writes raftfold's message logs. Their segments name no program, also after `export`
- * or `fork`. The recorder of `startNode` names its version.
+ * Whether the recording may come from that host. It wrote native message logs, whose segments name no program, also after
+ * `export` or `fork`. The recorder of `startNode` names its version.
  */
 export function mayOmitAppends({ report, story }: NodeRecording, segment: SegmentRecord | null): boolean {
   if (story?.disruptions !== undefined) return false;
@@ -25,7 +26,10 @@ export function mayOmitAppends({ report, story }: NodeRecording, segment: Segmen
 export function* supersededAppends(track: Track): Iterable<number> {
   for (const { afterLast, first } of track.runs.filter((run) => run.mayOmitAppends)) {
     /** For each peer, the latest append if it is empty. */
-    const empty = new Map<NodeId, { readonly sent: number; readonly step: number; readonly ticks: number }>();
+    const lastEmptyAppends = new Map<
+      NodeId,
+      { readonly sent: number; readonly step: number; readonly ticks: number }
+    >();
     let ticks = 0;
     for (let step = first; step < afterLast; step++) {
       if (track.tags.at(step) === TICK) ticks++;
@@ -33,10 +37,10 @@ export function* supersededAppends(track: Track): Iterable<number> {
         const kind = track.appendKinds.at(sent);
         if (kind === APPEND_KINDS.none) continue;
         const peer = track.receivers.at(sent);
-        const earlier = empty.get(peer);
+        const earlier = lastEmptyAppends.get(peer);
         if (earlier !== undefined && isAtOnce(track, earlier.step, step, ticks - earlier.ticks)) yield earlier.sent;
-        if (kind === APPEND_KINDS.empty) empty.set(peer, { sent, step, ticks });
-        else empty.delete(peer);
+        if (kind === APPEND_KINDS.empty) lastEmptyAppends.set(peer, { sent, step, ticks });
+        else lastEmptyAppends.delete(peer);
       }
     }
   }

@@ -14,6 +14,14 @@ import { MARKS, type RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import { Repetitions } from "./withheld.ts";
+import {
+  type GrowableBytes,
+  growableBytes,
+  type GrowableNumbers,
+  growableNumbers,
+  type GrowableWords,
+  growableWords,
+} from "./growable_array.ts";
 
 /** The message key of a step whose input came from the host. */
 export const NO_KEY: number = -1;
@@ -76,9 +84,17 @@ export interface PackedTrack {
 }
 
 const STEP_COLUMNS = [
-  ...["receives", "senders", "unapplied", "unappliedKib", "tags"] as const,
-  ...["roles", "marks", "terms", "commits", "times"] as const,
-];
+  "receives",
+  "senders",
+  "unapplied",
+  "unappliedKib",
+  "tags",
+  "roles",
+  "marks",
+  "terms",
+  "commits",
+  "times",
+] as const;
 const SEND_COLUMNS = ["sends", "receivers", "waits", "appendKinds", "repeats"] as const;
 
 export const APPEND_KINDS = { none: 0, empty: 1, withEntries: 2 } as const;
@@ -310,56 +326,4 @@ function markOf(effect: Effect): number {
 /** The size of a leader's unapplied proposals in KiB. Other nodes do not track it. */
 export function unappliedKibOf(node: Node): number {
   return node.role === "leader" ? Math.floor(node.own.uncommittedSize / 1_024) : 0;
-}
-
-type NumericArray = Uint8Array<ArrayBuffer> | Int32Array<ArrayBuffer> | Float64Array<ArrayBuffer>;
-
-/** A typed array that doubles its capacity when full. */
-class GrowableArray<A extends NumericArray> {
-  length = 0;
-  #array: A;
-  readonly #make: (length: number) => A;
-
-  /** `make` allocates a zero-filled array. */
-  constructor(make: (length: number) => A) {
-    this.#make = make;
-    this.#array = make(1024);
-  }
-
-  push(value: number): void {
-    if (this.length === this.#array.length) {
-      const grown = this.#make(2 * this.length);
-      grown.set(this.#array);
-      this.#array = grown;
-    }
-    this.#array[this.length++] = value;
-  }
-
-  /** Returns a copy without spare capacity. */
-  finish(): A {
-    const exact = this.#make(this.length);
-    for (let i = 0; i < this.length; i++) exact[i] = this.#array[i];
-    return exact;
-  }
-
-  at(index: number): number {
-    return this.#array[index];
-  }
-}
-
-type GrowableBytes = GrowableArray<Uint8Array<ArrayBuffer>>;
-/** 32-bit integers. */
-type GrowableWords = GrowableArray<Int32Array<ArrayBuffer>>;
-type GrowableNumbers = GrowableArray<Float64Array<ArrayBuffer>>;
-
-function growableBytes(): GrowableBytes {
-  return new GrowableArray((length) => new Uint8Array(length));
-}
-
-function growableWords(): GrowableWords {
-  return new GrowableArray((length) => new Int32Array(length));
-}
-
-function growableNumbers(): GrowableNumbers {
-  return new GrowableArray((length) => new Float64Array(length));
 }

@@ -1,4 +1,4 @@
-// Diagnoses a timeline, as the summary of `explain` does.
+// Prepares the viewer's side panel: the findings that `explain` would print, and the safety report of a message log.
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { explainFindings } from "../explain/findings.ts";
 import { findingsOf } from "../findings/findings_of.ts";
@@ -26,7 +26,7 @@ export function diagnoseTimeline(timeline: Timeline): Diagnosis {
 /** A message log's safety report, linked to the timeline. */
 export interface LinkedSafetyReport {
   readonly report: LogReport;
-  /** The step for each line that the report cites, keyed by `file:line`. */
+  /** The step for each line that the report cites, keyed by `file:line`. It is 0 for a line without a step. */
   readonly steps: Readonly<Record<string, number>>;
 }
 
@@ -35,9 +35,8 @@ export function linkSafetyReport(
   report: LogReport,
   stepAt: (file: string, line: number) => number | null,
 ): LinkedSafetyReport {
-  const cited = [...report.violations, ...[...report.violations, ...report.hints].flatMap(({ evidence }) => evidence)];
-  return {
-    report,
-    steps: Object.fromEntries(cited.map(({ file, line }) => [`${file}:${line}`, stepAt(file, line) ?? 0])),
-  };
+  const evidence = [...report.violations, ...report.hints].flatMap((finding) => finding.evidence);
+  const cited = [...report.violations, ...evidence];
+  const steps = Object.fromEntries(cited.map(({ file, line }) => [`${file}:${line}`, stepAt(file, line) ?? 0]));
+  return { report, steps };
 }

@@ -5,7 +5,7 @@ import { capital } from "../../base/words.ts";
 import { firstReplaced } from "../../checks/invariants/mod.ts";
 import { describeConfiguration, many, positions } from "../../describe/describe.ts";
 import { describeLinks } from "../../recorder/mod.ts";
-import { leadersOf, roleChangesOf, takeoverRequestAt } from "../timeline/index/leaders.ts";
+import { leadersOf, roleChangesOf, type TakeoverRequest, takeoverRequestAt } from "../timeline/index/leaders.ts";
 import { isOver, laterRun } from "../timeline/index/runs.ts";
 import { outlivesRecording } from "../timeline/index/unrecorded.ts";
 import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
@@ -32,11 +32,12 @@ export interface TimelineEvent {
   readonly times: number;
 }
 
-/** A restart comes before the step that it is listed with, and a stop may come after it. */
+/** `position` is the sort key. It is a step number, plus one of `OFFSETS` for an event that happens between two steps. */
 interface OrderedEvent extends TimelineEvent {
   readonly position: number;
 }
 
+const OFFSETS = { stop: 0.25, disruption: 0.5, restart: -0.25 } as const;
 /** All events in order. */
 export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
   const all = [
@@ -58,11 +59,7 @@ function* eventsOfLeaders(timeline: Timeline): Generator<OrderedEvent> {
   for (const number of stepsWhere(timeline, { types: ["TimeoutNow"] })) {
     const { message, node } = timeline.step(number);
     const purpose = takeoverRequestAt(timeline, number)?.purpose;
-    const what = purpose === "transfer"
-      ? `transfers leadership to node ${node}`
-      : purpose === "nomination"
-      ? `lost its quorum and nominates node ${node}`
-      : `asks node ${node} to take over`;
+    const what = describeTakeover(purpose, node);
     if ("from" in message) yield singleEvent("handovers", number, `Leader ${message.from} ${what}`);
   }
   for (const { from, node, step, to } of roleChangesOf(timeline)) {
@@ -73,9 +70,15 @@ function* eventsOfLeaders(timeline: Timeline): Generator<OrderedEvent> {
   }
   const { inferred, leaderships } = leadersOf(timeline);
   const elected = leaderships.map(({ from, node, run, term }) => ({ node, term, step: from ?? run.first }));
-  for (const { node, step, term } of [...elected, ...inferred.map((one) => ({ ...one, step: one.followed.first }))]) {
+  const followed = inferred.map(({ followed, node, term }) => ({ node, term, step: followed.first }));
+  for (const { node, step, term } of [...elected, ...followed]) {
     if (step > 0) yield singleEvent("elections", step, `Node ${node} leads term ${term}`);
   }
+}
+
+function describeTakeover(purpose: TakeoverRequest["purpose"] | undefined, node: NodeId): string {
+  if (purpose === "transfer") return `transfers leadership to node ${node}`;
+  return purpose === "nomination" ? `lost its quorum and nominates node ${node}` : `asks node ${node} to take over`;
 }
 
 function* eventsOfMarks(timeline: Timeline): Generator<OrderedEvent> {
@@ -100,7 +103,7 @@ function* eventsOfRuns(timeline: Timeline): Generator<OrderedEvent> {
     if (first === 0) continue;
     const next = laterRun(timeline, run);
     const missing = leftOut === 0 ? "Steps" : many(leftOut, "step");
-    const ending = (text: string): OrderedEvent => singleEvent("stops", last, text, last + 0.25);
+    const ending = (text: string): OrderedEvent => singleEvent("stops", last, text, last + OFFSETS.stop);
     if (end === "gap") yield ending(`${missing} of node ${node} not recorded`);
     else if (why !== undefined) yield ending(`Node ${node} stops with an error`);
     else if (end === "closed") yield ending(`Node ${node} is shut down`);
@@ -110,21 +113,24 @@ function* eventsOfRuns(timeline: Timeline): Generator<OrderedEvent> {
     }
     // After a gap, the same run continues.
     if (next !== undefined && next.run !== run.run && next.before === 0) {
-      yield singleEvent("stops", next.first, `Node ${node} restarts`, next.first - 0.25);
+      yield singleEvent("stops", next.first, `Node ${node} restarts`, next.first + OFFSETS.restart);
     }
   }
 }
 
 /** Each is listed with the next step, which is the first to show its effect. */
 function* eventsOfDisruptions({ disruptions = [], length, nodes }: Timeline): Generator<OrderedEvent> {
-  for (const one of disruptions) {
+  for (const disruption of disruptions) {
     const event = (kind: EventKind, text: string): OrderedEvent =>
-      singleEvent(kind, Math.min(one.after + 1, length), text, one.after + 0.5);
-    if (one.type === "stop") yield event("stops", `Node ${one.node} stops`);
-    if (one.type === "restart") yield event("stops", `Node ${one.node} restarts`);
-    if (one.type === "links") yield event("network", capital(describeLinks(one.blocked, nodes)));
-    if (one.type === "loss" && one.reason === "dropped") {
-      yield event("network", `${one.message.type} from ${one.message.from} to ${one.message.to} is dropped`);
+      singleEvent(kind, Math.min(disruption.after + 1, length), text, disruption.after + OFFSETS.disruption);
+    if (disruption.type === "stop") yield event("stops", `Node ${disruption.node} stops`);
+    if (disruption.type === "restart") yield event("stops", `Node ${disruption.node} restarts`);
+    if (disruption.type === "links") yield event("network", capital(describeLinks(disruption.blocked, nodes)));
+    if (disruption.type === "loss" && disruption.reason === "dropped") {
+      yield event(
+        "network",
+        `${disruption.message.type} from ${disruption.message.from} to ${disruption.message.to} is dropped`,
+      );
     }
   }
 }

@@ -1,4 +1,8 @@
-// Presents a fork as a timeline: the original steps up to the fork point, then the recomputed steps.
+// Presents a fork as a `Timeline`, so that the viewer can draw it: the original steps up to the fork point, then the
+// recomputed steps.
+//
+// A fork lists only steps, so this file pairs their sends with their receipts again. A "send id" such as `12 0` names the
+// first message of step 12.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -18,7 +22,8 @@ import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../../../core/message_origin.ts";
 import { restartedStates } from "../timeline/index/disruptions.ts";
-import { findStep } from "../timeline/index/steps.ts";
+import { type ForkedRuns, forkedRuns } from "./forked_runs.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 
 /** A forked step that has a message. A restart is merged into the node's next step. */
 type AddedStep = ForkedStep & { readonly message: Message };
@@ -32,15 +37,15 @@ export class ForkedView implements Timeline {
   /** By the key of a message, the last step after which the network loses such a message. */
   readonly #lastLosses: ReadonlyMap<string, number>;
   readonly #base: Timeline;
-  readonly #at: number;
+  readonly #forkPoint: number;
   readonly #steps: readonly AddedStep[];
   readonly #causes: Int32Array;
   readonly #positions: ForkedRuns["positions"];
-  /** Maps "sending step, message position" to the receiving step. */
+  /** The receiving step of each message, by its send id. */
   readonly #received = new Map<string, number>();
   /** Maps a recorded step's number to its number in the fork. */
-  readonly #now = new Map<number, number>();
-  readonly #states: ReadonlyMap<NodeId, Node>;
+  readonly #numbersInFork = new Map<number, number>();
+  readonly #statesAtFork: ReadonlyMap<NodeId, Node>;
 
   /** `forked` is a fork of `base`. */
   constructor(base: Timeline, forked: ForkedTimeline) {
@@ -48,24 +53,26 @@ export class ForkedView implements Timeline {
     const { positions, runs } = forkedRuns(base, forked);
     this.#base = base;
     this.#positions = positions;
-    this.#at = at;
+    this.#forkPoint = at;
     this.#steps = steps.filter(hasMessage);
-    this.#states = base.state(at);
+    this.#statesAtFork = base.state(at);
     this.nodes = base.nodes;
     this.length = at + this.#steps.length;
     this.runs = runs;
     this.disruptions = forked.disruptions;
-    const losses = (forked.disruptions ?? []).filter((one) => one.type === "loss");
+    const losses = (forked.disruptions ?? []).filter((disruption) => disruption.type === "loss");
     this.#lastLosses = new Map(losses.map(({ after, message }) => [messageKey(message), after]));
-    this.#steps.forEach(({ recorded }, i) => recorded !== null && this.#now.set(recorded, at + i + 1));
+    for (const [i, { recorded }] of this.#steps.entries()) {
+      if (recorded !== null) this.#numbersInFork.set(recorded, at + i + 1);
+    }
     this.#causes = this.#findCauses();
-    this.columns = this.#drawn();
+    this.columns = this.#buildColumns();
   }
 
   step(number: number): TimelineStep {
-    if (number <= this.#at) return this.#before(number);
+    if (number <= this.#forkPoint) return this.#sharedStep(number);
     const { message, node, outbox } = this.#added(number);
-    const cause = this.#causes[number - this.#at - 1];
+    const cause = this.#causes[number - this.#forkPoint - 1];
     const deliveries: Delivery[] = [];
     forEachSent(outbox, (sent) => {
       if (sent.type === "Persisted") return;
@@ -78,7 +85,7 @@ export class ForkedView implements Timeline {
     return {
       number,
       node,
-      ...this.#positions[number - this.#at - 1],
+      ...this.#positions[number - this.#forkPoint - 1],
       at: Number.isNaN(at) ? null : at,
       message,
       outbox,
@@ -89,34 +96,34 @@ export class ForkedView implements Timeline {
   }
 
   state(number: number): ReadonlyMap<NodeId, Node> {
-    if (number <= this.#at) return new Map([...this.#base.state(number), ...restartedStates(this, number)]);
+    if (number <= this.#forkPoint) return new Map([...this.#base.state(number), ...restartedStates(this, number)]);
     const latest = new Map<NodeId, Node>();
-    for (let i = number - this.#at - 1; i >= 0 && latest.size < this.nodes.length; i--) {
+    for (let i = number - this.#forkPoint - 1; i >= 0 && latest.size < this.nodes.length; i--) {
       const { after, node } = this.#steps[i];
       if (!latest.has(node)) latest.set(node, after);
     }
-    return new Map([...this.#states, ...latest, ...restartedStates(this, number)]);
+    return new Map([...this.#statesAtFork, ...latest, ...restartedStates(this, number)]);
   }
 
   before(number: number): Node {
-    return number <= this.#at ? this.#base.before(number) : this.#added(number).before;
+    return number <= this.#forkPoint ? this.#base.before(number) : this.#added(number).before;
   }
 
   after(number: number): Node {
-    return number <= this.#at ? this.#base.after(number) : this.#added(number).after;
+    return number <= this.#forkPoint ? this.#base.after(number) : this.#added(number).after;
   }
 
   find(node: NodeId, run: number, step: number): number | null {
     const number = this.#base.find(node, run, step);
-    if (number !== null && number <= this.#at) return number;
+    if (number !== null && number <= this.#forkPoint) return number;
     const at = this.#positions.findIndex((position, i) =>
       position.step === step && position.run === run && this.#steps[i].node === node
     );
-    return at < 0 ? null : this.#at + at + 1;
+    return at < 0 ? null : this.#forkPoint + at + 1;
   }
 
   #added(number: number): AddedStep {
-    const step = this.#steps[number - this.#at - 1];
+    const step = this.#steps[number - this.#forkPoint - 1];
     if (step === undefined) {
       throw new RangeError(`There is no step ${number}: the steps are numbered from 1 to ${this.length}.`);
     }
@@ -124,11 +131,11 @@ export class ForkedView implements Timeline {
   }
 
   /** A step of the shared history. Its messages may be delivered differently in the fork. */
-  #before(number: number): TimelineStep {
+  #sharedStep(number: number): TimelineStep {
     const step = this.#base.step(number);
     const deliveries = step.deliveries.map((delivery): Delivery => {
-      if (delivery.received === null || delivery.received <= this.#at) return delivery;
-      const received = this.#now.get(delivery.received) ?? null;
+      if (delivery.received === null || delivery.received <= this.#forkPoint) return delivery;
+      const received = this.#numbersInFork.get(delivery.received) ?? null;
       return { ...delivery, received, fate: received === null ? "lost" : delivery.fate, duplicates: [] };
     });
     // These two fields are lazy getters, which a spread would not copy.
@@ -141,16 +148,14 @@ export class ForkedView implements Timeline {
     const causes = new Int32Array(this.#steps.length);
     const sent = new Map<string, string[]>();
     this.#steps.forEach((step, i) => {
-      const number = this.#at + i + 1;
-      if (step.message.type === "Persisted") causes[i] = this.#causeNow(step) ?? 0;
-      else if (wasSent(step.message)) causes[i] = this.#causeOf(step, step.message, number, sent);
+      const number = this.#forkPoint + i + 1;
+      if (step.message.type === "Persisted") causes[i] = this.#recordedCause(step) ?? 0;
+      else if (isPeerMessage(step.message)) causes[i] = this.#causeOf(step, step.message, number, sent);
       let nth = 0;
       forEachSent(step.outbox, (message) => {
         if (message.type === "Persisted") return;
         const key = messageKey(message);
-        const places = sent.get(key) ?? [];
-        if (places.length === 0) sent.set(key, places);
-        places.push(`${number} ${nth++}`);
+        pushTo(sent, key, `${number} ${nth++}`);
       });
     });
     return causes;
@@ -158,20 +163,20 @@ export class ForkedView implements Timeline {
 
   /** The recorded sender step if it still sends the message, otherwise the first step that sent an equal one. */
   #causeOf(step: AddedStep, message: PeerMessage, number: number, sent: ReadonlyMap<string, string[]>): number {
-    const now = this.#causeNow(step);
-    if (now !== null && now <= this.#at) return now;
-    const open = sent.get(messageKey(message))?.filter((place) => !this.#received.has(place)) ?? [];
-    const place = open.find((place) => senderOf(place) === now) ?? open[0];
-    if (place === undefined) return 0;
-    this.#received.set(place, number);
-    return senderOf(place);
+    const recordedCause = this.#recordedCause(step);
+    if (recordedCause !== null && recordedCause <= this.#forkPoint) return recordedCause;
+    const unreceived = sent.get(messageKey(message))?.filter((id) => !this.#received.has(id)) ?? [];
+    const sendId = unreceived.find((id) => senderOf(id) === recordedCause) ?? unreceived[0];
+    if (sendId === undefined) return 0;
+    this.#received.set(sendId, number);
+    return senderOf(sendId);
   }
 
   /** The number, in the fork, of a recorded step's cause. */
-  #causeNow({ recorded }: AddedStep): number | null {
+  #recordedCause({ recorded }: AddedStep): number | null {
     const cause = recorded === null ? null : this.#base.columns.cause[recorded - 1];
     if (cause === null || cause === 0) return null;
-    return cause <= this.#at ? cause : this.#now.get(cause) ?? null;
+    return cause <= this.#forkPoint ? cause : this.#numbersInFork.get(cause) ?? null;
   }
 
   /** Whether the step sends a message that a recorded node never receives. */
@@ -194,11 +199,11 @@ export class ForkedView implements Timeline {
     return !this.#base.step(recorded).deliveries.some(({ isSuperseded, to }) => isSuperseded && to === message.to);
   }
 
-  #drawn(): TimelineColumns {
+  #buildColumns(): TimelineColumns {
     const { columns } = this.#base;
-    const at = this.#at;
+    const at = this.#forkPoint;
     const length = this.length;
-    const drawn = {
+    const result = {
       node: copyPrefix(columns.node, new Uint16Array(length), at),
       message: copyPrefix(columns.message, new Uint8Array(length), at),
       cause: copyPrefix(columns.cause, new Int32Array(length), at),
@@ -210,27 +215,28 @@ export class ForkedView implements Timeline {
     };
     this.#steps.forEach(({ after, before, message, node, outbox, recorded }, i) => {
       const to = at + i;
-      drawn.node[to] = this.nodes.indexOf(node);
-      drawn.message[to] = MESSAGE_TYPES.code(message.type);
-      drawn.cause[to] = this.#causes[i];
-      const previousAt = to === 0 ? NaN : drawn.at[to - 1];
-      drawn.at[to] = recorded === null ? previousAt : columns.at[recorded - 1];
-      drawn.role[to] = ROLE_NAMES.code(after.role);
-      drawn.term[to] = after.term;
-      drawn.commit[to] = after.commit;
-      drawn.marks[to] = marksOf(before, message, after, outbox) | (this.#losesMessage(to + 1, outbox) ? MARKS.lost : 0);
+      result.node[to] = this.nodes.indexOf(node);
+      result.message[to] = MESSAGE_TYPES.code(message.type);
+      result.cause[to] = this.#causes[i];
+      const previousAt = to === 0 ? NaN : result.at[to - 1];
+      result.at[to] = recorded === null ? previousAt : columns.at[recorded - 1];
+      result.role[to] = ROLE_NAMES.code(after.role);
+      result.term[to] = after.term;
+      result.commit[to] = after.commit;
+      result.marks[to] = marksOf(before, message, after, outbox) |
+        (this.#losesMessage(to + 1, outbox) ? MARKS.lost : 0);
     });
-    return drawn;
+    return result;
   }
 }
 
-/** Extracts the step from a key such as `12 0`, the first message of step 12. */
-function senderOf(place: string): number {
-  return Number(place.split(" ")[0]);
+/** The step in a send id. */
+function senderOf(sendId: string): number {
+  return Number(sendId.split(" ")[0]);
 }
 
 /** Whether it is a peer message, including a node's acknowledgement to itself. */
-function wasSent(message: Message): message is PeerMessage {
+function isPeerMessage(message: Message): message is PeerMessage {
   return "from" in message;
 }
 
@@ -245,69 +251,4 @@ function copyPrefix<A extends { set(from: A): void; subarray(from: number, to: n
 ): A {
   into.set(from.subarray(0, at));
   return into;
-}
-
-interface ForkedRuns {
-  readonly runs: readonly TimelineRun[];
-  /** The run number and per-run step number of each new step. */
-  readonly positions: readonly { readonly run: number; readonly step: number }[];
-}
-
-/** A run under construction. */
-interface OpenRun {
-  readonly begun: Omit<TimelineRun, "last" | "end">;
-  readonly end: TimelineRun["end"];
-  first: number;
-  last: number;
-  steps: number;
-}
-
-function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): ForkedRuns {
-  const all: OpenRun[] = [];
-  const newest = new Map<NodeId, OpenRun>();
-  for (const run of base.runs) {
-    if (run.first > at) continue;
-    const growing = {
-      begun: run,
-      end: run.end,
-      first: run.first,
-      last: Math.min(run.last, at),
-      steps: stepsUpTo(base, run, at),
-    };
-    all.push(growing);
-    newest.set(run.node, growing);
-  }
-  const again = new Map<NodeId, ForkedStep>();
-  const positions: { readonly run: number; readonly step: number }[] = [];
-  for (const step of steps) {
-    if (step.message === null) again.set(step.node, step);
-    else {
-      const known = again.has(step.node) ? undefined : newest.get(step.node);
-      const number = at + positions.length + 1;
-      const growing = known ??
-        beginRun(base, number, step, again.get(step.node) ?? null, newest.get(step.node)?.begun.run);
-      if (known === undefined) all.push(growing);
-      newest.set(step.node, growing);
-      again.delete(step.node);
-      growing.first ||= number;
-      growing.last = number;
-      positions.push({ run: growing.begun.run, step: ++growing.steps });
-    }
-  }
-  return { runs: all.map(({ begun, end, first, last }) => ({ ...begun, end, first, last })), positions };
-}
-
-/** The number of steps that a node has taken in its run, up to timeline step `at`. */
-function stepsUpTo(base: Timeline, run: TimelineRun, at: number): number {
-  const last = findStep(base, { ...run, last: Math.min(run.last, at), backwards: true });
-  return last === null ? run.before : base.step(last).step;
-}
-
-/** Starts the run of a restarted node. It inherits its ending from the node's last recorded run. */
-function beginRun(base: Timeline, number: number, first: ForkedStep, start: ForkedStep | null, before = 0): OpenRun {
-  const { after: state, outbox } = start ?? { after: first.before, outbox: [] };
-  const place = { file: "fork", at: number, unit: "line" } as const;
-  const begun = { node: first.node, run: before + 1, before: 0, first: number, state, outbox, leftOut: 0, place };
-  const end = base.runs.findLast(({ node }) => node === first.node)?.end ?? "cut";
-  return { begun, end, first: number, last: number, steps: 0 };
 }

@@ -1,4 +1,5 @@
-// Finds the recordings of running nodes.
+// Selects the files that the viewer shows for running nodes: only the newest segments, because the page reloads them all at
+// each update.
 import { stat } from "node:fs/promises";
 import { classifyPath, findRecordings } from "../open/find_recordings.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
@@ -14,7 +15,7 @@ export async function newestSegments(paths: readonly string[]): Promise<readonly
 
 /** The active segment may have only just begun, so its predecessor is shown whatever its size. */
 const MIN_SEGMENTS = 2;
-/** The page reads all files again at each update. Their number is no limit, because each restart begins one. */
+/** The limit is on bytes and not on files, because each restart begins a new file, however small. */
 const MAX_BYTES_PER_NODE = 32 * 2 ** 20;
 
 async function withNewestFiles(recording: FoundRecording): Promise<FoundRecording> {

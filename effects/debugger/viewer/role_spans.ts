@@ -6,7 +6,7 @@ import { lastUpTo } from "../../base/collections/binary_search.ts";
 import { isOver, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
 import { hasTicks, stepsWhere, timeAt, type TimelineOutline } from "../timeline/index/steps.ts";
 
-/** The role spans and stalls of all lanes. */
+/** The role spans and stalls of all lanes. A role is a code of `ROLE_NAMES`, or `ABSENT`. */
 export interface RoleSpans {
   /** For each node, the first step of each span, in ascending order. */
   readonly starts: readonly (readonly number[])[];
@@ -52,6 +52,7 @@ export function buildRoleSpans(timeline: TimelineOutline): RoleSpans {
 
 type RoleFrom = readonly [step: number, role: number];
 
+/** The role at each step, for a recording, in which the ends of runs must show when the node was down. */
 function* inferredRoles(timeline: TimelineOutline, uptimes: readonly Uptime[]): Generator<RoleFrom> {
   for (const { run } of uptimes) {
     for (const step of stepsWhere(timeline, run)) yield [step, timeline.columns.role[step - 1]];
@@ -59,20 +60,21 @@ function* inferredRoles(timeline: TimelineOutline, uptimes: readonly Uptime[]): 
   }
 }
 
+/** The role at each step, for a log that states when the node stopped and restarted. */
 function statedRoles(timeline: TimelineOutline, node: NodeId): readonly RoleFrom[] {
   const steps = Array.from(stepsWhere(timeline, { node }), (step): RoleFrom => [step, timeline.columns.role[step - 1]]);
-  const changes = (timeline.disruptions ?? []).flatMap((one): readonly RoleFrom[] => {
-    if (!("node" in one) || one.node !== node) return [];
-    return [[one.after, one.type === "stop" ? ABSENT : ROLE_NAMES.code("follower")]];
+  const changes = (timeline.disruptions ?? []).flatMap((disruption): readonly RoleFrom[] => {
+    if (!("node" in disruption) || disruption.node !== node) return [];
+    return [[disruption.after, disruption.type === "stop" ? ABSENT : ROLE_NAMES.code("follower")]];
   });
   return [...steps, ...changes].sort(([a], [b]) => a - b);
 }
 
 /** A node's role at a step. It still counts as running at the last step of a run. */
 export function roleAt({ roles, starts }: RoleSpans, lane: number, number: number): number {
-  const piece = spanIndexAt(starts[lane], number);
-  const isLast = roles[lane][piece] === ABSENT && starts[lane][piece] === number && piece > 0;
-  return roles[lane][isLast ? piece - 1 : piece];
+  const span = spanIndexAt(starts[lane], number);
+  const isLast = roles[lane][span] === ABSENT && starts[lane][span] === number && span > 0;
+  return roles[lane][isLast ? span - 1 : span];
 }
 
 /** The index of the span that contains a step. */

@@ -3,7 +3,6 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
-import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
 import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
@@ -11,6 +10,7 @@ import { matchingRanges, parseTimes } from "../explain/parse_time.ts";
 import { findNodeStep } from "../timeline/index/runs.ts";
 import { stepsDuring, TICKETED_TYPES, typeAt } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { parseQuery, type Query } from "./query.ts";
 
 /** The starting step and direction of a search. */
 export interface SearchStart {
@@ -65,8 +65,8 @@ function search(
   const query = parsed.right;
   if (query.key !== null) return searchKey(timeline, query.key, { backwards, from });
   if (query.step !== null) return E.right(resolveStep(timeline, query.step, query.node));
-  const by = backwards ? -1 : 1;
-  for (let number = from + by; number >= 1 && number <= timeline.length; number += by) {
+  const direction = backwards ? -1 : 1;
+  for (let number = from + direction; number >= 1 && number <= timeline.length; number += direction) {
     if (matches(timeline, query, number)) return E.right(number);
   }
   return E.right(null);
@@ -84,14 +84,16 @@ const MAX_SUGGESTIONS = 3;
 /** Caches the writes of the last searched key, because users step through them one by one. */
 const keyWritesCache = new WeakMap<Timeline, { readonly key: string; readonly steps: readonly number[] }>();
 
+function stepsWriting(timeline: Timeline, key: string): readonly number[] {
+  const cached = keyWritesCache.get(timeline);
+  if (cached?.key === key) return cached.steps;
+  const steps = findKeyWrites(timeline, key).writes.flatMap(({ step }) => step ?? []).sort((a, b) => a - b);
+  keyWritesCache.set(timeline, { key, steps });
+  return steps;
+}
+
 function searchKey(timeline: Timeline, key: string, { backwards, from }: SearchStart): Either<string, number | null> {
-  let steps = keyWritesCache.get(timeline)?.key === key ? keyWritesCache.get(timeline)?.steps : undefined;
-  if (steps === undefined) {
-    steps = findKeyWrites(timeline, key).writes.flatMap(({ step }) => step === null ? [] : [step]).sort((a, b) =>
-      a - b
-    );
-    keyWritesCache.set(timeline, { key, steps });
-  }
+  const steps = stepsWriting(timeline, key);
   if (steps.length === 0) {
     const similar = similarKeys(timeline, key, MAX_SUGGESTIONS);
     const hint = similar.length === 0 ? "" : ` Similar keys are ${listInWords(similar)}.`;
@@ -115,9 +117,9 @@ function matches(timeline: Timeline, query: Query, number: number): boolean {
 /** Whether the step received a request with this ticket, or rejected one. */
 function involvesTicket(timeline: Timeline, number: number, ticket: number): boolean {
   const { columns } = timeline;
-  const asks = TICKETED_TYPES.some((type) => type === typeAt(timeline, number));
+  const isRequest = TICKETED_TYPES.some((type) => type === typeAt(timeline, number));
   // Skip other steps, because inspecting one requires a replay.
-  if (!asks && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
+  if (!isRequest && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
   const { message, outbox } = timeline.step(number);
   if ("ticket" in message && message.ticket === ticket) return true;
   return outbox.some((effect) =>
@@ -157,92 +159,4 @@ function messageTouchesIndex(message: Message, index: number): boolean {
 
 function isWithin(index: number, first: number, count: number): boolean {
   return index >= first && index < first + count;
-}
-
-// ---- Query ----
-// Parses search queries, which use the terms of `explain`: `key a`, `term 3`, `index 17`, `node 2`, `ticket 40`, `step
-// 2:310`, a message type or a combination.
-
-/** Conditions on a step. Null matches anything. */
-interface Query {
-  readonly node: number | null;
-  /** The node's term after the step. */
-  readonly term: number | null;
-  /** An index that the step appends, acknowledges or commits. */
-  readonly index: number | null;
-  /** The ticket of a request that the step receives or rejects. */
-  readonly ticket: number | null;
-  readonly message: number | null;
-  /** A bit mask of `MARKS`, at least one of which must be set. */
-  readonly marks: number;
-  /** The step's number in the timeline or, with `node`, in that node's run. */
-  readonly step: number | null;
-  /** A key that the step proposes to write. */
-  readonly key: string | null;
-}
-
-const EMPTY_QUERY: Query = {
-  node: null,
-  term: null,
-  index: null,
-  ticket: null,
-  message: null,
-  marks: 0,
-  step: null,
-  key: null,
-};
-
-/** Keywords that take a number. */
-const NUMERIC_KEYWORDS: readonly string[] = ["node", "term", "index", "ticket", "step"];
-
-const MARK_KEYWORDS: ReadonlyMap<string, number> = new Map(Object.entries({
-  election: MARKS.role,
-  role: MARKS.role,
-  leader: MARKS.role,
-  commit: MARKS.commit,
-  snapshot: MARKS.snapshot,
-  configuration: MARKS.configuration,
-  rejected: MARKS.rejected,
-  fault: MARKS.fault,
-  lost: MARKS.lost,
-  late: MARKS.late,
-}));
-
-/** Parses a query or returns an error message. A single unrecognized word is treated as a key. */
-function parseQuery(text: string): Either<string, Query> {
-  const key = /^\s*(?:--)?key[\s:=]+(.+)$/i.exec(text)?.[1];
-  if (key !== undefined) return E.right({ ...EMPTY_QUERY, key: key.trim() });
-  const own = /^\s*(?:--)?step[\s:=]+(\d+):(\d+)\s*$/i.exec(text);
-  if (own !== null) return E.right({ ...EMPTY_QUERY, node: Number(own[1]), step: Number(own[2]) });
-  const words = text.trim().split(/[\s:=#,]+/).filter((word) => word !== "").map((word) => word.replace(/^--/, ""));
-  if (words.length === 0) return E.left(`Type for example "key a", "00:46:16", "term 3", "node 2 Append", "lost".`);
-  let query = EMPTY_QUERY;
-  for (let i = 0; i < words.length; i++) {
-    const word = words[i].toLowerCase();
-    if (NUMERIC_KEYWORDS.includes(word)) {
-      const number = Number(words[++i]);
-      if (!Number.isSafeInteger(number) || number < 0) {
-        return E.left(`"${word}" must be followed by a non-negative integer.`);
-      }
-      query = { ...query, [word]: number };
-    } else if (MARK_KEYWORDS.has(word)) query = { ...query, marks: query.marks | (MARK_KEYWORDS.get(word) ?? 0) };
-    else {
-      const message = messageTagOf(word);
-      if (message === null && words.length === 1) return E.right({ ...EMPTY_QUERY, key: text.trim() });
-      if (message === null) {
-        const names = [...MARK_KEYWORDS.keys()].join(", ");
-        const numeric = NUMERIC_KEYWORDS.join(", ");
-        return E.left(
-          `Unknown search term "${words[i]}". Use key, ${numeric}, a time, a message type, or ${names}.`,
-        );
-      }
-      query = { ...query, message };
-    }
-  }
-  return E.right(query);
-}
-
-function messageTagOf(word: string): number | null {
-  for (let tag = 0; tag < 256; tag++) if (MESSAGE_TYPES.name(tag)?.toLowerCase() === word) return tag;
-  return null;
 }

@@ -58,8 +58,8 @@ async function handleRequest(request: Request, sources: ViewerOptions["sources"]
   if (request.method !== "GET" && request.method !== "HEAD") {
     return textResponse(405, "The method must be GET or HEAD.");
   }
-  const part = ASSETS.get(pathname);
-  if (part !== undefined) return await assetResponse(part);
+  const asset = ASSETS.get(pathname);
+  if (asset !== undefined) return await assetResponse(asset);
   const found = await sources();
   if (pathname === "/sources.json") {
     return Response.json(await describeSources(found, live), { headers: SECURITY_HEADERS });
@@ -75,11 +75,11 @@ async function handleRequest(request: Request, sources: ViewerOptions["sources"]
  * file list may have shifted since the page fetched it.
  */
 function resolveFile(found: readonly FoundRecording[], pathname: string): string | null {
-  const [, what, source, file, name, ...more] = pathname.split("/");
+  const [, prefix, source, file, name, ...more] = pathname.split("/");
   const path = found[Number(source)]?.files[Number(file)];
-  const isIt = what === "recordings" && path !== undefined && more.length === 0 &&
+  const isListed = prefix === "recordings" && path !== undefined && more.length === 0 &&
     encodeURIComponent(baseName(path)) === name;
-  return isIt ? path : null;
+  return isListed ? path : null;
 }
 
 async function assetResponse([type, load]: Asset): Promise<Response> {

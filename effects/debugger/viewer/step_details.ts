@@ -142,7 +142,7 @@ export function stepDetails(timeline: Timeline, number: number, entries: number)
     vote: isVoteRequest(step.message) ? `Node ${step.node} ${describeVote(before, step.message, step.outbox)}.` : null,
     changes: describeChanges(before, after),
     effects: step.outbox.map(describeEffect),
-    deliveries: step.deliveries.map((delivery) => sentMessageViews(step.node, delivery)),
+    deliveries: step.deliveries.map((delivery) => sentMessageView(step.node, delivery)),
     window,
     nodes: [...states.values()].map((node) => ({
       ...node.id === step.node ? nodeView(node, window, changed, marked) : nodeView(node, window),
@@ -165,7 +165,7 @@ function describeEntries(message: Message): readonly string[] {
 }
 
 /** Self-addressed reports may arrive in any order, so they never count as late. */
-function sentMessageViews(node: NodeId, { fate, ignored, message, received, to }: Delivery): SentMessageView {
+function sentMessageView(node: NodeId, { fate, ignored, message, received, to }: Delivery): SentMessageView {
   return {
     what: describeMessage(message),
     to,
@@ -262,12 +262,12 @@ function markedEntries(before: Node, after: Node, { count, from }: LogWindow): r
 
 function changedFields(before: Node, after: Node): readonly string[] {
   return FIELDS.filter((member) => {
-    const was = before[member];
-    const is = after[member];
+    const previous = before[member];
+    const current = after[member];
     if (member === "vote" || member === "lead") {
       return O.toNullable(before[member]) !== O.toNullable(after[member]);
     }
-    return was !== is;
+    return previous !== current;
   });
 }
 

@@ -2,7 +2,7 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeError, withDiagnostics } from "../../../effects/kv/redis/error_replies.ts";
-import { extractClues } from "../../../effects/debugger/explain/client_error.ts";
+import { extractClues } from "../../../effects/debugger/explain/client_clues.ts";
 import { withFailureLocation } from "../../../effects/runtime/http/http_problem.ts";
 import { nodeProblem } from "../../../effects/runtime/http/node_problem.ts";
 import type { ProposeError } from "../../../effects/runtime/node/contract/raft_node.ts";

@@ -1,6 +1,7 @@
 /** Parsing node logs and matching their lines to incidents. */
 import { assertEquals } from "@std/assert";
-import { formatNote, LogNotes, parseLogLine } from "../../../effects/debugger/explain/log_notes.ts";
+import { formatNote, LogNotes } from "../../../effects/debugger/explain/log_notes.ts";
+import { parseLogLine } from "../../../effects/debugger/explain/log_line.ts";
 import { jsonLogger, textLogger } from "../../../effects/base/logging/mod.ts";
 
 const AT = "2026-12-18T00:46:16.163Z";

@@ -1,6 +1,6 @@
 /** Matching identical messages by time. */
 import { assertEquals } from "@std/assert";
-import { matchByDelay } from "../../../effects/debugger/timeline/sends.ts";
+import { matchByDelay } from "../../../effects/debugger/timeline/match_by_delay.ts";
 
 const TOLERANCE = { early: 50, late: 10_000 };
 

@@ -22,25 +22,30 @@ import { beginSearch, type Judge, shrinkScenario, type Verdict } from "./shrink_
 export function shrinkByPlaying(target: Target, tries: Tries, checkMemory: () => void): readonly string[] | null {
   const { findings: { log: { origin } }, group, hint } = target;
   if (origin.kind === "foreign") return null;
-  const proof = [...hint === null ? [] : [lineOf(hint.finding)], ...citedLines(target)];
+  const proof = hint === null ? citedLines(target) : [lineOf(hint.finding), ...citedLines(target)];
   const last = Math.max(...proof);
   const logged = group.events.slice(0, group.events.findLastIndex(({ line }) => line <= last) + 1);
   const events = (): Iterable<RunEvent> => eventsOfLog(logged, origin.disk, checkMemory);
   const scenario = scenarioOf(events);
-  const judgeIn = judgesOf(target, events);
+  const judgeFor = judgeFactory(target, events);
   // Times would show the removed steps as pauses.
   const style = { hasTimes: hint?.finding.mistake.kind === "no-ticks-for-long", mergesTicks: true };
-  const sent = scenario.actions.filter(wasSent);
+
+  // An attempt keeps all its steps in memory.
   let steps = 0;
-  // An attempt keeps all its steps.
   const reducer: Reducer = (node, message) => {
     if (++steps % EVENTS_PER_CHECK === 0) checkMemory();
     return step(node, message);
   };
-  // Unsent messages stay only if they are the host's mistake. Some proofs hold only for separate processes.
-  for (const actions of sent.length < scenario.actions.length ? [sent, scenario.actions] : [sent]) {
-    for (const isByProcess of origin.kind === "joined" ? [false, true] : [false]) {
-      const options = { judge: judgeIn({ ...style, isByProcess }), reducer, tries };
+
+  // Try first without the messages that nobody sent. They stay only if they are the host's mistake.
+  const sent = scenario.actions.filter(wasSent);
+  const actionLists = sent.length < scenario.actions.length ? [sent, scenario.actions] : [sent];
+  // Try one merged log first. Some findings show only if each process has its own log.
+  const layouts = origin.kind === "joined" ? [{ isByProcess: false }, { isByProcess: true }] : [{ isByProcess: false }];
+  for (const actions of actionLists) {
+    for (const { isByProcess } of layouts) {
+      const options = { judge: judgeFor({ ...style, isByProcess }), reducer, tries };
       const first = beginSearch({ ...scenario, actions }, proof, options);
       const verdict = first === null ? null : shrinkScenario(scenario, first, options).verdict;
       if (verdict?.flaws === 0) return verdict.lines;
@@ -53,25 +58,30 @@ interface LogVerdict extends Verdict {
   readonly lines: readonly string[];
 }
 
-/** `original` has the events of the unedited run. */
-function judgesOf(target: Target, original: () => Iterable<RunEvent>): (style: LogStyle) => Judge<LogVerdict> {
+/**
+ * Returns a factory of judges. A judge writes a played run as a log in the given style, checks that log as `replay` does,
+ * and accepts it if it has the target. `original` has the events of the unedited run.
+ */
+function judgeFactory(target: Target, original: () => Iterable<RunEvent>): (style: LogStyle) => Judge<LogVerdict> {
   const { hint } = target;
   const circumstances = circumstancesOf(target, original, (line) => line);
-  const anchor = hint === null ? null : lineOf(hint.finding);
+  const hintLine = hint === null ? null : lineOf(hint.finding);
   return (style) => (events) => {
     // This test is much quicker than checking the log.
-    if (anchor !== null && !events.some(({ line }) => line === anchor)) return null;
+    if (hintLine !== null && !events.some(({ line }) => line === hintLine)) return null;
 
     const written = [...writeLog(events, style)];
     const lines = written.map(({ text }) => text);
     const findings = findingsIn(lines);
     const found = E.isRight(findings) ? targetOf(findings.right) : null;
     if (found === null || !beginsAlike(target, found)) return null;
-    const at = (line: number) => written[found.findings.story.locate(line).line - 1];
-    if (found.hint !== null && !isFrom(at(lineOf(found.hint.finding)), anchor)) return null;
-    const present = circumstancesOf(found, () => events, (line) => at(line).last.line);
-    if ([...circumstances].some((one) => !present.has(one))) return null;
-    const proof = new Set(citedLines(found).flatMap((line) => [at(line).event, at(line).last]));
+
+    const sourceOf = (line: number) => written[found.findings.story.locate(line).line - 1];
+    if (found.hint !== null && !isFrom(sourceOf(lineOf(found.hint.finding)), hintLine)) return null;
+    const present = circumstancesOf(found, () => events, (line) => sourceOf(line).last.line);
+    if ([...circumstances].some((label) => !present.has(label))) return null;
+
+    const proof = new Set(citedLines(found).map(sourceOf).flatMap(({ event, last }) => [event, last]));
     return { lines, proof, size: lines.length, flaws: countNewKinds(target, found) };
   };
 }

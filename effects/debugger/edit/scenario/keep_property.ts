@@ -1,4 +1,5 @@
-// Shortens a long run that violates a property, before `shrink` minimizes its literal script.
+// The first phase of shrinking a long run that violates a property. The run is converted to a scenario (`scenario.ts`), from
+// which whole commands and terms can be removed. `shrink` then minimizes the resulting script line by line.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Reducer } from "../../../recording/mod.ts";
 import type { Tries } from "../../../base/collections/minimize.ts";
@@ -16,21 +17,29 @@ export function shortenRun(
   tries: Tries,
 ): Script | null {
   const scenario = scenarioOf(events);
+  const nodes = scenario.starts.map(({ state }) => state);
   const judge: Judge<Verdict> = (played) => {
-    const runner = new PropertyRunner(scenario.starts.map(({ state }) => state), property());
-    const numbers = new Map<NodeId, number>();
-    const violating = played.find((event) => {
-      if (event.type === "applied" || event.type === "start") return false;
-      const { id } = event.type === "step" ? event.after : event.state;
-      const number = event.type === "step" ? (numbers.get(id) ?? 0) + 1 : 0;
-      numbers.set(id, number);
-      return (event.type === "step" ? runner.stepped({ ...event, number }) : runner.restarted(event.state)) !== null;
-    });
-    return violating === undefined ? null : { proof: new Set([violating]), size: played.length, flaws: 0 };
+    const violating = firstViolation(played, new PropertyRunner(nodes, property()));
+    return violating === null ? null : { proof: new Set([violating]), size: played.length, flaws: 0 };
   };
   const first = tryScenario(scenario, { judge, reducer });
   if (first === null) return null;
   const { played } = shrinkScenario(scenario, first, { judge, reducer, tries });
   const script = scriptOfEvents(() => played.flatMap(({ events }) => events));
-  return { ...script, nodes: scenario.starts.map(({ state }) => state) };
+  return { ...script, nodes };
+}
+
+function firstViolation(events: readonly RunEvent[], runner: PropertyRunner): RunEvent | null {
+  const stepsSinceStart = new Map<NodeId, number>();
+  for (const event of events) {
+    if (event.type === "step") {
+      const number = (stepsSinceStart.get(event.after.id) ?? 0) + 1;
+      stepsSinceStart.set(event.after.id, number);
+      if (runner.stepped({ ...event, number }) !== null) return event;
+    } else if (event.type === "restart" || event.type === "jump") {
+      stepsSinceStart.set(event.state.id, 0);
+      if (runner.restarted(event.state) !== null) return event;
+    }
+  }
+  return null;
 }

@@ -39,7 +39,7 @@ export interface PlayedAction {
   readonly sender: number | null;
 }
 
-/** A stalled node waits longest before it campaigns. */
+/** The longest that a node waits before it campaigns, in election timeouts. */
 const MAX_TIMEOUTS = 7;
 
 export function* playScenario({ actions, starts }: Scenario, reducer: Reducer): Generator<PlayedAction> {
@@ -50,11 +50,19 @@ export function* playScenario({ actions, starts }: Scenario, reducer: Reducer): 
   }
 }
 
+/** A message that the played run has sent. */
 interface Envelope extends SentMessage {
+  /** Identifies the message in every edit of the scenario (see `Outputs`). */
   readonly key: string;
   readonly from: NodeId;
+  /** The id of the action that sent it. */
   readonly action: number;
 }
+
+/** An action id that is lower than every real one. */
+const BEFORE_FIRST_ACTION = -1;
+
+type ActionOf<Type extends Action["type"]> = Extract<Action, { readonly type: Type }>;
 
 class ScenarioPlayer {
   readonly #reducer: Reducer;
@@ -66,9 +74,11 @@ class ScenarioPlayer {
   readonly #spare = new Map<string, Envelope>();
   /** By link, the latest action whose message to its own node has arrived. */
   readonly #reported = new Map<string, number>();
+  /** The entries that leaders have created, by their key in `Outputs`. */
   readonly #entries = new Map<string, EntryId>();
   /** The states of each node that some action rewinds, with the actions that have led to them. */
   readonly #states = new Map<NodeId, { readonly action: number; readonly state: Node }[]>();
+  /** The events and the outputs of the current action. */
   #events: RunEvent[] = [];
   #outputs = new Outputs(0);
 
@@ -81,80 +91,101 @@ class ScenarioPlayer {
     }
   }
 
+  /** Performs an action. The result has no events if the action has become impossible. */
   perform(action: Action): PlayedAction {
     const { id, node } = action;
-    const start = this.#hosts.has(node) ? undefined : this.#starts.find(({ state }) => state.id === node);
-    if (start !== undefined) this.#states.get(node)?.push({ action: -1, state: start.state });
-    const host = start === undefined ? this.#hosts.get(node) : new ForkedNode(start.state, this.#reducer);
-    const events = start === undefined ? [] : [start];
+    const skipped = { action, events: [], sender: null };
+    const events: RunEvent[] = [];
     this.#events = events;
     this.#outputs = new Outputs(id);
-    const before = events.length;
-    const envelope = host !== undefined && action.type === "delivery" ? this.#deliver(host, action) : null;
-    if (host !== undefined && action.type !== "delivery") this.#act(host, action);
-    if (host === undefined || events.length === before) return { action, events: [], sender: null };
+    const host = this.#hosts.get(node) ?? this.#startNode(node);
+    if (host === null) return skipped;
+
+    const eventsBefore = events.length;
+    let played: PlayedAction = { action, events, sender: null };
+    if (action.type === "delivery") {
+      const envelope = this.#deliver(host, action);
+      if (envelope === null) return skipped;
+      const delivered = envelope.key === action.cause ? action : { ...action, cause: envelope.key };
+      played = { action: delivered, events, sender: envelope.action };
+    } else this.#act(host, action);
+    if (events.length === eventsBefore) return skipped;
+
+    // A node joins the run only with its first action that has an effect.
     this.#hosts.set(node, host);
     this.#states.get(node)?.push({ action: id, state: host.node });
-    if (envelope === null || action.type !== "delivery") return { action, events, sender: null };
-    const bound = envelope.key === action.cause ? action : { ...action, cause: envelope.key };
-    return { action: bound, events, sender: envelope.action };
+    return played;
+  }
+
+  #startNode(node: NodeId): ForkedNode | null {
+    const start = this.#starts.find(({ state }) => state.id === node);
+    if (start === undefined) return null;
+    this.#states.get(node)?.push({ action: BEFORE_FIRST_ACTION, state: start.state });
+    this.#events.push(start);
+    return new ForkedNode(start.state, this.#reducer);
   }
 
   #act(host: ForkedNode, action: Exclude<Action, Delivery>): void {
-    const { at, line } = action;
     switch (action.type) {
       case "input":
       case "forgery":
-        return this.#give(host, action, action.message);
+        return this.#step(host, action, action.message);
       case "timeout":
         return this.#tickUntil(host, action, action.message, (step) => resultOfTick(step) === action.result);
       case "applied":
         return this.#reportApplied(host, action);
-      case "change": {
-        const change = host.nextChange;
-        if (action.isRequested !== (change !== null)) return;
-        const message = action.message ?? (change && { type: "ApplyConfChange", change } as const);
-        return message === null ? undefined : this.#give(host, action, message);
-      }
+      case "change":
+        return this.#applyChange(host, action);
       case "snapshot":
         return this.#reportSnapshot(host, action);
-      case "compact": {
-        const indexes = compactionIndexesOf(host);
-        const limit = action.isAllowed ? Math.min(indexes.snapshot, indexes.applied) : Infinity;
-        const index = Math.min(indexAt(action.index, indexes), limit);
-        return index > indexes.first || !action.isAllowed
-          ? this.#give(host, action, { type: "Compact", index })
-          : undefined;
-      }
+      case "compact":
+        return this.#compact(host, action);
       case "state":
-        if (!repeatState(host, action.state, action.origin)) return;
-        this.#events.push({
-          type: action.origin.recovery ? "restart" : "jump",
-          isRepeated: action.isRepeated,
-          line,
-          at,
-          state: host.node,
-        });
-        return;
-      case "rewind": {
-        const state = this.#states.get(host.id)?.findLast((one) => one.action <= action.to)?.state ?? host.node;
-        if (state === host.node) return;
-        host.node = state;
-        this.#events.push({ type: "jump", line, at, state });
-        return;
-      }
-      case "statement": {
-        const entry = this.#entries.get(action.entry);
-        if (entry === undefined || entry.index > host.handed || !host.node.log.matches(entry.index, entry.term)) return;
-        const applied = { node: host.id, index: entry.index, text: action.text };
-        this.#events.push({ type: "applied", line, at, applied });
-        return;
-      }
+        return this.#repeatState(host, action);
+      case "rewind":
+        return this.#rewind(host, action);
+      case "statement":
+        return this.#stateCommand(host, action);
     }
   }
 
-  #give(host: ForkedNode, { at, id, line }: Action, message: Message): void {
-    const { after, before, outbox, sent } = host.take(message);
+  #applyChange(host: ForkedNode, action: ActionOf<"change">): void {
+    const change = host.nextChange;
+    if (action.isRequested !== (change !== null)) return;
+    if (action.message !== null) this.#step(host, action, action.message);
+    else if (change !== null) this.#step(host, action, { type: "ApplyConfChange", change });
+  }
+
+  /** A compaction that was valid in the recording must stay valid. An invalid one is repeated as it was. */
+  #compact(host: ForkedNode, action: ActionOf<"compact">): void {
+    const indexes = compactionIndexesOf(host);
+    const limit = action.isAllowed ? Math.min(indexes.snapshot, indexes.applied) : Infinity;
+    const index = Math.min(indexAt(action.index, indexes), limit);
+    if (index > indexes.first || !action.isAllowed) this.#step(host, action, { type: "Compact", index });
+  }
+
+  #repeatState(host: ForkedNode, { at, isRepeated, line, origin, state }: ActionOf<"state">): void {
+    if (!repeatState(host, state, origin)) return;
+    this.#events.push({ type: origin.recovery ? "restart" : "jump", isRepeated, line, at, state: host.node });
+  }
+
+  #rewind(host: ForkedNode, { at, line, to }: ActionOf<"rewind">): void {
+    const state = this.#states.get(host.id)?.findLast(({ action }) => action <= to)?.state ?? host.node;
+    if (state === host.node) return;
+    host.node = state;
+    this.#events.push({ type: "jump", line, at, state });
+  }
+
+  /** Repeats a `raftfold: applied` line, if the node has applied the entry in this run too. */
+  #stateCommand(host: ForkedNode, { at, entry: key, line, text }: ActionOf<"statement">): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined || entry.index > host.handed || !host.node.log.matches(entry.index, entry.term)) return;
+    this.#events.push({ type: "applied", line, at, applied: { node: host.id, index: entry.index, text } });
+  }
+
+  /** Gives `message` to the reducer, and stores the entries and messages that result. */
+  #step(host: ForkedNode, { at, id, line }: Action, message: Message): void {
+    const { after, before, outbox, sent } = host.step(message);
     const step = { type: "step", line, at, before, message, after, outbox } as const;
     this.#events.push(step);
     for (const entry of newEntriesOf(step)) this.#entries.set(this.#outputs.next("entry"), entry);
@@ -166,17 +197,17 @@ class ScenarioPlayer {
     }
   }
 
-  /** Does nothing if no number of ticks would do. */
+  /** Ticks until `isDone`. It rehearses the ticks first, and does nothing if `isDone` would never hold. */
   #tickUntil(host: ForkedNode, action: Action, tick: Tick, isDone: (step: TakenStep) => boolean): void {
     const { electionTick, promiseMs = 0 } = host.node.options;
     const messages: Message[] = [];
     for (let before = host.node; messages.length <= MAX_TIMEOUTS * electionTick;) {
-      // A promise ends only in real time.
+      // A promise to a leaseholder expires only with elapsed time, and not with ticks.
       const isBound = isPromised(before) && before.role !== "leader" && messages.length > 0;
       const message: Message = isBound ? { type: "TimeElapsed", ms: promiseMs, suspendedMs: 0 } : tick;
       const [after, outbox] = this.#reducer(before, message);
       messages.push(message);
-      if (isDone({ before, message, after, outbox })) return messages.forEach((one) => this.#give(host, action, one));
+      if (isDone({ before, message, after, outbox })) return messages.forEach((one) => this.#step(host, action, one));
       before = after;
     }
   }
@@ -184,33 +215,39 @@ class ScenarioPlayer {
   #deliver(host: ForkedNode, action: Action & Delivery): Envelope | null {
     const { cause, isOvertaken, message: recorded, original } = action;
     const link = linkOf("from" in recorded ? recorded.from : host.id, recorded);
-    const isInFlight = (one: Envelope | null | undefined): one is Envelope =>
-      one !== null && one !== undefined && !one.waitsFor?.isLost && (!isSelfAddressed(recorded) ||
-        (!one.waitsFor?.process.hasCrashed && (isOvertaken || one.action >= (this.#reported.get(link) ?? 0))));
+    const isInFlight = (sent: Envelope | null | undefined): sent is Envelope => {
+      if (sent === null || sent === undefined || sent.waitsFor?.isLost) return false;
+      if (!isSelfAddressed(recorded)) return true;
+      // A node's messages to itself die with its process, and arrive in order unless they were reordered in the recording.
+      if (sent.waitsFor?.process.hasCrashed) return false;
+      return isOvertaken || sent.action >= (this.#reported.get(link) ?? 0);
+    };
     const claimed = this.#claimed.get(cause);
     const spare = this.#spare.get(link);
     const envelope = isInFlight(claimed) ? claimed : isInFlight(spare) ? spare : null;
     if (envelope === null) return null;
+
     if (spare !== undefined && spare.action <= envelope.action) this.#spare.delete(link);
     if (isSelfAddressed(recorded) && !isOvertaken) this.#reported.set(link, envelope.action);
-    if (envelope.waitsFor !== null && !action.isEarly) this.#hosts.get(envelope.from)?.durable(envelope.waitsFor);
+    if (envelope.waitsFor !== null && !action.isEarly) this.#hosts.get(envelope.from)?.completeWrite(envelope.waitsFor);
+
     const message = original === null ? envelope.message : withAlteration(envelope.message, original, recorded);
-    if (action.isConsidered && isLoyal(host.node, message)) {
-      this.#tickUntil(host, action, PATIENT_TICK, ({ after }) => !isLoyal(after, message));
+    if (action.isConsidered && ignoresVoteRequest(host.node, message)) {
+      this.#tickUntil(host, action, PATIENT_TICK, ({ after }) => !ignoresVoteRequest(after, message));
     }
-    this.#give(host, action, message);
+    this.#step(host, action, message);
     return envelope;
   }
 
-  #reportApplied(host: ForkedNode, action: Extract<Action, { type: "applied" }>): void {
+  #reportApplied(host: ForkedNode, action: ActionOf<"applied">): void {
     const index = indexAt(action.index, indexesOf(host));
     const isRoutine = action.index.from === "handed" && action.index.offset <= 0;
     if (isRoutine && (index <= host.node.applied || O.isSome(host.node.pendingSnapshot))) return;
     for (let change = host.nextChange; !action.skipsChanges && change !== null; change = host.nextChange) {
       if (host.nextChangeIndex > index) break;
-      this.#give(host, action, { type: "ApplyConfChange", change });
+      this.#step(host, action, { type: "ApplyConfChange", change });
     }
-    this.#give(host, action, { type: "Applied", index });
+    this.#step(host, action, { type: "Applied", index });
   }
 
   #reportSnapshot(host: ForkedNode, action: Action & SnapshotReport): void {
@@ -219,12 +256,12 @@ class ScenarioPlayer {
     const index = mark === null ? host.restored?.index ?? 0 : indexAt(mark, indexesOf(host));
     if (index === 0 || !log.knows(index) || O.isSome(pendingSnapshot)) return;
     const term = termOffset === null ? host.node.term : Math.max(0, log.termAt(index) + termOffset);
-    this.#give(host, action, { ...message, index, term, configuration: configuration ?? host.configurationAt(index) });
+    this.#step(host, action, { ...message, index, term, configuration: configuration ?? host.configurationAt(index) });
   }
 }
 
 /** Whether the node would ignore a vote request, because it has heard from a leader too recently. */
-function isLoyal(node: Node, message: Message): boolean {
+function ignoresVoteRequest(node: Node, message: Message): boolean {
   if (message.type !== "RequestVote" && message.type !== "RequestPreVote") return false;
   const why = O.toUndefined(whyNoVote(node, message))?.type;
   return why === "LeaderActive" || why === "Promised";

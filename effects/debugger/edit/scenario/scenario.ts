@@ -25,7 +25,7 @@ export interface Scenario {
   readonly actions: readonly Action[];
 }
 
-export type Action = Deed & {
+export type Action = ActionDetails & {
   /** Ascends with the position in the unedited scenario. */
   readonly id: number;
   readonly node: NodeId;
@@ -34,7 +34,7 @@ export type Action = Deed & {
   readonly at: number | null;
 };
 
-type Deed =
+type ActionDetails =
   /** An input that depends on nothing else, such as a proposal, an idle tick, or a message of a node without a log. */
   | { readonly type: "input"; readonly message: Message }
   /** As many ticks as it takes for the timer to have this result. */
@@ -50,7 +50,7 @@ type Deed =
   | { readonly type: "state"; readonly state: Node; readonly origin: Origin; readonly isRepeated?: boolean | undefined }
   /** The host returns to the state that the node had after the action `to`. */
   | { readonly type: "rewind"; readonly to: number }
-  /** The host states a text for the entry that has this key. */
+  /** A `raftfold: applied` line: the host describes the command of the entry with this key. */
   | { readonly type: "statement"; readonly entry: string; readonly text: string };
 
 export interface Delivery {
@@ -63,11 +63,11 @@ export interface Delivery {
   readonly original: PeerMessage | Persisted | null;
   /** Whether it is a vote request that the receiver did not ignore. */
   readonly isConsidered: boolean;
-  /** Whether the node had already received the like of a later write. */
+  /** Whether this report of a write arrived after the report of a later write. */
   readonly isOvertaken: boolean;
   /**
-   * Set if a crash has cut off the write that the message waits for. The node has sent its like after the restart, and
-   * joining the logs has placed the delivery too early.
+   * Set if a crash has lost the write that the message waits for. The node sent an equal message after its restart, and
+   * merging the nodes' logs has placed the delivery too early.
    */
   readonly isEarly?: true;
 }
@@ -130,13 +130,16 @@ export function newEntriesOf({ after, before }: TakenStep): readonly Entry[] {
     : [];
 }
 
-/** Whether the action is no delivery of a message that was never sent. A host may send another snapshot than it was asked to. */
+/**
+ * False for a forged message, and for one that the host has altered. An altered `InstallSnapshot` counts as sent, because a
+ * host may send a newer snapshot than the reducer asked for.
+ */
 export function wasSent(action: Action): boolean {
   if (action.type !== "delivery") return action.type !== "forgery";
   return action.original === null || action.message.type === "InstallSnapshot";
 }
 
-/** `events` is read up to three times. */
+/** Converts a run to a scenario. `events` is read up to three times. */
 export function scenarioOf(events: () => Iterable<RunEvent>): Scenario {
   const builder = new ScenarioBuilder(events);
   for (const event of events()) builder.take(event);
@@ -183,17 +186,21 @@ class ScenarioBuilder {
     );
   }
 
-  #add(node: NodeId, { at, line }: RunEvent, deed: Deed): void {
-    this.#actions.push({ ...deed, id: this.#actions.length, node, line, at });
+  #add(node: NodeId, { at, line }: RunEvent, details: ActionDetails): void {
+    this.#actions.push({ ...details, id: this.#actions.length, node, line, at });
   }
 
   #takeState(event: StateEvent): void {
     const { isRepeated, state, type } = event;
     const origin = this.#hosts.stated(event);
-    const old = type === "jump" && !isRepeated ? this.#recent.find(state) : null;
-    if (origin === null) this.starts.set(state.id, event);
-    else if (old === null) this.#add(state.id, event, { type: "state", state, origin, isRepeated });
-    else this.#add(state.id, event, { type: "rewind", to: old.step.action - (old.side === "before" ? 1 : 0) });
+    if (origin === null) {
+      this.starts.set(state.id, event);
+      return;
+    }
+    const earlier = type === "jump" && !isRepeated ? this.#recent.find(state) : null;
+    if (earlier === null) return this.#add(state.id, event, { type: "state", state, origin, isRepeated });
+    const { side, step: { action } } = earlier;
+    this.#add(state.id, event, { type: "rewind", to: side === "before" ? action - 1 : action });
   }
 
   #takeStatement(event: AppliedEvent): void {
@@ -207,7 +214,7 @@ class ScenarioBuilder {
     const host = this.#hosts.nodes.get(id);
     if (host === undefined) return;
     const outputs = new Outputs(this.#actions.length);
-    this.#add(id, event, this.#deedOf(host, event));
+    this.#add(id, event, this.#detailsOf(host, event));
     this.#recent.add({ ...event, action: outputs.action });
     for (const { index, term } of newEntriesOf(event)) this.#entries.set(`${index} ${term}`, outputs.next("entry"));
     for (const { message, waitsFor } of this.#hosts.stepped(event)) {
@@ -220,7 +227,7 @@ class ScenarioBuilder {
     }
   }
 
-  #deedOf(host: ForkedNode, event: StepEvent): Deed {
+  #detailsOf(host: ForkedNode, event: StepEvent): ActionDetails {
     const { message, outbox } = event;
     if ("from" in message || message.type === "Persisted") return this.#deliveryOf(message, event);
     switch (message.type) {
@@ -248,7 +255,7 @@ class ScenarioBuilder {
     }
   }
 
-  #deliveryOf(message: PeerMessage | Persisted, { after: { id }, outbox }: StepEvent): Deed {
+  #deliveryOf(message: PeerMessage | Persisted, { after: { id }, outbox }: StepEvent): ActionDetails {
     const from = "from" in message ? message.from : id;
     if (!this.#logged.has(from)) return { type: "input", message };
     const link = linkOf(from, message);

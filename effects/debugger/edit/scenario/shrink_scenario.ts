@@ -69,7 +69,7 @@ export function beginSearch<V extends Verdict>(
 ): Found<V> | null {
   const { reducer, tries } = options;
   const { length } = scenario.actions;
-  for (const actions of length > MAX_UNGUESSED_ACTIONS ? guessesAt(scenario, lines, reducer) : []) {
+  for (const actions of length > MAX_UNGUESSED_ACTIONS ? shorterGuesses(scenario, lines, reducer) : []) {
     if (tries.over) break;
     tries.take(length, Math.ceil(actions.length / ACTIONS_PER_TRY));
     const found = tryScenario({ ...scenario, actions }, options);
@@ -78,22 +78,24 @@ export function beginSearch<V extends Verdict>(
   return tryScenario(scenario, options);
 }
 
-function* guessesAt(scenario: Scenario, lines: readonly number[], reducer: Reducer): Generator<readonly Action[]> {
+/** Yields much shorter lists of actions that probably still have the failure. */
+function* shorterGuesses(scenario: Scenario, lines: readonly number[], reducer: Reducer): Generator<readonly Action[]> {
   const all = scenario.actions;
-  const idsOf = (actions: readonly Action[]): ReadonlySet<number> => new Set(actions.map(({ id }) => id));
-  // A missing report is cited together with the log's last line, but shows much earlier.
-  const first = all.findIndex(({ line }) => line >= lines[0]);
-  const early = all.slice(0, first + MAX_UNGUESSED_ACTIONS / 2);
-  const proofs = [idsOf(all.filter(({ line }) => lines.includes(line))), idsOf(early.slice(first))];
-  if (early.length <= MAX_UNGUESSED_ACTIONS) yield early;
-  for (const [i, proof] of proofs.entries()) {
-    const causes = (actions: readonly Action[]): readonly Action[] =>
+  // A missing report is cited together with the log's last line, but shows soon after the first cited line.
+  const failureStart = all.findIndex(({ line }) => line >= lines[0]);
+  const prefix = all.slice(0, failureStart + MAX_UNGUESSED_ACTIONS / 2);
+  if (prefix.length <= MAX_UNGUESSED_ACTIONS) yield prefix;
+
+  const startingPoints = [
+    { actions: all, proofActions: all.filter(({ line }) => lines.includes(line)) },
+    { actions: prefix, proofActions: prefix.slice(failureStart) },
+  ];
+  for (const { actions, proofActions } of startingPoints) {
+    const proof = new Set(proofActions.map(({ id }) => id));
+    const causesIn = (actions: readonly Action[]): readonly Action[] =>
       causesOf([...playScenario({ ...scenario, actions }, reducer)], proof);
-    const sliced = causes(i === 0 ? all : early);
-    let count = 0;
-    for (const actions of withFewCommands(sliced, proof)) {
-      if (count++ < KEPT_COMMANDS.length) yield causes(actions);
-    }
+    const guesses = [...withFewCommands(causesIn(actions), proof)].slice(0, KEPT_COMMANDS.length);
+    for (const guess of guesses) yield causesIn(guess);
   }
 }
 
@@ -141,11 +143,11 @@ class Search<V extends Verdict> {
     this.#dropIdleTicks();
     this.#simplify();
     this.#dropCommands();
-    this.#slice();
-    this.#dropGroups(reignsOf);
+    this.#keepOnlyCauses();
+    this.#dropGroups(splitAtElections);
     this.#dropGroups((played) => [...groupBy(played, ({ action }) => action.node).values()]);
     this.#dropGroups((played) => played.filter(({ action }) => isRequest(action)).map((one) => [one]));
-    this.#slice();
+    this.#keepOnlyCauses();
     this.#dropGroups((played) => played.map((one) => [one]));
     this.#dropRanges();
   }
@@ -157,7 +159,9 @@ class Search<V extends Verdict> {
     tries.take(this.best.verdict.size, Math.ceil(actions.length / ACTIONS_PER_TRY));
     const found = tryScenario({ starts: this.#starts, actions }, this.#options);
     const { flaws, size } = this.best.verdict;
-    if (found === null || (found.verdict.flaws - flaws || found.verdict.size - size) > 0) return false;
+    if (found === null) return false;
+    const isWorse = found.verdict.flaws === flaws ? found.verdict.size > size : found.verdict.flaws > flaws;
+    if (isWorse) return false;
     this.best = found;
     return true;
   }
@@ -182,7 +186,7 @@ class Search<V extends Verdict> {
     this.#keep((action) => action.id > first || !isIdle(action));
   }
 
-  /** Fewer entries then suffice to make a follower need a snapshot. */
+  /** Proposes one entry at a time and compacts as far as possible, so that fewer entries make a follower need a snapshot. */
   #simplify(): void {
     const witnesses = new Set([...this.best.verdict.proof].map(nodeOf));
     const edits = [withOneEntry, (action: Action) => witnesses.has(action.node) ? action : withFullCompaction(action)];
@@ -198,7 +202,7 @@ class Search<V extends Verdict> {
     }
   }
 
-  #slice(): void {
+  #keepOnlyCauses(): void {
     const actions = causesOf(this.best.played, this.#proof);
     if (actions.length < this.length) this.#try(actions);
   }
@@ -235,15 +239,17 @@ function* withFewCommands(actions: readonly Action[], proof: ReadonlySet<number>
   const isProof = ({ id }: Action): boolean => proof.has(id);
   const isNotable = (action: Action): boolean =>
     isProof(action) || action.type === "state" || action.type === "snapshot" || isCampaign(action);
-  let previous = NaN;
-  for (const [count, isEnd] of [isProof, isNotable].flatMap((test) => KEPT_COMMANDS.map((n) => [n, test] as const))) {
-    let left = 0;
-    const kept = actions.toReversed().filter((action) => {
-      if (isEnd(action)) left = count;
-      return !isCommand(action) || isProof(action) || left-- > 0;
-    });
-    if (kept.length !== previous) yield kept.reverse();
-    previous = kept.length;
+  let previousLength: number | null = null;
+  for (const isAnchor of [isProof, isNotable]) {
+    for (const count of KEPT_COMMANDS) {
+      let commandsLeft = 0;
+      const kept = actions.toReversed().filter((action) => {
+        if (isAnchor(action)) commandsLeft = count;
+        return !isCommand(action) || isProof(action) || commandsLeft-- > 0;
+      });
+      if (kept.length !== previousLength) yield kept.reverse();
+      previousLength = kept.length;
+    }
   }
 }
 
@@ -262,7 +268,7 @@ function causesOf(played: readonly PlayedAction[], proof: ReadonlySet<number>): 
 }
 
 /** Splits a run before the campaign of each node that is elected. */
-function reignsOf(played: readonly PlayedAction[]): readonly (readonly PlayedAction[])[] {
+function splitAtElections(played: readonly PlayedAction[]): readonly (readonly PlayedAction[])[] {
   const campaigns = new Map<number, number>();
   const firsts = new Set([0]);
   played.forEach(({ action, events }, i) => {

@@ -1,4 +1,4 @@
-// What became of a write: which entry was committed at each index, and when.
+// Finds the outcome of writes: which entry was committed at each index, how long that took, and which entries were overwritten.
 import type { Entry, EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Span } from "../../../runtime/diagnosis/span.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
@@ -31,8 +31,9 @@ const commitSteps = oncePerTimeline(({ columns: { commit, node }, length, nodes 
 /** Which entry was committed at `index`; null if none was. */
 export function commitAt(timeline: Timeline, index: number): Commit | null {
   const { commit } = timeline.columns;
+  // On each node, the first step whose commit index reaches `index`.
   const steps = commitSteps(timeline)
-    .flatMap((own) => own.at(countUpTo(own.length, (i) => commit[own[i] - 1], index - 1)) ?? [])
+    .flatMap((ofNode) => ofNode.at(countUpTo(ofNode.length, (i) => commit[ofNode[i] - 1], index - 1)) ?? [])
     .sort((a, b) => a - b);
   const initial = timeline.runs.map(({ state }) => state).filter((state) => state.commit >= index);
   if (steps.length + initial.length === 0) return null;

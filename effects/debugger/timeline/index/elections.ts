@@ -5,13 +5,13 @@ import type { PeerMessage, RequestPreVote, RequestVote } from "../../../../core/
 import type { RoleChangeReason } from "../../../../core/outbox.ts";
 import { type WhyNoVote, whyNoVote } from "../../../../core/vote.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { position } from "../../../describe/describe.ts";
 import { reasonForVote } from "../../../describe/describe_vote.ts";
 import type { Delivery, Timeline } from "../timeline.ts";
 import { nextRoleChange, type RoleChange, roleChangesOf } from "./leaders.ts";
 import { hasStopped, runAt } from "./runs.ts";
 import { nodeAt, oncePerTimeline, roleAfter, type SentDelivery, sentIn, stepsWhere, typeAt } from "./steps.ts";
+import { countUpTo } from "../../../base/collections/binary_search.ts";
 
 /** A vote request, and the voter's response. */
 export interface VoteResponse {
@@ -61,10 +61,10 @@ export interface Campaign {
 
 /** All campaigns, in start order. */
 export const campaignsOf: (timeline: Timeline) => readonly Campaign[] = oncePerTimeline((timeline) => {
-  const sending = timeline.evidence?.messages.sent.filter((step) =>
+  const timerSteps = timeline.evidence?.messages.sent.filter((step) =>
     roleAfter(timeline, step) === "preCandidate" && ["Tick", "Campaign"].includes(typeAt(timeline, step) ?? "")
   );
-  const repeats = groupBy([...new Set(sending)], (step) => nodeAt(timeline, step));
+  const repeats = groupBy([...new Set(timerSteps)], (step) => nodeAt(timeline, step));
   return roleChangesOf(timeline).flatMap(({ reason, ...change }) =>
     reason === null || change.to === "follower" || change.to === "leader"
       ? []
@@ -82,14 +82,16 @@ function campaignOf(
   const type = preVote ? "RequestPreVote" : "RequestVote";
   const end = campaignOutcome(timeline, step);
   const last = end.how === "open" ? timeline.length : end.step;
+  // A pre-candidate repeats its requests without changing its role, and each repetition is a round.
   const sendsUpTo = (number: number): number => countUpTo(sends.length, (i) => sends[i], number);
-  const steps = [step, ...preVote ? sends.slice(sendsUpTo(step), sendsUpTo(last)) : []];
-  const [{ answers }, ...repeats] = steps.map((step, i): VoteRound => ({
-    step,
-    answers: sentIn(timeline.step(step)).flatMap((request) =>
-      request.message.type === type ? [responseTo(timeline, request, request.message, steps[i + 1] ?? last)] : []
-    ),
-  }));
+  const roundSteps = preVote ? [step, ...sends.slice(sendsUpTo(step), sendsUpTo(last))] : [step];
+  const [{ answers }, ...repeats] = roundSteps.map((roundStep, i): VoteRound => {
+    const roundEnd = roundSteps[i + 1] ?? last;
+    const answers = sentIn(timeline.step(roundStep)).flatMap((request) =>
+      request.message.type === type ? [responseTo(timeline, request, request.message, roundEnd)] : []
+    );
+    return { step: roundStep, answers };
+  });
   const log = position(timeline.after(step).log.last);
   return { node, term: preVote ? term + 1 : term, preVote, step, reason, last: log, answers, repeats, end };
 }
@@ -102,21 +104,23 @@ function responseTo(
   last: number,
 ): VoteResponse {
   const { fate, from, received, sent, to } = request;
-  const nothing = { request, response: null, granted: null, heard: null, why: "" };
+  const unanswered = { request, response: null, granted: null, heard: null, why: "" };
   if (fate === "unknown") {
     const types = [`${message.type}Response`] as const;
     for (const heard of stepsWhere(timeline, { node: from, types, first: sent + 1, last })) {
       const answer = timeline.step(heard).message;
-      if (isVoteResponse(answer) && answer.from === to) return { ...nothing, granted: answer.granted, heard };
+      if (isVoteResponse(answer) && answer.from === to) return { ...unanswered, granted: answer.granted, heard };
     }
   }
-  if (received === null) return nothing;
+  if (received === null) return unanswered;
   const before = timeline.before(received);
   const why = reasonForVote(before, message);
   const whyType = O.toUndefined(whyNoVote(before, message))?.type;
-  const response = timeline.step(received).deliveries.find((one) => one.to === from && isVoteResponse(one.message));
+  const response = timeline.step(received).deliveries.find((delivery) =>
+    delivery.to === from && isVoteResponse(delivery.message)
+  );
   if (response === undefined || !isVoteResponse(response.message)) {
-    return { ...nothing, why, whyType };
+    return { ...unanswered, why, whyType };
   }
   const { granted } = response.message;
   return { request, response, granted, heard: response.received, why, whyType };

@@ -80,19 +80,24 @@ class HistoryCollector implements IndexHistory {
 
   step(step: TimelineStep, before: Node, after: Node): void {
     this.#noteRestart(step, before);
-    const had = this.#entryIn(before);
-    const has = this.#entryIn(after);
-    this.#last.set(step.node, { run: step.run, entry: has });
-    if (had !== null && (has === null || has.term !== had.term) && !this.#isCompacted(after)) this.#replace(step, had);
-    if (has !== null && (had === null || had.term !== has.term)) this.#write(step, has, before);
-    if (has !== null) this.#progress(step, has, before, after);
-    if (has !== null && after.role === "leader") this.#noteAcknowledgement(step.message, has, after.term);
-    if (
-      has === null && had === null && after.log.snapshot.index >= this.#index && before.log.snapshot.index < this.#index
-    ) {
+    const previous = this.#entryIn(before);
+    const current = this.#entryIn(after);
+    this.#last.set(step.node, { run: step.run, entry: current });
+
+    if (previous?.term !== current?.term) {
+      if (previous !== null && !this.#isCompacted(after)) this.#noteOverwrite(step, previous);
+      if (current !== null) this.#noteWrite(step, current, before);
+    }
+    if (current !== null) {
+      this.#noteProgress(step, current, before, after);
+      if (after.role === "leader") this.#noteAcknowledgement(step.message, current, after.term);
+    }
+
+    const holdsEntry = previous !== null || current !== null;
+    if (!holdsEntry && this.#isCompacted(after) && !this.#isCompacted(before)) {
       this.covered.push({ node: step.node, step: step.number });
     }
-    if (has !== null || had !== null || this.entries.length > 0) this.#messages(step, before);
+    if (holdsEntry || this.entries.length > 0) this.#noteMessages(step, before);
   }
 
   /** Detects an entry that was lost or reappeared across a restart. */
@@ -109,23 +114,23 @@ class HistoryCollector implements IndexHistory {
   }
 
   #add(entry: Entry, copy: EntryCopy, appended: EntryHistory["appended"]): void {
-    const known = this.#of(entry);
+    const known = this.#historyOf(entry);
     if (known === null) {
       this.entries.push({ entry, appended, copies: [copy], sends: [], acks: [], acknowledgedBy: new Set() });
     } else known.copies.push(copy);
   }
 
-  #replace({ node, number }: TimelineStep, entry: Entry): void {
+  #noteOverwrite({ node, number }: TimelineStep, entry: Entry): void {
     const copy = this.#copyOn(node, entry);
     if (copy !== null) copy.replaced = number;
   }
 
-  #write({ message, node, number }: TimelineStep, entry: Entry, before: Node): void {
+  #noteWrite({ message, node, number }: TimelineStep, entry: Entry, before: Node): void {
     const appended = message.type === "Append" ? null : { step: number, leader: before.id };
     this.#add(entry, { ...NO_EVENTS, node, written: number }, appended);
   }
 
-  #progress({ node, number, outbox }: TimelineStep, entry: Entry, before: Node, after: Node): void {
+  #noteProgress({ node, number, outbox }: TimelineStep, entry: Entry, before: Node, after: Node): void {
     const copy = this.#copyOn(node, entry);
     if (copy === null) return;
     const index = this.#index;
@@ -133,22 +138,24 @@ class HistoryCollector implements IndexHistory {
     if (after.commit >= index && before.commit < index) copy.committed ??= number;
     if (after.applied >= index && before.applied < index) copy.applied ??= number;
     for (const effect of outbox) {
-      if (effect.type === "Apply" && effect.entries.some((one) => one.index === index)) copy.handed ??= number;
+      if (effect.type === "Apply" && effect.entries.some((candidate) => candidate.index === index)) {
+        copy.handed ??= number;
+      }
     }
   }
 
   #noteAcknowledgement(message: Message, entry: Entry, term: number): void {
     if (message.type !== "AppendResponse" || message.term !== term || O.isSome(message.hint)) return;
-    if (message.index >= this.#index) this.#of(entry)?.acknowledgedBy.add(message.from);
+    if (message.index >= this.#index) this.#historyOf(entry)?.acknowledgedBy.add(message.from);
   }
 
-  #messages(step: TimelineStep, before: Node): void {
+  #noteMessages(step: TimelineStep, before: Node): void {
     for (const delivery of sentIn(step)) {
       const { from, message, to } = delivery;
       if (to === from) continue;
       if (message.type === "Append") {
-        const entry = message.entries.find((one) => one.index === this.#index);
-        if (entry !== undefined) this.#of(entry)?.sends.push(delivery);
+        const entry = message.entries.find((candidate) => candidate.index === this.#index);
+        if (entry !== undefined) this.#historyOf(entry)?.sends.push(delivery);
       }
       if (message.type === "AppendResponse" && O.isNone(message.hint) && message.index >= this.#index) {
         this.#acknowledged(step.message, before)?.acks.push(delivery);
@@ -160,7 +167,7 @@ class HistoryCollector implements IndexHistory {
   #acknowledged(message: Message, before: Node): EntryHistory | null {
     if (message.type !== "Append") return null;
     const sent = message.entries.find(({ index }) => index === this.#index) ?? this.#entryIn(before);
-    return sent === null ? null : this.#of(sent);
+    return sent === null ? null : this.#historyOf(sent);
   }
 
   #isCompacted({ log }: Node): boolean {
@@ -171,12 +178,12 @@ class HistoryCollector implements IndexHistory {
     return this.#index >= log.first && this.#index <= log.last.index ? log.at(this.#index) : null;
   }
 
-  #of({ term }: Entry): EntryHistory | null {
+  #historyOf({ term }: Entry): EntryHistory | null {
     return this.entries.find(({ entry }) => entry.term === term) ?? null;
   }
 
   #copyOn(node: NodeId, entry: Entry): EntryCopy | null {
-    return this.#of(entry)?.copies.findLast((copy) => copy.node === node) ?? null;
+    return this.#historyOf(entry)?.copies.findLast((copy) => copy.node === node) ?? null;
   }
 }
 

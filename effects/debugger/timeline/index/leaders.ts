@@ -1,4 +1,7 @@
-// Who led when: the role changes of a timeline, and the leaders that follow from them.
+// Finds the leaders of a timeline from its role changes.
+//
+// A leader whose own recording shows that it led has a `Leadership`. If that recording is missing, the leader is inferred
+// from the nodes that followed it. Both kinds derive from "sightings": the moments at which a node learns who leads.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Leader } from "../../../../core/node.ts";
@@ -72,8 +75,8 @@ const roleChangesByNode = oncePerTimeline((timeline: Timeline) => groupBy(roleCh
 
 /** The first role change in `run` after step `after`. */
 export function nextRoleChange(timeline: Timeline, { last, node }: TimelineRun, after: number): RoleChange | null {
-  const own = roleChangesByNode(timeline).get(node) ?? [];
-  const change = own.at(countUpTo(own.length, (i) => own[i].step, after));
+  const changes = roleChangesByNode(timeline).get(node) ?? [];
+  const change = changes.at(countUpTo(changes.length, (i) => changes[i].step, after));
   return change !== undefined && change.step <= last ? change : null;
 }
 
@@ -95,11 +98,12 @@ export const leadersOf: (timeline: Timeline) => Leaders = oncePerTimeline((timel
   for (const { lead, step, term } of roleChangesOf(timeline)) {
     if (O.isSome(lead)) sightings.push({ leader: lead.value, term, run: runAt(timeline, step), step });
   }
-  const own = sightings.filter(({ leader, run }) => leader === run.node && run.first > 0);
-  const recorded = new Set(own.map(({ term }) => term));
-  const others = groupBy(sightings.filter(({ term }) => !recorded.has(term)), ({ term }) => term);
+
+  const ofItself = sightings.filter(({ leader, run }) => leader === run.node && run.first > 0);
+  const recordedTerms = new Set(ofItself.map(({ term }) => term));
+  const others = groupBy(sightings.filter(({ term }) => !recordedTerms.has(term)), ({ term }) => term);
   return {
-    leaderships: own.map((sighting) => leadershipOf(timeline, sighting, own)),
+    leaderships: ofItself.map((sighting) => leadershipOf(timeline, sighting, ofItself)),
     inferred: Array.from(others.values(), (ofTerm) => inferLeader(timeline, ofTerm)),
     changes: leaderChanges(timeline, sightings),
     isComplete: unrecordedMembers(timeline).length === 0 &&

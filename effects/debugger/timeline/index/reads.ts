@@ -59,8 +59,8 @@ function readRequestStep(timeline: Timeline, number: number): number | null {
   if (isRead(message)) return number;
   if (message.type !== "ReadIndexResponse") return null;
   return findStep(timeline, { node, types: ["ReadIndex"], last: number, backwards: true }, (earlier) => {
-    const { message: asked, run: then } = timeline.step(earlier);
-    return asked.type === "ReadIndex" && then === run && equalBytes(asked.context, message.context);
+    const { message: asked, run: earlierRun } = timeline.step(earlier);
+    return asked.type === "ReadIndex" && earlierRun === run && equalBytes(asked.context, message.context);
   });
 }
 
@@ -81,7 +81,7 @@ class ReadTracker {
   readonly #request: ReadRequest;
   /** The read's sequence number in the leader's term; null until it is assigned. */
   #position: number | null = null;
-  #end: { -readonly [K in keyof ReadOutcome]: ReadOutcome[K] };
+  #outcome: { -readonly [K in keyof ReadOutcome]: ReadOutcome[K] };
   readonly #heartbeats: SentDelivery[] = [];
   readonly #confirmed: { from: NodeId; step: number }[] = [];
 
@@ -89,41 +89,41 @@ class ReadTracker {
     this.#timeline = timeline;
     const { message } = timeline.step(end.step);
     this.#request = isRead(message) ? message : asked;
-    this.#end = { ...end, ...NO_OUTCOME, heartbeats: this.#heartbeats, confirmed: this.#confirmed };
+    this.#outcome = { ...end, ...NO_OUTCOME, heartbeats: this.#heartbeats, confirmed: this.#confirmed };
   }
 
   follow(): ReadOutcome {
-    findLaterStep(this.#timeline, this.#end.step, (step) => this.#isOver(step));
-    return this.#end;
+    findLaterStep(this.#timeline, this.#outcome.step, (step) => this.#processStep(step));
+    return this.#outcome;
   }
 
   /** Processes step `number` and returns whether the read's outcome is final. */
-  #isOver(number: number): boolean {
+  #processStep(number: number): boolean {
     const timeline = this.#timeline;
     const { message, outbox } = timeline.step(number);
     const before = timeline.before(number);
     const after = timeline.after(number);
     this.#noteHeartbeats(number, after);
-    const answers = message.type === "HeartbeatResponse" && message.term === before.term && O.isSome(message.read);
-    if (this.#position !== null && answers && message.read.value >= this.#position) {
+    const isReadResponse = message.type === "HeartbeatResponse" && message.term === before.term &&
+      O.isSome(message.read);
+    if (this.#position !== null && isReadResponse && message.read.value >= this.#position) {
       this.#confirmed.push({ from: message.from, step: number });
     }
     for (const effect of outbox) this.#noteEffect(number, effect);
-    if (this.#end.answered !== null || this.#end.rejected !== null) return true;
-    if (this.#position !== null && before.role === "leader" && after.role !== "leader") this.#end.dropped = number;
-    return this.#end.dropped !== null || (this.#position === null && !this.#isHeld(after));
+    if (this.#outcome.answered !== null || this.#outcome.rejected !== null) return true;
+    if (this.#position !== null && before.role === "leader" && after.role !== "leader") this.#outcome.dropped = number;
+    return this.#outcome.dropped !== null || (this.#position === null && !this.#isHeld(after));
   }
 
   /** Records the heartbeats that this step sends for the read. */
   #noteHeartbeats(number: number, after: Node): void {
     if (this.#position === null) {
-      this.#end.held ||= this.#isHeld(after);
-      const place = after.role === "leader"
-        ? after.own.reads.pending.findIndex(({ request }) => this.#isThisRead(request))
-        : -1;
-      if (after.role !== "leader" || place < 0) return;
+      this.#outcome.held ||= this.#isHeld(after);
+      if (after.role !== "leader") return;
+      const place = after.own.reads.pending.findIndex(({ request }) => this.#isThisRead(request));
+      if (place < 0) return;
       this.#position = after.own.reads.confirmed + place + 1;
-      this.#end.round = number;
+      this.#outcome.round = number;
     }
     for (const delivery of sentIn(this.#timeline.step(number))) {
       const { message } = delivery;
@@ -135,18 +135,18 @@ class ReadTracker {
   #noteEffect(number: number, effect: Effect): void {
     const request = this.#request;
     if (effect.type === "ReadReady" && request.type === "ReadIndex" && effect.ticket === request.ticket) {
-      this.#end.answered = { step: number, index: effect.index };
+      this.#outcome.answered = { step: number, index: effect.index };
     } else if (effect.type === "Rejected" && request.type === "ReadIndex" && O.isSome(effect.ticket)) {
-      if (effect.ticket.value === request.ticket) this.#end.rejected = { step: number, reason: effect.reason };
+      if (effect.ticket.value === request.ticket) this.#outcome.rejected = { step: number, reason: effect.reason };
     } else if (
       effect.type === "Send" && effect.message.type === "ReadIndexResponse" && request.type === "ForwardedReadIndex"
     ) {
       const { message } = effect;
       if (message.to !== request.from || !equalBytes(message.context, request.context)) return;
-      this.#end.answered = { step: number, index: message.index };
-      this.#end.back = sentIn(this.#timeline.step(number)).find((one) => {
-        return one.message.type === "ReadIndexResponse" && one.to === message.to &&
-          equalBytes(one.message.context, message.context);
+      this.#outcome.answered = { step: number, index: message.index };
+      this.#outcome.back = sentIn(this.#timeline.step(number)).find((delivery) => {
+        return delivery.message.type === "ReadIndexResponse" && delivery.to === message.to &&
+          equalBytes(delivery.message.context, message.context);
       }) ?? null;
     }
   }
@@ -156,8 +156,9 @@ class ReadTracker {
   }
 
   #isThisRead(other: ReadRequest): boolean {
-    const own = this.#request;
-    if (own.type === "ReadIndex") return other.type === "ReadIndex" && other.ticket === own.ticket;
-    return other.type === "ForwardedReadIndex" && other.from === own.from && equalBytes(other.context, own.context);
+    const tracked = this.#request;
+    if (tracked.type === "ReadIndex") return other.type === "ReadIndex" && other.ticket === tracked.ticket;
+    return other.type === "ForwardedReadIndex" && other.from === tracked.from &&
+      equalBytes(other.context, tracked.context);
   }
 }

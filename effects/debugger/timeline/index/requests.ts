@@ -128,31 +128,43 @@ export function findWrites<Match>(
   timeline: Timeline,
   matcher: (entry: Proposal) => Match | null,
 ): readonly Write<Match>[] {
-  const writes = new Map<string | number, Write<Match>>();
+  const writes: Write<Match>[] = [];
+  const positions = new Set<string>();
   const add = (write: Write<Match>): void => {
-    const key = write.id === null ? writes.size : position(write.id);
-    if (!writes.has(key)) writes.set(key, write);
+    if (write.id !== null) {
+      if (positions.has(position(write.id))) return;
+      positions.add(position(write.id));
+    }
+    writes.push(write);
   };
   const addEntries = (entries: readonly Entry[], step: number | null): void => {
-    for (const id of entries) {
-      const match = matcher(id);
-      if (match !== null) add({ match, id, step, outcome: null });
+    for (const entry of entries) {
+      const match = matcher(entry);
+      if (match !== null) add({ match, id: entry, step, outcome: null });
     }
   };
+
   for (const step of stepsWhere(timeline, { types: ["Propose", "ForwardedPropose", "Append"] })) {
     // Skip messages from recorded nodes: their entries were already seen on the sender.
     if (timeline.columns.cause[step - 1] !== 0) continue;
     const { message } = timeline.step(step);
     if (message.type === "Append") addEntries(message.entries, step);
-    let ends: readonly ProposalOutcome[] | undefined;
-    for (const [i, match] of isProposal(message) ? message.entries.map(matcher).entries() : []) {
-      if (match === null) continue;
-      for (const outcome of ends ??= proposalAt(timeline, step)?.ends ?? []) {
-        const { appended } = outcome;
-        add({ match, id: appended && { index: appended.first + i, term: appended.term }, step, outcome });
-      }
-    }
+    else if (isProposal(message)) proposedWrites(timeline, step, message.entries.map(matcher)).forEach(add);
   }
   for (const { state: { log } } of timeline.runs) addEntries(log.slice(log.first, log.last.index), null);
-  return [...writes.values()];
+  return writes;
+}
+
+/** The writes of the proposal in `step`. `matches` has one item for each of its entries. */
+function proposedWrites<Match>(timeline: Timeline, step: number, matches: readonly (Match | null)[]): Write<Match>[] {
+  // Tracing a proposal replays steps, so skip it unless an entry matches.
+  if (matches.every((match) => match === null)) return [];
+  const outcomes = proposalAt(timeline, step)?.ends ?? [];
+  return matches.flatMap((match, i) => {
+    if (match === null) return [];
+    return outcomes.map((outcome) => {
+      const { appended } = outcome;
+      return { match, id: appended && { index: appended.first + i, term: appended.term }, step, outcome };
+    });
+  });
 }

@@ -1,4 +1,5 @@
-// Who was up: the runs of each node, how they ended, and when they stalled.
+// Looks up the runs of each node: when they began, how they ended, and when they stalled. A run is the life of one process,
+// or a part of it if the recording has gaps (see `TimelineRun`).
 import type { NodeId } from "../../../../core/entry.ts";
 import { lengthOf, type Span } from "../../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
@@ -56,13 +57,15 @@ export function findLaterStep(timeline: Timeline, first: number, isWanted: (step
 
 /** The last recorded part of the run that a step belongs to. Gaps split a run into several. */
 export function lastRunPart(timeline: TimelineOutline, step: number): TimelineRun {
-  const own = runAt(timeline, step);
-  return runsOfNode(timeline, own.node).findLast(({ run }) => run === own.run) ?? own;
+  const current = runAt(timeline, step);
+  return runsOfNode(timeline, current.node).findLast(({ run }) => run === current.run) ?? current;
 }
 
 /** The timeline number of a node's own step, in its latest run that has such a step. */
 export function findNodeStep(timeline: Timeline, node: NodeId, step: number): number | null {
-  return runsOfNode(timeline, node).map(({ run }) => timeline.find(node, run, step)).findLast((one) => one) ?? null;
+  return runsOfNode(timeline, node).map(({ run }) => timeline.find(node, run, step)).findLast((number) =>
+    number !== null
+  ) ?? null;
 }
 
 /** The last step that shows the node of its last recorded `run` alive. Its peers may hear it after its recording ends. */
@@ -93,7 +96,9 @@ export function isStopLogged(
   { disruptions = [] }: Pick<Timeline, "disruptions">,
   { last, node }: Pick<TimelineRun, "last" | "node">,
 ): boolean {
-  return disruptions.some((one) => one.type === "stop" && one.node === node && one.after >= last);
+  return disruptions.some((disruption) =>
+    disruption.type === "stop" && disruption.node === node && disruption.after >= last
+  );
 }
 
 /** Whether the node is known to be absent after the last step of `run`, even if the whole cluster shuts down then. */

@@ -1,11 +1,12 @@
-// The periods in which a node may have been running without a recording. A view must claim nothing about the node there.
+// Finds the periods in which a node may have been running without a recording, for example because old segments were
+// deleted. An explanation must not claim that the node was down or idle in such a period.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Span } from "../../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../../runtime/findings/thresholds.ts";
 import type { Timeline, TimelineRun } from "../timeline.ts";
 import { lastSignOfLife, runsOfNode } from "./runs.ts";
 import { oncePerTimeline, timeAt } from "./steps.ts";
+import type { Span } from "../../../runtime/diagnosis/span.ts";
 
 export interface UnrecordedPeriod extends Span {
   readonly node: NodeId;
@@ -23,10 +24,11 @@ export const unrecordedPeriodsOf: (timeline: Timeline) => readonly UnrecordedPer
   return [...proven, ...timeline.nodes.flatMap((node) => unobservedPeriods(timeline, node, proven))];
 });
 
+/** The periods for which the recordings themselves show that steps are missing. */
 function provenPeriods(timeline: Timeline, node: NodeId): readonly UnrecordedPeriod[] {
   const runs = runsOfNode(timeline, node);
   const periods = runs.flatMap((run, i) =>
-    run.followsMissing || run.before > 0 ? between(timeline, runs[i - 1], run) : []
+    run.followsMissing || run.before > 0 ? periodBefore(timeline, runs[i - 1], run) : []
   );
   const last = runs.at(-1);
   if (last === undefined || !outlivesRecording(timeline, last)) return periods;
@@ -34,7 +36,10 @@ function provenPeriods(timeline: Timeline, node: NodeId): readonly UnrecordedPer
   return [...periods, { node, after: last.last, before: Infinity, from, to: Infinity, mayHaveLed: true }];
 }
 
-/** Only its leader hears a follower. After a node's last recorded step, it may thus follow an unrecorded leader. */
+/**
+ * The periods after a node's last recorded step in which it may have followed an unrecorded leader. Only the leader hears
+ * from a follower, so no recording would show that the node was still running.
+ */
 function unobservedPeriods(
   timeline: Timeline,
   node: NodeId,
@@ -48,7 +53,8 @@ function unobservedPeriods(
   ));
 }
 
-function between(
+/** The period between the `previous` run, if any, and the next recorded one. */
+function periodBefore(
   timeline: Timeline,
   previous: TimelineRun | undefined,
   { first, node, state }: TimelineRun,

@@ -260,8 +260,8 @@ function SearchBox(): JSX.Element {
     event.preventDefault();
     const form = event.currentTarget;
     if (!(form instanceof HTMLFormElement)) return;
-    const backwards = event.submitter?.getAttribute("value") === "back";
-    void find(String(new FormData(form).get("query") ?? ""), backwards);
+    const direction = event.submitter?.getAttribute("value") === "back" ? "backwards" : "forwards";
+    void find(String(new FormData(form).get("query") ?? ""), direction);
   };
   return (
     <form class="search" role="search" onSubmit={submit}>

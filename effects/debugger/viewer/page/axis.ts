@@ -67,12 +67,12 @@ export function stepAt({ places }: Axis, place: number): number {
 const MEDIAN_SAMPLE_SIZE = 1_000;
 
 function medianDelayOf({ cause, node }: Branch["columns"], places: Float64Array): number {
-  const ways: number[] = [];
-  const by = Math.max(1, Math.floor(places.length / (8 * MEDIAN_SAMPLE_SIZE)));
-  for (let i = 0; i < places.length; i += by) {
-    if (cause[i] > 0 && node[cause[i] - 1] !== node[i]) ways.push(places[i] - places[cause[i] - 1]);
+  const delays: number[] = [];
+  const stride = Math.max(1, Math.floor(places.length / (8 * MEDIAN_SAMPLE_SIZE)));
+  for (let i = 0; i < places.length; i += stride) {
+    if (cause[i] > 0 && node[cause[i] - 1] !== node[i]) delays.push(places[i] - places[cause[i] - 1]);
   }
-  return ways.sort((a, b) => a - b)[ways.length >> 1] ?? 0;
+  return delays.sort((a, b) => a - b)[delays.length >> 1] ?? 0;
 }
 
 /** Spreads out equal timestamps so that their steps do not overlap. */

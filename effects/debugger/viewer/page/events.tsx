@@ -35,12 +35,12 @@ const viewport = signal({ top: 0, height: 600 });
 
 export function Events(): JSX.Element {
   const list = useRef<HTMLDivElement>(null);
-  const look = (): void => {
+  const measureViewport = (): void => {
     if (list.current !== null) viewport.value = { top: list.current.scrollTop, height: list.current.clientHeight };
   };
   useEffect(() => {
     if (list.current !== null) scrollToRow(list.current, currentIndex.value);
-    look();
+    measureViewport();
   }, [currentIndex.value, visibleEvents.value]);
   const first = Math.max(0, Math.floor(viewport.value.top / ROW_HEIGHT) - OVERSCAN);
   const last = Math.ceil((viewport.value.top + viewport.value.height) / ROW_HEIGHT) + OVERSCAN;
@@ -56,7 +56,7 @@ export function Events(): JSX.Element {
         tabIndex={0}
         aria-label="Events"
         aria-activedescendant={currentIndex.value < 0 ? undefined : `event${currentIndex.value}`}
-        onScroll={look}
+        onScroll={measureViewport}
         onKeyDown={moveSelection}
       >
         <div role="presentation" style={{ height: `${ROW_HEIGHT * events.length}px` }}>
@@ -68,8 +68,8 @@ export function Events(): JSX.Element {
 }
 
 function EventRow({ at, event: { number, text, times } }: { at: number; event: TimelineEvent }): JSX.Element {
-  const when = branch.value?.columns.at ?? new Float64Array();
-  const time = Number.isNaN(when[number - 1]) ? `${number}` : formatTime(when[number - 1], when[0], 1);
+  const stepTimes = branch.value?.columns.at ?? new Float64Array();
+  const time = Number.isNaN(stepTimes[number - 1]) ? `${number}` : formatTime(stepTimes[number - 1], stepTimes[0], 1);
   return (
     <div
       id={`event${at}`}
@@ -90,7 +90,7 @@ function Filter(): JSX.Element {
   const events = branch.value?.events ?? [];
   const toggle = (kind: EventKind): void => {
     const { value } = hiddenKinds;
-    hiddenKinds.value = new Set(value.has(kind) ? [...value].filter((one) => one !== kind) : [...value, kind]);
+    hiddenKinds.value = new Set(value.has(kind) ? [...value].filter((other) => other !== kind) : [...value, kind]);
   };
   return (
     <div class="filter" role="group" aria-label="Which events">

@@ -1,4 +1,5 @@
-// Creates the forks of the Replay tab, for the user or from a link.
+// Creates the forks of the Replay tab, for the user or from a link. The worker computes each fork as a new branch. Branch 0
+// is the recorded timeline, so fork `i` of the store is branch `i + 1`.
 import { batch } from "@preact/signals";
 import { parseJson } from "../../../base/parse_json.ts";
 import { reasonOf } from "../../../base/problem.ts";
@@ -33,7 +34,9 @@ export async function restoreForks(linked: readonly LinkedFork[]): Promise<reado
   const numbers = [0];
   for (const { at, insert, parent } of linked) {
     const fork = { parent: numbers[parent], at, insert };
-    const known = forks.value.findIndex((one, i) => formatFork(one) === formatFork(fork) && !numbers.includes(i + 1));
+    const known = forks.value.findIndex((existing, i) =>
+      formatFork(existing) === formatFork(fork) && !numbers.includes(i + 1)
+    );
     numbers.push(known >= 0 ? known + 1 : await addFork(fork, at === null ? 0 : await locate(fork.parent, at)));
   }
   return numbers;

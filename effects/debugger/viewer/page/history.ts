@@ -1,9 +1,11 @@
-// The browser's history. The URL has the fragment of the visible tab, and the entry's state has that of the other tab
-// too, so that a reload loses neither.
+// Stores the page's state in the browser's history, so that reloading and the back button restore it.
+//
+// Each of the two tabs describes its state as a URL fragment. The URL shows that of the visible tab, and `history.state`
+// holds both. A "session" is a series of history entries in which the playground's runs have only grown.
 import { type Tab, tab } from "./store.ts";
 
 interface EntryState extends Readonly<Record<Tab, string>> {
-  /** The playground's entries share an id for as long as its runs only grow. */
+  /** Going back within a session only moves the cursor, and keeps the later forks. */
   readonly sessionId: string;
 }
 
@@ -28,7 +30,7 @@ export function pushEntry(): void {
   history.pushState(state, "", location.hash || "#");
 }
 
-/** Call when the playground's runs are replaced. `id` continues the session of an earlier entry. */
+/** Call when the playground's runs are replaced. Passing `id` continues the session of an earlier entry. */
 export function beginSession(id: string = String(Math.random())): void {
   state = { ...state, sessionId: id };
 }

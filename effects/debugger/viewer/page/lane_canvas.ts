@@ -1,4 +1,4 @@
-// Maps steps and nodes to canvas coordinates.
+// Maps steps and nodes to canvas coordinates. Each node has a horizontal "lane", on which its steps are drawn along the axis.
 import { MARKS, type TimelineColumns } from "../../timeline/timeline.ts";
 import { type Axis, stepAt, stepPosition } from "./axis.ts";
 import type { Palette } from "./palette.ts";
@@ -43,18 +43,24 @@ export function laneAt(y: number, count: number, height: number): number {
 /** The number of steps sampled per pixel. */
 const SAMPLES_PER_PIXEL = 6;
 
+/** 2^32 divided by the golden ratio, for Fibonacci hashing. */
+const HASH_MULTIPLIER = 0x9e3779b1;
+
+/** A canvas with the geometry of one frame. */
 export class LaneCanvas {
   /** The first visible step. */
   readonly first: number;
   /** The last visible step. */
   readonly last: number;
+  /** The y coordinate of each lane. */
   readonly y: readonly number[];
   /** The average number of pixels per step. */
   readonly perStep: number;
   /** Pixels per axis unit. */
   readonly scale: number;
 
-  readonly #share: number;
+  /** A step is drawn if its 32-bit hash is at most this. */
+  readonly #sampleThreshold: number;
 
   constructor(
     readonly context: CanvasRenderingContext2D,
@@ -69,7 +75,7 @@ export class LaneCanvas {
     this.y = nodes.map((_, i) => MARGIN_TOP + (i + 0.5) * (height - MARGIN_TOP - MARGIN_BOTTOM) / nodes.length);
     this.perStep = (width - MARGIN_LEFT - MARGIN_RIGHT) / Math.max(1, this.last - this.first);
     this.scale = (width - MARGIN_LEFT - MARGIN_RIGHT) / (view.to - view.from);
-    this.#share = SAMPLES_PER_PIXEL * this.perStep * 2 ** 32;
+    this.#sampleThreshold = SAMPLES_PER_PIXEL * this.perStep * 2 ** 32;
   }
 
   /**
@@ -77,7 +83,7 @@ export class LaneCanvas {
    * aliasing with periodic steps.
    */
   isSampled(number: number): boolean {
-    return (Math.imul(number, 0x9e3779b1) >>> 0) <= this.#share;
+    return (Math.imul(number, HASH_MULTIPLIER) >>> 0) <= this.#sampleThreshold;
   }
 
   /** A step's x coordinate. */

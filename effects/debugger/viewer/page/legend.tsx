@@ -18,7 +18,7 @@ interface LegendItem {
   readonly path: string;
   readonly stroke: number;
   readonly dashes?: string;
-  readonly means: string;
+  readonly meaning: string;
 }
 
 const LEGEND_ITEMS: readonly LegendItem[] = [
@@ -28,7 +28,7 @@ const LEGEND_ITEMS: readonly LegendItem[] = [
     width: 12,
     path: "M3 3l10 10M13 3 3 13",
     stroke: 2,
-    means: "Below a step: something it sent was never received. Above it: something was refused.",
+    meaning: "Below a step: something it sent was never received. Above it: something was refused.",
   },
   {
     name: "late",
@@ -37,7 +37,7 @@ const LEGEND_ITEMS: readonly LegendItem[] = [
     path: "M0 8h16",
     stroke: 2,
     dashes: "4 2",
-    means: "A reordered, duplicated or delayed message. Select its step to see the whole arrow.",
+    meaning: "A reordered, duplicated or delayed message. Select its step to see the whole arrow.",
   },
   {
     name: "commit",
@@ -45,7 +45,7 @@ const LEGEND_ITEMS: readonly LegendItem[] = [
     width: 8,
     path: "M8 2v12",
     stroke: 4,
-    means: "The node's commit index advanced.",
+    meaning: "The node's commit index advanced.",
   },
 ];
 
@@ -60,9 +60,9 @@ export function Legend(): JSX.Element {
           <RoleIcon role={role} named /> {name}
         </li>
       ))}
-      {LEGEND_ITEMS.map((sign) => (
-        <li key={sign.name} title={sign.means}>
-          <LegendIcon sign={sign} /> {sign.name}
+      {LEGEND_ITEMS.map((item) => (
+        <li key={item.name} title={item.meaning}>
+          <LegendIcon item={item} /> {item.name}
         </li>
       ))}
     </ul>
@@ -75,12 +75,12 @@ export function LegendDetails(): JSX.Element {
     <>
       <h3>Symbols</h3>
       <dl>
-        {LEGEND_ITEMS.map((sign) => (
-          <div key={sign.name}>
+        {LEGEND_ITEMS.map((item) => (
+          <div key={item.name}>
             <dt>
-              <LegendIcon sign={sign} /> {sign.name}
+              <LegendIcon item={item} /> {item.name}
             </dt>
-            <dd>{sign.means}</dd>
+            <dd>{item.meaning}</dd>
           </div>
         ))}
         <div>
@@ -92,7 +92,7 @@ export function LegendDetails(): JSX.Element {
   );
 }
 
-function LegendIcon({ sign: { dashes, kind, path, stroke, width } }: { sign: LegendItem }): JSX.Element {
+function LegendIcon({ item: { dashes, kind, path, stroke, width } }: { item: LegendItem }): JSX.Element {
   return (
     <svg class={`sign ${kind}`} viewBox="0 0 16 16" width={width} height="12" aria-hidden="true">
       <path d={path} stroke="currentColor" stroke-width={stroke} stroke-dasharray={dashes} fill="none" />

@@ -17,18 +17,21 @@ import {
 } from "./store.ts";
 import { formatFragment, type StepFragment, withFile } from "./url_fragment.ts";
 
-/** What the page shows in place of an invalid link. That link stays in the URL, to be corrected, until the user acts. */
-let substitute: string | null = null;
+/**
+ * Set after a link has failed to open: the fragment of what the page shows instead. The invalid link stays in the URL, so
+ * that the user can correct it, until the page shows something else.
+ */
+let fallbackFragment: string | null = null;
 
-/** If `open` throws, the page says why, and leaves the link in the URL. */
+/** Runs `open`, which follows a link. If it throws, the page says why, and leaves the link in the URL. */
 export async function tryLink(open: () => Promise<void>): Promise<void> {
   linksBeingOpened.value++;
-  substitute = null;
+  fallbackFragment = null;
   try {
     await open();
   } catch (error) {
     if (error instanceof Cancelled) return;
-    substitute = formatFragment(shownLink());
+    fallbackFragment = formatFragment(shownLink());
     errorMessage.value = `This link cannot be opened: ${reasonOf(error).replace(/\.$/, "")}.`;
   } finally {
     linksBeingOpened.value--;
@@ -54,8 +57,8 @@ export function syncUrl(): void {
   const details = selectedDetails.value?.number === link.step ? selectedDetails.value : null;
   const fragment = withFile(formatFragment({ ...link, at: link.step > 0 ? details : null }), openedFile.value);
   clearTimeout(syncTimer);
-  if (branch.value === null || linksBeingOpened.value > 0 || formatFragment(link) === substitute) return;
-  substitute = null;
+  if (branch.value === null || linksBeingOpened.value > 0 || formatFragment(link) === fallbackFragment) return;
+  fallbackFragment = null;
   // A new fork must survive even an immediate reload.
   if (link.forks.length > syncedForks) setFragment("replay", fragment);
   syncedForks = link.forks.length;

@@ -7,8 +7,13 @@ const MAX_SHOWN_ENTRIES = 28;
 /** The minimum interval between updates of the details panel, which keeps the lanes smooth during scrubbing. */
 const THROTTLE_MS = 80;
 
+interface StepOfBranch {
+  readonly branch: number;
+  readonly number: number;
+}
+
 /** The step to request next, if any. */
-let nextStep: { readonly branch: number; readonly number: number } | null = null;
+let nextStep: StepOfBranch | null = null;
 let isRequestPending = false;
 
 /** Requests the selected step. Requests are throttled, and only the latest selection is kept. */
@@ -19,10 +24,10 @@ export async function loadSelected(): Promise<void> {
   if (isRequestPending) return;
   isRequestPending = true;
   while (nextStep !== null) {
-    const now: { readonly branch: number; readonly number: number } = nextStep;
+    const requested: StepOfBranch = nextStep;
     nextStep = null;
-    const answer = await client.ask({ type: "moment", ...now, entries: MAX_SHOWN_ENTRIES });
-    if (answer.type === "moment" && now.branch === branchIndex.value) selectedDetails.value = answer.moment;
+    const answer = await client.ask({ type: "moment", ...requested, entries: MAX_SHOWN_ENTRIES });
+    if (answer.type === "moment" && requested.branch === branchIndex.value) selectedDetails.value = answer.moment;
     await new Promise((resolve) => setTimeout(resolve, THROTTLE_MS));
   }
   isRequestPending = false;

@@ -62,13 +62,13 @@ const MARK_STRIP_HEIGHT = 8;
 /** Draws the static layer, which changes only with the size, timeline or theme. */
 function drawMinimap(
   context: CanvasRenderingContext2D,
-  mapped: MinimapData,
+  data: MinimapData,
   size: Size,
   colours: Palette,
 ): void {
   const { width, height } = size;
   context.clearRect(0, 0, width, height);
-  const { axis, length, nodes, pieces } = mapped;
+  const { axis, length, nodes, pieces } = data;
   const x = (number: number): number => positionToX(stepPosition(axis, number), axis, width);
   const row = (height - MARK_STRIP_HEIGHT) / Math.max(1, nodes.length);
   nodes.forEach((_, lane) => {
@@ -78,12 +78,12 @@ function drawMinimap(
     // Draw thicker lines last, so that a short campaign stays visible.
     for (const role of [0, 1, 2, 3]) {
       context.fillStyle = colours.roles[role];
-      const thick = Math.max(1, THICKNESS_BY_ROLE[role] * row);
-      roles.forEach((is, i) => {
-        if (is !== role) return;
+      const thickness = Math.max(1, THICKNESS_BY_ROLE[role] * row);
+      roles.forEach((spanRole, i) => {
+        if (spanRole !== role) return;
         const from = x(starts[i]);
         const to = x(starts[i + 1] ?? length);
-        context.fillRect(from, middle - thick / 2, Math.max(1, to - from), thick);
+        context.fillRect(from, middle - thickness / 2, Math.max(1, to - from), thickness);
       });
     }
     context.fillStyle = colours.raised;
@@ -91,28 +91,34 @@ function drawMinimap(
       context.fillRect(x(before) + 1, middle - row / 4, x(after) - x(before) - 1, row / 2);
     }
   });
-  drawDeliveryMarks(context, mapped, size, colours);
+  drawDeliveryMarks(context, data, size, colours);
   drawLabels(context, nodes, row, colours);
 }
 
-function drawDeliveryMarks(context: CanvasRenderingContext2D, mapped: MinimapData, size: Size, colours: Palette): void {
-  const { axis, columns, length } = mapped;
-  const fates = new Uint8Array(Math.ceil(size.width) + 1);
-  const interesting = MARKS.fault | MARKS.lost | MARKS.late;
+const SEVERITY = { none: 0, late: 1, lost: 2, fault: 3 } as const;
+
+function severityOf(columns: MinimapData["columns"], number: number): number {
+  const marks = columns.marks[number - 1];
+  if ((marks & MARKS.fault) !== 0) return SEVERITY.fault;
+  if ((marks & MARKS.lost) !== 0) return SEVERITY.lost;
+  return isLate(columns, number) ? SEVERITY.late : SEVERITY.none;
+}
+
+function drawDeliveryMarks(context: CanvasRenderingContext2D, data: MinimapData, size: Size, colours: Palette): void {
+  const { axis, columns, length } = data;
+  // Each pixel column shows the most severe problem among its steps.
+  const severities = new Uint8Array(Math.ceil(size.width) + 1);
   for (let number = 1; number <= length; number++) {
-    const marks = columns.marks[number - 1];
-    if ((marks & interesting) === 0) continue;
-    const at = Math.floor(positionToX(stepPosition(axis, number), axis, size.width));
-    let fate = 0; // the worst one of a pixel is drawn
-    if ((marks & MARKS.fault) !== 0) fate = 3;
-    else if ((marks & MARKS.lost) !== 0) fate = 2;
-    else if (isLate(columns, number)) fate = 1;
-    if (fate > fates[at]) fates[at] = fate;
+    const severity = severityOf(columns, number);
+    if (severity === SEVERITY.none) continue;
+    const x = Math.floor(positionToX(stepPosition(axis, number), axis, size.width));
+    severities[x] = Math.max(severities[x], severity);
   }
-  fates.forEach((fate, x) => {
-    if (fate === 0) return;
-    context.fillStyle = fate === 1 ? colours.late : colours.bad;
-    context.fillRect(x, size.height - (fate === 3 ? 7 : 5), 1, fate === 3 ? 6 : 3);
+  severities.forEach((severity, x) => {
+    if (severity === SEVERITY.none) return;
+    const { height, top } = severity === SEVERITY.fault ? { top: 7, height: 6 } : { top: 5, height: 3 };
+    context.fillStyle = severity === SEVERITY.late ? colours.late : colours.bad;
+    context.fillRect(x, size.height - top, 1, height);
   });
 }
 

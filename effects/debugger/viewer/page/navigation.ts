@@ -52,7 +52,11 @@ export function goToEnd(): void {
 export function selectFinding(finding: Finding): void {
   const { value } = branch;
   if (value === null) return;
-  const ends = [finding.from, finding.to ?? Infinity, ...finding.effects.flatMap((e) => "at" in e ? [e.at] : [])];
+  const ends = [
+    finding.from,
+    finding.to ?? Infinity,
+    ...finding.effects.flatMap((effect) => "at" in effect ? [effect.at] : []),
+  ];
   const last = Math.min(Math.max(...ends), value.columns.at[length.value - 1]);
   batch(() => {
     selectedFinding.value = finding;
@@ -124,19 +128,19 @@ export function zoom(factor: number): void {
 }
 
 /** Goes to the next step of the same node, or to the one before. */
-export function nextStepOfNode(by: number): void {
+export function nextStepOfNode(direction: 1 | -1): void {
   const node = branch.value?.columns.node ?? [];
-  if (selected.value === 0) return goToStep(by);
-  const own = node[selected.value - 1];
-  for (let at = selected.value + by; at >= 1 && at <= length.value; at += by) {
-    if (node[at - 1] === own) return goToStep(at);
+  if (selected.value === 0) return goToStep(direction);
+  const lane = node[selected.value - 1];
+  for (let at = selected.value + direction; at >= 1 && at <= length.value; at += direction) {
+    if (node[at - 1] === lane) return goToStep(at);
   }
 }
 
 /** Goes to the next event, or to the one before. */
-export function nextEvent(by: number): void {
+export function nextEvent(direction: 1 | -1): void {
   const events = branch.value?.events ?? [];
-  const next = by > 0
+  const next = direction > 0
     ? events.find(({ number }) => number > selected.value)
     : events.findLast(({ number }) => number < selected.value);
   if (next !== undefined) jumpToStep(next.number);

@@ -1,4 +1,7 @@
-// Loads the recordings, selects the initial step and handles later updates from the worker.
+// Opens recordings in the Replay tab, selects the initial step, and handles later updates from the worker.
+//
+// The recordings come from the server of `raftfold view`, or from local files that the user drops on the page. Each source
+// gets a worker of its own (`client.ts`). A large recording first arrives as a preview, and a live one keeps growing.
 import { batch } from "@preact/signals";
 import type { Finding } from "../../../runtime/findings/finding.ts";
 import type { Branch, WorkerEvent, WorkerResponse } from "../protocol.ts";
@@ -42,7 +45,7 @@ let initialView: View | null = null;
 /** Whether the server's recordings are open or being opened. */
 let hasAskedServer = false;
 /** The worker that is reading local files. The page keeps what it shows until those turn out to be readable. */
-let trial: Connection | null = null;
+let pendingConnection: Connection | null = null;
 
 /** Shows what the URL names. It opens the server's recordings, unless the URL refers to local files. */
 export async function openUrl(): Promise<void> {
@@ -81,13 +84,13 @@ export function showTab(next: Tab): void {
 
 export async function openFiles(files: readonly File[]): Promise<void> {
   const name = files.map(({ name }) => name).join(", ");
-  trial?.close();
+  pendingConnection?.close();
   const connection = new Connection();
-  trial = connection;
+  pendingConnection = connection;
   loadingFile.value = name;
   const answer = await connection.ask({ type: "open", files, whole: true });
-  if (trial !== connection) return;
-  trial = null;
+  if (pendingConnection !== connection) return;
+  pendingConnection = null;
   loadingFile.value = null;
   if (answer.type !== "opened") {
     connection.close();
@@ -156,7 +159,7 @@ function setOnlyBranch(branch: Branch | null): void {
 
 async function showFirstBranch(branch: Branch): Promise<void> {
   const cited = Object.values(branch.safety?.steps ?? {}).find((number) => number > 0);
-  const plays = location.hash === PLAY_FRAGMENT && !matchMedia("(prefers-reduced-motion: reduce)").matches;
+  const shouldPlay = location.hash === PLAY_FRAGMENT && !matchMedia("(prefers-reduced-motion: reduce)").matches;
   const isLinked = namesStep(fragmentOf("replay"));
   await batch(() => {
     setOnlyBranch(branch);
@@ -164,7 +167,7 @@ async function showFirstBranch(branch: Branch): Promise<void> {
     if (isLinked) selected.value = Math.min(1, branch.length);
     else if (cited !== undefined) zoomToStep(cited);
     else if (live.value) followFrom(RECENT_MS);
-    else if (plays) play();
+    else if (shouldPlay) play();
     else if (branch.findings.length > 0) selectFinding(branch.findings[0]);
     else selected.value = Math.min(1, branch.length);
     initialView = view.value;
@@ -221,47 +224,47 @@ function zoomToStep(step: number): void {
   jumpToStep(step);
 }
 
-function onEvent(news: WorkerEvent): void {
-  switch (news.type) {
+function onEvent(event: WorkerEvent): void {
+  switch (event.type) {
     case "progress":
-      progress.value = news.total === 0 ? 0 : news.done / news.total;
+      progress.value = event.total === 0 ? 0 : event.done / event.total;
       return;
     case "failed":
-      errorMessage.value = news.message;
+      errorMessage.value = event.message;
       return;
     case "waiting":
-      waitReason.value = news.message;
+      waitReason.value = event.message;
       return;
     case "grown":
       waitReason.value = "";
       isLoaded.value = true;
-      if (branches.value.length === 0) showFirstBranch(news.branch);
-      else extendBranch(news.branch);
+      if (branches.value.length === 0) showFirstBranch(event.branch);
+      else extendBranch(event.branch);
       return;
   }
 }
 
 /** Replaces a branch with a longer version. The selected step is kept, even if it was renumbered. */
-async function extendBranch(more: Branch): Promise<void> {
-  const was = selectedDetails.value;
+async function extendBranch(longer: Branch): Promise<void> {
+  const details = selectedDetails.value;
   let number = selected.value;
-  if (was !== null && was.number === number && number > 0 && branchIndex.value === more.branch) {
-    const { node, run, step } = was;
-    const answer = await client.ask({ type: "locate", branch: more.branch, node, run, step });
+  if (details !== null && details.number === number && number > 0 && branchIndex.value === longer.branch) {
+    const { node, run, step } = details;
+    const answer = await client.ask({ type: "locate", branch: longer.branch, node, run, step });
     // The user may have selected another step meanwhile.
     number = (selected.value === number && answer.type === "found" ? answer.number : null) ?? selected.value;
   }
   const isUntouched = view.value === initialView && !live.value;
   batch(() => {
-    branches.value = branches.value.map((old) => old.branch === more.branch ? more : old);
-    selectedFinding.value = more.findings.find((finding) => isSameIncident(finding, selectedFinding.value)) ?? null;
-    if (branchIndex.value !== more.branch) return;
+    branches.value = branches.value.map((old) => old.branch === longer.branch ? longer : old);
+    selectedFinding.value = longer.findings.find((finding) => isSameIncident(finding, selectedFinding.value)) ?? null;
+    if (branchIndex.value !== longer.branch) return;
     if (following.value) return goToEnd();
     if (isUntouched) view.value = fullView(axis.value);
-    if (isUntouched && more.findings.length > 0) return selectFinding(more.findings[0]);
-    const by = number - selected.value;
+    if (isUntouched && longer.findings.length > 0) return selectFinding(longer.findings[0]);
+    const shift = number - selected.value;
     selected.value = number;
-    if (scale.value === "steps" && by !== 0) view.value = panView(view.value, by, axis.value);
+    if (scale.value === "steps" && shift !== 0) view.value = panView(view.value, shift, axis.value);
   });
 }
 

@@ -6,10 +6,10 @@ import { HEAD_BYTES, kindOfContent, withoutLeadingZeros } from "../../open/conte
 import { type FileReader, type NodeRecording, readRecordings } from "../../open/read_recordings.ts";
 import type { ServedSources, SourceInfo } from "../protocol.ts";
 
-/** Opens the first `share` (0 to 1) of each recording. `read` receives the size of each downloaded chunk. */
+/** Opens the first `share` (0 to 1) of each recording. `onBytesRead` receives the size of each downloaded chunk. */
 export async function sourcesOf(
   { live, sources: infos }: ServedSources,
-  read: (bytes: number) => void,
+  onBytesRead: (bytes: number) => void,
   share: number,
   localFiles: readonly File[],
 ): Promise<readonly NodeRecording[]> {
@@ -20,7 +20,7 @@ export async function sourcesOf(
     // Live files are read one after another while they grow. Only their listed sizes are from the same moment. Beyond
     // those, a node that is read early would seem to have stopped recording while its peers still hear it.
     const maxBytes = live || share < 1 ? Math.ceil(info.bytes * share) : Infinity;
-    const downloader = new Downloader(maxBytes, read, local);
+    const downloader = new Downloader(maxBytes, onBytesRead, local);
     sources.push(...await readRecordings({ ...info, files: info.segments }, readerOf(info, downloader)));
   }
   return sources;
@@ -61,7 +61,7 @@ function readerOf({ format, name, segments }: SourceInfo, downloader: Downloader
     chunks: (url) => downloader.chunks(url),
     lines: (url, _count, options) => linesAt(url, downloader, options),
     canReread: true,
-    isDone: () => downloader.left <= 0,
+    isDone: () => downloader.bytesLeft <= 0,
     nameOf: (url) =>
       format === "log"
         ? name.split(", ")[segments.indexOf(url)]
@@ -76,15 +76,19 @@ async function* linesAt(
 ): AsyncGenerator<readonly string[]> {
   const text = new TextLines(options);
   for await (const bytes of downloader.chunks(url)) yield text.push(bytes);
-  if (downloader.left > 0) yield text.end();
+  if (downloader.bytesLeft > 0) yield text.end();
 }
 
 /** Streams URLs, or local files in their place, up to a total byte limit. */
 class Downloader {
-  readonly #read: (bytes: number) => void;
+  readonly #onBytesRead: (bytes: number) => void;
 
-  constructor(public left: number, read: (bytes: number) => void, readonly localFiles: ReadonlyMap<string, File>) {
-    this.#read = read;
+  constructor(
+    public bytesLeft: number,
+    onBytesRead: (bytes: number) => void,
+    readonly localFiles: ReadonlyMap<string, File>,
+  ) {
+    this.#onBytesRead = onBytesRead;
   }
 
   async *chunks(url: string): AsyncGenerator<Bytes> {
@@ -102,11 +106,11 @@ class Downloader {
   #limit(): TransformStream<Uint8Array<ArrayBuffer>, Uint8Array<ArrayBuffer>> {
     return new TransformStream({
       transform: (chunk, controller) => {
-        const taken = chunk.subarray(0, Math.min(chunk.length, this.left));
-        this.left -= taken.length;
-        this.#read(taken.length);
+        const taken = chunk.subarray(0, Math.min(chunk.length, this.bytesLeft));
+        this.bytesLeft -= taken.length;
+        this.#onBytesRead(taken.length);
         if (taken.length > 0) controller.enqueue(taken);
-        if (this.left <= 0) controller.terminate();
+        if (this.bytesLeft <= 0) controller.terminate();
       },
     });
   }
@@ -117,7 +121,7 @@ class Downloader {
       const { done, value } = await reader.read();
       return done ? null : value;
     } catch (error) {
-      if (this.left <= 0) return null;
+      if (this.bytesLeft <= 0) return null;
       throw error;
     }
   }
@@ -127,7 +131,7 @@ class Downloader {
 async function decompressed(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<ReadableStream<Bytes>> {
   const reader = bytes.getReader();
   let next = await reader.read();
-  const isPacked = next.value !== undefined && isGzip(next.value);
+  const isCompressed = next.value !== undefined && isGzip(next.value);
   const all = new ReadableStream<Uint8Array<ArrayBuffer>>({
     pull: async (controller) => {
       if (next.done) return controller.close();
@@ -135,5 +139,5 @@ async function decompressed(bytes: ReadableStream<Uint8Array<ArrayBuffer>>): Pro
       next = await reader.read();
     },
   });
-  return isPacked ? all.pipeThrough(new DecompressionStream("gzip")) : all;
+  return isCompressed ? all.pipeThrough(new DecompressionStream("gzip")) : all;
 }

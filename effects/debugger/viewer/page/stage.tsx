@@ -25,6 +25,7 @@ import { MARKS } from "../../timeline/timeline.ts";
 import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
 import type { Branch } from "../protocol.ts";
 import { formatTime } from "./format_time.ts";
+import { Gestures } from "./gestures.ts";
 
 const tooltip = signal<Tooltip | null>(null);
 /** The hit radius for steps, in pixels. */
@@ -34,7 +35,7 @@ const LANE_HEIGHT = 44;
 const VERTICAL_MARGINS = 50;
 
 export function LanesView(): JSX.Element {
-  const below = useCanvas((context, size) => {
+  const background = useCanvas((context, size) => {
     const lanes = currentLanes();
     if (lanes !== null) drawLanes(context, { ...lanes, spans: currentSpans() }, size, palette.value);
   });
@@ -53,11 +54,13 @@ export function LanesView(): JSX.Element {
     if (canvas.current === null) return;
     const { clientWidth } = canvas.current;
     if (!gestures.isActive) {
-      tooltip.value = tooltipAt(branch.value, stepNearPointer(event, canvas.current, false), event, clientWidth);
+      tooltip.value = tooltipAt(branch.value, stepNearPointer(event, canvas.current), event, clientWidth);
     } else if (gestures.move(event, clientWidth)) tooltip.value = null;
   };
   const onUp = (event: PointerEvent): void => {
-    if (gestures.up(event) && canvas.current !== null) goToStep(stepNearPointer(event, canvas.current, true));
+    if (!gestures.up(event) || canvas.current === null) return;
+    const position = xToPosition(event.offsetX, view.value, canvas.current.clientWidth);
+    goToStep(stepNearPointer(event, canvas.current) || stepAt(axis.value, position));
   };
   const onWheel = (event: WheelEvent): void => {
     event.preventDefault();
@@ -79,7 +82,7 @@ export function LanesView(): JSX.Element {
       role="img"
       aria-label={`Lanes of ${count} nodes. ${selectedDetails.value?.input ?? ""}`}
     >
-      <canvas ref={below} />
+      <canvas ref={background} />
       <canvas
         ref={canvas}
         class="lanes"
@@ -115,81 +118,28 @@ function currentSpans(): readonly Span[] {
   }));
 }
 
-/** The nearest step on the lane under the pointer. If there is none, returns 0, or with `any` a step of any lane. */
-function stepNearPointer(event: PointerEvent, canvas: HTMLCanvasElement, any: boolean): number {
+/** The nearest step on the lane under the pointer. Returns 0 if none is within reach. */
+function stepNearPointer(event: PointerEvent, canvas: HTMLCanvasElement): number {
   const { value } = branch;
   if (value === null) return 0;
   const at = xToPosition(event.offsetX, view.value, canvas.clientWidth);
   const lane = laneAt(event.offsetY, value.nodes.length, canvas.clientHeight);
   const reach = HIT_RADIUS * (view.value.to - view.value.from) / canvas.clientWidth;
-  const found = nearestMatchingStep(axis.value, at, reach, (number) => value.columns.node[number - 1] === lane);
-  return found === 0 && any ? stepAt(axis.value, at) : found;
+  return nearestMatchingStep(axis.value, at, reach, (number) => value.columns.node[number - 1] === lane);
 }
 
-function nearestMatchingStep(axis: Axis, place: number, reach: number, isMeant: (number: number) => boolean): number {
+function nearestMatchingStep(axis: Axis, place: number, reach: number, isWanted: (number: number) => boolean): number {
   let best = 0;
   let distance = Infinity;
   const last = stepAt(axis, place + reach);
   for (let number = Math.max(1, stepAt(axis, place - reach)); number <= last; number++) {
     const away = Math.abs(stepPosition(axis, number) - place);
-    if (away < distance && isMeant(number)) {
+    if (away < distance && isWanted(number)) {
       best = number;
       distance = away;
     }
   }
   return best;
-}
-
-/** The movement in pixels that turns a click into a drag. */
-const DRAG_THRESHOLD = 4;
-
-/** Tracks the pressed pointers. */
-class Gestures {
-  readonly #at = new Map<number, number>();
-  /** Whether the current gesture has panned or zoomed. */
-  #acted = false;
-
-  /** Whether a pointer is down. */
-  get isActive(): boolean {
-    return this.#at.size > 0;
-  }
-
-  down({ offsetX, pointerId }: PointerEvent): void {
-    this.#at.set(pointerId, offsetX);
-    this.#acted = this.#at.size > 1;
-  }
-
-  /** Handles a pointer move, and returns whether the view changed. */
-  move({ offsetX, pointerId }: PointerEvent, width: number): boolean {
-    const was = this.#at.get(pointerId);
-    if (was === undefined) return false;
-    if (!this.#acted && Math.abs(offsetX - was) < DRAG_THRESHOLD) return false;
-    this.#acted = true;
-    const other = [...this.#at].find(([id]) => id !== pointerId)?.[1];
-    if (other === undefined) view.value = panView(view.value, -this.#places(offsetX - was, width), axis.value);
-    else pinch(was, offsetX, other, width);
-    this.#at.set(pointerId, offsetX);
-    return true;
-  }
-
-  /** Handles a pointer release, and returns whether it was a click. */
-  up({ pointerId }: PointerEvent): boolean {
-    return this.#at.delete(pointerId) && !this.#acted;
-  }
-
-  #places(pixels: number, width: number): number {
-    return pixels * (view.value.to - view.value.from) / width;
-  }
-}
-
-/** A lower bound on the finger distance in pixels, which keeps the zoom factor finite. */
-const MIN_PINCH_DISTANCE = 10;
-
-/** Zooms around the finger that did not move. */
-function pinch(was: number, is: number, other: number, width: number): void {
-  const factor = Math.max(MIN_PINCH_DISTANCE, Math.abs(was - other)) /
-    Math.max(MIN_PINCH_DISTANCE, Math.abs(is - other));
-  view.value = zoomView(view.value, factor, xToPosition(other, view.value, width), axis.value);
 }
 
 /** A tooltip's text and position. */

@@ -35,11 +35,11 @@ export function Toolbar(): JSX.Element {
     <div class="bar">
       <div class="buttons" role="group" aria-label="Steps">
         <IconButton label="First step" icon="first" onClick={() => jumpToStep(0)} />
-        <IconButton label="Previous event" icon="before" onClick={() => nextEvent(-1)} />
-        <IconButton label="Previous step" icon="back" onClick={() => goToStep(selected.value - 1)} />
-        <IconButton label={isPlaying ? "Pause" : "Play"} icon={isPlaying ? "pause" : "run"} onClick={play} />
-        <IconButton label="Next step" icon="on" onClick={() => goToStep(selected.value + 1)} />
-        <IconButton label="Next event" icon="after" onClick={() => nextEvent(1)} />
+        <IconButton label="Previous event" icon="previousEvent" onClick={() => nextEvent(-1)} />
+        <IconButton label="Previous step" icon="previous" onClick={() => goToStep(selected.value - 1)} />
+        <IconButton label={isPlaying ? "Pause" : "Play"} icon={isPlaying ? "pause" : "play"} onClick={play} />
+        <IconButton label="Next step" icon="next" onClick={() => goToStep(selected.value + 1)} />
+        <IconButton label="Next event" icon="nextEvent" onClick={() => nextEvent(1)} />
         <IconButton label={live.value ? "Now" : "Last step"} icon="last" onClick={goToEnd} />
       </div>
       <output class="where" aria-hidden="true">
@@ -47,9 +47,9 @@ export function Toolbar(): JSX.Element {
       </output>
       {live.value ? <FollowToggle /> : null}
       <div class="buttons" role="group" aria-label="Zoom">
-        <IconButton label="Zoom in" icon="closer" onClick={() => zoom(ZOOM_IN)} />
-        <IconButton label="Zoom out" icon="further" onClick={() => zoom(ZOOM_OUT)} />
-        <IconButton label="Zoom to fit" icon="whole" onClick={() => view.value = fullView(axis.value)} />
+        <IconButton label="Zoom in" icon="zoomIn" onClick={() => zoom(ZOOM_IN)} />
+        <IconButton label="Zoom out" icon="zoomOut" onClick={() => zoom(ZOOM_OUT)} />
+        <IconButton label="Zoom to fit" icon="zoomToFit" onClick={() => view.value = fullView(axis.value)} />
       </div>
       {branch.value !== null && hasTimestamps(branch.value) ? <AxisUnitSwitch /> : null}
       <TestSelector />

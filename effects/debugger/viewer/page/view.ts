@@ -12,12 +12,15 @@ export function fullView({ from, to }: Axis): View {
   return { from, to };
 }
 
+/** The minimum padding on each side, as a fraction of the padded range and of the whole axis. */
+const PADDING = { ofRange: 0.35, ofAxis: 0.02 } as const;
 /** Pads a range on both sides. */
 export function paddedView({ from, to }: View, axis: Axis): View {
-  const room = Math.max((to - from) * 0.35, (axis.to - axis.from) * 0.02, axis.minSpan);
+  const room = Math.max((to - from) * PADDING.ofRange, (axis.to - axis.from) * PADDING.ofAxis, axis.minSpan);
   return clampView({ from: from - room, to: to + room }, axis);
 }
 
+/** Scales the view's width by `factor`, and keeps `place` at the same point on the screen. */
 export function zoomView(view: View, factor: number, place: number, axis: Axis): View {
   const span = view.to - view.from;
   const wanted = Math.max(span * factor, axis.minSpan);

@@ -1,4 +1,7 @@
-// The page's worker. It loads recordings, runs the reducer and responds to the page's requests.
+// The page's worker. It loads recordings, runs the reducer and responds to the page's requests (`../protocol.ts`).
+//
+// A large recording is first loaded in part, as a preview, and a live one is polled. The log of another Raft implementation is
+// shown as it was logged. Only a fork of it needs the reducer, which then runs on the logged messages: an "illustration".
 import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../edit/fork_timeline.ts";
@@ -59,13 +62,13 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
     switch (request.type) {
       case "open":
         localFiles = request.files;
-        return await open(request.whole || localFiles.length > 0);
+        return await open({ allowsPreview: !request.whole && localFiles.length === 0 });
       case "test":
         return showTest(request.test);
       case "moment": {
         const { branch, number, entries } = request;
-        const moment = stepDetails(timelines[branch], number, entries);
-        const shown = foreign !== null && branch === 0 ? asLogged(moment, foreign.timeline) : moment;
+        const details = stepDetails(timelines[branch], number, entries);
+        const shown = foreign !== null && branch === 0 ? asLogged(details, foreign.timeline) : details;
         return { type: "moment", moment: withNames(report?.isIllustration ? withoutLosses(shown) : shown) };
       }
       case "search":
@@ -82,7 +85,7 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
   }
 }
 
-async function open(whole: boolean): Promise<WorkerResponse> {
+async function open({ allowsPreview }: { readonly allowsPreview: boolean }): Promise<WorkerResponse> {
   for (;;) {
     const served = localFiles.length > 0 ? await describeFiles(localFiles) : await fetchSources();
     if (served === null) return { type: "static" };
@@ -90,7 +93,8 @@ async function open(whole: boolean): Promise<WorkerResponse> {
     const bytes = sizeOf(served);
     // A prefix of a message log would give an incomplete safety report.
     const isLog = served.sources.some(({ format }) => format === "log");
-    let share = live || isLog || whole || bytes <= MAX_BYTES_WITHOUT_PREVIEW ? 1 : PREVIEW_BYTES / bytes;
+    const needsPreview = allowsPreview && !live && !isLog && bytes > MAX_BYTES_WITHOUT_PREVIEW;
+    let share = needsPreview ? PREVIEW_BYTES / bytes : 1;
     let built = await load(served, share);
     // The preview may not reach the requested run, so retry with the whole file.
     if (E.isLeft(built) && share < 1) {
@@ -101,7 +105,12 @@ async function open(whole: boolean): Promise<WorkerResponse> {
       timelines[0] = built.right;
       if (live) setTimeout(refresh, POLL_MS);
       else if (share < 1) setTimeout(refresh, BACKGROUND_LOAD_DELAY_MS);
-      return { type: "opened", branch: toBranch(0, "recorded", 0, share === 1), live, complete: share === 1 };
+      return {
+        type: "opened",
+        branch: recordedBranch(share === 1 ? "complete" : "preview"),
+        live,
+        complete: share === 1,
+      };
     }
     if (!live) return { type: "failed", message: built.left };
     // The nodes may not have begun yet.
@@ -114,7 +123,7 @@ function showTest(test: number): WorkerResponse {
   if (foreign?.stories[test] === undefined) return { type: "failed", message: `The log has no test ${test}.` };
   foreign = { ...foreign, test, timeline: buildLoggedTimeline(foreign.stories[test]) };
   timelines.splice(0, Infinity, foreign.timeline);
-  return { type: "opened", branch: toBranch(0, "recorded", 0), live, complete: true };
+  return { type: "opened", branch: recordedBranch("complete"), live, complete: true };
 }
 
 function sizeOf({ sources }: ServedSources): number {
@@ -196,7 +205,7 @@ async function reloadSources(served: ServedSources): Promise<void> {
   const built = await load(served);
   if (E.isRight(built)) {
     timelines[0] = built.right;
-    post({ id: null, news: { type: "grown", branch: toBranch(0, "recorded", 0) } });
+    post({ id: null, news: { type: "grown", branch: recordedBranch("complete") } });
   } else if (live) post({ id: null, news: { type: "waiting", message: built.left } });
   else post({ id: null, news: { type: "failed", message: built.left } });
 }
@@ -235,15 +244,8 @@ async function fork(
     : await logged.illustrate(logged.stories[logged.test]?.test?.name);
   if (E.isLeft(built)) return { type: "failed", message: built.left.message };
   const base = built.right;
-  const stepOf = (number: number): number => {
-    if (logged === null || number === 0) return number;
-    // The lines of merged files are not in order, so they cannot be searched by halves.
-    const line = logged.timeline.lineOf(number);
-    for (let step = 1; step <= base.length; step++) {
-      if (base.step(step).place.at === line && isFromPeer(base.step(step).message)) return step;
-    }
-    return stepAtLine(base, line);
-  };
+  const stepOf = (number: number): number =>
+    logged === null || number === 0 ? number : stepOfLine(base, logged.timeline.lineOf(number));
   const dropped = drop.map(stepOf);
   const from = Math.min(stepOf(at), ...dropped.map((number) => number - 1));
   const number = timelines.length;
@@ -252,7 +254,32 @@ async function fork(
   return { type: "opened", branch: toBranch(number, name, from + 1), live, complete: true };
 }
 
-function toBranch(branch: number, name: string, differsFrom: number, isWhole = true): Branch {
+/** The step of an illustration that corresponds to a logged line. */
+function stepOfLine(illustration: Timeline, line: number): number {
+  // The lines of merged files are not in order, so a binary search alone could miss it.
+  for (let number = 1; number <= illustration.length; number++) {
+    const step = illustration.step(number);
+    if (step.place.at === line && isFromPeer(step.message)) return number;
+  }
+  return stepAtLine(illustration, line);
+}
+
+/** The branch of the recorded timeline. Only it has a safety report and a diagnosis. */
+function recordedBranch(extent: "complete" | "preview"): Branch {
+  const [timeline] = timelines;
+  const branch = toBranch(0, "recorded", 0);
+  const stepAt = foreign?.timeline.stepAt ??
+    ((file: string, line: number) => isRenumbered ? stepAtPlace(timeline, file, line) : stepAtLine(timeline, line));
+  const diagnosis = extent === "complete" && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS;
+  return {
+    ...branch,
+    ...diagnosis,
+    source: foreign === null ? branch.source : "log",
+    safety: report === undefined ? null : linkSafetyReport(report, stepAt),
+  };
+}
+
+function toBranch(branch: number, name: string, differsFrom: number): Branch {
   const timeline = timelines[branch];
   const { columns, length, nodes } = timeline;
   if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
@@ -270,41 +297,35 @@ function toBranch(branch: number, name: string, differsFrom: number, isWhole = t
     test: foreign?.test ?? 0,
     events: eventsOf(timeline).map((event) => ({ ...event, text: inText(event.text) })),
     names: nodes.map((id) => inText(String(id))),
-    source: foreign !== null && branch === 0 ? "log" : report?.isIllustration ? "illustration" : "reducer",
-    safety: branch === 0 && report !== undefined
-      ? linkSafetyReport(
-        report,
-        foreign?.timeline.stepAt ??
-          ((file, line) => isRenumbered ? stepAtPlace(timeline, file, line) : stepAtLine(timeline, line)),
-      )
-      : null,
-    ...isWhole && branch === 0 && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS,
+    source: report?.isIllustration ? "illustration" : "reducer",
+    safety: null,
+    ...NO_DIAGNOSIS,
   };
 }
 
 // A message that the reducer would send and another implementation's log lacks may never have been sent.
-function withoutLosses(moment: StepDetails): StepDetails {
+function withoutLosses(details: StepDetails): StepDetails {
   return {
-    ...moment,
-    deliveries: moment.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),
+    ...details,
+    deliveries: details.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),
   };
 }
 
 /** Leaves out what only a reducer's state has. */
-function asLogged(moment: StepDetails, timeline: LoggedTimeline): StepDetails {
-  if (moment.number === 0) return moment;
-  const changes = describeLoggedChanges(timelines[0], moment.number);
-  return { ...moment, input: timeline.describeInput(moment.number), changes, effects: [], vote: null };
+function asLogged(details: StepDetails, timeline: LoggedTimeline): StepDetails {
+  if (details.number === 0) return details;
+  const changes = describeLoggedChanges(timelines[0], details.number);
+  return { ...details, input: timeline.describeInput(details.number), changes, effects: [], vote: null };
 }
 
 function inText(text: string): string {
   return foreign?.names.inText(text) ?? text;
 }
 
-function withNames(moment: StepDetails): StepDetails {
-  const { changes, deliveries, effects, input, reason, vote } = moment;
+function withNames(details: StepDetails): StepDetails {
+  const { changes, deliveries, effects, input, reason, vote } = details;
   return {
-    ...moment,
+    ...details,
     input: inText(input),
     reason: reason && inText(reason),
     vote: vote && inText(vote),

@@ -57,7 +57,7 @@ export function parseActions(text: string, maxCount: number = MAX_ACTIONS): read
 function parseAction(word: string): Action {
   const [name, ...args] = word.split(":");
   if (name === "propose" && args.length === 2) return parseProposal(args[0], args[1]);
-  const action = actionOn(name, args.map(parseNumber));
+  const action = buildAction(name, args.map(parseNumber));
   if (action === null) throw new Error(`“${word.slice(0, MAX_QUOTED_CHARS)}” is not an action`);
   return action;
 }
@@ -71,7 +71,7 @@ function parseProposal(node: string, encoded: string): Action {
 }
 
 /** Returns null if the name is unknown, or if the numbers do not fit it. */
-function actionOn(name: string, numbers: readonly number[]): Action | null {
+function buildAction(name: string, numbers: readonly number[]): Action | null {
   const [node, peer] = numbers;
   const isPair = numbers.length === 2 && node !== peer;
   switch (name) {

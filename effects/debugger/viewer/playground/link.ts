@@ -137,7 +137,7 @@ function runAt(runs: readonly Run[], index: number): Run {
 
 /** A script relies on the timeouts of its own seed, so any other seed is free play. */
 function presetWith(id: string, seed: number): Preset {
-  const preset = id === "" ? PRESETS[0] : PRESETS.find((one) => one.id === id);
+  const preset = id === "" ? PRESETS[0] : PRESETS.find((candidate) => candidate.id === id);
   if (preset === undefined) throw new Error(`the scenario must be one of ${PRESETS.map(({ id }) => id).join(", ")}`);
   return seed === DEFAULT_SEED ? preset : { ...preset, options: { ...preset.options, seed }, chapters: [] };
 }

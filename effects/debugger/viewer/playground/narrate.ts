@@ -1,6 +1,6 @@
 // Explains the events of a playground run to someone who is learning Raft.
 import * as O from "fp-ts/lib/Option.js";
-import type { Append, PeerMessage } from "../../../../core/message.ts";
+import type { Append, AppendResponse, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
 import { majority } from "../../../../core/quorum.ts";
@@ -106,21 +106,25 @@ function narrateInput(step: Stepped): Note[] {
       `Node ${id} gets ${message.granted ? "a vote" : "a refusal"} from node ${from} and has ${tally}.`,
     );
   }
-  if (message.type === "AppendResponse" && after.role === "leader") {
-    const retry = step.outbox.find((effect) => effect.type === "Send")?.message;
-    if (isRejection(message) && retry?.type === "Append") {
-      return note("log", `Leader ${id} retries node ${from} from index ${retry.prev.index + 1} (§5.3).`);
-    }
-    if (!isRejection(message)) {
-      const isOldTerm = message.index > after.commit && after.log.termAt(message.index) < after.term;
-      const learns = `Leader ${id} learns that node ${from} matches up to index ${message.index}`;
-      return isOldTerm
-        ? note("commit", `${learns}, but may not commit an earlier term's entry by counting replicas (§5.4.2).`)
-        : note("routine", `${learns}.`);
-    }
-  }
+  const response = message.type === "AppendResponse" && after.role === "leader" ? narrateResponse(step, message) : null;
+  if (response !== null) return response;
   const effect = type === "Heartbeat" ? " and resets its election timer" : "";
   return note("routine", `Node ${id} receives ${type} from node ${from}${effect}.`);
+}
+
+/** What a leader does with a follower's response. Null for a rejection that causes no retry. */
+function narrateResponse({ after, outbox }: Stepped, message: AppendResponse): Note[] | null {
+  const { from, index } = message;
+  if (isRejection(message)) {
+    const retry = outbox.find((effect) => effect.type === "Send")?.message;
+    if (retry?.type !== "Append") return null;
+    return note("log", `Leader ${after.id} retries node ${from} from index ${retry.prev.index + 1} (§5.3).`);
+  }
+  const isOldTerm = index > after.commit && after.log.termAt(index) < after.term;
+  const learns = `Leader ${after.id} learns that node ${from} matches up to index ${index}`;
+  return isOldTerm
+    ? note("commit", `${learns}, but may not commit an earlier term's entry by counting replicas (§5.4.2).`)
+    : note("routine", `${learns}.`);
 }
 
 function narrateAppend({ before, after }: Stepped, { prev, from }: Append): Note[] {

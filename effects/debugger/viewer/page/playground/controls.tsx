@@ -66,14 +66,14 @@ export function shortcut({ key }: KeyboardEvent): (() => void) | null {
 export function Scenarios(): JSX.Element {
   return (
     <div class="row scenarios" role="group" aria-label="Scenario">
-      {PRESETS.map((one) => (
+      {PRESETS.map((scenario) => (
         <button
-          key={one.id}
+          key={scenario.id}
           type="button"
-          aria-pressed={one.id === preset.value.id}
-          onClick={() => load(one)}
+          aria-pressed={scenario.id === preset.value.id}
+          onClick={() => load(scenario)}
         >
-          {one.title}
+          {scenario.title}
         </button>
       ))}
     </div>
@@ -97,13 +97,13 @@ export function Playback(): JSX.Element {
   return (
     <div class="row playback" role="group" aria-label="Playback">
       <div class="buttons">
-        <IconButton label="Previous event" icon="back" onClick={stepBack} />
+        <IconButton label="Previous event" icon="previous" onClick={stepBack} />
         <IconButton
           label={playing.value ? "Pause" : "Play"}
-          icon={playing.value ? "pause" : "run"}
+          icon={playing.value ? "pause" : "play"}
           onClick={togglePlay}
         />
-        <IconButton label="Next event" icon="on" onClick={stepForward} />
+        <IconButton label="Next event" icon="next" onClick={stepForward} />
       </div>
       <input
         type="range"

@@ -41,8 +41,11 @@ const session: ReadonlySignal<Session> = computed(() => ({
 export const link: ReadonlySignal<string> = computed(() => formatLink(session.value));
 const isLinkable: ReadonlySignal<boolean> = computed(() => fitsInLink(session.value));
 
-/** What the page shows in place of an invalid link. That link stays in the URL, to be corrected, until the user acts. */
-let substitute: string | null = null;
+/**
+ * Set after a link has failed to open: the link of what the page shows instead. The invalid link stays in the URL, so that
+ * the user can correct it, until the page shows something else.
+ */
+let fallbackLink: string | null = null;
 
 /** Starts a scenario from its first frame. The browser's history keeps the current runs. */
 export function load(next: Preset): void {
@@ -55,10 +58,10 @@ export function load(next: Preset): void {
 /** Shows the runs of the browser's current entry. */
 export function openLink(fragment: string): void {
   const linked = parseLink(fragment);
-  substitute = null;
+  fallbackLink = null;
   if (E.isLeft(linked)) {
     seek(cursor.value);
-    substitute = link.value;
+    fallbackLink = link.value;
     errorMessage.value = linked.left;
   } else if (isEntryOfThisSession() && hasAllRunsOf(linked.right)) {
     // The entry is older than some forks, which the back button must not lose.
@@ -91,8 +94,8 @@ function show(next: Session): void {
 
 /** Writes all runs into the URL, so that a reload or a link restores them. */
 export function updateUrl(): void {
-  if (link.peek() === substitute) return;
-  substitute = null;
+  if (link.peek() === fallbackLink) return;
+  fallbackLink = null;
   if (isLinkable.peek()) setFragment("playground", link.peek());
   else errorMessage.value = "The runs are now too long for a link, so a reload would lose the latest steps. Save them.";
 }
@@ -111,7 +114,7 @@ export function syncLink(): () => void {
 export function keepInHistory(): void {
   updateUrl();
   pushEntry();
-  substitute = null;
+  fallbackLink = null;
 }
 
 /** Pauses at a frame of a run. */
@@ -199,12 +202,16 @@ export function animate(): () => void {
 function elapse(ms: number): void {
   phase.value += ms * speed.value / TICK_MS;
   while (playing.value) {
-    const duration = (frames.value[cursor.value + 1]?.action?.[0] ?? "tick") === "tick" ? 1 : 0;
+    // Only a tick takes time. After the last frame, playback adds ticks.
+    const nextAction = frames.value[cursor.value + 1]?.action?.[0] ?? "tick";
+    const duration = nextAction === "tick" ? 1 : 0;
     if (phase.value < duration) return;
     phase.value -= duration;
     advance();
+
     const { chapter } = frame.value;
-    if (chapter !== null && chapter !== runs.value[0][cursor.value + 1]?.chapter) seek(cursor.value);
+    const endsChapter = chapter !== null && chapter !== runs.value[0][cursor.value + 1]?.chapter;
+    if (endsChapter) seek(cursor.value);
   }
 }
 

@@ -1,0 +1,90 @@
+// Parses the queries of the viewer's search box, which use the terms of `explain`: `key a`, `term 3`, `index 17`, `node 2`,
+// `ticket 40`, `step 2:310`, a message type, or a combination of them.
+import * as E from "fp-ts/lib/Either.js";
+import type { Either } from "fp-ts/lib/Either.js";
+import { MESSAGE_TYPES } from "../../wire/message_table.ts";
+import { MARKS } from "../timeline/timeline.ts";
+
+/** Conditions on a step. Null matches anything. */
+export interface Query {
+  readonly node: number | null;
+  /** The node's term after the step. */
+  readonly term: number | null;
+  /** An index that the step appends, acknowledges or commits. */
+  readonly index: number | null;
+  /** The ticket of a request that the step receives or rejects. */
+  readonly ticket: number | null;
+  readonly message: number | null;
+  /** A bit mask of `MARKS`, at least one of which must be set. */
+  readonly marks: number;
+  /** The step's number in the timeline or, with `node`, in that node's run. */
+  readonly step: number | null;
+  /** A key that the step proposes to write. */
+  readonly key: string | null;
+}
+
+const EMPTY_QUERY: Query = {
+  node: null,
+  term: null,
+  index: null,
+  ticket: null,
+  message: null,
+  marks: 0,
+  step: null,
+  key: null,
+};
+
+/** Keywords that take a number. */
+const NUMERIC_KEYWORDS: readonly string[] = ["node", "term", "index", "ticket", "step"];
+
+const MARK_KEYWORDS: ReadonlyMap<string, number> = new Map(Object.entries({
+  election: MARKS.role,
+  role: MARKS.role,
+  leader: MARKS.role,
+  commit: MARKS.commit,
+  snapshot: MARKS.snapshot,
+  configuration: MARKS.configuration,
+  rejected: MARKS.rejected,
+  fault: MARKS.fault,
+  lost: MARKS.lost,
+  late: MARKS.late,
+}));
+
+/** Parses a query or returns an error message. A single unrecognized word is treated as a key. */
+export function parseQuery(text: string): Either<string, Query> {
+  const key = /^\s*(?:--)?key[\s:=]+(.+)$/i.exec(text)?.[1];
+  if (key !== undefined) return E.right({ ...EMPTY_QUERY, key: key.trim() });
+  const nodeStep = /^\s*(?:--)?step[\s:=]+(\d+):(\d+)\s*$/i.exec(text);
+  if (nodeStep !== null) return E.right({ ...EMPTY_QUERY, node: Number(nodeStep[1]), step: Number(nodeStep[2]) });
+  const words = text.trim().split(/[\s:=#,]+/).filter((word) => word !== "").map((word) => word.replace(/^--/, ""));
+  if (words.length === 0) return E.left(`Type for example "key a", "00:46:16", "term 3", "node 2 Append", "lost".`);
+  let query = EMPTY_QUERY;
+  for (let i = 0; i < words.length; i++) {
+    const word = words[i].toLowerCase();
+    if (NUMERIC_KEYWORDS.includes(word)) {
+      const number = Number(words[++i]);
+      if (!Number.isSafeInteger(number) || number < 0) {
+        return E.left(`"${word}" must be followed by a non-negative integer.`);
+      }
+      query = { ...query, [word]: number };
+    } else if (MARK_KEYWORDS.has(word)) query = { ...query, marks: query.marks | (MARK_KEYWORDS.get(word) ?? 0) };
+    else {
+      const message = messageTagOf(word);
+      if (message === null && words.length === 1) return E.right({ ...EMPTY_QUERY, key: text.trim() });
+      if (message === null) {
+        const names = [...MARK_KEYWORDS.keys()].join(", ");
+        const numeric = NUMERIC_KEYWORDS.join(", ");
+        return E.left(
+          `Unknown search term "${words[i]}". Use key, ${numeric}, a time, a message type, or ${names}.`,
+        );
+      }
+      query = { ...query, message };
+    }
+  }
+  return E.right(query);
+}
+
+function messageTagOf(word: string): number | null {
+  for (let tag = 0; tag < 256; tag++) if (MESSAGE_TYPES.name(tag)?.toLowerCase() === word) return tag;
+  return null;
+}
