@@ -14,7 +14,7 @@ import type { App, MachineContext } from "../sim/app.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 
 /** An edge of the graph. */
-type Step =
+type Edge =
   /** Apply a batch of entries. */
   | { readonly type: "batch"; readonly entries: readonly Entry[] }
   /** Take a snapshot and restore a new state machine from it. */
@@ -51,19 +51,19 @@ export class ApplyGraph {
   }
 
   /** All maximal paths from the empty log, shortest first. */
-  paths(): readonly (readonly Step[])[] {
-    const paths: (readonly Step[])[] = [];
-    let open: { readonly at: string; readonly steps: readonly Step[] }[] = [{ at: "0/0", steps: [] }];
-    while (open.length > 0 && paths.length < MAX_PATHS) {
-      const next: typeof open = [];
-      for (const { at, steps } of open) {
+  paths(): readonly (readonly Edge[])[] {
+    const paths: (readonly Edge[])[] = [];
+    let frontier: { readonly at: string; readonly steps: readonly Edge[] }[] = [{ at: "0/0", steps: [] }];
+    while (frontier.length > 0 && paths.length < MAX_PATHS) {
+      const next: typeof frontier = [];
+      for (const { at, steps } of frontier) {
         const batches = this.#batches.get(at);
-        const again = this.#snapshots.has(at) && steps.at(-1)?.type === "batch";
-        if (again) next.push({ at, steps: [...steps, { type: "restored" }] });
+        const canRestore = this.#snapshots.has(at) && steps.at(-1)?.type === "batch";
+        if (canRestore) next.push({ at, steps: [...steps, { type: "restored" }] });
         for (const [to, entries] of batches ?? []) next.push({ at: to, steps: [...steps, { type: "batch", entries }] });
-        if (batches === undefined && !again) paths.push(steps);
+        if (batches === undefined && !canRestore) paths.push(steps);
       }
-      open = next;
+      frontier = next;
     }
     return paths;
   }
@@ -72,7 +72,7 @@ export class ApplyGraph {
   async divergence<Command, Reply, Query, Answer>(
     app: App<Command, Reply, Query, Answer>,
   ): Promise<Divergence | null> {
-    const known = new Map<string, { readonly reply: Bytes; readonly path: readonly Step[] }>();
+    const known = new Map<string, { readonly reply: Bytes; readonly path: readonly Edge[] }>();
     for (const path of this.paths()) {
       for (const { place, reply, steps } of await repliesAlong(app, path)) {
         const before = known.get(place);
@@ -104,7 +104,7 @@ interface ObservedReply {
 
 async function repliesAlong<Command, Reply, Query, Answer>(
   app: App<Command, Reply, Query, Answer>,
-  path: readonly Step[],
+  path: readonly Edge[],
 ): Promise<readonly ObservedReply[]> {
   const machineContext: MachineContext = { clock: new SimulatedClock(), random: seededRandom(1) };
   const replies: ObservedReply[] = [];
@@ -130,22 +130,22 @@ async function applyEntries<Command, Reply, Query, Answer>(
   machine: StateMachine<Command, Reply, Query, Answer>,
   entries: readonly Entry[],
 ): Promise<readonly (readonly [place: string, reply: Bytes])[]> {
-  const given = entries.filter(({ type, data }) => type === "normal" && data.length > 0);
-  const commands = given.map(({ data }): Command => {
+  const commandEntries = entries.filter(({ type, data }) => type === "normal" && data.length > 0);
+  const commands = commandEntries.map(({ data }): Command => {
     const command = machine.codec.command.decode(data);
     if (E.isLeft(command)) throw new Error(`The command codec cannot decode its own output: ${command.left}`);
     return command.right;
   });
-  const made: Reply[] = [];
+  const replies: Reply[] = [];
   let start = 0;
   for (const [i, command] of commands.entries()) {
     const endsBatch = machine.endsBatch?.(command);
     if (!endsBatch && i < commands.length - 1) continue;
-    const { index } = endsBatch ? given[i] : entries[entries.length - 1];
-    made.push(...await machine.apply({ commands: commands.slice(start, i + 1), index, records: () => [] }));
+    const { index } = endsBatch ? commandEntries[i] : entries[entries.length - 1];
+    replies.push(...await machine.apply({ commands: commands.slice(start, i + 1), index, records: () => [] }));
     start = i + 1;
   }
-  return given.map((entry, i) => [position(entry), new Uint8Array(machine.codec.reply.encode(made[i]))]);
+  return commandEntries.map((entry, i) => [position(entry), new Uint8Array(machine.codec.reply.encode(replies[i]))]);
 }
 
 // A state machine may write each chunk into the same memory.
@@ -157,7 +157,7 @@ async function copyChunks(chunks: AsyncIterable<Bytes>): Promise<AsyncIterable<B
   })();
 }
 
-function describePath(path: readonly Step[]): string {
+function describePath(path: readonly Edge[]): string {
   const words = path.map((step) =>
     step.type === "restored" ? "a snapshot of that state" : `[${step.entries.map(position).join(" ")}]`
   );

@@ -84,7 +84,7 @@ export function hasLongTimeout(limits: Limits & Disconnects): boolean {
   return hasDisconnects(limits) && limits.reportsLongTimeout === true;
 }
 
-/** Any other value is a program's own field of that name. */
+/** Compares the value, because a user's bounds may have an unrelated field of this name. */
 export function hasDisconnects({ disconnects }: Limits & Disconnects): boolean {
   return disconnects === "seen" || disconnects === "unseen";
 }

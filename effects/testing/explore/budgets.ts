@@ -1,4 +1,7 @@
-// Tracks the remaining budgets and the inputs that they still allow.
+// Limits how often each kind of event may happen on one path of the search, and lists the inputs that are still allowed.
+//
+// Every state holds the remaining count of each budget (`BUDGETS`), such as one more crash and no more proposals. Few such
+// vectors exist, so they are interned, and a state stores only the id of its vector.
 import type { Proposal } from "../../../core/entry.ts";
 import { type Budget, BUDGETS, type Disconnects, hasDisconnects, type Limits, UNLIMITED } from "./bounds.ts";
 import type { Input } from "./input.ts";
@@ -14,27 +17,32 @@ export interface EnabledInput {
   readonly read: number;
 }
 
-/** Interns vectors of remaining budgets. A `left` parameter is the ID of such a vector. */
+/** The result of spending an exhausted budget. */
+export const EXHAUSTED = -1;
+
+/** Configuration changes are numbered after this, so that their tickets differ from those of proposals. */
+const CHANGE_TICKET_BASE = 100;
+/** Interns vectors of remaining budgets. A parameter named `left` is the id of such a vector. */
 export class Budgets {
   readonly #left = new Interner<readonly number[]>((left) => left.join());
   readonly #enabledInputs: (readonly EnabledInput[] | undefined)[] = [];
   readonly #spent: (number | undefined)[][] = [];
   readonly #limits: Limits & Disconnects;
   readonly #proposals: readonly Proposal[];
-  readonly #numberOf: (input: Input) => number;
+  readonly #internInput: (input: Input) => number;
 
-  /** `numberOf` interns an input. Clients propose `proposals` in order. */
+  /** `internInput` interns an input. Clients propose `proposals` in order. */
   constructor(
     limits: Limits,
     proposals: readonly Proposal[],
-    numberOf: (input: Input) => number,
+    internInput: (input: Input) => number,
   ) {
     this.#limits = limits;
     this.#proposals = proposals;
-    this.#numberOf = numberOf;
+    this.#internInput = internInput;
   }
 
-  first(): number {
+  initial(): number {
     return this.#left.intern(BUDGETS.map((name) => this.#limits[name]));
   }
 
@@ -43,82 +51,88 @@ export class Budgets {
   }
 
   all(left: number): Readonly<Record<Budget, number>> {
-    const of = (name: Budget): number => this.leftOf(left, name);
+    const remaining = (name: Budget): number => this.leftOf(left, name);
     return {
-      timeouts: of("timeouts"),
-      proposals: of("proposals"),
-      duplicates: of("duplicates"),
-      crashes: of("crashes"),
-      beats: of("beats"),
-      changes: of("changes"),
-      snapshots: of("snapshots"),
-      reads: of("reads"),
-      transfers: of("transfers"),
-      checks: of("checks"),
-      unreachable: of("unreachable"),
-      drops: of("drops"),
-      corruptions: of("corruptions"),
-      losses: of("losses"),
+      timeouts: remaining("timeouts"),
+      proposals: remaining("proposals"),
+      duplicates: remaining("duplicates"),
+      crashes: remaining("crashes"),
+      beats: remaining("beats"),
+      changes: remaining("changes"),
+      snapshots: remaining("snapshots"),
+      reads: remaining("reads"),
+      transfers: remaining("transfers"),
+      checks: remaining("checks"),
+      unreachable: remaining("unreachable"),
+      drops: remaining("drops"),
+      corruptions: remaining("corruptions"),
+      losses: remaining("losses"),
     };
   }
 
-  /** The budgets after spending one unit of `budget`, or -1 if it is exhausted. */
+  /** The budgets after spending one unit of `budget`, or {@linkcode EXHAUSTED}. */
   spend(left: number, budget: Budget): number {
     const known = (this.#spent[left] ??= [])[BUDGETS.indexOf(budget)];
     if (known !== undefined) return known;
     const values = [...this.#left.at(left)];
     const position = BUDGETS.indexOf(budget);
     if (values[position] < UNLIMITED) values[position]--;
-    const after = values[position] < 0 ? -1 : this.#left.intern(values);
+    const after = values[position] < 0 ? EXHAUSTED : this.#left.intern(values);
     this.#spent[left][position] = after;
     return after;
   }
 
   /** The inputs that these budgets allow. */
-  of(left: number): readonly EnabledInput[] {
-    return this.#enabledInputs[left] ??= this.#make(left);
+  enabledInputs(left: number): readonly EnabledInput[] {
+    return this.#enabledInputs[left] ??= this.#listEnabledInputs(left);
   }
 
-  #make(left: number): readonly EnabledInput[] {
+  #listEnabledInputs(left: number): readonly EnabledInput[] {
     const limits = this.#limits;
-    const offers: EnabledInput[] = [];
-    const offer = (budget: Budget, input: Input, leadersOnly: boolean, read = 0): void => {
-      offers.push({ input: this.#numberOf(input), left: this.spend(left, budget), leadersOnly, read });
+    const enabled: EnabledInput[] = [];
+    const offer = (budget: Budget, input: Input, receivers: "leaders" | "all"): void => {
+      const read = input.type === "read" ? input.number : 0;
+      const leadersOnly = receivers === "leaders";
+      enabled.push({ input: this.#internInput(input), left: this.spend(left, budget), leadersOnly, read });
     };
     const has = (budget: Budget): boolean => this.leftOf(left, budget) > 0;
-    const next = (budget: Budget): number => limits[budget] - this.leftOf(left, budget) + 1;
+    const nextNumber = (budget: Budget): number => limits[budget] - this.leftOf(left, budget) + 1;
     const ids = Array.from({ length: limits.nodes + limits.spares }, (_, i) => i + 1);
-    const leadersOnly = !limits.forwarding;
+
+    // Requests of clients and operators.
+    const contacted = limits.forwarding ? "all" : "leaders";
     if (has("proposals")) {
-      const number = next("proposals");
-      offer("proposals", { type: "propose", number, proposal: this.#proposals[number - 1] }, leadersOnly);
+      const number = nextNumber("proposals");
+      offer("proposals", { type: "propose", number, proposal: this.#proposals[number - 1] }, contacted);
     }
     if (has("changes")) {
-      for (const change of limits.alphabet) {
-        offer("changes", { type: "change", number: 100 + next("changes"), change }, leadersOnly);
-      }
+      const number = CHANGE_TICKET_BASE + nextNumber("changes");
+      for (const change of limits.alphabet) offer("changes", { type: "change", number, change }, contacted);
     }
-    if (has("reads")) {
-      const number = next("reads");
-      offer("reads", { type: "read", number }, leadersOnly, number);
+    if (has("reads")) offer("reads", { type: "read", number: nextNumber("reads") }, contacted);
+    if (has("transfers")) {
+      for (const to of ids) offer("transfers", { type: "transfer", to }, contacted);
     }
-    if (has("transfers")) { for (const to of ids) offer("transfers", { type: "transfer", to }, leadersOnly); }
+
+    // Reports of the transport.
     if (has("unreachable") && hasDisconnects(limits)) {
-      // A reset that is seen changes two hosts, so `StateSpace` offers it.
-      if (limits.disconnects === "unseen") offer("unreachable", { type: "closed" }, false);
-      offer("unreachable", { type: "promiseKind" }, true);
+      // A reset that both ends see changes two hosts, so `StateSpace` offers it.
+      if (limits.disconnects === "unseen") offer("unreachable", { type: "closed" }, "all");
+      offer("unreachable", { type: "promiseKind" }, "leaders");
     } else if (has("unreachable") && limits.fastFailover) {
-      offer("unreachable", { type: "closed" }, false);
-      offer("unreachable", { type: "leaseUse" }, true);
+      offer("unreachable", { type: "closed" }, "all");
+      offer("unreachable", { type: "leaseUse" }, "leaders");
     } else if (has("unreachable")) {
-      for (const peer of ids) offer("unreachable", { type: "unreachable", peer }, true);
+      for (const peer of ids) offer("unreachable", { type: "unreachable", peer }, "leaders");
     }
-    if (has("beats")) offer("beats", { type: "beat" }, true);
-    if (has("checks")) offer("checks", { type: "checkQuorum" }, true);
-    if (has("snapshots")) offer("snapshots", { type: "snapshot" }, false);
-    if (has("crashes")) offer("crashes", { type: "crash" }, false);
-    if (has("corruptions")) offer("corruptions", { type: "corrupt" }, false);
-    if (has("losses")) offer("losses", { type: "lose" }, false);
-    return offers;
+
+    // Timers, storage and faults.
+    if (has("beats")) offer("beats", { type: "beat" }, "leaders");
+    if (has("checks")) offer("checks", { type: "checkQuorum" }, "leaders");
+    if (has("snapshots")) offer("snapshots", { type: "snapshot" }, "all");
+    if (has("crashes")) offer("crashes", { type: "crash" }, "all");
+    if (has("corruptions")) offer("corruptions", { type: "corrupt" }, "all");
+    if (has("losses")) offer("losses", { type: "lose" }, "all");
+    return enabled;
   }
 }

@@ -6,7 +6,8 @@ import type { ConfChange } from "../../../core/conf_change.ts";
 import { type Entry, isConfChange } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Input, Mode } from "./input.ts";
+import type { Input } from "./input.ts";
+import type { Mode } from "./action.ts";
 import type { Host } from "../../host/pure_host.ts";
 import type { HostOutcome } from "./host_outcome.ts";
 

@@ -1,16 +1,13 @@
-// What an exploration takes and returns.
-import type { Proposal } from "../../../core/entry.ts";
+// The public types of `explore`: its options besides the bounds, and its result.
+import type { App } from "../sim/app.ts";
+import type { Goal } from "./goals.ts";
+import type { Limits } from "./bounds.ts";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import type { App } from "../sim/app.ts";
-import type { Limits } from "./bounds.ts";
-import type { Goal } from "./goals.ts";
+import type { Proposal } from "../../../core/entry.ts";
 import type { Reducer } from "./host_outcome.ts";
 import type { WorldView } from "./view.ts";
-
-// ---- Options ----
-// The options of an exploration, besides its bounds.
 
 /** The progress of a running exploration. */
 export interface ExploreProgress {
@@ -60,9 +57,6 @@ export interface ExploreOptions<Command = never, Reply = never, Query = never, A
   /** A millisecond clock for the result's `ms`, which is 0 without one. */
   readonly now?: () => number;
 }
-
-// ---- Results ----
-// The result types of an exploration.
 
 /** One node's steps in a trace, from a start until the next restart. */
 export interface RecordedRun {

@@ -51,10 +51,11 @@ export async function explore<Command, Reply, Query, Answer>(
   const exploration = await search.run();
   if (exploration.counterexample !== null) return exploration;
   // A buggy reducer may violate the assumptions of a state-space reduction. If so, explore again without it.
-  const unsound = search.unsound();
-  if (unsound !== null) return await explore(bounds, { ...options, ...unsound });
-  const divergence = app === undefined ? null : await search.applications.divergence(app);
+  const retryOptions = search.optionsForRetry();
+  if (retryOptions !== null) return await explore(bounds, { ...options, ...retryOptions });
   if (app === undefined) return exploration;
+
+  const divergence = await search.applications.divergence(app);
   const invariants = [...exploration.invariants, SAME_REPLIES_INVARIANT];
   if (divergence === null) return { ...exploration, invariants };
   const { sentence, paths } = divergence;

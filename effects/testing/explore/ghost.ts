@@ -13,7 +13,7 @@ import {
   violated,
 } from "../../checks/invariants/mod.ts";
 import type { DurableState, Host } from "../../host/pure_host.ts";
-import { memoizedCanonical } from "./host_key.ts";
+import { memoizedCanonical } from "./canonical.ts";
 import type { Committed, HostOutcome, ReadAnswer } from "./host_outcome.ts";
 
 /** A committed log entry. */
@@ -34,6 +34,9 @@ export interface Ghost {
   readonly reads: readonly number[];
 }
 
+/** The value in `Ghost.reads` of a read that is not pending. */
+export const NOT_PENDING = -1;
+
 export const EMPTY_HISTORY: Ghost = { elected: [], committed: [], reads: [] };
 
 /** The key under which a history is interned. */
@@ -50,7 +53,7 @@ export function updateHistory(
 ): Ghost {
   let after = ghost;
   if (elected > 0) after = withLeader(after, host, elected);
-  for (const some of committed) after = withCommitted(after, some, host.id, hosts);
+  for (const commit of committed) after = withCommitted(after, commit, host.id, hosts);
   for (const answer of reads) after = withAnsweredRead(after, host.id, answer);
   return after;
 }
@@ -58,7 +61,7 @@ export function updateHistory(
 /** Records that read `number` was requested. */
 export function withRead(ghost: Ghost, number: number): Ghost {
   const reads = [...ghost.reads];
-  while (reads.length < number) reads.push(-1);
+  while (reads.length < number) reads.push(NOT_PENDING);
   reads[number - 1] = ghost.committed.length;
   return { ...ghost, reads };
 }
@@ -72,10 +75,10 @@ function withLeader(ghost: Ghost, { id, node }: Host, term: number): Ghost {
   return { ...ghost, elected };
 }
 
-function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonly Host[]): Ghost {
+function withCommitted(ghost: Ghost, commit: Committed, id: NodeId, hosts: readonly Host[]): Ghost {
   const committed = [...ghost.committed];
   const diskOf = (other: NodeId): DurableState | undefined => hosts[other - 1]?.disk;
-  for (const entry of some.entries) {
+  for (const entry of commit.entries) {
     if (entry.index <= committed.length) {
       assertMatchesCommitted({ id }, entry, commitsOf(committed));
       continue;
@@ -88,16 +91,16 @@ function withCommitted(ghost: Ghost, some: Committed, id: NodeId, hosts: readonl
     }
     // A leader may count an acknowledgement whose sender has lost the entry since.
     if (hosts.every(({ node }) => O.isNone(node.election.lost))) {
-      assertDurableCommit(id, some.configuration, entry, diskOf);
+      assertDurableCommit(id, commit.configuration, entry, diskOf);
     }
-    committed.push({ entry, term: some.term });
+    committed.push({ entry, term: commit.term });
   }
   return committed.length === ghost.committed.length ? ghost : { ...ghost, committed };
 }
 
 function withAnsweredRead(ghost: Ghost, id: NodeId, { number, index }: ReadAnswer): Ghost {
-  assertFreshRead(id, index, ghost.reads[number - 1] ?? -1);
-  const reads = ghost.reads.map((known, i) => i === number - 1 ? -1 : known);
+  assertFreshRead(id, index, ghost.reads[number - 1] ?? NOT_PENDING);
+  const reads = ghost.reads.map((known, i) => i === number - 1 ? NOT_PENDING : known);
   return { ...ghost, reads };
 }
 

@@ -1,8 +1,9 @@
 // Goals: states that must be reachable, since a reducer that does nothing would violate no invariant.
 import { leaseMs, makesPromises } from "../../../core/lease.ts";
 import type { Disconnects, Limits } from "./bounds.ts";
-import { canonical, initialConfiguration } from "./host_key.ts";
-import type { CommittedEntry } from "./ghost.ts";
+import { initialConfiguration } from "./host_key.ts";
+import { canonical } from "./canonical.ts";
+import { type CommittedEntry, NOT_PENDING } from "./ghost.ts";
 import type { WorldView } from "./view.ts";
 
 /** A kind of state that should be reachable. */
@@ -14,9 +15,8 @@ export interface Goal {
 }
 
 /** The goals of every exploration. */
-export function builtInGoals(
-  { nodes, terms, proposals, snapshots, changes, reads, settings, fastFailover, disconnects }: Limits & Disconnects,
-): readonly Goal[] {
+export function builtInGoals(limits: Limits & Disconnects): readonly Goal[] {
+  const { nodes, terms, proposals, snapshots, changes, reads, settings, fastFailover, disconnects } = limits;
   const goals: Goal[] = Array.from({ length: terms }, (_, i) => ({
     name: `a leader is elected in term ${i + 1}`,
     holds: ({ past }) => (past.elected[i + 1] ?? 0) > 0,
@@ -40,7 +40,7 @@ export function builtInGoals(
   if (reads > 0) {
     goals.push({
       name: "a read is answered",
-      holds: ({ past, left }) => left.reads < reads && past.reads.includes(-1),
+      holds: ({ past, left }) => left.reads < reads && past.reads.includes(NOT_PENDING),
     });
   }
   if (reads > 0 && settings.every(makesPromises)) {

@@ -4,13 +4,12 @@ import { type ConfigurationIds, NO_MEMBERS } from "../../../core/configuration.t
 import type { NodeId } from "../../../core/entry.ts";
 import { NO_INFLIGHTS } from "../../../core/inflights.ts";
 import { asksForShortPromises, makesPromises } from "../../../core/lease.ts";
-import { Log } from "../../../core/log.ts";
 import type { Leader, Leadership, Node } from "../../../core/node.ts";
 import type { Options } from "../../../core/options.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import type { Progress } from "../../../core/progress.ts";
 import type { Host } from "../../host/pure_host.ts";
-import { isInstance } from "../../base/realm.ts";
+import { canonical, memoizedCanonical } from "./canonical.ts";
 
 /** The initial configuration: voters 1 to `nodes`. */
 export function initialConfiguration(nodes: number): ConfigurationIds {
@@ -25,9 +24,9 @@ export function hostKey({ id, node, disk, queue, machine, pending }: Host): stri
 
 // Messages to peers are released together after the write, so their order is irrelevant.
 function persistKey(id: NodeId, { then, ...rest }: Persist): string {
-  const own = then.filter((message) => message.type === "Persisted" || message.to === id);
-  const others = then.filter((message) => !own.includes(message)).map(canonical).sort();
-  return `${canonical(rest)} then ${canonical(own)} ${others}`;
+  const toSelf = then.filter((message) => message.type === "Persisted" || message.to === id);
+  const others = then.filter((message) => !toSelf.includes(message)).map(canonical).sort();
+  return `${canonical(rest)} then ${canonical(toSelf)} ${others}`;
 }
 
 function nodeKey(node: Node): string {
@@ -35,7 +34,10 @@ function nodeKey(node: Node): string {
   return memoizedCanonical(configuration) + canonical(rest);
 }
 
-/** Whether it is an action of its own that a node stops ignoring candidates. With promises, it precedes every request. */
+/**
+ * Whether the search needs the `idle` input, after which a follower no longer ignores candidates. With promises it does not,
+ * because `run_input.ts` applies that input before every vote request.
+ */
 export function needsIdleAction(options: Options): boolean {
   return options.checkQuorum && !makesPromises(options);
 }
@@ -57,12 +59,12 @@ export function normalizeCounters(node: Node): Node {
     : { ...node, electionElapsed, timeout, election };
 }
 
-function normalizeLeadership({ heldReads, options, own }: Leader): Leadership {
-  const { lease, progress, reads, uncommittedSize } = own;
+function normalizeLeadership({ heldReads, options, own: leadership }: Leader): Leadership {
+  const { lease, progress, reads, uncommittedSize } = leadership;
   // Each read notes the time of its own round, so a note for a read that nobody has requested is redundant.
   const requested = reads.confirmed + reads.pending.length + heldReads.length;
   return {
-    ...own,
+    ...leadership,
     heartbeatElapsed: 0,
     lease: { ...lease, rounds: lease.rounds.filter(({ position }) => position <= requested) },
     uncommittedSize: options.maxUncommittedSize === Infinity ? 0 : uncommittedSize,
@@ -79,46 +81,4 @@ function withoutInflights(progress: Progress): Progress {
   return progress.state === "replicate" && progress.inflights.count > 0
     ? { ...progress, inflights: NO_INFLIGHTS }
     : progress;
-}
-
-// ---- Canonical strings ----
-// Canonical strings, used as keys to intern hosts and messages.
-
-const cached = new WeakMap<object, string>();
-
-/** Serializes `value` so that two strings are equal exactly if the values are, regardless of field order. */
-export function canonical(value: unknown): string {
-  if (typeof value === "string") return JSON.stringify(value);
-  if (typeof value !== "object" || value === null) return Object.is(value, -0) ? "-0" : String(value);
-  if (value instanceof Log) return memoizedCanonical(value);
-  return canonicalObject(value);
-}
-
-/** A memoized {@linkcode canonical}, for immutable objects that many values share. */
-export function memoizedCanonical(value: object): string {
-  let text = cached.get(value);
-  if (text === undefined) {
-    text = value instanceof Log ? canonicalLog(value) : canonicalObject(value);
-    cached.set(value, text);
-  }
-  return text;
-}
-
-function canonicalObject(value: object): string {
-  if (isInstance(value, Uint8Array)) return `bytes ${value}`;
-  if (Array.isArray(value)) {
-    let text = "[";
-    for (const item of value) text += canonical(item) + ",";
-    return text + "]";
-  }
-  let text = "{";
-  for (const name of Object.keys(value).sort()) text += `${name}:${canonical(Reflect.get(value, name))},`;
-  return text + "}";
-}
-
-// Uses the log's contents, because equal logs can differ in internal structure.
-function canonicalLog(log: Log): string {
-  let entries = "";
-  for (let index = log.first; index <= log.last.index; index++) entries += memoizedCanonical(log.at(index));
-  return `Log(${log.snapshot.index}/${log.snapshot.term} ${entries})`;
 }

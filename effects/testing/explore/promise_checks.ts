@@ -1,4 +1,8 @@
-// Checks that short promises and long timeouts shorten no wait that must stay.
+// Invariants of the timing rules that protect a leader's lease. `run_input.ts` checks them after each step.
+//
+// A follower "promises" its leader not to vote for a while, and the lease relies on that. A full promise ends only with time.
+// A short promise also ends when the connection to the leader closes, which allows a faster failover. The checks below make
+// sure that this shortcut never shortens a wait that a lease still depends on.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -19,8 +23,8 @@ export function assertFullPromiseIsKept(
 }
 
 export function assertFullPromiseSurvives(crashed: Node, restarted: Node): void {
-  const owes = ({ election }: Node): boolean => election.isPromiseRenewed || election.promisedMs > 0;
-  if (owes(crashed) && !owes(restarted) && restarted.term > 0) {
+  const hasPromise = ({ election }: Node): boolean => election.isPromiseRenewed || election.promisedMs > 0;
+  if (hasPromise(crashed) && !hasPromise(restarted) && restarted.term > 0) {
     violated(FULL_PROMISE, `node ${crashed.id} forgot its promise in a restart`);
   }
 }
@@ -30,8 +34,9 @@ export function assertCampaignIsDue(before: Node, { type }: Message, after: Node
   const { election: { early, status }, id, lead, log, role } = before;
   const isBeforeTimer = type === "Tick" && after.role === "preCandidate" && role !== after.role &&
     after.electionElapsed > 0;
-  const isAfterLoss = early?.isAtStart === false;
-  if (isBeforeTimer && !isAfterLoss && (O.isSome(lead) || log.lastIndex === 0 || !status.leaseEndsOnDisconnect)) {
+  const hasLostLeader = early?.isAtStart === false;
+  const mayCampaignEarly = O.isNone(lead) && log.lastIndex > 0 && status.leaseEndsOnDisconnect;
+  if (isBeforeTimer && !hasLostLeader && !mayCampaignEarly) {
     violated("A long timeout is awaited", `node ${id} campaigned after ${after.electionElapsed} ticks`);
   }
 }

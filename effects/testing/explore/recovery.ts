@@ -27,6 +27,7 @@ import type { Input } from "./input.ts";
 import type { HostRules } from "./host_outcome.ts";
 import { Fingerprints } from "./tables.ts";
 import { Transitions } from "./transitions.ts";
+import { MODE } from "./action.ts";
 
 /** The maximum number of messages that one input may cause. */
 const MAX_MESSAGES = 1_000;
@@ -83,7 +84,7 @@ export function unfinishedWork(leader: Leader, running: readonly Node[]): string
 
 export class RecoveryCheck {
   readonly #transitions: Transitions;
-  readonly #reads: boolean;
+  readonly #checksReads: boolean;
   readonly #inputs: ReadonlyMap<Input, number>;
   /** The combinations of running hosts that were checked. */
   readonly #checked = new Fingerprints();
@@ -95,21 +96,22 @@ export class RecoveryCheck {
   #inFlight: number[] = [];
   #answeredReads = 0;
 
-  /** Without `reads`, the reducer need not serve reads. */
-  constructor(rules: HostRules, reads: boolean) {
-    this.#transitions = new Transitions(rules, true);
-    this.#reads = reads;
+  /** Without `checksReads`, the reducer need not serve reads. */
+  constructor(rules: HostRules, { checksReads }: { readonly checksReads: boolean }) {
+    this.#transitions = new Transitions(rules, { discardsStale: true });
+    this.#checksReads = checksReads;
     this.#inputs = new Map(Object.values(INPUTS).map((input) => [input, this.#transitions.inputNumber(input)]));
   }
 
   /** Returns null if the hosts recover, otherwise the reason why they do not. */
   failureOf(hosts: readonly Host[]): string | null {
     const numbers = hosts.map((host) => this.#hostNumber(host));
+    // Each bit of the mask marks a host as down. The mask of all hosts is skipped.
     for (let mask = 0; mask < 2 ** hosts.length - 1; mask++) {
       const isDown = (position: number): boolean => (mask >> position & 1) === 1;
       this.#hosts = numbers.map((host, position) => isDown(position) ? DOWN : host);
       if (!this.#checked.add(Int32Array.from(this.#hosts), hosts.length)) continue;
-      const why = this.#failure(mask === 0);
+      const why = this.#whyNoRecovery();
       if (why === null) continue;
       const down = hosts.filter((_, position) => isDown(position)).map(({ id }) => `node ${id}`);
       return down.length === 0 ? why : `without ${down.join(" and ")}, ${why}`;
@@ -123,13 +125,13 @@ export class RecoveryCheck {
     return number;
   }
 
-  #failure(allRun: boolean): string | null {
+  #whyNoRecovery(): string | null {
     this.#inFlight = [];
     try {
       for (const { id } of this.#running()) this.#settle(id);
       // If all nodes run, a leader may still repair the logs that lack entries.
-      if (!allRun && !hasIntactQuorum(this.#running())) return null;
-      const why = this.#campaigns();
+      if (this.#hosts.includes(DOWN) && !hasIntactQuorum(this.#running())) return null;
+      const why = this.#campaignInTurns();
       // A committed change may have made a node that is down part of every quorum.
       return why !== null && hasIntactQuorum(this.#running()) ? why : null;
     } catch (error) {
@@ -138,11 +140,11 @@ export class RecoveryCheck {
     }
   }
 
-  #campaigns(): string | null {
+  #campaignInTurns(): string | null {
     let why = this.#whyNoService();
     const count = this.#running().length;
     for (let attempt = 0; why !== null && attempt < MAX_TURNS * count; attempt++) {
-      const { id } = this.#running().sort((a, b) => rank(b) - rank(a) || a.id - b.id)[attempt % count];
+      const { id } = this.#running().sort((a, b) => logRank(b) - logRank(a) || a.id - b.id)[attempt % count];
       const highest = Math.max(...this.#running().map(({ term }) => term));
       // The node campaigns until it reaches a term in which nobody can have voted yet, or stops advancing.
       for (let before = -1; why !== null && before < this.#node(id).term && this.#node(id).term <= highest;) {
@@ -159,7 +161,7 @@ export class RecoveryCheck {
     const running = this.#running();
     const silent = running.filter((node) => !running.some((leader) => hears(node, leader))).map(({ id }) => id);
     for (const other of silent) {
-      while (isPromised(this.#node(other)) && this.#take(other, this.#number(INPUTS.time)));
+      while (isPromised(this.#node(other)) && this.#applyInput(other, this.#inputId(INPUTS.time)));
       this.#run(other, INPUTS.idle);
     }
     if (silent.includes(id)) this.#run(id, INPUTS.timeout);
@@ -191,7 +193,7 @@ export class RecoveryCheck {
 
   #whyRequestsFail(leader: Leader): string | null {
     const members = this.#running().filter(({ id }) => leader.configuration.members.includes(id));
-    for (const { id } of this.#reads ? members : []) {
+    for (const { id } of this.#checksReads ? members : []) {
       const before = this.#answeredReads;
       this.#run(id, INPUTS.read);
       if (this.#answeredReads === before) return `node ${id} serves no read`;
@@ -218,7 +220,7 @@ export class RecoveryCheck {
     return this.#transitions.hosts.at(this.#hosts[id - 1]).node;
   }
 
-  #number(input: Input): number {
+  #inputId(input: Input): number {
     return this.#inputs.get(input) ?? this.#transitions.inputNumber(input);
   }
 
@@ -228,7 +230,7 @@ export class RecoveryCheck {
 
   // Applies an input and delivers all messages that follow from it.
   #run(id: NodeId, input: Input): void {
-    this.#take(id, this.#number(input));
+    this.#applyInput(id, this.#inputId(input));
     this.#settle(id);
     this.#deliver();
   }
@@ -239,7 +241,7 @@ export class RecoveryCheck {
       const message = this.#inFlight[count];
       const id = this.#transitions.to.items[message] + 1;
       if ((this.#hosts[id - 1] ?? DOWN) === DOWN) continue;
-      this.#take(id, message);
+      this.#applyInput(id, message);
       this.#settle(id);
     }
     this.#inFlight = [];
@@ -249,14 +251,14 @@ export class RecoveryCheck {
   #settle(id: NodeId): void {
     const { delayedWrites, delayedApplies } = this.#transitions.rules;
     for (let moved = delayedWrites || delayedApplies; moved;) {
-      const flushed = delayedWrites && this.#take(id, this.#number(INPUTS.flush));
-      moved = (delayedApplies && this.#take(id, this.#number(INPUTS.apply))) || flushed;
+      const flushed = delayedWrites && this.#applyInput(id, this.#inputId(INPUTS.flush));
+      moved = (delayedApplies && this.#applyInput(id, this.#inputId(INPUTS.apply))) || flushed;
     }
   }
 
-  #take(id: NodeId, input: number): boolean {
+  #applyInput(id: NodeId, input: number): boolean {
     const transitions = this.#transitions;
-    const transition = transitions.of(this.#hosts[id - 1], input, false);
+    const transition = transitions.of(this.#hosts[id - 1], input, MODE.plain);
     const { violation = null, reads = [] } = transitions.special[transition] ?? {};
     if (violation !== null) throw violation;
     this.#answeredReads += reads.length;
@@ -275,6 +277,7 @@ function hears(node: Node, { configuration, id, role, term }: Node): boolean {
     isVoter(configuration, id);
 }
 
-function rank({ log: { last } }: Node): number {
+/** Orders logs by how up-to-date they are. Explored logs are far shorter than 1,000 entries. */
+function logRank({ log: { last } }: Node): number {
   return last.term * 1_000 + last.index;
 }

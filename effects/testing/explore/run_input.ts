@@ -42,19 +42,22 @@ import {
   assertLeaseStaysRevoked,
 } from "./promise_checks.ts";
 
+interface RunOptions {
+  readonly interrupted?: boolean;
+  readonly listener?: StepListener;
+  /** Called when the node has started again. */
+  readonly restarted?: (node: Node, outbox: Outbox) => void;
+}
+
 /**
  * Applies `input` to `host`. With `interrupted`, the host crashes right after the step: immediate messages are sent,
  * but pending writes are lost.
  */
-export function runInput(host: Host, input: Input, rules: HostRules, more: {
-  readonly interrupted?: boolean;
-  readonly listener?: StepListener;
-  readonly restarted?: (node: Node, outbox: Outbox) => void;
-} = {}): HostOutcome {
-  const run = new InputRun(host, rules, more.listener, more.restarted);
+export function runInput(host: Host, input: Input, rules: HostRules, options: RunOptions = {}): HostOutcome {
+  const run = new InputRun(host, rules, options.listener, options.restarted);
   try {
     run.handle(input);
-    if (more.interrupted) run.interrupt();
+    if (options.interrupted) run.interrupt();
     else run.settle();
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
@@ -359,9 +362,6 @@ class InputRun {
     if (snapshot === null || machine.index > snapshot.index) this.#route(makeSnapshot(this.#host));
   }
 }
-
-// ---- Starting ----
-// Starts hosts for the model checker.
 
 export function initialHost(id: NodeId, rules: HostRules): Host {
   const machine: Machine = { index: 0, term: 0, configuration: initialConfiguration(rules.nodes) };

@@ -1,8 +1,8 @@
-// The breadth-first search: which states were found, and by which action each was reached.
+// The breadth-first search. States are numbered in the order of their discovery.
+//
+// Only the current and the next level are stored in full. For every other state, the search keeps a fingerprint, its parent and
+// the action that led to it, from which it replays the path to a goal or a violation.
 import { proposal } from "../../../core/entry.ts";
-import type { Message } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
-import type { Outbox } from "../../../core/outbox.ts";
 import {
   DISK_INVARIANTS,
   ELECTION_SAFETY,
@@ -14,22 +14,22 @@ import {
   WHOLE_LOGS_MATCH,
 } from "../../checks/invariants/mod.ts";
 import type { Host } from "../../host/pure_host.ts";
-import { decodeAction, encodeWithInput, type Input, type Mode } from "./input.ts";
+import { decodeAction, encodeAction, MODE } from "./action.ts";
 import { ApplyGraph } from "./apply_graph.ts";
 import { hasDisconnects, hasLongTimeout, type Limits } from "./bounds.ts";
-import { describeAction } from "./describe_action.ts";
-import type { Counterexample, Exploration, ExploreOptions, ReachedGoal, RecordedRun, Trace } from "./exploration.ts";
+import type { Counterexample, Exploration, ExploreOptions, ReachedGoal, Trace } from "./exploration.ts";
 import { Fingerprints, IntList } from "./tables.ts";
 import { builtInGoals, type Goal } from "./goals.ts";
-import { type HostOutcome, type HostRules, PRODUCTION_REDUCER } from "./host_outcome.ts";
+import { type HostRules, PRODUCTION_REDUCER } from "./host_outcome.ts";
 import { type Permutation, permuteInput } from "./permute.ts";
 import { RecoveryCheck } from "./recovery.ts";
-import { initialHost, runInput } from "./run_input.ts";
+import { initialHost } from "./run_input.ts";
 import { whyDiscardIsUnsound, whyNotSymmetric } from "./soundness.ts";
 import { StateSpace } from "./space.ts";
 import { Symmetry } from "./symmetry.ts";
 import { Transitions } from "./transitions.ts";
 import { viewOf } from "./view.ts";
+import { type TracedAction, traceOf } from "./trace.ts";
 
 /** The name under which the `invariant` option is reported. */
 const CUSTOM_INVARIANT = "The given invariant";
@@ -39,6 +39,11 @@ const RECOVERY_INVARIANT = "The cluster can always make progress";
 
 /** The number of states between progress reports and memory checks. */
 const PROGRESS_INTERVAL = 1 << 15;
+
+/** A copy of what `StateSpace` exposes about the successor that it is visiting. */
+interface Successor extends Pick<StateSpace, "changed" | "violation"> {
+  readonly words: Int32Array;
+}
 
 export class Search {
   readonly #rules: HostRules;
@@ -78,12 +83,11 @@ export class Search {
       hasShortPromises: hasDisconnects(limits),
       hasLongTimeout: hasLongTimeout(limits),
     };
-    this.#transitions = new Transitions(
-      this.#rules,
-      !options.keepUseless,
-      (outcome) => this.applications.record(outcome),
-      limits.ordered,
-    );
+    this.#transitions = new Transitions(this.#rules, {
+      discardsStale: !options.keepUseless,
+      onTransition: (outcome) => this.applications.record(outcome),
+      ordered: limits.ordered,
+    });
     const proposals = Array.from(
       { length: limits.proposals },
       (_, i) => options.proposals?.[i] ?? proposal(Uint8Array.of(i + 1)),
@@ -95,10 +99,10 @@ export class Search {
       limits.changes > 0 ? limits.alphabet : [],
       this.#transitions,
       this.#space.ghosts,
-      options.symmetry ?? true,
+      { isEnabled: options.symmetry ?? true },
     );
-    const reads = limits.reads > 0 || options.step === undefined; // A user's own reducer may not implement reads.
-    this.#recovery = options.recovery ? new RecoveryCheck(this.#rules, reads) : null;
+    const checksReads = limits.reads > 0 || options.step === undefined; // A user's own reducer may not implement reads.
+    this.#recovery = options.recovery ? new RecoveryCheck(this.#rules, { checksReads }) : null;
     this.#goals = [...builtInGoals(limits), ...options.goals ?? []];
   }
 
@@ -106,15 +110,16 @@ export class Search {
     const began = this.options.now?.() ?? 0;
     this.#space.begin(this.#first);
     this.#visit(-1, 0);
-    let previous = 0;
+    let countAtLastReport = 0;
+    let state = 0;
     while (this.#nextLevel.length > 0 && !this.#isOver()) {
       [this.#level, this.#nextLevel] = [this.#nextLevel, this.#level];
       this.#nextLevel.clear();
       const { length } = this.#level;
-      for (let at = 0, state = this.#firstOfLevel(); at < length && !this.#isOver(); state++) {
+      for (let at = 0; at < length && !this.#isOver(); state++) {
         at = this.#expand(at, state);
-        if (this.#count - previous < PROGRESS_INTERVAL) continue;
-        previous = this.#count;
+        if (this.#count - countAtLastReport < PROGRESS_INTERVAL) continue;
+        countAtLastReport = this.#count;
         await this.options.progress?.({ states: this.#count, frontier: this.#count - state, depth: this.#depth });
         this.#full ||= this.#bytes() >= this.#maxBytes;
       }
@@ -124,22 +129,14 @@ export class Search {
   }
 
   /** The options for a second exploration if the reducer violates an assumption of the reductions, otherwise null. */
-  unsound(): Partial<ExploreOptions> | null {
+  optionsForRetry(): Partial<ExploreOptions> | null {
     const { keepUseless = false, symmetry = true } = this.options;
     if (!keepUseless && whyDiscardIsUnsound(this.#transitions) !== null) return { keepUseless: true };
     if (symmetry && whyNotSymmetric(this.#transitions, this.#symmetry.renamings) !== null) return { symmetry: false };
     return null;
   }
 
-  #levelAt = 0;
-  #levelEnd = 0;
-
-  #firstOfLevel(): number {
-    this.#levelAt = this.#levelEnd;
-    this.#levelEnd = this.#count;
-    return this.#levelAt;
-  }
-
+  // A level stores each state as its length followed by its words. Returns the offset of the next state.
   #expand(at: number, state: number): number {
     const { items } = this.#level;
     const length = items[at];
@@ -266,13 +263,13 @@ export class Search {
     const traced = actions.reverse().map((action): TracedAction => {
       const { node, input, mode } = decodeAction(action);
       const permuted = permuteInput(names, this.#transitions.inputs.at(input));
-      const happening = { node: permuted.type === "time" ? 0 : names[node] - 1, input: permuted, mode };
+      const tracedAction = { node: permuted.type === "time" ? 0 : names[node] - 1, input: permuted, mode };
       this.#follow(chosen, action);
       names = composePermutations(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
       chosen = space.next.slice(0, space.length);
-      this.#follow(previous, encodeWithInput(happening, this.#transitions.inputNumber(happening.input)));
+      this.#follow(previous, encodeAction(this.#transitions.inputNumber(permuted), tracedAction.node, MODE[mode]));
       previous = space.next.slice(0, space.length);
-      return happening;
+      return tracedAction;
     });
     return traceOf(this.#first, traced, this.#rules);
   }
@@ -281,23 +278,21 @@ export class Search {
   #follow(words: Int32Array, action: number): void {
     const space = this.#space;
     space.violation = null;
-    let after: { readonly words: Int32Array; readonly violation: Violation | null; readonly changed: number } | null =
-      null;
+    const matches: Successor[] = [];
     space.expand(words, words.length, (other) => {
-      if (other === action && after === null) {
-        after = { words: space.next.slice(0, space.length), violation: space.violation, changed: space.changed };
+      if (other === action) {
+        matches.push({ words: space.next.slice(0, space.length), violation: space.violation, changed: space.changed });
       }
       space.violation = null;
     });
-    if (after === null) {
+    const successor = matches.at(0);
+    if (successor === undefined) {
       throw new Error("Cannot replay the path that the search found: the reducer is not deterministic.");
     }
-    const { words: state, violation, changed }: { words: Int32Array; violation: Violation | null; changed: number } =
-      after;
-    space.next.set(state);
-    space.length = state.length;
-    space.violation = violation;
-    space.changed = changed;
+    space.next.set(successor.words);
+    space.length = successor.words.length;
+    space.violation = successor.violation;
+    space.changed = successor.changed;
   }
 }
 
@@ -307,9 +302,6 @@ function composePermutations(names: Permutation, renaming: Permutation): Permuta
   for (let i = 0; i < names.length; i++) after[renaming[i] - 1] = names[i];
   return after;
 }
-
-// ---- Invariants ----
-// The invariants that the model checker verifies.
 
 /** The names of all invariants that every exploration checks. */
 const EXPLORED_INVARIANTS: readonly string[] = [
@@ -325,56 +317,3 @@ const EXPLORED_INVARIANTS: readonly string[] = [
   DISK_INVARIANTS.commits,
   ...STEP_CHECKS.map(({ name }) => name),
 ];
-
-// ---- Trace ----
-// Replays a path through the state space to produce its description and per-node recordings.
-
-interface TracedAction {
-  /** The host's index. */
-  readonly node: number;
-  readonly input: Input;
-  readonly mode: Mode;
-}
-
-interface Run {
-  readonly node: Node;
-  readonly outbox: Outbox;
-  readonly steps: { message: Message; after: Node; outbox: Outbox }[];
-}
-
-/** The indexes of the hosts that take an input which is attributed to the host at `node`. */
-function affectedBy(input: Input, node: number, hosts: readonly Host[]): readonly number[] {
-  if (input.type === "time") return [...hosts.keys()];
-  return input.type === "reset" ? [node, input.leader - 1] : [node];
-}
-
-/** Replays `actions`, starting from the hosts in `first`. */
-function traceOf(first: readonly Host[], actions: readonly TracedAction[], rules: HostRules): Trace {
-  const real: HostRules = { ...rules, keepsCounters: true };
-  const hosts = [...first];
-  const runs: Run[][] = hosts.map(({ node }) => [{ node, outbox: [], steps: [] }]);
-  const story = actions.map(({ node, input, mode }) => {
-    const before = hosts[node];
-    if (mode === "drop") return describeAction(before, input, mode, emptyOutcome(before));
-    const [outcome] = affectedBy(input, node, hosts).map((node) => {
-      const outcome = runInput(hosts[node], input, real, {
-        interrupted: mode === "interrupted",
-        listener: (message, after, outbox) => runs[node].at(-1)?.steps.push({ message, after, outbox }),
-        restarted: (restarted, outbox) => runs[node].push({ node: restarted, outbox, steps: [] }),
-      });
-      hosts[node] = outcome.host;
-      return outcome;
-    });
-    return describeAction(before, input, mode, outcome);
-  });
-  const recorded: readonly (readonly RecordedRun[])[] = runs;
-  return { story: story.map((line, i) => `${i + 1}. ${capitalize(line)}`), runs: recorded };
-}
-
-function emptyOutcome(host: Host): HostOutcome {
-  return { host, sent: [], elected: 0, committed: [], reads: [], applied: [], violation: null };
-}
-
-function capitalize(line: string): string {
-  return line[0].toUpperCase() + line.slice(1);
-}

@@ -1,7 +1,8 @@
 // Verifies after a search that its two reductions, discarding stale messages and merging symmetric states, were sound
 // for the reducer under test. Both are checked on every host and message that the search encountered.
 import type { PeerMessage } from "../../../core/message.ts";
-import { canonical, hostKey } from "./host_key.ts";
+import { hostKey } from "./host_key.ts";
+import { canonical } from "./canonical.ts";
 import { type Permutation, permuteHost, permuteInput, permuteMessage } from "./permute.ts";
 import { runInput } from "./run_input.ts";
 import type { Transitions } from "./transitions.ts";
@@ -12,9 +13,10 @@ export function whyDiscardIsUnsound(transitions: Transitions): string | null {
   for (let i = 0; i < transitions.size; i++) {
     const before = from.items[i];
     const after = next.items[i];
-    const back = term.items[after] < term.items[before];
-    const again = term.items[after] === term.items[before] && campaigns.items[after] > campaigns.items[before];
-    if (back || again) return "a node returns to an earlier term or a finished campaign";
+    const lowersTerm = term.items[after] < term.items[before];
+    const resumesCampaign = term.items[after] === term.items[before] &&
+      campaigns.items[after] > campaigns.items[before];
+    if (lowersTerm || resumesCampaign) return "a node returns to an earlier term or a finished campaign";
   }
   return findReactionToStale(transitions);
 }
@@ -49,16 +51,18 @@ export function whyNotSymmetric(transitions: Transitions, renamings: readonly Pe
   const { hosts, inputs, from, by, next, rules } = transitions;
   const { size } = transitions;
   for (let i = 0; i < size && renamings.length > 1; i++) {
+    // Each transition is checked under one renaming other than the identity, taken in rotation.
     const names = renamings[1 + i % (renamings.length - 1)];
     const interrupted = by.items[i] < 0;
+    // See `Transitions.by` for the encoding.
     const input = inputs.at(interrupted ? -1 - by.items[i] : by.items[i]);
     const outcome = runInput(permuteHost(names, hosts.at(from.items[i])), permuteInput(names, input), rules, {
       interrupted,
     });
     const sent = sentBy(transitions, i).map((message) => canonical(permuteMessage(names, message))).sort();
-    const same = hostKey(outcome.host) === hostKey(permuteHost(names, hosts.at(next.items[i]))) &&
+    const isSame = hostKey(outcome.host) === hostKey(permuteHost(names, hosts.at(next.items[i]))) &&
       `${outcome.sent.map(canonical).sort()}` === `${sent}`;
-    if (!same) return `the effect of ${input.type} on node ${outcome.host.id} depends on node IDs`;
+    if (!isSame) return `the effect of ${input.type} on node ${outcome.host.id} depends on node IDs`;
   }
   return null;
 }

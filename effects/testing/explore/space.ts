@@ -1,22 +1,32 @@
 // Encodes cluster states as short integer arrays and generates their successors.
 //
-// A state consists of the interned hosts, history and remaining budgets, followed by the messages in flight in
-// ascending order. With FIFO links, messages are sorted by link and then by send order.
+// With n nodes, the words of a state are:
+//
+//   0 … n-1   the interned hosts
+//   n         the interned history (`ghost.ts`)
+//   n+1       the interned remaining budgets (`budgets.ts`)
+//   n+2 …     the messages in flight, in ascending order. With FIFO links, they are sorted by link and then by send order.
+//
+// This is the search's hot path. So it allocates nothing: each successor is written to the same buffer, `next`.
 import type { Proposal } from "../../../core/entry.ts";
 import { asksForShortPromises, leaseMs, makesPromises } from "../../../core/lease.ts";
 import type { Node } from "../../../core/node.ts";
 import { NO_LEASE } from "../../../core/roles.ts";
 import { assertLogsMatch, assertOneLease, Violation } from "../../checks/invariants/mod.ts";
-import { encodeAction, type Input } from "./input.ts";
+import type { Input } from "./input.ts";
+import { encodeAction, MODE } from "./action.ts";
 import type { Disconnects, Limits } from "./bounds.ts";
 import { EMPTY_HISTORY, type Ghost, ghostKey, updateHistory, withRead } from "./ghost.ts";
 import type { Host } from "../../host/pure_host.ts";
 import { needsIdleAction } from "./host_key.ts";
 import { Interner, PairTable, UNKNOWN } from "./tables.ts";
-import { Budgets, type EnabledInput } from "./budgets.ts";
+import { Budgets, type EnabledInput, EXHAUSTED } from "./budgets.ts";
 import type { Permutation } from "./permute.ts";
-import type { Transitions } from "./transitions.ts";
+import type { RunMode, Transitions } from "./transitions.ts";
 
+/** In place of the position of the message that leaves the network. */
+const NO_DELIVERY = -1;
+const NO_HOST = -1;
 /**
  * Called for each successor. `space.next` and `space.length` hold the state, and `action` is the action that led to it.
  */
@@ -26,21 +36,21 @@ export type SuccessorVisitor = (action: number) => void;
 export class StateSpace {
   readonly nodes: number;
   readonly ghosts = new Interner<Ghost>(ghostKey);
-  readonly offers: Budgets;
+  readonly budgets: Budgets;
   /** The successor that is being visited. */
   readonly next = new Int32Array(4096);
   /** The used length of `next`. */
   length = 0;
-  /** The index of the host that changed. */
+  /** The index of the host that changed, or `NO_HOST`. */
   changed = 0;
   /** The violation found in the transition to the successor, or null. */
   violation: Violation | null = null;
-  readonly #free: readonly number[];
+  readonly #spontaneousInputs: readonly number[];
   readonly #timeout: number;
   /** The input that lets time pass, or -1 if no node makes promises. */
   readonly #time: number;
-  readonly #remembered = new PairTable();
-  readonly #matching = new PairTable();
+  readonly #historyAfter = new PairTable();
+  readonly #matchingLogs = new PairTable();
   readonly #hosts: Host[] = [];
 
   constructor(
@@ -49,13 +59,13 @@ export class StateSpace {
     readonly transitions: Transitions,
   ) {
     this.nodes = limits.nodes + limits.spares;
-    this.offers = new Budgets(limits, proposals, (input) => transitions.inputNumber(input));
+    this.budgets = new Budgets(limits, proposals, (input) => transitions.inputNumber(input));
     const free: Input[] = [{ type: "timeout" }];
     if (limits.settings.some(needsIdleAction)) free.push({ type: "idle" });
     if (limits.delayedWrites) free.push({ type: "flush" });
     if (limits.delayedApplies) free.push({ type: "apply" });
     this.#timeout = transitions.inputNumber({ type: "timeout" });
-    this.#free = free.map((input) => transitions.inputNumber(input));
+    this.#spontaneousInputs = free.map((input) => transitions.inputNumber(input));
     this.#time = limits.settings.some(makesPromises) ? transitions.inputNumber({ type: "time" }) : -1;
   }
 
@@ -63,70 +73,91 @@ export class StateSpace {
   begin(hosts: readonly Host[]): void {
     hosts.forEach((host, i) => this.next[i] = this.transitions.hostNumber(host));
     this.next[this.nodes] = this.ghosts.intern(EMPTY_HISTORY);
-    this.next[this.nodes + 1] = this.offers.first();
+    this.next[this.nodes + 1] = this.budgets.initial();
     this.length = this.nodes + 2;
   }
 
   /** Visits the successors of the state in the first `length` words, stopping at a violation. */
   expand(words: Int32Array, length: number, visit: SuccessorVisitor): void {
+    this.#visitDeliveries(words, length, visit);
+    if (this.#isStopped) return;
+    this.#visitLocalInputs(words, length, visit);
+    if (this.#isStopped) return;
+    if (this.limits.disconnects === "seen") this.#visitResets(words, length, visit);
+    if (this.#isStopped) return;
+    if (this.#time >= 0 && this.#passTime(words, length)) visit(encodeAction(this.#time, 0, MODE.plain));
+    if (this.#isStopped) return;
+    const mayCrash = this.budgets.spend(words[this.nodes + 1], "crashes") !== EXHAUSTED;
+    if (mayCrash && !this.limits.delayedWrites) this.#visitInterruptions(words, length, visit);
+  }
+
+  get #isStopped(): boolean {
+    return this.violation !== null;
+  }
+
+  // Each message in flight may be lost, arrive, or arrive and also stay in flight.
+  #visitDeliveries(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const { nodes } = this;
     const left = words[nodes + 1];
-    const duplicated = this.offers.spend(left, "duplicates");
-    const timedOut = this.offers.spend(left, "timeouts");
-    const dropped = this.offers.spend(left, "drops");
+    const duplicated = this.budgets.spend(left, "duplicates");
+    const dropped = this.budgets.spend(left, "drops");
     for (let at = nodes + 2; at < length; at++) {
       const message = words[at];
-      if (at > nodes + 2 && words[at - 1] === message) continue;
+      if (at > nodes + 2 && words[at - 1] === message) continue; // a second copy has the same successors
       const node = this.transitions.to.items[message];
-      if (dropped >= 0) {
-        this.#lose(words, length, at, dropped);
-        visit(encodeAction(message, node, 3));
+      if (dropped !== EXHAUSTED) {
+        this.#dropMessage(words, length, at, dropped);
+        visit(encodeAction(message, node, MODE.drop));
       }
-      if (this.#buildSuccessor(words, length, node, message, false, at, left)) {
-        visit(encodeAction(message, node, 0));
-        if (this.violation !== null) return;
-        if (duplicated >= 0) {
-          this.#buildSuccessor(words, length, node, message, false, -1, duplicated);
-          visit(encodeAction(message, node, 1));
-        }
+      if (!this.#buildSuccessor(words, length, node, message, MODE.plain, at, left)) continue;
+      visit(encodeAction(message, node, MODE.plain));
+      if (this.#isStopped) return;
+      if (duplicated !== EXHAUSTED) {
+        this.#buildSuccessor(words, length, node, message, MODE.plain, NO_DELIVERY, duplicated);
+        visit(encodeAction(message, node, MODE.duplicate));
       }
     }
+  }
+
+  // The inputs that are not messages: timeouts, completed work, requests and faults.
+  #visitLocalInputs(words: Int32Array, length: number, visit: SuccessorVisitor): void {
+    const { nodes } = this;
+    const left = words[nodes + 1];
+    const timedOut = this.budgets.spend(left, "timeouts");
     for (let node = 0; node < nodes; node++) {
-      for (const input of this.#free) {
+      for (const input of this.#spontaneousInputs) {
         const after = input === this.#timeout ? timedOut : left;
-        if (after < 0) continue;
-        if (this.#buildSuccessor(words, length, node, input, false, -1, after)) visit(encodeAction(input, node, 0));
-        if (this.violation !== null) return;
+        if (after === EXHAUSTED) continue;
+        if (!this.#buildSuccessor(words, length, node, input, MODE.plain, NO_DELIVERY, after)) continue;
+        visit(encodeAction(input, node, MODE.plain));
+        if (this.#isStopped) return;
       }
-      for (const offer of this.offers.of(left)) {
+      for (const offer of this.budgets.enabledInputs(left)) {
         if (!this.#isEnabled(words[node], offer)) continue;
-        if (!this.#buildSuccessor(words, length, node, offer.input, false, -1, offer.left, offer.read)) continue;
-        visit(encodeAction(offer.input, node, 0));
-        if (this.violation !== null) return;
+        if (!this.#buildSuccessor(words, length, node, offer.input, MODE.plain, NO_DELIVERY, offer.left, offer.read)) {
+          continue;
+        }
+        visit(encodeAction(offer.input, node, MODE.plain));
+        if (this.#isStopped) return;
       }
     }
-    if (this.limits.disconnects === "seen") this.#reset(words, length, visit);
-    if (this.violation !== null) return;
-    if (this.#time >= 0 && this.#passTime(words, length)) visit(encodeAction(this.#time, 0, 0));
-    if (this.violation !== null) return;
-    if (!this.limits.delayedWrites && this.offers.spend(left, "crashes") >= 0) this.#interrupt(words, length, visit);
   }
 
   // Visits the states after a reset between a leader and each other node. The leader sends no message in response.
-  #reset(words: Int32Array, length: number, visit: SuccessorVisitor): void {
+  #visitResets(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const { nodes, transitions } = this;
-    const left = this.offers.spend(words[nodes + 1], "unreachable");
-    if (left < 0) return;
+    const left = this.budgets.spend(words[nodes + 1], "unreachable");
+    if (left === EXHAUSTED) return;
     for (let leader = 0; leader < nodes; leader++) {
       if (transitions.leads.items[words[leader]] === 0) continue;
       for (let follower = 0; follower < nodes; follower++) {
         if (follower === leader) continue;
         const input = transitions.inputNumber({ type: "reset", leader: leader + 1, follower: follower + 1 });
-        if (!this.#buildSuccessor(words, length, follower, input, false, -1, left)) continue;
-        const transition = transitions.of(words[leader], input, false);
+        if (!this.#buildSuccessor(words, length, follower, input, MODE.plain, NO_DELIVERY, left)) continue;
+        const transition = transitions.of(words[leader], input, MODE.plain);
         this.next[leader] = transitions.next.items[transition];
-        this.#remember(transition);
-        visit(encodeAction(input, follower, 0));
+        this.#updateHistory(transition);
+        visit(encodeAction(input, follower, MODE.plain));
         if (this.violation !== null) return;
       }
     }
@@ -137,12 +168,12 @@ export class StateSpace {
     const { next, transitions } = this;
     next.set(words.subarray(0, length));
     this.length = length;
-    this.changed = -1;
+    this.changed = NO_HOST;
     let isDifferent = false;
     for (let node = 0; node < this.nodes; node++) {
-      const transition = transitions.of(words[node], this.#time, false);
+      const transition = transitions.of(words[node], this.#time, MODE.plain);
       next[node] = transitions.next.items[transition];
-      this.#remember(transition);
+      this.#updateHistory(transition);
       isDifferent ||= !transitions.isIdle(transition);
     }
     return isDifferent;
@@ -150,28 +181,32 @@ export class StateSpace {
 
   // Any input may be followed by a crash before its write is durable. If no message has left the node by then, the result is
   // the same as after a crash alone, with the input message still in flight.
-  #interrupt(words: Int32Array, length: number, visit: SuccessorVisitor): void {
+  #visitInterruptions(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const left = words[this.nodes + 1];
-    const crashed = this.offers.spend(left, "crashes");
+    const crashed = this.budgets.spend(left, "crashes");
     for (let at = this.nodes + 2; at < length; at++) {
       const message = words[at];
       if (at > this.nodes + 2 && words[at - 1] === message) continue;
       const node = this.transitions.to.items[message];
-      if (!this.#buildSuccessor(words, length, node, message, true, at, crashed)) continue;
-      visit(encodeAction(message, node, 2));
+      if (!this.#buildSuccessor(words, length, node, message, MODE.interrupted, at, crashed)) continue;
+      visit(encodeAction(message, node, MODE.interrupted));
       if (this.violation !== null) return;
     }
     for (let node = 0; node < this.nodes; node++) {
-      for (const input of this.#free) {
-        const after = input === this.#timeout ? this.offers.spend(crashed, "timeouts") : crashed;
-        if (after < 0 || !this.#buildSuccessor(words, length, node, input, true, -1, after)) continue;
-        visit(encodeAction(input, node, 2));
+      for (const input of this.#spontaneousInputs) {
+        const after = input === this.#timeout ? this.budgets.spend(crashed, "timeouts") : crashed;
+        if (
+          after === EXHAUSTED || !this.#buildSuccessor(words, length, node, input, MODE.interrupted, NO_DELIVERY, after)
+        ) continue;
+        visit(encodeAction(input, node, MODE.interrupted));
         if (this.violation !== null) return;
       }
-      for (const offer of this.offers.of(crashed)) {
+      for (const offer of this.budgets.enabledInputs(crashed)) {
         if (offer.read > 0 || !this.#isEnabled(words[node], offer)) continue;
-        if (!this.#buildSuccessor(words, length, node, offer.input, true, -1, offer.left)) continue;
-        visit(encodeAction(offer.input, node, 2));
+        if (!this.#buildSuccessor(words, length, node, offer.input, MODE.interrupted, NO_DELIVERY, offer.left)) {
+          continue;
+        }
+        visit(encodeAction(offer.input, node, MODE.interrupted));
         if (this.violation !== null) return;
       }
     }
@@ -181,23 +216,27 @@ export class StateSpace {
     return !leadersOnly || this.transitions.leads.items[host] === 1;
   }
 
-  // Writes the successor to `next`. Returns false if nothing changes or a bound is exceeded.
+  // Writes to `next` the state after host `node` has taken `input`. The message at `deliveredAt` leaves the network, `left` are
+  // the new budgets, and `read` is the number of a read that starts. Returns false if nothing changes or a bound is exceeded.
   #buildSuccessor(
     words: Int32Array,
     length: number,
     node: number,
     input: number,
-    interrupted: boolean,
-    without: number,
+    mode: RunMode,
+    deliveredAt: number,
     left: number,
     read = 0,
   ): boolean {
     const { transitions, nodes, next } = this;
     const host = words[node];
-    const transition = transitions.of(host, input, interrupted);
+    const transition = transitions.of(host, input, mode);
     // With an `inFlight` limit, delivering a message that has no effect still frees a slot on its link.
-    const makesRoom = without >= 0 && this.limits.inFlight !== Infinity;
-    if (!makesRoom && (transitions.isIdle(transition) || (interrupted && !transitions.hasVisibleEffect(transition)))) {
+    const makesRoom = deliveredAt !== NO_DELIVERY && this.limits.inFlight !== Infinity;
+    if (
+      !makesRoom &&
+      (transitions.isIdle(transition) || (mode === MODE.interrupted && !transitions.hasVisibleEffect(transition)))
+    ) {
       return false;
     }
     const after = transitions.next.items[transition];
@@ -206,48 +245,55 @@ export class StateSpace {
     next[node] = after;
     next[nodes] = words[nodes];
     if (read > 0) next[nodes] = this.ghosts.intern(withRead(this.ghosts.at(words[nodes]), read));
-    if (transitions.special[transition] !== null) this.#remember(transition);
+    if (transitions.special[transition] !== null) this.#updateHistory(transition);
     next[nodes + 1] = left;
     this.changed = node;
-    this.length = this.#merge(words, length, without, node, after, transition);
+    this.length = this.#merge(words, length, deliveredAt, node, after, transition);
     return true;
   }
 
-  #lose(words: Int32Array, length: number, at: number, left: number): void {
+  #dropMessage(words: Int32Array, length: number, at: number, left: number): void {
     const { next, nodes } = this;
     for (let i = 0; i < at; i++) next[i] = words[i];
     for (let i = at + 1; i < length; i++) next[i - 1] = words[i];
     next[nodes + 1] = left;
-    this.changed = -1;
+    this.changed = NO_HOST;
     this.length = length - 1;
   }
 
-  // Merges the newly sent messages with those in flight, omitting the one at index `without` and any stale ones.
-  #merge(words: Int32Array, length: number, without: number, node: number, after: number, transition: number): number {
+  // Merges the newly sent messages with those in flight, omitting the one at index `deliveredAt` and any stale ones.
+  #merge(
+    words: Int32Array,
+    length: number,
+    deliveredAt: number,
+    node: number,
+    after: number,
+    transition: number,
+  ): number {
     const { transitions, next, nodes } = this;
     const sent = transitions.sent.items;
     let from = transitions.sentFrom.items[transition];
     const until = transitions.sentFrom.items[transition + 1];
     const to = transitions.to.items;
     const moved = after !== words[node];
-    const link = this.limits.ordered && without >= 0 ? transitions.link.items[words[without]] : -1;
+    const link = this.limits.ordered && deliveredAt !== NO_DELIVERY ? transitions.link.items[words[deliveredAt]] : -1;
     let out = nodes + 2;
     for (let at = nodes + 2; at < length; at++) {
       const message = words[at];
-      if (at === without || (at < without && transitions.link.items[message] === link)) continue; // delivered or overtaken
+      if (at === deliveredAt || (at < deliveredAt && transitions.link.items[message] === link)) continue; // delivered or overtaken
       if (moved && to[message] === node && transitions.isStale(message, after)) continue;
       next[out++] = message;
     }
-    while (from < until) out = this.#put(out, sent[from++]);
+    while (from < until) out = this.#insertMessage(out, sent[from++]);
     return out;
   }
 
   // Inserts a message into the sorted in-flight messages, unless it is stale or its link is full.
-  #put(out: number, message: number): number {
+  #insertMessage(out: number, message: number): number {
     const { transitions, next, nodes, limits: { inFlight } } = this;
     const to = transitions.to.items[message];
     if (to < 0 || to >= nodes || transitions.isStale(message, next[to])) return out;
-    if (inFlight !== Infinity && this.#onLink(next, out, message) >= inFlight) return out;
+    if (inFlight !== Infinity && this.#countOnLink(next, out, message) >= inFlight) return out;
     let at = out;
     while (at > nodes + 2 && transitions.sortsAfter(next[at - 1], message)) {
       next[at] = next[at - 1];
@@ -257,14 +303,14 @@ export class StateSpace {
     return out + 1;
   }
 
-  #onLink(words: Int32Array, length: number, message: number): number {
+  #countOnLink(words: Int32Array, length: number, message: number): number {
     const { link } = this.transitions;
     let count = 0;
     for (let at = this.nodes + 2; at < length; at++) if (link.items[words[at]] === link.items[message]) count++;
     return count;
   }
 
-  #remember(transition: number): void {
+  #updateHistory(transition: number): void {
     const outcome = this.transitions.special[transition];
     if (outcome === null) return;
     if (outcome.violation !== null) {
@@ -273,7 +319,7 @@ export class StateSpace {
     }
     const { next, nodes } = this;
     const ghost = next[nodes];
-    const known = this.#remembered.get(ghost, transition);
+    const known = this.#historyAfter.get(ghost, transition);
     if (known !== UNKNOWN) {
       next[nodes] = known;
       return;
@@ -284,7 +330,7 @@ export class StateSpace {
       const after = updateHistory(before, outcome, this.#hosts);
       next[nodes] = this.ghosts.intern(after);
       // A new commit is checked against the disks of the other nodes, which differ from state to state.
-      if (after.committed.length === before.committed.length) this.#remembered.set(ghost, transition, next[nodes]);
+      if (after.committed.length === before.committed.length) this.#historyAfter.set(ghost, transition, next[nodes]);
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       this.violation = error;
@@ -319,12 +365,12 @@ export class StateSpace {
    */
   checkLogs(names: Permutation): void {
     const { next, nodes, transitions } = this;
-    if (this.changed < 0) return;
+    if (this.changed === NO_HOST) return;
     const changed = names[this.changed] - 1;
     const log = transitions.log.items[next[changed]];
     for (let i = 0; i < nodes; i++) {
       const other = transitions.log.items[next[i]];
-      if (other === log || this.#matching.get(log, other) !== UNKNOWN) continue;
+      if (other === log || this.#matchingLogs.get(log, other) !== UNKNOWN) continue;
       const one = transitions.hosts.at(next[changed]);
       const another = transitions.hosts.at(next[i]);
       try {
@@ -334,7 +380,7 @@ export class StateSpace {
         this.violation = error;
         return;
       }
-      this.#matching.set(log, other, 1);
+      this.#matchingLogs.set(log, other, 1);
     }
   }
 }

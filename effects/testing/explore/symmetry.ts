@@ -1,6 +1,10 @@
 // Symmetry reduction: states that differ only in node IDs share one canonical state.
+//
+// A "renaming" is a permutation of the IDs that maps the initial state to itself. The canonical state is the smallest encoding
+// (see `space.ts`) under any renaming. Hosts are compared first, so the rest of a state is permuted only to break a tie.
 import type { ConfChange } from "../../../core/conf_change.ts";
-import { canonical, hostKey } from "./host_key.ts";
+import { hostKey } from "./host_key.ts";
+import { canonical } from "./canonical.ts";
 import type { Ghost } from "./ghost.ts";
 import type { Host } from "../../host/pure_host.ts";
 import type { Interner } from "./tables.ts";
@@ -51,9 +55,9 @@ export class Symmetry {
     alphabet: readonly ConfChange[],
     readonly transitions: Transitions,
     readonly ghosts: Interner<Ghost>,
-    wanted: boolean,
+    { isEnabled }: { readonly isEnabled: boolean },
   ) {
-    this.renamings = wanted ? symmetriesOf(first, alphabet) : [first.map(({ id }) => id)];
+    this.renamings = isEnabled ? symmetriesOf(first, alphabet) : [first.map(({ id }) => id)];
     const { length } = this.renamings;
     this.#hosts = new PermutedIdCache(
       length,
@@ -78,7 +82,7 @@ export class Symmetry {
     const { renamings } = this;
     const nodes = renamings[0].length;
     let chosen = 0;
-    let whole = false; // whether `#best` holds more than the hosts
+    let isBestComplete = false; // whether `#best` holds more than the hosts
     const best = this.#best;
     for (let i = 0; i < nodes; i++) best[i] = words[i];
     for (let renaming = 1; renaming < renamings.length; renaming++) {
@@ -88,26 +92,26 @@ export class Symmetry {
       let order = compareWords(other, best, 0, nodes);
       if (order > 0) continue;
       if (order === 0) { // equal hosts, so compare the rest of the state
-        if (!whole) this.#rest(chosen, words, length, best);
-        whole = true;
-        this.#rest(renaming, words, length, other);
+        if (!isBestComplete) this.#permuteRest(chosen, words, length, best);
+        isBestComplete = true;
+        this.#permuteRest(renaming, words, length, other);
         order = compareWords(other, best, nodes, length);
         if (order >= 0) continue;
         for (let i = nodes; i < length; i++) best[i] = other[i];
       } else {
         for (let i = 0; i < nodes; i++) best[i] = other[i];
-        whole = false;
+        isBestComplete = false;
       }
       chosen = renaming;
     }
     if (chosen === 0) return 0;
-    if (!whole) this.#rest(chosen, words, length, best);
+    if (!isBestComplete) this.#permuteRest(chosen, words, length, best);
     for (let i = 0; i < length; i++) words[i] = best[i];
     return chosen;
   }
 
   // Writes the permuted history, budgets and messages to `into`.
-  #rest(renaming: number, words: Int32Array, length: number, into: Int32Array): void {
+  #permuteRest(renaming: number, words: Int32Array, length: number, into: Int32Array): void {
     const nodes = this.renamings[0].length;
     into[nodes] = this.#ghosts.of(renaming, words[nodes]);
     into[nodes + 1] = words[nodes + 1];

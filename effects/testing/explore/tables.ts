@@ -1,10 +1,7 @@
 // The compact containers that hold millions of states and transitions.
 import { avalanche } from "../../wire/hash.ts";
 
-// ---- Integer lists ----
-// A growable `Int32Array`.
-
-/** A list of 32-bit numbers. */
+/** A growable `Int32Array`. */
 export class IntList {
   #length = 0;
   /** The backing array, valid up to `length`. `push` and `append` may replace it. */
@@ -49,9 +46,7 @@ export class IntList {
   }
 }
 
-// ---- Interning ----
-// Interning: maps equal values to the same small integer.
-
+/** Maps equal values to the same small integer. */
 export class Interner<T> {
   readonly #ids = new Map<string, number>();
   readonly #values: T[] = [];
@@ -83,9 +78,6 @@ export class Interner<T> {
     return this.#values[number];
   }
 }
-
-// ---- Pairs ----
-// A hash table keyed by pairs of integers.
 
 /** The value of a pair that was never set. */
 export const UNKNOWN = -1;
@@ -150,9 +142,6 @@ function mix(a: number, b: number): number {
   h = Math.imul(h ^ (h >>> 15), 0x2c1b3c6d);
   return (h ^ (h >>> 13)) >>> 0;
 }
-
-// ---- Fingerprints ----
-// The set of visited states, stored as 64-bit fingerprints.
 
 /** A set of 64-bit fingerprints in typed arrays: open addressing, at most three quarters full, 8 bytes a slot. */
 export class Fingerprints {

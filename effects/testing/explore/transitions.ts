@@ -1,12 +1,28 @@
 // A memoized transition table. The reducer is pure, so each pair of interned host and input is computed only once.
+//
+// Hosts, inputs and transitions are numbered in the order of their discovery. The search runs a great many lookups, so their
+// properties are stored in parallel integer lists, which are indexed by those numbers.
 import type { PeerMessage } from "../../../core/message.ts";
-import { hostKey, memoizedCanonical } from "./host_key.ts";
+import { hostKey } from "./host_key.ts";
+import { memoizedCanonical } from "./canonical.ts";
 import type { Host } from "../../host/pure_host.ts";
 import { type Input, inputKey } from "./input.ts";
 import { Interner, IntList, PairTable, UNKNOWN } from "./tables.ts";
 import type { HostOutcome, HostRules } from "./host_outcome.ts";
 import { runInput } from "./run_input.ts";
+import { MODE } from "./action.ts";
 
+interface TableOptions {
+  /** Whether messages that their receivers would ignore are discarded. */
+  readonly discardsStale: boolean;
+  /** Called once for each new transition. */
+  readonly onTransition?: (outcome: HostOutcome) => void;
+  /** Whether links are FIFO. */
+  readonly ordered?: boolean;
+}
+
+/** Whether a host completes an input, or crashes before its write is durable. */
+export type RunMode = typeof MODE["plain" | "interrupted"];
 /** All hosts, inputs and transitions encountered so far, each identified by an integer. */
 export class Transitions {
   readonly hosts = new Interner<Host>(hostKey);
@@ -41,19 +57,13 @@ export class Transitions {
   /** For each message, 1 if only candidates react to it, otherwise 0. */
   readonly forCandidates = new IntList();
   readonly #logs = new Interner<string>((text) => text);
-  readonly #whole = new PairTable();
+  readonly #completed = new PairTable();
   readonly #interrupted = new PairTable();
   readonly #discardsStale: boolean;
   readonly #onTransition: (outcome: HostOutcome) => void;
   readonly #ordered: boolean;
 
-  /** `discardsStale` enables discarding stale messages. `onTransition` is called once for each new transition. */
-  constructor(
-    readonly rules: HostRules,
-    discardsStale: boolean,
-    onTransition: (outcome: HostOutcome) => void = () => {},
-    ordered: boolean = false,
-  ) {
+  constructor(readonly rules: HostRules, { discardsStale, onTransition = () => {}, ordered = false }: TableOptions) {
     this.#discardsStale = discardsStale;
     this.#onTransition = onTransition;
     this.#ordered = ordered;
@@ -93,8 +103,9 @@ export class Transitions {
   }
 
   /** The ID of the transition for this host and input, computed on first use. */
-  of(host: number, input: number, interrupted: boolean): number {
-    const table = interrupted ? this.#interrupted : this.#whole;
+  of(host: number, input: number, mode: RunMode): number {
+    const interrupted = mode === MODE.interrupted;
+    const table = interrupted ? this.#interrupted : this.#completed;
     const known = table.get(host, input);
     if (known !== UNKNOWN) return known;
     const outcome = runInput(this.hosts.at(host), this.inputs.at(input), this.rules, { interrupted });

@@ -64,6 +64,6 @@ class StateView implements WorldView {
   get left(): Readonly<Record<Budget, number>> {
     const space = this.#space;
     const words = this.#words;
-    return space.offers.all(words[space.nodes + 1]);
+    return space.budgets.all(words[space.nodes + 1]);
   }
 }

@@ -32,6 +32,10 @@ export interface RunSettings {
   readonly hasUnrequestedEvenSize?: boolean;
 }
 
+export function allows({ omitted }: RunSettings, fault: string): boolean {
+  return omitted?.has(fault) !== true;
+}
+
 export interface Thrown {
   readonly node: number;
   readonly error: unknown;
@@ -43,6 +47,15 @@ export interface Thrown {
 interface Instance {
   readonly host: RaftHost;
   node: FuzzedNode | null;
+}
+
+interface Posting {
+  /** The delivery that the message answers, if any. */
+  readonly cause: Delivery | null;
+  /** Runs on the receiver for each copy that arrives. */
+  readonly handle: (receiver: Instance, copy: unknown, delivery: Delivery) => unknown;
+  /** Set for the messages of a call, which fails if one of them is lost. */
+  readonly lose?: () => void;
 }
 
 /** In election timeouts: how soon a lost call fails, and how soon one fails whose handler never returns. */
@@ -185,13 +198,13 @@ export class Cluster {
     return this.#instances.get(host.id)?.host === host;
   }
 
-  #step(host: RaftHost, work: () => unknown, delivery: Delivery | null = null): void {
+  #step(host: RaftHost, run: () => unknown, delivery: Delivery | null = null): void {
     if (!this.#isUp(host)) return;
     this.steps++;
     this.#running = host;
     this.#delivery = delivery;
     try {
-      const result = work();
+      const result = run();
       if (isInstance(result, Promise)) result.catch((error) => this.#fail(host, error));
     } catch (error) {
       this.#fail(host, error);
@@ -228,8 +241,8 @@ export class Cluster {
       },
       clock: {
         now: () => this.clock.now(),
-        setTimeout: (callback, ms) => this.#setTimer(host, callback, ms, false),
-        setInterval: (callback, ms) => this.#setTimer(host, callback, ms, true),
+        setTimeout: (callback, ms) => this.#setTimer(host, callback, ms, "once"),
+        setInterval: (callback, ms) => this.#setTimer(host, callback, ms, "repeating"),
         clearTimeout: clear,
         clearInterval: clear,
       },
@@ -239,12 +252,12 @@ export class Cluster {
     return host;
   }
 
-  #setTimer(host: RaftHost, callback: () => unknown, ms: number | undefined, repeats: boolean): number {
+  #setTimer(host: RaftHost, callback: () => unknown, ms: number | undefined, kind: "once" | "repeating"): number {
     const timer = ++this.#timerCount;
     // A loop of immediate timers must not stop time.
     const arm = (): unknown => this.#timers.set(timer, this.clock.after(Math.max(1, Math.ceil(ms || 0)), fire));
     const fire = (): void => {
-      if (repeats && this.#isUp(host)) arm();
+      if (kind === "repeating" && this.#isUp(host)) arm();
       this.#step(host, callback);
     };
     arm();
@@ -261,7 +274,7 @@ export class Cluster {
 
   #send(host: RaftHost, to: number, message: unknown): void {
     const cause = this.#delivery?.envelope.from === to ? this.#delivery : null;
-    this.#post(host, to, message, cause, ({ node }, copy) => node?.receive(copy, host.id));
+    this.#post(host, to, message, { cause, handle: ({ node }, copy) => node?.receive(copy, host.id) });
   }
 
   #call(host: RaftHost, to: number, request: unknown): Promise<unknown> {
@@ -277,21 +290,16 @@ export class Cluster {
         host.clock.clearTimeout(timer);
         if (caller.host === host) resolve(response);
       };
-      this.#post(host, to, request, null, async (callee, copy, delivery) => {
+      const respond: Posting["handle"] = async (callee, copy, delivery) => {
         const response = await callee.node?.receive(copy, host.id);
-        this.#post(callee.host, host.id, response, delivery, answer, lose);
-      }, lose);
+        this.#post(callee.host, host.id, response, { cause: delivery, handle: answer, lose });
+      };
+      this.#post(host, to, request, { cause: null, handle: respond, lose });
     });
   }
 
-  #post(
-    sender: RaftHost,
-    to: number,
-    message: unknown,
-    cause: Delivery | null,
-    handle: (receiver: Instance, copy: unknown, delivery: Delivery) => unknown,
-    lose?: () => void,
-  ): void {
+  /** Copies a message, adds it to the transcript, and gives it to the network. */
+  #post(sender: RaftHost, to: number, message: unknown, { cause, handle, lose }: Posting): void {
     if (!this.#isUp(sender)) return;
     if (!this.ids.includes(to)) {
       return this.#fail(

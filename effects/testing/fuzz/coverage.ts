@@ -1,9 +1,11 @@
-// Collects what the passing runs have exercised and warned about, for the `coverage` of a summary.
+// Collects what the passing runs have exercised and warned about, for the `coverage` of a summary. `fuzz_raft.ts` explains the
+// three kinds of schedule: random, directed and scripted.
 import { many } from "../../describe/describe.ts";
 import { type Situation, SITUATIONS } from "./directed/director.ts";
 import { isDirected } from "./directed/moves.ts";
 import { isScripted, SCRIPTED_SIZE } from "./directed/scripts.ts";
-import { describeWarning, type Warning } from "./directed/warnings.ts";
+import type { Warning } from "./directed/warnings.ts";
+import { describeWarning } from "./directed/describe_warning.ts";
 import type { Run } from "./run.ts";
 import { FUZZ_FAULTS } from "./schedule.ts";
 
@@ -22,10 +24,9 @@ export class Coverage {
   #scriptedSize = 0;
   #partlyChecked: number | null = null;
 
-  add(
-    { cluster: { machines, settings: { seed, size } }, reached = new Set(), used = new Set(), warnings = [] }: Run,
-  ): void {
-    this.#installs += machines.installs;
+  add({ cluster, reached = new Set(), used = new Set(), warnings = [] }: Run): void {
+    const { seed, size } = cluster.settings;
+    this.#installs += cluster.machines.installs;
     for (const type of used) this.#used.add(type);
     if (isScripted(seed)) {
       this.#scriptedRuns++;
@@ -52,26 +53,28 @@ export class Coverage {
   }
 
   #describeParts(): readonly string[] {
-    const parts: readonly (readonly [name: string, isExercised: boolean])[] = [
-      ["elections", true],
-      ["replication", this.#used.has("proposal")],
-      ...FUZZ_FAULTS.filter((fault) => fault !== "snapshots").map((fault) => [fault, this.#used.has(fault)] as const),
-      [this.#used.has("snapshots") ? `snapshots (${this.#installs} installed)` : "snapshots", this.#installs > 0],
-      ["membership changes", false],
-      ["reads", false],
+    const snapshots = this.#used.has("snapshots") ? `snapshots (${this.#installs} installed)` : "snapshots";
+    const faults = FUZZ_FAULTS.filter((fault) => fault !== "snapshots");
+    const parts = [
+      { name: "elections", isExercised: true },
+      { name: "replication", isExercised: this.#used.has("proposal") },
+      ...faults.map((name) => ({ name, isExercised: this.#used.has(name) })),
+      { name: snapshots, isExercised: this.#installs > 0 },
+      { name: "membership changes", isExercised: false },
+      { name: "reads", isExercised: false },
     ];
-    const list = (wanted: boolean): string =>
-      parts.filter(([, isExercised]) => isExercised === wanted).map(([name]) => name).join(", ");
-    return [`Exercised: ${list(true)}.`, `Not exercised: ${list(false)}.`];
+    const exercised = parts.filter(({ isExercised }) => isExercised).map(({ name }) => name);
+    const others = parts.filter(({ isExercised }) => !isExercised).map(({ name }) => name);
+    return [`Exercised: ${exercised.join(", ")}.`, `Not exercised: ${others.join(", ")}.`];
   }
 
   #describeDirected(): readonly string[] {
     if (this.directedRuns === 0) return [];
-    const list = (wanted: boolean): string => SITUATIONS.filter((one) => this.#reached.has(one) === wanted).join(", ");
-    return [
-      `${many(this.directedRuns, "directed schedule")} reached: ${list(true) || "nothing"}.`,
-      ...list(false) === "" ? [] : [`Not reached: ${list(false)}.`],
-    ];
+    const reached = SITUATIONS.filter((situation) => this.#reached.has(situation));
+    const missed = SITUATIONS.filter((situation) => !this.#reached.has(situation));
+    const sentences = [`${many(this.directedRuns, "directed schedule")} reached: ${reached.join(", ") || "nothing"}.`];
+    if (missed.length > 0) sentences.push(`Not reached: ${missed.join(", ")}.`);
+    return sentences;
   }
 
   #describeScripted(): readonly string[] {
@@ -80,11 +83,8 @@ export class Coverage {
       ? ""
       : `, because ${REFUSALS[this.refusal]} in a trial with ${SCRIPTED_SIZE} ` +
         `(set nodes to ${SCRIPTED_SIZE} for its report)`;
-    return [
-      `${many(this.#scriptedRuns, "scripted schedule")} ran with ${this.#scriptedSize} nodes${reason}.`,
-      ...this.#partlyChecked === null
-        ? []
-        : [`Some rules were skipped in seed ${this.#partlyChecked}; run it alone to see why.`],
-    ];
+    const ran = `${many(this.#scriptedRuns, "scripted schedule")} ran with ${this.#scriptedSize} nodes${reason}.`;
+    if (this.#partlyChecked === null) return [ran];
+    return [ran, `Some rules were skipped in seed ${this.#partlyChecked}; run it alone to see why.`];
   }
 }

@@ -1,5 +1,7 @@
-// Explains the error of a node by its input. A stack shows where the node failed, but not that a message was older than
-// its state.
+// Suggests why a node has thrown an error, from the message that it was handling.
+//
+// A stack trace shows where the node failed, but not that a late message led there. The typical case: an old `Append` arrives,
+// the node truncates its log after that message's entries, and it later reads an entry that it has already applied.
 import {
   acknowledgedBy,
   type Cause,
@@ -15,6 +17,7 @@ import { evidenceOf, type Hint, possible } from "../../logs/mod.ts";
 import type { Thrown } from "./cluster.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
+import type { Message } from "../../../core/message.ts";
 
 /** An append that ends before an entry that its receiver has applied. */
 interface LateAppend {
@@ -55,15 +58,12 @@ const CAUSES: readonly Cause<Facts>[] = [
 ];
 
 /** If the node's input does not explain its error, the first hint of the log may. */
-export function reasonForError(run: ObservedRun, { input, node }: Thrown, hints: readonly Hint[]): Reason {
+export function reasonForError(run: ObservedRun, thrown: Thrown, hints: readonly Hint[]): Reason {
+  const { input, node } = thrown;
   const { cluster } = run;
   const message = input === null ? null : cluster.reader.messageIn(input);
-  const { index = Infinity } = message?.type === "Append"
-    ? message.prev
-    : message?.type === "InstallSnapshot"
-    ? message.snapshot
-    : {};
-  const late = findLateAppend(run, node, input !== null);
+  const index = positionOf(message);
+  const late = findLateAppend(run, thrown);
   const diagnosis = diagnose(CAUSES, { type: message?.type, index, ...cluster.machines.indexesOf(node), late });
   const [other] = hints.filter((hint) => hint.cause !== "");
   if (diagnosis.causes.length === 0 && other !== undefined) {
@@ -81,8 +81,14 @@ export function reasonForError(run: ObservedRun, { input, node }: Thrown, hints:
   return { hint, diagnosis };
 }
 
+/** The index that an append follows, or at which a snapshot ends. Infinity for any other message. */
+function positionOf(message: Message | null): number {
+  if (message?.type === "Append") return message.prev.index;
+  return message?.type === "InstallSnapshot" ? message.snapshot.index : Infinity;
+}
+
 /** The late append that has left the node's log too short, if it truncates its log after each append that it accepts. */
-function findLateAppend(history: History, node: number, hasInput: boolean): LateAppend | null {
+function findLateAppend(history: History, { input, node }: Thrown): LateAppend | null {
   const received = history.receivedBy(node, history.lifeUntil(node, Infinity));
   let late: LateAppend | null = null;
   let reached = Infinity;
@@ -91,7 +97,8 @@ function findLateAppend(history: History, node: number, hasInput: boolean): Late
     // A node may answer a late append with its own commit index, which shows that it has kept those entries.
     const end = Math.max(append.end.index, acknowledgedBy(response));
     const isAccepted = history.replyTo(append)?.isPositive;
-    if (!(isAccepted ?? (hasInput && append === received.at(-1)))) continue;
+    const hasThrownOnIt = isAccepted === undefined && input !== null && append === received.at(-1);
+    if (!isAccepted && !hasThrownOnIt) continue;
     const start = message.type === "Append" ? message.prev.index : 0;
     // The node either still has the entries, or has received them again.
     if (isAccepted && (start > reached || end >= (late?.applied.index ?? Infinity))) late = null;

@@ -1,11 +1,11 @@
-// Shrinks a failed run, and writes its report.
+// Investigates a failed fuzz run: checks that it repeats, shrinks its schedule, and builds the `FuzzFailure` that reports it.
 import { partsOf } from "../../base/collections/minimize.ts";
 import { recognizeAcrossCopies } from "../../base/problem.ts";
 import type { Cluster } from "./cluster.ts";
 import { Hang } from "./host.ts";
 import { readable, storyOf } from "./readable.ts";
 import { type Run, runSchedule, type Schedule } from "./run.ts";
-import type { Verdict } from "./verdict.ts";
+import type { Explanation, Verdict } from "./verdict.ts";
 
 /** Shrinking is limited by the nodes' steps and not by time, so that its result repeats. */
 const MAX_SHRINK_STEPS = 80_000;
@@ -76,68 +76,119 @@ export async function investigate(
   onTry: () => unknown,
 ): Promise<FuzzFailure> {
   const { lines, settings } = failed.cluster;
-  const hangs = ({ cluster }: Run): boolean => cluster.thrown?.error instanceof Hang;
-  const original = { run: failed, verdict: check(failed), schedule };
-  let best = original;
-  if (hangs(failed)) return failureOf(settings.seed, failed, best.verdict, []);
+  const original: Attempt = { run: failed, verdict: check(failed), schedule };
+  if (hangs(failed)) return failureOf(settings.seed, failed, original.verdict, []);
+
   const again = await runSchedule(settings, schedule, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
   const repeats = again.cluster.lines.every((line, i) => line === lines[i]);
-  const remarks = repeats ? [] : [NOT_REPEATABLE];
-  const stepCost = settings.subject.pending === undefined ? 1 : PROGRAM_STEP_COST;
-  let steps = 0;
-  const tryInstead = async (candidate: Schedule): Promise<boolean> => {
-    await onTry();
-    const run = await runSchedule(settings, candidate, failsBy(check), SHRINK_RECOVERY_TIMEOUTS);
-    const verdict = check(run);
-    const isSame = verdict.rule === best.verdict.rule;
-    if (isSame) best = { run, verdict, schedule: candidate };
-    steps += hangs(run) ? Infinity : stepCost * run.cluster.steps;
-    return isSame;
-  };
-  const tryWithout = async (isRemoved: (part: Schedule[number], at: number) => boolean): Promise<void> => {
-    const candidate = best.schedule.filter((part, at) => !isRemoved(part, at));
-    if (candidate.length < best.schedule.length && steps < MAX_SHRINK_STEPS) await tryInstead(candidate);
-  };
-  const tryWithoutRest = (): Promise<void> =>
-    tryWithout((_, at) => (best.run.starts?.[at] ?? Infinity) >= (best.verdict.line ?? Infinity));
-  // Each of these tries can remove many parts, and a report that mentions a kind without need points at the wrong code.
-  await tryWithoutRest();
-  for (const kind of new Set(["snapshots", "restarts", ...schedule.map(kindOf)])) {
-    await tryWithout((part) => kindOf(part) === kind);
-  }
-  await tryWithoutRest();
-  for (let before = Infinity; best.schedule.length < before;) {
-    before = best.schedule.length;
-    const parts = partsOf(best.schedule);
-    for (let part = parts.next(); !part.done && steps < MAX_SHRINK_STEPS;) {
-      part = parts.next(await tryInstead(part.value) ? part.value : null);
-    }
-  }
-  if (best !== original && best.verdict.rule === "no-progress") {
-    const run = await runSchedule(settings, best.schedule, failsBy(check));
-    const verdict = check(run);
-    best = verdict.rule === null ? original : { ...best, run, verdict };
-  }
+  const best = await new ScheduleShrinker(original, check, onTry).shrink();
+  const explanation = best.verdict.explain();
+
+  const remarks = [describeShrinking(schedule, best.schedule)];
+  if (!repeats) remarks.push(NOT_REPEATABLE);
   // If the same schedule can pass by chance, a pass without compaction shows nothing.
   const failsAgain = check(again).rule === original.verdict.rule;
-  const { compactions, transcript } = best.run.cluster.machines;
-  const explanation = best.verdict.explain();
-  // A compaction is often only the first step that reads the entries which an append has truncated.
-  const mayNeedCompaction = !COUNTING_RULES.includes(best.verdict.rule) &&
-    explanation.causeIds[0] !== "truncation-without-conflict";
-  if (failsAgain && compactions > 0 && !transcript.isOwn && mayNeedCompaction) {
-    const uncompacted = best.schedule.filter(({ type }) => type !== "snapshots" && type !== "compact");
-    if (check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null) remarks.push(NEEDS_COMPACTION);
-  }
-  const shrunk = best.schedule.length === schedule.length
-    ? "The schedule could not be shrunk, so most of its faults may be irrelevant."
-    : `The schedule was shrunk from ${schedule.length} events to ${best.schedule.length}.`;
-  const failure = failureOf(settings.seed, best.run, { ...best.verdict, explain: () => explanation }, [
-    shrunk,
-    ...remarks,
-  ]);
+  if (failsAgain && await needsCompaction(best, explanation, check)) remarks.push(NEEDS_COMPACTION);
+
+  const failure = failureOf(settings.seed, best.run, { ...best.verdict, explain: () => explanation }, remarks);
   if (!repeats) UNREPEATABLE.add(failure);
   return failure;
+}
+
+/** A schedule, its run, and the verdict on that run. */
+interface Attempt {
+  readonly schedule: Schedule;
+  readonly run: Run;
+  readonly verdict: Verdict;
+}
+
+/** Removes the parts of a schedule without which the same rule is still broken. */
+class ScheduleShrinker {
+  #best: Attempt;
+  #steps = 0;
+
+  constructor(readonly original: Attempt, readonly check: (run: Run) => Verdict, readonly onTry: () => unknown) {
+    this.#best = original;
+  }
+
+  async shrink(): Promise<Attempt> {
+    // These tries can each remove many parts, and a report that mentions a kind without need points at the wrong code.
+    await this.#dropPartsAfterViolation();
+    for (const kind of new Set(["snapshots", "restarts", ...this.original.schedule.map(kindOf)])) {
+      await this.#tryWithout((part) => kindOf(part) === kind);
+    }
+    await this.#dropPartsAfterViolation();
+    await this.#deltaDebug();
+    return await this.#confirmed();
+  }
+
+  async #deltaDebug(): Promise<void> {
+    for (let before = Infinity; this.#best.schedule.length < before;) {
+      before = this.#best.schedule.length;
+      const candidates = partsOf(this.#best.schedule);
+      for (let next = candidates.next(); !next.done && this.#steps < MAX_SHRINK_STEPS;) {
+        next = candidates.next(await this.#try(next.value) ? next.value : null);
+      }
+    }
+  }
+
+  /** The tries have had less time to recover, so a stall must be confirmed with the full time. */
+  async #confirmed(): Promise<Attempt> {
+    const best = this.#best;
+    if (best === this.original || best.verdict.rule !== "no-progress") return best;
+    const run = await runSchedule(best.run.cluster.settings, best.schedule, failsBy(this.check));
+    const verdict = this.check(run);
+    return verdict.rule === null ? this.original : { ...best, run, verdict };
+  }
+
+  #dropPartsAfterViolation(): Promise<void> {
+    const { run, verdict } = this.#best;
+    return this.#tryWithout((_, i) => (run.starts?.[i] ?? Infinity) >= (verdict.line ?? Infinity));
+  }
+
+  async #tryWithout(isRemoved: (part: Schedule[number], index: number) => boolean): Promise<void> {
+    const { schedule } = this.#best;
+    const candidate = schedule.filter((part, i) => !isRemoved(part, i));
+    if (candidate.length < schedule.length && this.#steps < MAX_SHRINK_STEPS) await this.#try(candidate);
+  }
+
+  /** Runs `schedule`, and keeps it if it breaks the same rule. */
+  async #try(schedule: Schedule): Promise<boolean> {
+    const { settings } = this.original.run.cluster;
+    await this.onTry();
+    const run = await runSchedule(settings, schedule, failsBy(this.check), SHRINK_RECOVERY_TIMEOUTS);
+    const verdict = this.check(run);
+    const isSame = verdict.rule === this.#best.verdict.rule;
+    if (isSame) this.#best = { run, verdict, schedule };
+
+    const stepCost = settings.subject.pending === undefined ? 1 : PROGRAM_STEP_COST;
+    this.#steps += hangs(run) ? Infinity : stepCost * run.cluster.steps;
+    return isSame;
+  }
+}
+
+function hangs({ cluster }: Run): boolean {
+  return cluster.thrown?.error instanceof Hang;
+}
+
+/** Whether the failure may lie in the code for snapshots, because its schedule passes without compaction. */
+async function needsCompaction(
+  { run, schedule, verdict }: Attempt,
+  { causeIds }: Explanation,
+  check: (run: Run) => Verdict,
+): Promise<boolean> {
+  const { machines: { compactions, transcript }, settings } = run.cluster;
+  if (compactions === 0 || transcript.isOwn || COUNTING_RULES.includes(verdict.rule)) return false;
+  // A compaction is often only the first step that reads the entries which an append has truncated.
+  if (causeIds[0] === "truncation-without-conflict") return false;
+  const uncompacted = schedule.filter(({ type }) => type !== "snapshots" && type !== "compact");
+  return check(await runSchedule(settings, uncompacted, failsBy(check))).rule === null;
+}
+
+function describeShrinking(original: Schedule, shrunk: Schedule): string {
+  return shrunk.length === original.length
+    ? "The schedule could not be shrunk, so most of its faults may be irrelevant."
+    : `The schedule was shrunk from ${original.length} events to ${shrunk.length}.`;
 }
 
 /** The parts of one kind exercise the same code. */

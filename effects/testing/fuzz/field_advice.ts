@@ -1,4 +1,8 @@
-// Finds the fields of Figure 2 that a message has under unknown names, and writes the line of code that names them.
+// Advises a user whose messages the fuzzer cannot read, because their fields have unusual names.
+//
+// The checker knows many names for each field of the paper's Figure 2. If a message lacks one, this file guesses which of its
+// other fields holds the value, by type and name. It then writes the line of code, in the user's language, that adds the
+// known name. For example: "If epoch is term, add the tag `json:"term"` to the field epoch."
 import * as E from "fp-ts/lib/Either.js";
 import { LATER_NAMES, NAMES, type Names, normalizeName } from "../../logs/mod.ts";
 import { isObject } from "../../json/struct.ts";
@@ -65,7 +69,7 @@ export function adviceOn(line: string, language: Language): string | null {
   const { body, inReplyTo } = structOf(E.toUnion(E.tryCatch((): unknown => JSON.parse(line), () => null)));
   const message = structOf(body);
   const type = String(Object.entries(message).find(([key]) => NAMES.type.has(normalizeName(key)))?.[1] ?? "");
-  const renames = renamesIn(message, FIELDS[kindOf(message, type, inReplyTo !== undefined)]);
+  const renames = renamesIn(message, FIELDS[kindOf(message, type, inReplyTo)]);
   if (renames.length > 0) return describe(renames, language, "message", type);
   const entry = structOf(Object.values(message).find(Array.isArray)?.at(0));
   const inEntry = renamesIn(entry, [ENTRY_TERM]);
@@ -76,10 +80,10 @@ function structOf(value: unknown): Struct {
   return isObject(value) ? value : {};
 }
 
-function kindOf(message: Struct, type: string, isAnswer: boolean): keyof typeof FIELDS {
+function kindOf(message: Struct, type: string, inReplyTo: unknown): keyof typeof FIELDS {
   const hasList = Object.values(message).some(Array.isArray);
   // A request may leave in the step of another message, too.
-  if ((isAnswer && !hasList) || /reply|resp|result/i.test(type)) return "response";
+  if ((inReplyTo !== undefined && !hasList) || /reply|resp|result/i.test(type)) return "response";
   const words = `${type} ${Object.keys(message).join(" ")}`;
   if (hasList || /append|entries|prev/i.test(words)) return "append";
   if (/snap|includ/i.test(words)) return "snapshot";
@@ -109,28 +113,46 @@ function fits(value: unknown, type: Field["type"]): boolean {
   return type === "number" ? typeof value === "number" : typeof value === "boolean";
 }
 
-function describe(renames: readonly Rename[], language: Language, holder: "entry" | "message", type: string): string {
-  const list = (text: (rename: Rename) => string): string => renames.map(text).join(", ");
-  const code = renames.find(({ isCode }) => isCode);
-  const meanings = list(({ isCode, name, own }) =>
-    isCode ? `the value OK of ${own} means success` : `${own} is ${name}`
+/** What carries the renamed fields: the message itself, or each of its entries. */
+type Holder = "entry" | "message";
+
+function describe(renames: readonly Rename[], language: Language, holder: Holder, type: string): string {
+  const meanings = listOf(
+    renames,
+    ({ isCode, name, own }) => isCode ? `the value OK of ${own} means success` : `${own} is ${name}`,
   );
+  const fallback = `add ${listOf(renames, ({ name }) => `"${name}"`)} to the JSON of each such ${holder}.`;
+  return `If ${meanings}, ${adviceIn(language, renames, holder, type) ?? fallback}`;
+}
+
+/** Null if no one-line change is known for that language. */
+function adviceIn(language: Language, renames: readonly Rename[], holder: Holder, type: string): string | null {
   const where = holder === "entry" ? "for each entry that is sent" : "before such a message is sent or returned";
-  const equals = (isCode: boolean, operator: string): string => isCode ? ` ${operator} OK` : "";
-  const jsFields = list(({ isCode, name, own }) => `${name}: ${holder}.${own}${equals(isCode, "===")}`);
-  const pythonFields = list(({ isCode, name, own }) => `${name}=${holder}["${own}"]${equals(isCode, "==")}`);
-  const advice = {
-    javascript: `add this ${where}: Object.assign(${holder}, { ${jsFields} });`,
-    python: `add this ${where}: ${holder}.update(${pythonFields})`,
-    go: code !== undefined && type.endsWith("Reply")
-      ? `add this for the adapter of 6.5840: func (r *${type}) FuzzSuccess() bool { return r.${code.own} == OK }`
-      : code === undefined
-      ? `add ${list(({ name, own }) => `the tag \`json:"${name}"\` to the field ${own}`)}.`
-      : null,
-    rust: code === undefined
-      ? `add ${list(({ name, own }) => `#[serde(rename = "${name}")] to the field ${own}`)}.`
-      : null,
-    other: null,
-  }[language];
-  return `If ${meanings}, ${advice ?? `add ${list(({ name }) => `"${name}"`)} to the JSON of each such ${holder}.`}`;
+  const code = renames.find(({ isCode }) => isCode);
+  switch (language) {
+    case "javascript": {
+      const fields = listOf(renames, ({ isCode, name, own }) => `${name}: ${holder}.${own}${isCode ? " === OK" : ""}`);
+      return `add this ${where}: Object.assign(${holder}, { ${fields} });`;
+    }
+    case "python": {
+      const fields = listOf(renames, ({ isCode, name, own }) => `${name}=${holder}["${own}"]${isCode ? " == OK" : ""}`);
+      return `add this ${where}: ${holder}.update(${fields})`;
+    }
+    case "go": {
+      const tags = listOf(renames, ({ name, own }) => `the tag \`json:"${name}"\` to the field ${own}`);
+      if (code === undefined) return `add ${tags}.`;
+      if (!type.endsWith("Reply")) return null;
+      return `add this for the adapter of 6.5840: func (r *${type}) FuzzSuccess() bool { return r.${code.own} == OK }`;
+    }
+    case "rust": {
+      const attributes = listOf(renames, ({ name, own }) => `#[serde(rename = "${name}")] to the field ${own}`);
+      return code === undefined ? `add ${attributes}.` : null;
+    }
+    case "other":
+      return null;
+  }
+}
+
+function listOf(renames: readonly Rename[], format: (rename: Rename) => string): string {
+  return renames.map(format).join(", ");
 }

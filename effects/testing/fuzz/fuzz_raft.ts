@@ -1,20 +1,26 @@
-// Tests any Raft implementation: measures its pace, runs the seeds, and shrinks the first failure.
+// `fuzzRaft`, which tests any Raft implementation. It measures the implementation's pace in a few trials (`trials.ts`), runs
+// one schedule per seed, and shrinks the first failure. The seed's range selects the kind of schedule:
+//
+// - random: independent faults at random times (`schedule.ts`)
+// - directed: random moves that react to the nodes' messages (`directed/moves.ts`)
+// - scripted: fixed moves that set up one rare situation (`directed/scripts.ts`)
 import type { OptionTable } from "../../base/options/decode.ts";
 import { arrayOf, BOOLEAN, oneOf, POSITIVE_INTEGER } from "../../base/options/types.ts";
 import { checkedOptions, integerIn, SEEDS } from "../options.ts";
 import { many } from "../../describe/describe.ts";
-import { BadInput } from "../../base/input/bad_input.ts";
 import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
 import type { RunSettings } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";
-import { DIRECTED_SEEDS, directedSize, isDirected, movesOf } from "./directed/moves.ts";
+import { DIRECTED_SEEDS, directedSize, isDirected } from "./directed/moves.ts";
+import { movesOf } from "./directed/plan.ts";
 import { isScripted, SCRIPT_COUNT, SCRIPTED_SEEDS, SCRIPTED_SIZE, scriptedMoves } from "./directed/scripts.ts";
 import type { Warning } from "./directed/warnings.ts";
 import { failsBy, failureOf, investigate } from "./failure.ts";
 import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
-import { RECOVERY_TIMEOUTS, type Run, runIdle, runSchedule, runTrial, type Schedule, type Trial } from "./run.ts";
+import { type Run, runSchedule, type Schedule } from "./run.ts";
 import { FUZZ_FAULTS, scheduleOf } from "./schedule.ts";
 import { type Verdict, verdictOn } from "./verdict.ts";
+import { chooseScriptedSize, measure } from "./trials.ts";
 
 /** @ignore */
 export interface FuzzOptions {
@@ -118,14 +124,6 @@ const SEEDS_PER_DIRECTED = 7;
 const SEEDS_PER_SCRIPT_ROUND = 100;
 /** A small count gets one script for this many seeds. A count of 1 or 2 gets none, because it has only run three nodes. */
 const SEEDS_PER_SCRIPT = 3;
-/** In election timeouts: how long four nodes may take to start, and to replace their leader. */
-const SIZE_TRIAL_TIMEOUTS = 40;
-const TRIAL_SEEDS = [1, 2, 3];
-/** How long a trial waits for progress, unless a stated election timeout allows more. */
-const TRIAL_LIMIT_MS = 120_000;
-/** A lower bound on the measured election, which keeps the recovery time generous. */
-const MIN_ELECTION_MS = 50;
-
 const NO_STORE = "No node was restarted, because none writes to its store.";
 const NOTHING_APPLIED =
   "Elections passed every seed. To test only them, use the option electionsOnly, or fuzz --elections-only.";
@@ -170,7 +168,8 @@ export async function fuzzSubject(
   if (!snapshots || electionsOnly) omitted.add("snapshots");
   if (stage.electionsOnly) omitted.add("proposal");
   const check = (run: Run): Verdict => verdictOn(run, trustsResponses);
-  const gaps = { listed: [] as string[], added: [] as string[] };
+
+  const gaps: { listed: string[]; added: string[] } = { listed: [], added: [] };
   let messages = 0;
   let passed = 0;
   let scriptedSize = nodes;
@@ -185,6 +184,7 @@ export async function fuzzSubject(
     const hasUnrequestedEvenSize = nodes === undefined && scriptedSize === SCRIPTED_SIZE;
     return { ...common, electionMs: scriptedMs, size: scriptedSize, hasUnrequestedEvenSize };
   };
+
   for (const seed of seedsIn([...listed, ...added])) {
     const settings = await settingsOf(seed);
     const schedule = scheduleFor(seed, settings.size, omitted);
@@ -203,15 +203,12 @@ export async function fuzzSubject(
     passed++;
     await onRun?.(passed);
   }
+
   if (unapplied !== null) throw failureOf(base.seed, unapplied, check(unapplied), [NOTHING_APPLIED]);
-  const unchecked = [
-    ...usesStore || without.includes("restarts") ? [] : [NO_STORE],
-    ...[
-      ...describeGaps(gaps.listed, `${seeds} seeds`),
-      ...describeGaps(gaps.added, many(coverage.directedRuns, "directed schedule")),
-    ]
-      .slice(0, 1),
-  ];
+  const unchecked = usesStore || without.includes("restarts") ? [] : [NO_STORE];
+  const firstGap = describeGaps(gaps.listed, `${seeds} seeds`) ??
+    describeGaps(gaps.added, many(coverage.directedRuns, "directed schedule"));
+  if (firstGap !== null) unchecked.push(firstGap);
   const summary = { seeds, messages, electionMs, unchecked, coverage: coverage.describe() };
   WARNINGS.set(summary, coverage.warnings);
   return summary;
@@ -227,83 +224,6 @@ function scheduleFor(seed: number, size: number, omitted: ReadonlySet<string>): 
   return isDirected(seed) ? movesOf(seed, size, omitted) : scheduleOf(seed, size, omitted);
 }
 
-/** A Raft may refuse four nodes by throwing, and an adapter may be written for three and five. Both get three. */
-async function chooseScriptedSize(settings: RunSettings, coverage: Coverage): Promise<number> {
-  const trial = { ...settings, seed: TRIAL_SEEDS[0], size: SCRIPTED_SIZE };
-  try {
-    const run = await runTrial(trial, SIZE_TRIAL_TIMEOUTS * settings.electionMs);
-    const hasFailed = run.cluster.thrown !== null;
-    if (!hasFailed && run.stall === null && addressesFormerLeader(run)) return SCRIPTED_SIZE;
-    coverage.refusal = hasFailed ? "error" : "stall";
-  } catch (error) {
-    // A program may state its refusal in place of an answer.
-    if (!(error instanceof BadInput)) throw error;
-    await settings.subject.reset?.();
-    coverage.refusal = "error";
-  }
-  return SCRIPTED_SIZE - 1;
-}
-
-/** Three nodes that do not know of the fourth pass a trial if the fourth is its first leader. */
-function addressesFormerLeader({ cluster: { clock, machines }, failoverMs, formerLeader }: Trial): boolean {
-  const since = clock.now() - failoverMs / 2;
-  return machines.transcript.history.some((event) =>
-    event.kind === "send" && event.at >= since && event.envelope.to === formerLeader &&
-    event.envelope.from !== formerLeader
-  );
-}
-
-function describeGaps(gaps: readonly string[], runs: string): readonly string[] {
-  return gaps.length === 0 ? [] : [`In ${gaps.length} of ${runs}, ${gaps[0]}`];
-}
-
-interface Habits {
-  /** The stated duration of an election, or else the measured one. */
-  readonly electionMs: number;
-  readonly measuredMs: number;
-  readonly trustsResponses: boolean;
-  readonly usesStore: boolean;
-  /** The trial in which the nodes elected a leader but applied no command. Only their elections were measured. */
-  readonly unapplied: Run | null;
-}
-
-/** Learns the implementation's habits. The trials have fixed seeds, so a seed runs alone as it does among others. */
-async function measure(
-  base: Omit<RunSettings, "electionMs">,
-  statedMs: number | undefined,
-): Promise<Habits> {
-  const limitMs = Math.max(TRIAL_LIMIT_MS, RECOVERY_TIMEOUTS * (statedMs ?? 0));
-  let trustsResponses = true;
-  let usesStore = false;
-  const requirePass = (trial: Run): void => {
-    const verdict = verdictOn(trial, trustsResponses);
-    if (verdict.rule !== null) {
-      throw failureOf(base.seed, trial, verdict, [
-        "This run precedes every seed. It is a trial, which any seed repeats.",
-      ]);
-    }
-  };
-  // The fastest trial is the one without split votes.
-  let startMs = Infinity;
-  let failoverMs = Infinity;
-  for (const seed of TRIAL_SEEDS) {
-    const trial = await runTrial({ ...base, seed, electionMs: statedMs ?? 4 * MIN_ELECTION_MS }, limitMs);
-    trustsResponses &&= !trial.cluster.lines.some((line) => trial.cluster.reader.hidesVerdict(line));
-    if (seed === TRIAL_SEEDS[0] && onlyElects(trial) && verdictOn(trial, trustsResponses).rule === "no-progress") {
-      return { ...await measure({ ...base, electionsOnly: true }, statedMs), unapplied: trial };
-    }
-    requirePass(trial);
-    usesStore ||= trial.cluster.usesStore;
-    startMs = Math.min(startMs, trial.startMs);
-    failoverMs = Math.min(failoverMs, trial.failoverMs);
-  }
-  const measuredMs = Math.max(MIN_ELECTION_MS, startMs, failoverMs);
-  const electionMs = statedMs ?? measuredMs;
-  requirePass(await runIdle({ ...base, seed: TRIAL_SEEDS[0], electionMs }));
-  return { electionMs, measuredMs, trustsResponses, usesStore, unapplied: null };
-}
-
-function onlyElects({ cluster: { lines, machines, reader, settings } }: Run): boolean {
-  return !settings.electionsOnly && !machines.hasAppliedCommand &&
-    lines.some((line) => reader.leaderTermIn(line) !== null);
+function describeGaps(gaps: readonly string[], runs: string): string | null {
+  return gaps.length === 0 ? null : `In ${gaps.length} of ${runs}, ${gaps[0]}`;
 }

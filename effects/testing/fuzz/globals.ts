@@ -1,4 +1,5 @@
-// Redirects what an implementation may use without going through its host.
+// Implements the fuzzer's option `globals`: while a run is in progress, the global timers, clocks and `Math.random` use the
+// simulated time and randomness of the node that is running. It also catches unhandled rejections during a run.
 import { dateWithClock } from "../sim/simulated_host/simulated_date.ts";
 import type { RaftHost } from "./host.ts";
 
@@ -49,23 +50,23 @@ function startTimer(start: () => number, cancel: (id: number) => void): Timer {
 const TIMERS = new WeakMap<RaftHost["clock"], Map<number, Timer>>();
 
 /** Points the global timers, clocks and `Math.random` at the running node. Returns a function that restores them. */
-export function replaceGlobals(running: () => RaftHost): () => void {
+export function replaceGlobals(runningHost: () => RaftHost): () => void {
   const timer =
     (kind: "setTimeout" | "setInterval") =>
     (callback: (...args: unknown[]) => unknown, ms?: number, ...args: unknown[]): object => {
-      const { clock } = running();
+      const { clock } = runningHost();
       const start = (): number => clock[kind](() => callback(...args), ms);
       const handle = startTimer(start, clock.clearTimeout);
       TIMERS.set(clock, (TIMERS.get(clock) ?? new Map()).set(Number(handle), handle));
       return handle;
     };
   const clear = (handle: unknown): void => {
-    const { clock } = running();
+    const { clock } = runningHost();
     const known = TIMERS.get(clock)?.get(Number(handle));
     if (known === undefined) clock.clearTimeout(Number(handle));
     else known.close();
   };
-  const now = (): number => START_DATE + running().clock.now();
+  const now = (): number => START_DATE + runningHost().clock.now();
   const date = dateWithClock(now);
   const restorers = [
     replace(globalThis, "setTimeout", timer("setTimeout")),
@@ -79,8 +80,8 @@ export function replaceGlobals(running: () => RaftHost): () => void {
     replace(Date, "now", now),
     replace(Date.prototype, "constructor", date),
     replace(globalThis, "Date", date),
-    replace(performance, "now", () => running().clock.now()),
-    replace(Math, "random", () => running().random()),
+    replace(performance, "now", () => runningHost().clock.now()),
+    replace(Math, "random", () => runningHost().random()),
   ];
   return () => restorers.forEach((restore) => restore());
 }

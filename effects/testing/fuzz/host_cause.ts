@@ -1,5 +1,7 @@
-// Says what the failure of a host of the reducer shows about the host. The causes of other Rafts would point at the
-// reducer, which the host's author did not write.
+// Diagnoses a fuzz failure when the nodes run raftfold's reducer inside the user's own host.
+//
+// The usual causes, such as a wrong vote count, would blame the reducer, which the user did not write. So each violation, error
+// or stall is translated to the `Mistake` of a host that would produce it, such as sending a message before its write is durable.
 import { type FoundViolation, isCampaign, isFromLeader, NO_DIAGNOSIS, type Transit } from "../../checks/mod.ts";
 import { isObject } from "../../json/struct.ts";
 import {
@@ -72,14 +74,14 @@ function snapshotsAround(
 ): Pick<Mistake<"command-skipped">, "followsOwnSnapshot" | "followsSentSnapshot" | "restoresAtStart"> {
   const applied = run.ids.flatMap((id) => run.eventsOf("apply", id));
   const covers = (end: number): boolean =>
-    skipped <= end && end < index && !applied.some((one) => one.index > end && one.index < index);
+    skipped <= end && end < index && !applied.some((event) => event.index > end && event.index < index);
   return {
-    followsOwnSnapshot: run.eventsOf(["compaction", "restore"], node).some((one) =>
-      one.line < line && covers(one.index)
+    followsOwnSnapshot: run.eventsOf(["compaction", "restore"], node).some((event) =>
+      event.line < line && covers(event.index)
     ),
     followsSentSnapshot: run.requests.some(({ at, position, to, type }) =>
       type === "InstallSnapshot" && to === node && at < line && covers(position.index) &&
-      !run.eventsOf("restore", node).some((one) => one.index === position.index && one.line < line)
+      !run.eventsOf("restore", node).some((event) => event.index === position.index && event.line < line)
     ),
     // A snapshot that is restored before any message arrives comes from the store.
     restoresAtStart: run.ids.some((id) =>
@@ -96,8 +98,8 @@ export function mistakeOfError(run: ObservedRun, node: number, error: unknown, t
   const types = typesIn(error, MAX_ERROR_DEPTH);
   const type = ERROR_TYPES.find((name) => types.includes(name)) ?? ERROR_TYPES.find((name) => text.includes(name));
   if (type === undefined) return null;
-  const arrivals = run.receivedBy(node, run.lifeUntil(node, Infinity)).filter((one) =>
-    isCampaign(one) || isFromLeader(one)
+  const arrivals = run.receivedBy(node, run.lifeUntil(node, Infinity)).filter((event) =>
+    isCampaign(event) || isFromLeader(event)
   );
   return {
     kind: "error-thrown",

@@ -1,5 +1,8 @@
-// Searches a whole run for what a correct host of the reducer never does. Such a mistake may show long before the
-// failure, and at another node.
+// Searches a whole fuzz run for what a correct host of the reducer never does. Such a mistake may show long before the failure,
+// and at another node.
+//
+// A "promise" is what a message commits its sender to remember: its term, its vote, or the entries that it acknowledges. The host
+// must store a promise before sending it, and restore it after a crash.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../core/entry.ts";
 import {
@@ -49,15 +52,15 @@ function findEarlyPromise(run: ObservedRun): FoundMistake | null {
   const lastCrash = highest(run.ids.map((node) => run.lastCrashOf(node)));
   const writes = new Map(run.ids.map((node) => [node, run.eventsOf("write", node)]));
   const early = run.responses.filter((response) => {
-    const asked = response.sentBy < lastCrash ? firstOccasionOf(run, response) : null;
+    const cause = response.sentBy < lastCrash ? firstRequestFor(run, response) : null;
     // A write at the same instant counts, because no crash can come between the two.
-    return asked && !writes.get(response.from)?.some(({ ms = 0 }) => ms >= asked.arrivedMs && ms <= response.sentMs);
+    return cause && !writes.get(response.from)?.some(({ ms = 0 }) => ms >= cause.arrivedMs && ms <= response.sentMs);
   });
   const crashAfter = ({ from, sentBy }: Transit): NodeEvent | undefined => {
     const next = run.eventsOf(["crash", "write"], from).find(({ at }) => at > sentBy);
     return next?.kind === "crash" ? next : undefined;
   };
-  const first = early.find((one) => hasArrived(one) && crashAfter(one) !== undefined) ?? early.at(0);
+  const first = early.find((other) => hasArrived(other) && crashAfter(other) !== undefined) ?? early.at(0);
   if (first === undefined) return null;
   const isVote = ({ request }: Transit): boolean => request?.type === "RequestVote";
   return {
@@ -68,26 +71,27 @@ function findEarlyPromise(run: ObservedRun): FoundMistake | null {
       hasEarlyVote: early.some(isVote),
       hasEarlyAcknowledgement: !early.every(isVote),
     },
-    quotes: [[lineOf(firstOccasionOf(run, first)), "the request"], [lineOf(first), "the response"], [
-      crashAfter(first)?.line ?? 0,
-      "it crashes before its next write",
-    ]],
+    quotes: [
+      [lineOf(firstRequestFor(run, first)), "the request"],
+      [lineOf(first), "the response"],
+      [crashAfter(first)?.line ?? 0, "it crashes before its next write"],
+    ],
   };
 }
 
 /** The first request that can have made the node write what the response promises. Null if it promises nothing new. */
-function firstOccasionOf({ requests }: ObservedRun, response: Transit): Transit | null {
+function firstRequestFor({ requests }: ObservedRun, response: Transit): Transit | null {
   const { from, isPositive, request, term, to } = response;
   const index = acknowledgedBy(response);
   if (!isPositive || request === null) return null;
   // A node may have had an older entry before this leader sent it.
   const isOwnEntry = isReplication(request) && request.end.index === index && request.end.term === term;
   if (request.type !== "RequestVote" && !isOwnEntry) return null;
-  const occasions = requests.filter((one) =>
-    one.from === to && one.to === from && one.term === term && hasArrived(one) &&
-    (request.type === "RequestVote" ? one.type === "RequestVote" : isReplication(one) && one.end.index >= index)
+  const earlierRequests = requests.filter((other) =>
+    other.from === to && other.to === from && other.term === term && hasArrived(other) &&
+    (request.type === "RequestVote" ? other.type === "RequestVote" : isReplication(other) && other.end.index >= index)
   );
-  return occasions.reduce((a, b) => b.at < a.at ? b : a, request);
+  return earlierRequests.reduce((a, b) => b.at < a.at ? b : a, request);
 }
 
 /** A promise that a node has broken, and the message that breaks it. */
@@ -105,7 +109,7 @@ function findBrokenPromise(run: ObservedRun): FoundMistake | null {
   const node = broken.from;
   const crash = run.eventsOf("crash", node).find(({ at }) => at > made.sentBy && at < broken.sentBy);
   const hasLost = (...promises: readonly Breach["promise"][]): boolean =>
-    breaches.some((one) => promises.includes(one.promise));
+    breaches.some((other) => promises.includes(other.promise));
   return {
     mistake: {
       kind: "promise-broken",
@@ -117,10 +121,11 @@ function findBrokenPromise(run: ObservedRun): FoundMistake | null {
       isEmpty: (isResponse(broken) ? hintIn(broken) : broken.position.index) === 0,
       hasOverwrite: hasOverwrite(run, node),
     },
-    quotes: [[lineOf(made), "the promise"], [crash?.line ?? 0, "it crashes"], [
-      lineOf(broken),
-      "it breaks the promise",
-    ]],
+    quotes: [
+      [lineOf(made), "the promise"],
+      [crash?.line ?? 0, "it crashes"],
+      [lineOf(broken), "it breaks the promise"],
+    ],
   };
 }
 
@@ -129,37 +134,65 @@ function breachesOf(run: ObservedRun, node: number): readonly Breach[] {
   const messages = [...run.requests.filter(isCampaign), ...run.responses].filter(({ from }) => from === node)
     .sort((a, b) => a.sentBy - b.sentBy);
   const crashes = run.eventsOf("crash", node);
-  const breaches: Breach[] = [];
-  const votes = new Map<number, { readonly candidate: number; readonly made: Transit }>();
-  let term: Transit | undefined;
-  let entries: { readonly last: EntryId; readonly made: Transit } | undefined;
+  const promises = new PromiseTracker(run);
   for (const message of messages) {
     // A host may send a stored message again after a restart.
-    if (message.isRepeat && crashes.some(({ at }) => at < message.sentBy)) continue;
-    const isRequest = !isResponse(message);
-    const type = isRequest ? message.type : message.request?.type;
-    const ownTerm = message.term - Number(isRequest && type === "RequestPreVote");
-    if (term !== undefined && ownTerm < term.term && (isRequest || type !== "RequestPreVote")) {
-      breaches.push({ promise: "term", made: term, broken: message });
-    }
-    if (entries !== undefined && showsLoss(run, message, entries.last, entries.made)) {
-      breaches.push({ promise: "entries", made: entries.made, broken: message });
-    }
-    if (type === "RequestVote" && (isRequest || message.isPositive)) {
-      const candidate = isRequest ? node : message.to;
-      const vote = entryOf(votes, message.term, () => ({ candidate, made: message }));
-      // A campaign begins a new term, so it shows that the node has lost the term and not only its vote.
-      if (vote.candidate !== candidate) {
-        breaches.push({ promise: isRequest ? "term" : "vote", made: vote.made, broken: message });
-      }
-    } else if (message.type !== "AppendResponse" || !message.isPositive) continue;
-    if (message.term > (term?.term ?? 0)) term = message;
-    const index = acknowledgedBy(message);
-    if (message.request?.type !== "Append" || message.request.end.index !== index) continue;
-    const isLater = entries === undefined || message.term > entries.made.term || index > entries.last.index;
-    if (isLater && message.term >= (entries?.made.term ?? 0)) entries = { last: message.request.end, made: message };
+    const mayBeResent = message.isRepeat && crashes.some(({ at }) => at < message.sentBy);
+    if (!mayBeResent) promises.observe(message);
   }
-  return breaches;
+  return promises.breaches;
+}
+
+/** The strongest promises that one node has made so far, and the messages that break them. */
+class PromiseTracker {
+  readonly breaches: Breach[] = [];
+  /** The message that has promised the highest term. */
+  #term: Transit | null = null;
+  readonly #votesByTerm = new Map<number, { readonly candidate: number; readonly made: Transit }>();
+  #entries: { readonly last: EntryId; readonly made: Transit } | null = null;
+
+  constructor(readonly run: ObservedRun) {}
+
+  observe(message: Transit): void {
+    this.#checkTerm(message);
+    if (this.#entries !== null && showsLoss(this.run, message, this.#entries.last, this.#entries.made)) {
+      this.breaches.push({ promise: "entries", made: this.#entries.made, broken: message });
+    }
+
+    const isVote = isResponse(message)
+      ? message.request?.type === "RequestVote" && message.isPositive
+      : message.type === "RequestVote";
+    const isAcknowledgement = message.type === "AppendResponse" && message.isPositive;
+    if (!isVote && !isAcknowledgement) return;
+    if (isVote) this.#addVote(message);
+    if (message.term > (this.#term?.term ?? 0)) this.#term = message;
+    this.#addEntries(message);
+  }
+
+  #checkTerm(message: Transit): void {
+    // The response to a pre-vote need not carry its sender's term, and the request carries the next one.
+    if (this.#term === null || (isResponse(message) && message.request?.type === "RequestPreVote")) return;
+    const term = message.type === "RequestPreVote" ? message.term - 1 : message.term;
+    if (term < this.#term.term) this.breaches.push({ promise: "term", made: this.#term, broken: message });
+  }
+
+  #addVote(message: Transit): void {
+    const isCampaigning = !isResponse(message);
+    const candidate = isCampaigning ? message.from : message.to;
+    const vote = entryOf(this.#votesByTerm, message.term, () => ({ candidate, made: message }));
+    if (vote.candidate === candidate) return;
+    // A campaign begins a new term, so it shows that the node has lost the term and not only its vote.
+    this.breaches.push({ promise: isCampaigning ? "term" : "vote", made: vote.made, broken: message });
+  }
+
+  #addEntries(message: Transit): void {
+    const { request, term } = message;
+    const index = acknowledgedBy(message);
+    if (request?.type !== "Append" || request.end.index !== index) return;
+    const known = this.#entries;
+    const isLater = known === null || term > known.made.term || (term === known.made.term && index > known.last.index);
+    if (isLater) this.#entries = { last: request.end, made: message };
+  }
 }
 
 /** Whether the message shows that its sender lacks `last`, although no later leader can have replaced it. */
@@ -170,9 +203,9 @@ function showsLoss({ requests }: ObservedRun, message: Transit, last: EntryId, m
       hintIn(message) < last.index;
   }
   return isNewer(last, message.position) &&
-    !requests.some((one) =>
-      one.to === message.from && isReplication(one) && one.term > made.term &&
-      one.at < message.sentBy
+    !requests.some((other) =>
+      other.to === message.from && isReplication(other) && other.term > made.term &&
+      other.at < message.sentBy
     );
 }
 

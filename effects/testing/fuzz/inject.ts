@@ -1,4 +1,7 @@
-// Applies the events of a schedule to a running cluster.
+// Applies the events of a random schedule (`schedule.ts`) to a running cluster.
+//
+// A partition or a restart may wait for a "moment" at which it does the most harm, such as a node having just answered a vote
+// request. That node then becomes the fault's first target.
 import type { Cluster } from "./cluster.ts";
 import {
   describeNetworkFault,
@@ -10,78 +13,125 @@ import {
 
 /** In election timeouts: how long a fault waits for its moment, which messages of an unknown format never show. */
 export const MAX_WAIT = 3;
-/** The number of snapshots that arrive again at once. */
+/** The maximum number of snapshots that arrive again at once. */
 const MAX_STALE_SNAPSHOTS = 8;
+/** A cheap filter for the lines that may hold a snapshot. */
+const SNAPSHOT_WORDS = /snap|includ/i;
 
 /** Sets the timers of a schedule. `onBegin` is called for each event. Returns a function that ends the faults. */
 export function inject(cluster: Cluster, schedule: readonly ScheduledEvent[], onBegin: () => void): () => void {
-  const { clock, machines, network, reader, settings: { electionMs } } = cluster;
-  const waiting = new Set<NodeFault>();
+  const injector = new FaultInjector(cluster);
+  injector.start(schedule, onBegin);
+  return () => injector.stop();
+}
+
+class FaultInjector {
+  readonly #cluster: Cluster;
+  /** The faults that wait for their moment. */
+  readonly #waiting = new Set<NodeFault>();
   /** Each function delivers an earlier snapshot again. */
-  const snapshots = new Set<() => void>();
-  let isActive = true;
-  const after = (timeouts: number, action: () => void): unknown =>
-    clock.after(Math.round(timeouts * electionMs), () => isActive && action());
-  const strike = (planned: NodeFault): void => {
-    const fault = { ...planned, nodes: [...new Set(planned.nodes)] };
-    cluster.note(describeNodeFault(fault, electionMs));
-    for (let i = 0; i < (fault.proposals ?? 0); i++) cluster.propose();
-    if (fault.type === "partitions") return network.partition(fault);
-    for (const id of fault.nodes) {
-      cluster.crash(id);
-      after(fault.duration, () => cluster.start(id));
+  readonly #snapshotRepeaters = new Set<() => void>();
+  #isActive = true;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  start(schedule: readonly ScheduledEvent[], onBegin: () => void): void {
+    const { machines, network, reader } = this.#cluster;
+    machines.onCommit = (node) => this.#onMoments({ commit: node });
+    machines.onInstall = (node) => this.#onMoments({ install: node });
+    this.#cluster.onDelivery = (line, from, to, repeat) => {
+      if (this.#waiting.size > 0) this.#onMoments(reader.momentsOf(line, from, to));
+      const isSnapshot = machines.compactions > 0 && SNAPSHOT_WORDS.test(line) && reader.kindOf(line) === "snapshot";
+      if (isSnapshot) this.#snapshotRepeaters.add(repeat);
+    };
+
+    network.slowDown();
+    for (const event of schedule) {
+      this.#after(event.at, () => {
+        onBegin();
+        this.#begin(event);
+      });
     }
-  };
-  const reach = (moments: Partial<Record<Moment, number>>): void => {
-    for (const fault of waiting) {
-      const node = fault.after === null ? undefined : moments[fault.after];
-      if (node === undefined) continue;
-      waiting.delete(fault);
-      after(0, () => strike({ ...fault, nodes: fault.nodes.with(0, node) }));
-      return;
-    }
-  };
-  const begin = (event: ScheduledEvent): void => {
-    onBegin();
+  }
+
+  /** Heals the network, and starts every node that is down. */
+  stop(): void {
+    this.#isActive = false;
+    this.#waiting.clear();
+    this.#cluster.network.heal();
+    for (const id of this.#cluster.ids) this.#cluster.start(id);
+  }
+
+  #begin(event: ScheduledEvent): void {
+    const cluster = this.#cluster;
     switch (event.type) {
       case "proposal":
         cluster.note("each node is offered a command");
         return cluster.propose();
-      case "snapshots": {
-        const ms = Math.round(event.duration * electionMs);
-        const end = clock.now() + ms;
-        cluster.note(`for ${ms} ms, each node compacts its log when its applied index has risen by ${event.interval}`);
-        machines.onApply = (node, index, uncompacted) =>
-          isActive && clock.now() < end && uncompacted % event.interval === 0 && cluster.compact(node, index);
-        return;
-      }
+      case "snapshots":
+        return this.#compactFor(event.duration, event.interval);
       case "staleSnapshots":
         cluster.note("earlier snapshots arrive again");
-        return [...snapshots].slice(-MAX_STALE_SNAPSHOTS).forEach((repeat) => after(0, repeat));
+        for (const repeat of [...this.#snapshotRepeaters].slice(-MAX_STALE_SNAPSHOTS)) this.#after(0, repeat);
+        return;
       case "partitions":
       case "restarts":
-        waiting.add(event);
-        after(event.after === null ? 0 : MAX_WAIT, () => waiting.delete(event) && strike({ ...event, after: null }));
-        return;
+        return this.#awaitMoment(event);
       default:
-        cluster.note(describeNetworkFault(event, electionMs));
-        return network.degrade(event);
+        cluster.note(describeNetworkFault(event, cluster.settings.electionMs));
+        return cluster.network.degrade(event);
     }
-  };
-  machines.onCommit = (node) => reach({ commit: node });
-  machines.onInstall = (node) => reach({ install: node });
-  cluster.onDelivery = (line, from, to, repeat) => {
-    if (waiting.size > 0) reach(reader.momentsOf(line, from, to));
-    if (machines.compactions > 0 && /snap|includ/i.test(line) && reader.kindOf(line) === "snapshot") {
-      snapshots.add(repeat);
+  }
+
+  /** For `timeouts` election timeouts, makes each node compact its log after every `interval` applied entries. */
+  #compactFor(timeouts: number, interval: number): void {
+    const cluster = this.#cluster;
+    const ms = Math.round(timeouts * cluster.settings.electionMs);
+    const end = cluster.clock.now() + ms;
+    cluster.note(`for ${ms} ms, each node compacts its log when its applied index has risen by ${interval}`);
+    cluster.machines.onApply = (node, index, uncompacted) => {
+      if (this.#isActive && cluster.clock.now() < end && uncompacted % interval === 0) cluster.compact(node, index);
+    };
+  }
+
+  /** If the moment does not come in time, the fault hits its planned nodes. */
+  #awaitMoment(fault: NodeFault): void {
+    this.#waiting.add(fault);
+    this.#after(fault.after === null ? 0 : MAX_WAIT, () => {
+      if (this.#waiting.delete(fault)) this.#applyNodeFault({ ...fault, after: null });
+    });
+  }
+
+  /** Starts the first fault that waits for one of these moments. Each moment maps to its node. */
+  #onMoments(moments: Partial<Record<Moment, number>>): void {
+    for (const fault of this.#waiting) {
+      const node = fault.after === null ? undefined : moments[fault.after];
+      if (node === undefined) continue;
+      this.#waiting.delete(fault);
+      this.#after(0, () => this.#applyNodeFault({ ...fault, nodes: fault.nodes.with(0, node) }));
+      return;
     }
-  };
-  network.slowDown();
-  for (const event of schedule) after(event.at, () => begin(event));
-  return () => {
-    isActive = false;
-    waiting.clear();
-    network.heal();
-    for (const id of cluster.ids) cluster.start(id);
-  };
+  }
+
+  #applyNodeFault(planned: NodeFault): void {
+    const cluster = this.#cluster;
+    const fault = { ...planned, nodes: [...new Set(planned.nodes)] };
+    cluster.note(describeNodeFault(fault, cluster.settings.electionMs));
+    for (let i = 0; i < (fault.proposals ?? 0); i++) cluster.propose();
+    if (fault.type === "partitions") return cluster.network.partition(fault);
+    for (const id of fault.nodes) {
+      cluster.crash(id);
+      this.#after(fault.duration, () => cluster.start(id));
+    }
+  }
+
+  /** Runs `action` after this many election timeouts, unless the faults have ended by then. */
+  #after(timeouts: number, action: () => void): void {
+    const { clock, settings } = this.#cluster;
+    clock.after(Math.round(timeouts * settings.electionMs), () => {
+      if (this.#isActive) action();
+    });
+  }
 }

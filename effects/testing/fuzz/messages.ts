@@ -1,4 +1,8 @@
-// What a run needs to know about a logged message, in whichever format `replay` reads it.
+// Classifies the messages of the implementation under test while a fuzz run is in progress.
+//
+// The fuzzer does not know the implementation's message types. Each message is written as a line of a message log, and the
+// reader that `replay` uses for other Rafts parses that line. It yields either a message in raftfold's form, or an "RPC" with
+// the fields of the paper's Figure 2.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
@@ -14,13 +18,13 @@ function messageOf(happened: Happened | undefined): Message | null {
 export class MessageReader {
   readonly #reader = new ForeignReader();
 
-  /** Of a batch, the message that says most: a snapshot, or else an append with entries, or else the first. */
+  /** A line may hold a batch. This returns its most informative message: a snapshot, or else an append with entries, or else the first. */
   #read(line: string): Happened | undefined {
     const all = this.#reader.take(line).map(({ happened }) => happened);
     const find = (test: (message: Message) => boolean): Happened | undefined =>
-      all.find((one) => one.kind === "message" && test(one.message));
+      all.find((item) => item.kind === "message" && test(item.message));
     return find(({ type }) => type === "InstallSnapshot") ??
-      find((one) => one.type === "Append" && one.entries.length > 0) ?? all.at(0);
+      find((item) => item.type === "Append" && item.entries.length > 0) ?? all.at(0);
   }
 
   /** The messages between peers on the line. */
@@ -47,21 +51,21 @@ export class MessageReader {
     return this.contentOf(line).response;
   }
 
-  /** The results of `messageIn` and `responseIn`, for the cost of one. */
+  /** The results of both `messageIn` and `responseIn`, with the line parsed only once. */
   contentOf(line: string): { readonly message: Message | null; readonly response: RpcResponse | null } {
     const happened = this.#read(line);
     const response = happened?.kind === "rpc" ? happened.rpc.response : null;
     return { message: messageOf(happened), response };
   }
 
-  /** Whether the line is a response in which a refusal would look like consent. */
+  /** Whether the line is a response without a recognized success field, so that a refusal would look like consent. */
   hidesVerdict(line: string): boolean {
     const response = this.responseIn(line);
     return response?.verdict === null && !response.index?.isMatch && !/heartbeat|snapshot/i.test(line) &&
       response.answers !== null;
   }
 
-  /** The part that the line's message plays in a recovery, if any. */
+  /** The role of the line's message in an election or in replication, if it has one. */
   kindOf(line: string): "ack" | "campaign" | "rejection" | "snapshot" | null {
     const happened = this.#read(line);
     const response = happened?.kind === "rpc" ? happened.rpc.response : null;
@@ -77,7 +81,7 @@ export class MessageReader {
     return "last" in message ? "campaign" : null;
   }
 
-  /** The moments that a delivery is, each with its node. */
+  /** The moments (see `schedule.ts`) that this delivery triggers, each with the node that a fault should then hit. */
   momentsOf(line: string, from: number, to: number): Partial<Record<Moment, number>> {
     const happened = this.#read(line);
     if (happened === undefined) return {};

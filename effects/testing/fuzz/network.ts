@@ -1,4 +1,4 @@
-// Decides whether, when and how often each message arrives.
+// The simulated network of a fuzz run. It decides whether, when and how often each message arrives.
 import { entryOf } from "../../base/collections/entry_of.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Random } from "../../base/random/random.ts";
@@ -9,17 +9,28 @@ const HEALTHY_LATENCY_MS = 1;
 /** Where each response triggers a request, unlimited duplicates would multiply without end. */
 const MAX_DUPLICATES = 80;
 
+/** In election timeouts: the range of a link's latency after `slowDown`. */
+const MIN_LATENCY = 0.005;
+const LATENCY_SPREAD = 0.035;
+
+interface Link {
+  readonly random: Random;
+  readonly latency: number;
+  /** When its latest message arrives. Later messages do not overtake that one. */
+  lastArrival: number;
+}
+
 export class Network {
   /** The number of messages so far. */
   sent = 0;
   #duplicates = 0;
   #faults: (NetworkFault & { readonly endsAt: number })[] = [];
   #partition: (NodeFault & { readonly endsAt: number }) | null = null;
-  /** The last delivery on each link between partitioned nodes, by receiver and sender. */
+  /** By receiver and sender, the last delivery inside a partition. A later partition with `echoes` repeats them. */
   readonly #echoes = new Map<number, Map<number, () => void>>();
   #isHealthy = true;
   /** Each link has its own random stream, so that removing a fault changes little else. */
-  readonly #links = new Map<string, { readonly random: Random; readonly latency: number; lastArrival: number }>();
+  readonly #links = new Map<string, Link>();
 
   constructor(readonly clock: Clock, readonly seed: number, readonly electionMs: number) {}
 
@@ -52,10 +63,7 @@ export class Network {
       clock.after(0, deliver);
       return;
     }
-    const link = entryOf(this.#links, `${from}>${to}`, () => {
-      const random = randomStream(this.seed, `${from}>${to}`);
-      return { random, latency: Math.ceil((0.005 + 0.035 * random.next()) * electionMs), lastArrival: 0 };
-    });
+    const link = this.#linkBetween(from, to);
     // Only the faults below reorder a link.
     link.lastArrival = Math.max(link.lastArrival, clock.now() + (this.#isHealthy ? HEALTHY_LATENCY_MS : link.latency));
     let delay = link.lastArrival - clock.now();
@@ -67,6 +75,14 @@ export class Network {
       else if (this.#duplicates++ < MAX_DUPLICATES) clock.after(late, () => this.#arrive(from, to, deliver));
     }
     clock.after(delay, () => this.#arrive(from, to, deliver, lose));
+  }
+
+  #linkBetween(from: number, to: number): Link {
+    return entryOf(this.#links, `${from}>${to}`, () => {
+      const random = randomStream(this.seed, `${from}>${to}`);
+      const latency = Math.ceil((MIN_LATENCY + LATENCY_SPREAD * random.next()) * this.electionMs);
+      return { random, latency, lastArrival: 0 };
+    });
   }
 
   #arrive(from: number, to: number, deliver: () => void, lose?: () => void): void {

@@ -66,7 +66,7 @@ export class ObservedRun extends History {
       hasExactArrivals: true,
     });
     const sent = this.all.filter(({ isDuplicate }) => !isDuplicate).sort((a, b) => a.sentBy - b.sentBy);
-    this.requests = sent.filter((one) => isCampaign(one) || isFromLeader(one));
+    this.requests = sent.filter((message) => isCampaign(message) || isFromLeader(message));
     this.responses = sent.filter(({ type }) => type in ANSWERS);
     this.unknown = unknown;
     this.strays = strays;
@@ -131,7 +131,7 @@ class TranscriptReader {
     const { cause, from, to } = envelope;
     const isDuplicate = this.#arrived.has(envelope);
     this.#arrived.add(envelope);
-    const copies = (this.#sendings.get(envelope) ?? []).map((one) => ({ ...one, ...arrival, isDuplicate }));
+    const copies = (this.#sendings.get(envelope) ?? []).map((sending) => ({ ...sending, ...arrival, isDuplicate }));
     this.messages.push(...copies);
     const latest = entryOf(this.#latest, `${from} ${to}`, () => []);
     if (!isDuplicate) latest.push(...copies.filter(({ message }) => REQUEST_TYPES.includes(message.type)));
@@ -158,7 +158,7 @@ class TranscriptReader {
       : [this.#readResponse(content.response, envelope)];
     this.#sendings.set(
       envelope,
-      sendings.map((one) => ({ ...one, sentAt, sentMs, triggerAt: (cause ?? step)?.line, isRepeat })),
+      sendings.map((sending) => ({ ...sending, sentAt, sentMs, triggerAt: (cause ?? step)?.line, isRepeat })),
     );
   }
 
@@ -202,16 +202,16 @@ class TranscriptReader {
     // A field such as `success` may also hold a vote.
     const request = this.#takeRequest(envelope, (answers && ANSWERS[answers]) ?? [], null) ??
       this.#takeRequest(envelope, REQUEST_TYPES, null);
-    const asked = request && summaryOf(request.message);
-    const granted = verdict ?? term <= (asked?.term ?? 0);
-    const type = asked?.type ?? (answers && ANSWERS[answers]?.[0]);
+    const summary = request && summaryOf(request.message);
+    const granted = verdict ?? term <= (summary?.term ?? 0);
+    const type = summary?.type ?? (answers && ANSWERS[answers]?.[0]);
     const header = { from, to, term };
     const message: PeerMessage = type === "RequestVote" || type === "RequestPreVote"
       ? { ...header, type: `${type}Response`, granted }
       : {
         ...header,
         type: "AppendResponse",
-        index: asked?.end.index ?? 0,
+        index: summary?.end.index ?? 0,
         hint: granted ? O.none : O.some({ index: 0, term: 0 }),
       };
     return { message, request, hasHint: !granted && (index !== null || CONFLICT_FIELD.test(body)) };
@@ -224,7 +224,7 @@ class TranscriptReader {
     index: number | null,
   ): LoggedMessage | null {
     const fits = ({ message }: LoggedMessage): boolean => types.includes(message.type);
-    const isOpen = (one: LoggedMessage): boolean => !this.#answered.has(one);
+    const isOpen = (request: LoggedMessage): boolean => !this.#answered.has(request);
     const causes = (this.#byLine.get(cause?.line) ?? []).filter(fits);
     const open = (this.#latest.get(`${to} ${from}`) ?? []).filter(fits).filter(isOpen);
     const latestTerm = open.at(-1)?.message.term;
@@ -242,8 +242,9 @@ class TranscriptReader {
 /** Some implementations put their hint in the index of a rejection, and others only repeat that of the append. */
 function hasHint({ hint, index }: AppendResponse, request: LoggedMessage | null): boolean {
   if (O.isNone(hint)) return false;
-  const asked = request && summaryOf(request.message);
-  return hint.value.index > 0 || hint.value.term > 0 || ![0, asked?.position.index, asked?.end.index].includes(index);
+  const summary = request && summaryOf(request.message);
+  return hint.value.index > 0 || hint.value.term > 0 ||
+    ![0, summary?.position.index, summary?.end.index].includes(index);
 }
 
 /** The line that delivers the message, or 0. */

@@ -1,4 +1,7 @@
-// Finds the reducer's own messages in whatever a host sends: plain, encoded as JSON, batched or in an envelope.
+// Finds raftfold's own messages in whatever a node under test sends: plain, encoded as JSON, batched or in an envelope.
+//
+// A user may fuzz a host of raftfold's reducer, and such a run is checked more precisely. The host chooses its own wire format,
+// so the messages are searched for in the value. If a part of the value may hide a message, it is reported as "opaque".
 import * as E from "fp-ts/lib/Either.js";
 import { parseJson } from "../../base/parse_json.ts";
 import { NO_MEMBERS } from "../../../core/configuration.ts";
@@ -27,7 +30,7 @@ const MIN_ENCODED_NUMBERS = 4;
 export function partsIn(value: unknown, route: { readonly from: number; readonly to: number }): readonly Part[] {
   if (typeof value === "string") {
     const values = jsonValuesIn(value);
-    if (values !== null) return values.flatMap((one) => partsIn(one, route));
+    if (values !== null) return values.flatMap((item) => partsIn(item, route));
     return PLAIN_TEXT.test(value) ? [] : [{ opaque: value }];
   }
   if (typeof value !== "object" || value === null) return [];
@@ -76,6 +79,6 @@ function plainSnapshot(snapshot: unknown): object {
 function jsonValuesIn(text: string): readonly unknown[] | null {
   if (!/^\s*[[{]/.test(text)) return null;
   const parse = (texts: readonly string[]): readonly unknown[] | null =>
-    E.toUnion(E.tryCatch(() => texts.map((one) => parseJson(one)), () => null));
+    E.toUnion(E.tryCatch(() => texts.map((item) => parseJson(item)), () => null));
   return parse([text]) ?? parse(text.trim().split("\n"));
 }

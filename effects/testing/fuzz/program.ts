@@ -1,7 +1,5 @@
 // Runs the nodes in a child process, which answers each JSON line on its standard input with one on its output.
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
-import process from "node:process";
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import * as E from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { BadInput } from "../../base/input/bad_input.ts";
@@ -9,7 +7,7 @@ import { isInstance } from "../../base/realm.ts";
 import { type Language, languageOf } from "./field_advice.ts";
 import { type CompactingNode, Hang, type RaftHost, type Subject } from "./host.ts";
 import { parseExactly } from "./values.ts";
-import { orNull } from "../../base/or_null.ts";
+import { killDescendants } from "./kill_descendants.ts";
 
 /** Go encodes an empty list as null. */
 const Answer = t.partial({
@@ -50,8 +48,8 @@ export class Program implements Subject {
   #pending: Promise<void> | null = null;
   #stdout = "";
   #stderr = "";
-  /** How the process ended, as a predicate. */
-  #end: string | null = null;
+  /** How the process ended, such as "exited with code 1". Null while it runs. */
+  #exitReason: string | null = null;
   #wake: () => void = () => {};
 
   constructor(readonly command: readonly string[], readonly timeoutMs: number) {}
@@ -66,7 +64,7 @@ export class Program implements Subject {
   readonly create = (host: RaftHost, fail: (error: unknown) => void): CompactingNode => {
     const step = (type: string, fields: object = {}): void => {
       const input = JSON.stringify({ type, node: host.id, now: host.clock.now(), ...fields });
-      this.#pending = this.#ask(input).then((answer) => {
+      this.#pending = this.#exchange(input).then((answer) => {
         if (isInstance(answer, Error)) fail(answer);
         else this.#perform(parseAnswer(answer, input), host);
         this.#pending = null;
@@ -103,7 +101,7 @@ export class Program implements Subject {
     if (child === null) return;
     this.#child = null;
     const { pid } = child;
-    const isRunning = this.#end === null && child.exitCode === null && child.signalCode === null;
+    const isRunning = this.#exitReason === null && child.exitCode === null && child.signalCode === null;
     // Between two steps, the child of a launcher ends with its input. Within a step, it may never read again.
     if (isRunning && pid !== undefined && this.#pending !== null) {
       const killed = E.tryCatch(() => killDescendants(pid), String);
@@ -137,9 +135,9 @@ export class Program implements Subject {
     };
     this.#stdout = "";
     this.#stderr = "";
-    this.#end = null;
-    child.on("error", ({ message }) => update(() => this.#end ??= `could not be started (${message})`));
-    child.on("close", (code, signal) => update(() => this.#end ??= `exited with ${signal ?? `code ${code}`}`));
+    this.#exitReason = null;
+    child.on("error", ({ message }) => update(() => this.#exitReason ??= `could not be started (${message})`));
+    child.on("close", (code, signal) => update(() => this.#exitReason ??= `exited with ${signal ?? `code ${code}`}`));
     child.stdin?.on("error", () => {}); // the exit that broke the pipe says more
     child.stdout?.setEncoding("utf8").on("data", (text) => update(() => this.#stdout += text));
     child.stderr?.setEncoding("utf8").on(
@@ -150,7 +148,7 @@ export class Program implements Subject {
   }
 
   /** Returns the answer, or the error of a program that worked until now. */
-  async #ask(input: string): Promise<string | Error> {
+  async #exchange(input: string): Promise<string | Error> {
     const limitMs = this.timeoutMs * (this.#child === null ? START_FACTOR : 1);
     this.#child ??= this.#start();
     if (this.#stdout !== "") {
@@ -164,7 +162,7 @@ export class Program implements Subject {
     if ((this.#answers > 0 || answer.startsWith("--- FAIL")) && !answer.trimStart().startsWith("{")) {
       // A test runner such as Go's reports a panic on standard output before it exits.
       await this.#waitFor(() => this.#stdout.length >= MAX_ANSWER_CHARS, EXIT_WAIT_MS);
-      if (this.#end !== null) {
+      if (this.#exitReason !== null) {
         this.#stderr += quote(this.#stdout);
         return await this.#giveUp(input, limitMs);
       }
@@ -179,7 +177,7 @@ export class Program implements Subject {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, limitMs);
       this.#wake = () => {
-        if (this.#end === null && !isDone()) return;
+        if (this.#exitReason === null && !isDone()) return;
         clearTimeout(timer);
         resolve();
       };
@@ -188,7 +186,7 @@ export class Program implements Subject {
   }
 
   async #giveUp(input: string, limitMs: number): Promise<Error> {
-    const end = this.#end;
+    const end = this.#exitReason;
     const stderr = endOf(this.#stderr).trimEnd().replace(/[^\P{C}\n\t]/gu, " ");
     await this.stop();
     const message = [
@@ -226,34 +224,4 @@ export function endOf(output: string): string {
 
 function quote(text: string): string {
   return text.slice(0, MAX_QUOTED_CHARS).trim().replace(/\p{C}/gu, " ") + (text.length > MAX_QUOTED_CHARS ? "…" : "");
-}
-
-/**
- * Ends the processes that a launcher such as `go run` has started. A process group would be simpler, but would take
- * the program out of the reach of Ctrl-C. Throws if the processes cannot be listed.
- */
-function killDescendants(pid: number): void {
-  if (process.platform === "win32") {
-    execFileSync("taskkill", ["/pid", String(pid), "/t", "/f"]);
-    return;
-  }
-  const processes = listProcesses();
-  const family = new Set([pid]);
-  for (const member of family) {
-    for (const [id, parent] of processes) if (parent === member) family.add(id);
-  }
-  family.delete(pid);
-  for (const id of family) orNull(() => process.kill(id, "SIGKILL")); // it may have exited
-}
-
-/** The id of each process, and that of its parent. Containers often lack `ps`. */
-function listProcesses(): readonly (readonly number[])[] {
-  if (process.platform !== "linux") {
-    const table = execFileSync("ps", ["-A", "-o", "pid=", "-o", "ppid="], { encoding: "utf8" });
-    return table.split("\n").map((row) => row.trim().split(/\s+/).map(Number));
-  }
-  return readdirSync("/proc").filter((name) => /^\d+$/.test(name)).map((id) => {
-    const status = orNull(() => readFileSync(`/proc/${id}/status`, "utf8"));
-    return [Number(id), Number(/^PPid:\s*(\d+)/m.exec(status ?? "")?.[1])];
-  });
 }

@@ -1,11 +1,11 @@
-// Rewrites the lines of a report for people. The saved log keeps the messages as the nodes have encoded them.
+// Makes the lines of a fuzz report easier to read. The saved log keeps the messages as the nodes have encoded them.
 import { typeNameOf } from "../../logs/mod.ts";
 import type { Cluster } from "./cluster.ts";
 
 /** Go encodes bytes as Base64. These begin with "cmd" or "state", as do the commands and snapshots of a run. */
 const ENCODED_DATA = /"((?:Y21k|c3RhdG)[A-Za-z\d+/]{1,24}={0,2})"/g;
 const NUMBERED_TYPE = /"(msg_type|type)":(\d\d?)(?=,"to":)/g;
-/** The fields with which the adapter for 6.5840 finds the bytes of a message. */
+/** Bookkeeping fields that our adapter for the labs of MIT 6.5840 adds to each message. */
 const ADAPTER_IDS = /,"rpcId":\d+(,"success":\w+)?(?:,"wire":\d+)?(?=\})/g;
 
 /** Names the types of protobuf messages, decodes commands, and omits the adapter's own fields. */
@@ -26,7 +26,7 @@ export function readable(line: string): string {
 export function storyOf({ lines, story }: Cluster, end: number = lines.length): readonly string[] {
   const earlier = new Set(lines.slice(0, end));
   const groups: { readonly text: string; readonly times: string[] }[] = [];
-  for (const line of story.filter((one) => earlier.has(`# ${one}`))) {
+  for (const line of story.filter((event) => earlier.has(`# ${event}`))) {
     const [time] = line.split(" ", 1);
     const text = line.slice(time.length);
     if (groups.at(-1)?.text === text) groups[groups.length - 1].times.push(time);

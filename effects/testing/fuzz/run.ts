@@ -59,7 +59,7 @@ export interface Run {
   readonly warnings?: readonly Warning[];
 }
 
-async function finished(run: Run): Promise<Run> {
+async function withOutput(run: Run): Promise<Run> {
   return { ...run, output: await run.cluster.settings.subject.takeOutput?.() };
 }
 
@@ -80,13 +80,13 @@ export async function runSchedule(
   const faults = isDirected(settings.seed)
     ? await runMoves(cluster, schedule, recoveryTimeouts)
     : await runEvents(cluster, schedule);
-  if (cluster.thrown !== null) return await finished({ ...faults, cluster, stall: null });
+  if (cluster.thrown !== null) return await withOutput({ ...faults, cluster, stall: null });
   cluster.note(`all faults end, and ${describeWait(settings)}`);
   const checkAt = cluster.network.sent + SUSPECT_RECOVERY_MESSAGES;
   let isViolated: boolean | undefined;
   const hasFailed = (): boolean => cluster.network.sent >= checkAt && (isViolated ??= hasViolation(cluster));
   const stall = await awaitProgress(cluster, cluster.ids, electionMs / 2, recoveryTimeouts * electionMs, hasFailed);
-  return await finished({ ...faults, cluster, stall, followsTrials: true });
+  return await withOutput({ ...faults, cluster, stall, followsTrials: true });
 }
 
 async function runEvents(cluster: Cluster, schedule: Schedule): Promise<Pick<Run, "starts" | "used">> {
@@ -118,12 +118,12 @@ async function runMoves(
   director.stop();
   const { observations, reached, starts, traffic, used } = director;
   const found = [
-    ...observations.map((one) => checkObservation(traffic, one, cluster.settings)),
+    ...observations.map((item) => checkObservation(traffic, item, cluster.settings)),
     behind,
     checkOf(seed) === "refusals" ? findWrongRefusal(traffic) : null,
   ];
   // A host of the reducer has none of the handlers that a warning would point at.
-  const warnings = cluster.machines.transcript.isOwn ? [] : found.filter((one) => one !== null);
+  const warnings = cluster.machines.transcript.isOwn ? [] : found.filter((item) => item !== null);
   return { reached, starts, used, warnings };
 }
 
@@ -165,7 +165,7 @@ export async function runTrial(
   cluster.note(describeWait(settings));
   const startStall = await awaitProgress(cluster, cluster.ids, settings.tickMs, limitMs);
   if (startStall !== null || cluster.thrown !== null) {
-    return { ...await finished({ cluster, stall: startStall }), startMs: 0, failoverMs: 0 };
+    return { ...await withOutput({ cluster, stall: startStall }), startMs: 0, failoverMs: 0 };
   }
   const leader = leaders[leaders.length - 1].node;
   const cutAt = cluster.clock.now();
@@ -180,7 +180,7 @@ export async function runTrial(
   });
   const stall = await awaitProgress(cluster, cluster.ids.filter((id) => id !== leader), settings.tickMs, limitMs);
   const failoverMs = cluster.clock.now() - cutAt;
-  return { ...await finished({ cluster, stall }), startMs: leaders[0].at, failoverMs, formerLeader: leader };
+  return { ...await withOutput({ cluster, stall }), startMs: leaders[0].at, failoverMs, formerLeader: leader };
 }
 
 /** A cluster that keeps replacing its leader still commits between elections, so only a run without faults shows it. */
@@ -193,9 +193,9 @@ export async function runIdle(settings: RunSettings): Promise<Run> {
   };
   cluster.note("the nodes run without faults or commands");
   await cluster.runUntil(() => cluster.network.sent > MAX_FAULTY_MESSAGES, IDLE_TIMEOUTS * settings.electionMs);
-  if (terms.size < UNSTABLE_LEADERS) return await finished({ cluster, stall: null });
+  if (terms.size < UNSTABLE_LEADERS) return await withOutput({ cluster, stall: null });
   const churn = { leaders: terms.size, elapsedMs: cluster.clock.now() };
-  return await finished({ cluster, stall: null, churn });
+  return await withOutput({ cluster, stall: null, churn });
 }
 
 /** Returns a test of whether a node still has to make progress, counted from now. */

@@ -1,4 +1,5 @@
-// The proposals and faults of one seed. Times count election timeouts, so a schedule fits any implementation.
+// Draws the random schedule of a seed: its proposals and faults. Times count election timeouts, so a schedule fits any
+// implementation. Users keep seeds in their tests, so the order of the draws and the listed choices must not change.
 import { many } from "../../describe/describe.ts";
 import { nodesInWords } from "../../base/words.ts";
 import { randomStream } from "../trials/random_stream.ts";
@@ -106,16 +107,16 @@ function snapshotEvents(seed: number, size: number, omitted: ReadonlySet<string>
 /** Each seed stresses a few kinds of fault, because all kinds at once only keep a cluster from doing anything. */
 function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): readonly ScheduledEvent[] {
   const { next, oneOf } = choices(seed, "schedule");
-  const some = <A>(counts: readonly number[], make: () => A): A[] => Array.from({ length: oneOf(counts) }, make);
+  const severalOf = <A>(counts: readonly number[], make: () => A): A[] => Array.from({ length: oneOf(counts) }, make);
   const ids = Array.from({ length: size }, (_, i) => i + 1);
   const time = (): number => next() * LENGTH;
 
   if (size >= 5 && seed % 4 === 0 && !omitted.has("partitions")) {
-    return returningLeaders(() => ids.slice(0, Math.floor(size / 2)).map(() => oneOf(ids)), !omitted.has("duplicates"));
+    return returningLeaders(() => ids.slice(0, Math.floor(size / 2)).map(() => oneOf(ids)), omitted);
   }
 
   const network = (["loss", "duplicates", "delays"] as const).flatMap((type) =>
-    some([0, 1, 2], (): NetworkFault => ({
+    severalOf([0, 1, 2], (): NetworkFault => ({
       type,
       at: oneOf([0, time(), time()]),
       duration: oneOf([2, 5, 10]),
@@ -124,17 +125,17 @@ function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): 
     }))
   );
   const partitionMoment = oneOf(["tally", "lead", "replicate", "commit"]);
-  const partitions = some([0, 3, 6, 9], (): NodeFault => ({
+  const partitions = severalOf([0, 3, 6, 9], (): NodeFault => ({
     type: "partitions",
     at: time(),
     duration: 1 + 3 * next(),
     proposals: oneOf([0, 0, 0, 1, 4]),
-    nodes: some([1, Math.floor(size / 2)], () => oneOf(ids)),
+    nodes: severalOf([1, Math.floor(size / 2)], () => oneOf(ids)),
     after: oneOf([partitionMoment, partitionMoment, "lead", null]),
     effect: oneOf(["drop", "drop", "drop", "drop incoming", omitted.has("delays") ? "drop" : "hold"]),
   }));
   const restartMoment = oneOf(["vote", "vote", "append", "replicate", "commit"]);
-  const restarts = some([0, 2, 6, 12], (): NodeFault => {
+  const restarts = severalOf([0, 2, 6, 12], (): NodeFault => {
     const after = oneOf([restartMoment, restartMoment, restartMoment, "lead", null]);
     return {
       type: "restarts",
@@ -146,8 +147,8 @@ function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): 
       effect: "drop",
     };
   });
-  const proposals = some([3, 8, 14], time).flatMap((start) =>
-    some([1, 1, 3], (): ScheduledEvent => ({ type: "proposal", at: start + 0.3 * next() }))
+  const proposals = severalOf([3, 8, 14], time).flatMap((start) =>
+    severalOf([1, 1, 3], (): ScheduledEvent => ({ type: "proposal", at: start + 0.3 * next() }))
   );
   return [...network, ...partitions, ...restarts, ...proposals];
 }
@@ -156,7 +157,8 @@ function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): 
  * Each leader in turn replicates entries to a minority and is replaced. Sooner or later one is elected again with a
  * shorter log, and must not count its earlier acknowledgements. Independent faults almost never line up like this.
  */
-function returningLeaders(minority: () => number[], echoes: boolean): readonly ScheduledEvent[] {
+function returningLeaders(minority: () => number[], omitted: ReadonlySet<string>): readonly ScheduledEvent[] {
+  const echoes = !omitted.has("duplicates");
   return Array.from({ length: ROUNDS }, (_, round): ScheduledEvent[] => {
     const at = 1 + 4 * round;
     const fault = { type: "partitions", after: "lead", effect: "drop", duration: 2.5 } as const;
@@ -178,13 +180,15 @@ export function describeNodeFault(
   { after, duration, echoes, effect, nodes, proposals = 0, type }: NodeFault,
   electionMs: number,
 ): string {
-  const who = nodesInWords(nodes.toSorted());
+  const targets = nodesInWords(nodes.toSorted());
   const ms = Math.round(duration * electionMs);
-  const what = type === "restarts" ? `crash of ${who}, with a restart ${ms === 0 ? "at once" : `after ${ms} ms`}` : {
-    "drop": `partition of ${who} from the others for ${ms} ms`,
-    "drop incoming": `loss of the others' messages to ${who} for ${ms} ms`,
-    "hold": `partition of ${who} for ${ms} ms, after which its messages arrive`,
-  }[effect];
+  const what = type === "restarts"
+    ? `crash of ${targets}, with a restart ${ms === 0 ? "at once" : `after ${ms} ms`}`
+    : {
+      "drop": `partition of ${targets} from the others for ${ms} ms`,
+      "drop incoming": `loss of the others' messages to ${targets} for ${ms} ms`,
+      "hold": `partition of ${targets} for ${ms} ms, after which its messages arrive`,
+    }[effect];
   const when = after === null ? "" : ` (node ${nodes[0]} has just ${MOMENTS[after]})`;
   const echo = echoes ? `; old messages reach node ${nodes[0]} again` : "";
   return what + when + echo + (proposals === 0 ? "" : `; each node is offered ${many(proposals, "command")}`);

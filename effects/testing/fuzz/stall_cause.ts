@@ -20,7 +20,7 @@ import {
   shortestTimeoutOf,
   withFacts,
 } from "./stall/healthy_period.ts";
-import { findReplicationStall, reignOf } from "./stall/replication.ts";
+import { findReplicationStall, leadershipOf } from "./stall/replication.ts";
 
 /** Only the latest terms are searched, because each needs a pass over the run. */
 const MAX_TERMS = 20;
@@ -93,10 +93,10 @@ function findStall(period: HealthyPeriod, behind: readonly number[]): FoundHint 
     }));
   if (change !== null || run.cluster.settings.electionsOnly) return change;
   const findInTerm = ([{ term }]: readonly Transit[]): FoundHint | null =>
-    findReplicationStall(reignOf(period, term), behind);
+    findReplicationStall(leadershipOf(period, term), behind);
   if (terms.length <= MIN_REPEATS) return findInTerm(terms.reduce((a, b) => b.length > a.length ? b : a));
   // A follower that its leaders neglect keeps deposing them.
-  const neglects = terms.slice(-MAX_TERMS).map(findInTerm).filter((one) => one?.facts.kind === "lagging-follower");
+  const neglects = terms.slice(-MAX_TERMS).map(findInTerm).filter((hint) => hint?.facts.kind === "lagging-follower");
   return neglects.length >= MIN_REPEATS ? neglects[neglects.length - 1] : null;
 }
 

@@ -1,4 +1,4 @@
-// The service on each node: it records what is applied, and creates and checks the data of snapshots.
+// The fuzzer's stand-in for each node's state machine. It records what the node applies, and creates and checks snapshot data.
 import { pushTo } from "../../base/collections/push_to.ts";
 import type { Transcript } from "./transcript.ts";
 import { jsonOf } from "./values.ts";
@@ -21,7 +21,7 @@ export class StateMachines {
   onInstall: (node: number) => void = () => {};
   readonly #snapshotIndexes = new Map<number, number>();
   readonly #appliedIndexes = new Map<number, number[]>();
-  #commit = -1;
+  #highestApplied = -1;
 
   constructor(readonly transcript: Transcript, readonly hasSnapshots: boolean) {
     if (hasSnapshots) transcript.addFact("reportsSnapshots");
@@ -60,14 +60,14 @@ export class StateMachines {
     this.applied.set(node, Math.max(number, this.applied.get(node) ?? 0));
     pushTo(this.#appliedIndexes, node, index);
     this.onApply(node, index, index - (this.#snapshotIndexes.get(node) ?? 0));
-    if (index <= this.#commit) return;
-    this.#commit = index;
+    if (index <= this.#highestApplied) return;
+    this.#highestApplied = index;
     this.onCommit(node);
   }
 
   /** Returns the data of a new snapshot, or null if the node already has one that is as recent. */
   takeSnapshot(node: number, index: number): string | null {
-    if (!this.#advance(node, index)) return null;
+    if (!this.#raiseSnapshotIndex(node, index)) return null;
     this.compactions++;
     this.transcript.addFact("compaction", node, index);
     return stateAt(index);
@@ -75,12 +75,12 @@ export class StateMachines {
 
   #restore(node: number, index: number, data: unknown): void {
     this.transcript.addFact(jsonOf(data) === jsonOf(stateAt(index)) ? "restore" : "wrongRestore", node, index);
-    if (!this.#advance(node, index)) return;
+    if (!this.#raiseSnapshotIndex(node, index)) return;
     this.installs++;
     this.onInstall(node);
   }
 
-  #advance(node: number, index: number): boolean {
+  #raiseSnapshotIndex(node: number, index: number): boolean {
     const isNewer = index > (this.#snapshotIndexes.get(node) ?? 0);
     if (isNewer) this.#snapshotIndexes.set(node, index);
     return isNewer;

@@ -1,4 +1,7 @@
-// Writes the message log and the history of one run.
+// Records one fuzz run in two forms: a message log, which the checker of `replay` reads, and a history with the simulated times.
+//
+// The checker must know which request each response answers. raftfold's own messages say so (`isOwn`). For any other
+// implementation it is inferred from timing, and earlier lines are rewritten if that inference turns out to be unsafe.
 import * as E from "fp-ts/lib/Either.js";
 import { parseJson } from "../../base/parse_json.ts";
 import { isConfChange } from "../../../core/entry.ts";
@@ -77,9 +80,9 @@ export class Transcript {
   isOwn = false;
   readonly #deliveries: Delivery[] = [];
   /** The kind of each message, by its text without numbers. */
-  readonly #shapes = new Map<string, Kind>();
+  readonly #kindsByShape = new Map<string, Kind>();
   /** The kinds of response that were seen to leave in a later step than their request. */
-  readonly #queued = new Set<Kind>();
+  readonly #queuedKinds = new Set<Kind>();
   /** By link, the number of delivered requests that got no response in their step. */
   readonly #unanswered = new Map<string, number>();
   readonly #parts = new Map<Envelope, readonly Part[]>();
@@ -145,14 +148,14 @@ export class Transcript {
     if (isCall) return;
     const kind = this.#kindOf(envelope);
     if (cause !== null && kind !== "receipt") cause.replies++;
-    if (!isResponse(kind) || this.#queued.has(kind)) return;
+    if (!isResponse(kind) || this.#queuedKinds.has(kind)) return;
     if (cause !== null && cause.response === undefined && this.#mayBeRequest(cause.envelope)) {
       cause.response = envelope;
       if (!cause.envelope.isCall) this.#countUnanswered(to, from, -1);
       return;
     }
     if (this.#countUnanswered(to, from, 0) === 0) return;
-    this.#queued.add(kind).add("vote");
+    this.#queuedKinds.add(kind).add("vote");
     for (const delivery of this.#deliveries) this.#write(delivery);
   }
 
@@ -171,8 +174,8 @@ export class Transcript {
     const { envelope, isDuplicate, line } = delivery;
     if (this.isOwn) return this.#writeOwn(delivery);
     const kind = this.#kindOf(envelope);
-    const hasIds = envelope.isCall || !this.#queued.has("otherResponse");
-    const request = !envelope.isCall && this.#queued.has(kind) ? null : requestOf(envelope);
+    const hasIds = envelope.isCall || !this.#queuedKinds.has("otherResponse");
+    const request = !envelope.isCall && this.#queuedKinds.has(kind) ? null : requestOf(envelope);
     const answersCommand = request !== null && this.#kindOf(request.envelope) === "forwarded";
     const { from, to } = envelope;
     if (kind === "receipt" || (answersCommand && hasIds && isResponse(kind))) {
@@ -186,7 +189,7 @@ export class Transcript {
 
   #kindOf(envelope: Envelope): Kind {
     const { body } = envelope;
-    return entryOf(this.#shapes, body.replace(/\d+/g, ""), (): Kind => {
+    return entryOf(this.#kindsByShape, body.replace(/\d+/g, ""), (): Kind => {
       const line = format(envelope, "");
       const response = this.reader.responseIn(line);
       if (response === null) {
@@ -216,15 +219,17 @@ export class Transcript {
       entryOf(this.#firstSends, JSON.stringify(message), () => this.#crashes.get(message.from) ?? 0);
     }
     this.#hasChange ||= message.type === "Append" && message.entries.some(isConfChange);
-    // A sole voter leads without asking anyone.
-    const voters = "last" in message && !this.#hasChange
-      ? [message.from, message.to]
-      : this.#electorate.size === 0
-      ? [message.from]
-      : [];
+    const voters = this.#votersShownBy(message);
     if (voters.every((id) => this.#electorate.has(id))) return;
     for (const id of voters) this.#electorate.add(id);
     this.lines[VOTERS_LINE] = `raftfold: voters ${[...this.#electorate].sort().join(" ")}`;
+  }
+
+  #votersShownBy(message: PeerMessage): readonly number[] {
+    const isVoteRequest = "last" in message;
+    if (isVoteRequest && !this.#hasChange) return [message.from, message.to];
+    // A sole voter leads without asking anyone.
+    return this.#electorate.size === 0 ? [message.from] : [];
   }
 
   /** A host may relay a peer's message, or send its own again from an outbox that survives a crash. */

@@ -1,4 +1,7 @@
-// Decides whether a run failed, and explains why.
+// Decides whether a fuzz run has failed, and explains why.
+//
+// The run's message log goes through the checker of `replay`. A run fails if that finds a violation, if a node has thrown, or if
+// the cluster has stalled or kept changing leaders. A "gap" is a reason why the checker had to skip rules.
 import * as E from "fp-ts/lib/Either.js";
 import { causeIds, causeLine, describeDiagnosis, type GapKind, type SafetyRule } from "../../checks/mod.ts";
 import { linesOfSentences } from "../../describe/sentence.ts";
@@ -102,7 +105,7 @@ function explainViolation(cluster: Cluster, findings: Findings): Explanation {
 function explainViolationOfHost(cluster: Cluster, findings: Findings): Explanation {
   const run = new ObservedRun(cluster);
   const { diagnosis, hint } = reasonForHost(run, mistakeOfViolation(run, findings.violations[0]));
-  const violations = findings.violations.map((one) => ({ ...one, diagnosis }));
+  const violations = findings.violations.map((item) => ({ ...item, diagnosis }));
   const lines = [
     ...linesOfHint(hint, findings, cluster),
     ...linesOf({ ...findings, hints: [], violations }, cluster),
@@ -174,8 +177,8 @@ function withoutUnwrittenParts(findings: Findings, { lines, machines, reader, se
   if (!settings.electionsOnly || machines.hasAppliedCommand || violations.length === findings.violations.length) {
     return findings;
   }
-  const showsLog = lines.flatMap((line) => reader.messagesIn(line)).some((one) =>
-    (one.type === "RequestVote" || one.type === "RequestPreVote") && one.last.index > 0
+  const showsLog = lines.flatMap((line) => reader.messagesIn(line)).some((item) =>
+    (item.type === "RequestVote" || item.type === "RequestPreVote") && item.last.index > 0
   );
   return showsLog ? findings : { ...findings, violations };
 }

@@ -1,18 +1,21 @@
-// Plays the moves of a directed schedule on a running cluster.
+// Plays the moves of a directed schedule (`moves.ts`) on a running cluster.
 //
-// One node at a time, a candidate or a leader, is connected to some of its peers. A partition holds back all other
-// messages, and a later move may deliver them.
+// Random faults rarely line up into the situations that break a Raft, such as a deposed leader that is elected again. So the
+// director creates them on purpose. It cannot call into the nodes, and can only choose which messages arrive (`router.ts`) and
+// watch what the nodes send (`traffic.ts`). To elect node 2, for example, it cuts node 2 off from the leader until it
+// campaigns, and then connects it to enough voters.
+//
+// Each move is a generator that yields what it waits for. The director resumes it when that happens, or after a timeout.
 import { many } from "../../../describe/describe.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
-import { groupBy } from "../../../base/group_by.ts";
 import { nodesInWords } from "../../../base/words.ts";
-import type { Cluster } from "../cluster.ts";
-import { choices } from "../schedule.ts";
-import type { Envelope } from "../transcript.ts";
+import { allows, type Cluster } from "../cluster.ts";
 import type { MessageKind, Move } from "./moves.ts";
 import { isScripted } from "./scripts.ts";
 import { type Sent, Traffic } from "./traffic.ts";
 import type { Observation } from "./warnings.ts";
+import { MAX_SILENCE, Router, type Star } from "./router.ts";
+import { chooseLateMessages } from "./late_messages.ts";
 
 /** What a directed run can reach, in the words of a summary. */
 export const SITUATIONS = [
@@ -37,33 +40,7 @@ const MAX_REPLICATION_WAIT = 1;
 const OBSERVATION = 2.5;
 /** In election timeouts: the time for a message and its answer. */
 const ROUND_TRIP = 0.1;
-/** In election timeouts: the silence after which an idle node gets its last heartbeat again. */
-const MAX_SILENCE = 0.3;
 const MAX_ELECTION_ATTEMPTS = 3;
-/** The number of messages that one move delivers late, and the number of times that one message may arrive. */
-const MAX_LATE_MESSAGES = 5;
-const MAX_DELIVERIES = 2;
-
-// An old message is ranked by the weights that apply to it, plus a random number below 1. Changing a weight changes the
-// events of released schedules.
-
-/** Each weight is at least the sum of the later ones and the random number, so chance only breaks ties. */
-const ANSWER_WEIGHTS = {
-  /** Only the connected candidate or leader counts answers. */
-  toConnectedNode: 8,
-  /** A caller that has already taken an answer ignores its duplicate. */
-  neverDelivered: 3,
-  /** A node that does not compare terms counts this answer for its current term. */
-  ofEarlierTerm: 2,
-} as const;
-
-/** These weights add up to less than 1, so they make a request more likely without excluding any other. */
-const REQUEST_WEIGHTS = {
-  /** No comparison of terms refuses it, so it reaches the code that changes the vote or the log. */
-  ofCurrentTerm: 0.7,
-  /** It may carry something that the receiver has not seen. */
-  neverDelivered: 0.2,
-} as const;
 
 /** A move continues once `until` holds, or after this many election timeouts. */
 interface Wait {
@@ -72,15 +49,6 @@ interface Wait {
 }
 
 type Script = Generator<Wait, void, void>;
-
-/** The links that carry messages. */
-interface Star {
-  readonly center: number;
-  readonly peers: readonly number[];
-  readonly isAnswered: boolean;
-  /** Whether the peers' own requests stay cut, although their answers arrive. */
-  readonly cutsRequests?: true;
-}
 
 export class Director {
   isDone = false;
@@ -92,30 +60,30 @@ export class Director {
   readonly traffic: Traffic;
   readonly #reached = new Set<Situation>();
   readonly #cluster: Cluster;
+  readonly #router: Router;
   readonly #script: Script;
   #wait: Wait | null = null;
   #cancelWait: Cancel = () => {};
-  /** Null while all links carry messages. */
-  #star: Star | null = null;
-  /** The message that is being routed. */
-  #undecided: Sent | null = null;
   #firstLeader = 1;
-  /** The nodes whose election timers may expire. */
-  #restless: readonly number[] = [];
-  /** The candidates whose requests wait for their next moves, each with the term of those requests. */
+  /** The candidates whose vote requests are held back for a later move, each with the term of those requests. */
   readonly #timedOut = new Map<number, number>();
-  /** For each node, the latest message that should have reset its election timer. */
-  readonly #contacts = new Map<number, { readonly message: Sent; readonly at: number }>();
-  readonly #doomed = new Set<number>();
 
   constructor(cluster: Cluster, moves: readonly Move[]) {
     this.#cluster = cluster;
     this.traffic = new Traffic(cluster.machines.transcript);
+    this.#router = new Router(cluster, this.traffic, {
+      after: (timeouts, action) => this.#after(timeouts, action),
+      onSend: () => {
+        if (this.#wait?.until?.()) this.#resume();
+      },
+      onFault: (fault) => this.used.add(fault),
+      onRestart: () => this.#reached.add("a restart right after an answer"),
+    });
     this.#script = this.#play(moves);
-    cluster.route = (envelope, deliver, lose) => this.#route(envelope, deliver, lose);
+    cluster.route = (envelope, deliver, lose) => this.#router.route(envelope, deliver, lose);
     if (!isScripted(cluster.settings.seed)) cluster.network.slowDown();
     this.#resume();
-    if (this.#allows("duplicates")) this.#repeatHeartbeats();
+    if (allows(cluster.settings, "duplicates")) this.#router.repeatHeartbeats();
   }
 
   get reached(): ReadonlySet<Situation> {
@@ -128,7 +96,7 @@ export class Director {
     this.isDone = true;
     this.#cancelWait();
     this.#wait = null;
-    this.#star = null;
+    this.#router.connectAll();
     this.#cluster.network.heal();
   }
 
@@ -138,91 +106,22 @@ export class Director {
     this.#cluster.route = null;
   }
 
-  #allows(fault: string): boolean {
-    return this.#cluster.settings.omitted?.has(fault) !== true;
-  }
-
+  /** Runs `action` after this many election timeouts, unless the schedule has ended by then. */
   #after(timeouts: number, action: () => void): Cancel {
     const { clock, settings } = this.#cluster;
-    return clock.after(Math.ceil(timeouts * settings.electionMs), () => this.isDone || action());
+    return clock.after(Math.ceil(timeouts * settings.electionMs), () => {
+      if (!this.isDone) action();
+    });
   }
 
+  /** Runs the script until it waits for something that has not happened yet. */
   #resume(): void {
     this.#cancelWait();
-    do this.#wait = this.#script.next().value ?? null; while (this.#wait?.until?.());
+    do {
+      this.#wait = this.#script.next().value ?? null;
+    } while (this.#wait?.until?.());
     if (this.#wait === null) this.isDone = true;
     else this.#cancelWait = this.#after(this.#wait.timeouts, () => this.#resume());
-  }
-
-  // ---- Messages ----
-
-  #route(envelope: Envelope, deliver: () => void, lose?: () => void): void {
-    const message: Sent = this.traffic.addSend(envelope, () => {
-      this.#noteDelivery(message);
-      deliver();
-    });
-    if (message.isAnswer && message.kind !== "other" && this.#doomed.delete(message.from)) this.#restart(message.from);
-    // The next move decides on the message that ends the current one, such as a new leader's first append.
-    this.#undecided = message;
-    if (this.#wait?.until?.()) this.#resume();
-    if (this.#isConnected(message)) this.#transmit(message, lose);
-    // A caller takes an answer only while it waits, so a call fails only if its answer cannot arrive later.
-    else if (!message.isAnswer || !this.#allows("delays")) lose?.();
-    this.#undecided = null;
-  }
-
-  #isConnected({ from, isAnswer, kind, to }: Sent): boolean {
-    if (this.#star === null || from === to) return true;
-    const { center, cutsRequests, isAnswered, peers } = this.#star;
-    // A message of an unknown kind may be an answer, such as a transport's receipt.
-    if (cutsRequests && to === center && !isAnswer && kind !== "other") return false;
-    if (kind === "pre-vote") return this.#restless.includes(from) || this.#restless.includes(to);
-    return from === center ? peers.includes(to) : to === center && isAnswered && peers.includes(from);
-  }
-
-  #transmit(message: Sent, lose?: () => void): void {
-    if (message.deliveries++ > 0) this.used.add("duplicates");
-    else if (message !== this.#undecided) this.used.add("delays");
-    this.#cluster.network.transmit(message.from, message.to, message.deliver, lose);
-  }
-
-  #noteDelivery(message: Sent): void {
-    const { kind, term, to } = message;
-    this.traffic.addDelivery(message);
-    const latest = this.#contacts.get(to)?.message;
-    const isContact = (kind === "append" || kind === "vote request") && term >= this.traffic.node(to).term;
-    if (!isContact || (latest !== undefined && term === latest.term && message.order < latest.order)) return;
-    this.#contacts.set(to, { message, at: this.#cluster.clock.now() });
-  }
-
-  /** Duplicates keep the idle nodes from campaigning, so that the chosen candidate finds its term unused. */
-  #repeatHeartbeats(): void {
-    const { clock, settings } = this.#cluster;
-    // With pre-votes, an idle node cannot raise its term, and a heartbeat would make it refuse the candidate.
-    const isNeeded = this.#star !== null && !this.traffic.usesPreVote;
-    for (const [id, { at, message }] of isNeeded ? this.#contacts : []) {
-      const isIdle = !this.#restless.includes(id) && message.term >= this.traffic.node(id).term;
-      if (isIdle && clock.now() - at >= MAX_SILENCE * settings.electionMs) this.#transmit(message);
-    }
-    this.#after(MAX_SILENCE / 2, () => this.#repeatHeartbeats());
-  }
-
-  #connect(star: Star): void {
-    this.#star = star;
-    this.used.add("partitions");
-  }
-
-  #restart(id: number): void {
-    this.#after(0, () => {
-      this.#cluster.note(`crash of node ${id}, with a restart at once (it has just answered)`);
-      this.used.add("restarts");
-      this.#cluster.crash(id);
-      this.#cluster.start(id);
-      this.traffic.node(id).role = "follower";
-      // Its last append could restore what it has forgotten.
-      this.#contacts.delete(id);
-      this.#reached.add("a restart right after an answer");
-    });
   }
 
   // ---- Moves ----
@@ -233,8 +132,10 @@ export class Director {
     // No move can react to messages of an unknown format.
     if (this.traffic.leader === null) return;
     this.#firstLeader = this.traffic.leader.node;
-    if (moves.length > 0 && this.#allows("partitions")) {
-      const repeats = this.#allows("duplicates") ? ", and idle nodes get their last heartbeat again" : "";
+    if (moves.length > 0 && allows(this.#cluster.settings, "partitions")) {
+      const repeats = allows(this.#cluster.settings, "duplicates")
+        ? ", and idle nodes get their last heartbeat again"
+        : "";
       this.#cluster.note(`from now on, partitions cut all links except those named below${repeats}`);
     }
     for (const move of moves) {
@@ -251,19 +152,19 @@ export class Director {
       case "timeout":
         return yield* this.#timeOut(move.nodes.map(idOf));
       case "campaign":
-        if (!this.#timedOut.has(idOf(move.node))) yield* this.#awaitCampaign(idOf(move.node), false);
-        return yield* this.#canvass({ center: idOf(move.node), peers, isAnswered: move.isAnswered });
+        if (!this.#timedOut.has(idOf(move.node))) yield* this.#awaitCampaign(idOf(move.node), "candidate");
+        return yield* this.#collectVotes({ center: idOf(move.node), peers, isAnswered: move.isAnswered });
       case "elect":
         return yield* this.#elect(idOf(move.node), peers);
       case "replicate":
-        return yield* this.#replicate(peers, move.commands, move.isAnswered);
+        return yield* this.#replicate({ ...move, peers });
       case "observe":
-        if (move.asCandidate) yield* this.#awaitCampaign(idOf(move.node), false);
+        if (move.asCandidate) yield* this.#awaitCampaign(idOf(move.node), "candidate");
         return yield* this.#observe(idOf(move.node), move.hears);
       case "late":
         return yield* this.#deliverLate(move.kind);
       case "restart":
-        this.#doomed.add(idOf(move.node));
+        this.#router.restartAfterNextAnswer(idOf(move.node));
         return;
       case "compact":
         return this.#compact(idOf(move.node), move.kept);
@@ -280,87 +181,90 @@ export class Director {
 
   /** The nodes that still hear from the leader during a campaign. With pre-votes, they would refuse the candidate. */
   #followersOf(leader: number): readonly number[] {
-    return this.#star?.center === leader && !this.traffic.usesPreVote ? this.#star.peers : [];
+    return this.#router.star?.center === leader && !this.traffic.usesPreVote ? this.#router.star.peers : [];
   }
 
+  /** Cuts these nodes off from the leader until each has begun a campaign. Their requests are held back. */
   *#timeOut(nodes: readonly number[]): Script {
     const { leader } = this.traffic;
     const ids = nodes.filter((id) => id !== leader?.node);
     if (leader === null) return;
     this.#cluster.note(`${nodesInWords(ids.toSorted())} hear from no leader`);
-    this.#restless = ids;
+    this.#router.mayTimeOut = ids;
     const peers = this.#followersOf(leader.node).filter((peer) => !ids.includes(peer));
-    this.#connect({ center: leader.node, peers, isAnswered: false });
+    this.#router.connect({ center: leader.node, peers, isAnswered: false });
     yield { timeouts: MAX_CAMPAIGN_WAIT, until: () => ids.every((id) => this.traffic.node(id).term > leader.term) };
     for (const id of ids) this.#timedOut.set(id, leader.term + 1);
   }
 
-  /** With `silencesAll`, the other nodes hear from no leader either, because some refuse to vote while they do. */
-  *#awaitCampaign(id: number, silencesAll: boolean): Script {
+  /**
+   * Cuts node `id` off from the leader until it campaigns. With `cutOff` set to "all", the other nodes hear from no leader
+   * either, because some implementations refuse to vote while they do.
+   */
+  *#awaitCampaign(id: number, cutOff: "candidate" | "all"): Script {
+    const silencesAll = cutOff === "all";
     const node = this.traffic.node(id);
     const { campaigns } = node;
     if (this.#isLeader(id)) return;
     const step = node.role === "leader" ? "learns of the later term, and then " : "";
     this.#cluster.note(`node ${id} ${step}hears from no leader${silencesAll ? ", nor do the others" : ""}`);
-    this.#restless = silencesAll && !this.traffic.usesPreVote ? this.#cluster.ids : [id];
+    this.#router.mayTimeOut = silencesAll && !this.traffic.usesPreVote ? this.#cluster.ids : [id];
     const leader = this.traffic.leader?.node ?? id;
     const followers = silencesAll ? [] : this.#followersOf(leader);
     // A deposed leader must first learn of the later term.
     if (node.role === "leader") {
-      this.#connect({ center: id, peers: [leader], isAnswered: true });
+      this.#router.connect({ center: id, peers: [leader], isAnswered: true });
       yield { timeouts: 2 * MAX_SILENCE, until: () => node.role !== "leader" };
     }
     // The answers to the leader's last appends are held back for its next term.
-    this.#connect({ center: leader, peers: followers.filter((peer) => peer !== id), isAnswered: false });
+    this.#router.connect({ center: leader, peers: followers.filter((peer) => peer !== id), isAnswered: false });
     yield { timeouts: MAX_CAMPAIGN_WAIT, until: () => node.campaigns > campaigns };
   }
 
   /** Connects a candidate, and delivers those requests and votes of its term that were held back. */
-  *#canvass(star: Star): Script {
+  *#collectVotes(star: Star): Script {
     const { center } = star;
     const node = this.traffic.node(center);
-    this.#connect(star);
-    this.#restless = [];
+    this.#router.connect(star);
+    this.#router.mayTimeOut = [];
     const term = this.#timedOut.get(center) ?? node.term;
     this.#timedOut.delete(center);
     this.#cluster.note(`${node.role === "candidate" ? "candidate" : "node"} ${center} ${describeReach(star)}`);
-    for (const message of this.#allows("delays") ? this.traffic.sent : []) {
-      const isOfCampaign = message.kind.startsWith("vote") && message.term === term && message.deliveries === 0;
-      if (isOfCampaign && message !== this.#undecided && this.#isConnected(message)) this.#transmit(message);
-    }
+    if (allows(this.#cluster.settings, "delays")) this.#router.releaseCampaign(term);
     yield { timeouts: 2 * ROUND_TRIP, until: () => node.role === "leader" && star.isAnswered };
   }
 
+  /** Lets node `id` campaign until it leads. The first attempt reaches only `peers`, and later ones reach all nodes. */
   *#elect(id: number, peers: readonly number[]): Script {
     const node = this.traffic.node(id);
     for (let attempt = 0; attempt < MAX_ELECTION_ATTEMPTS && !this.#isLeader(id); attempt++) {
-      const isCampaigning = attempt === 0 && node.role === "candidate" && this.#star?.center === id;
-      if (!isCampaigning) yield* this.#awaitCampaign(id, attempt === MAX_ELECTION_ATTEMPTS - 1);
-      yield* this.#canvass({ center: id, peers: attempt === 0 ? peers : this.#peersOf(id), isAnswered: true });
+      const isCampaigning = attempt === 0 && node.role === "candidate" && this.#router.star?.center === id;
+      if (!isCampaigning) yield* this.#awaitCampaign(id, attempt === MAX_ELECTION_ATTEMPTS - 1 ? "all" : "candidate");
+      yield* this.#collectVotes({ center: id, peers: attempt === 0 ? peers : this.#peersOf(id), isAnswered: true });
       // A winner may send nothing until its next heartbeat.
       if (node.role === "candidate") yield { timeouts: MAX_SILENCE, until: () => node.role !== "candidate" };
     }
   }
 
-  *#replicate(peers: readonly number[], commands: number, isAnswered: boolean): Script {
+  *#replicate({ commands, isAnswered, peers }: Extract<Move, { readonly type: "replicate" }>): Script {
     const { leader, sent } = this.traffic;
     if (leader === null) return;
     const star = { center: leader.node, peers: peers.filter((id) => id !== leader.node), isAnswered };
-    const isCut = this.#allows("partitions");
-    if (isCut) this.#connect(star);
-    const deeds = [
-      ...isCut ? [describeReach(star)] : [],
-      ...commands > 0 ? [`is offered ${many(commands, "command")}`] : [],
-    ];
-    if (deeds.length > 0) this.#cluster.note(`leader ${leader.node} ${deeds.join(", and ")}`);
+    const actions: string[] = [];
+    if (allows(this.#cluster.settings, "partitions")) {
+      this.#router.connect(star);
+      actions.push(describeReach(star));
+    }
+    if (commands > 0) actions.push(`is offered ${many(commands, "command")}`);
+    if (actions.length > 0) this.#cluster.note(`leader ${leader.node} ${actions.join(", and ")}`);
     if (commands > 0) this.used.add("proposal");
     for (let i = 0; i < commands; i++) this.#cluster.propose(leader.node);
     const start = sent.length;
+    // If the leader gets the answers, it retries after a rejection, so wait for the acknowledgement or a later term.
+    const isFinal = ({ isAnswer, kind, term }: Sent): boolean =>
+      isAnswered ? kind === "acknowledgement" || term > leader.term : isAnswer;
     const hasAnswered = (id: number): boolean =>
-      sent.slice(start).some(
-        ({ from, kind, isAnswer, term }) =>
-          from === id && (isAnswered ? kind === "acknowledgement" || term > leader.term : isAnswer),
-      );
+      sent.slice(start).some((message) => message.from === id && isFinal(message));
     yield { timeouts: ROUND_TRIP };
     yield {
       timeouts: commands > 0 ? MAX_REPLICATION_WAIT : MAX_REPLICATION_WAIT / 2,
@@ -378,14 +282,15 @@ export class Director {
     yield { timeouts: ROUND_TRIP / 2 };
   }
 
+  /** Limits what node `id` hears, and records its reaction for `warnings.ts`. */
   *#observe(id: number, hears: "answers" | "leader"): Script {
     const { leader, sent } = this.traffic;
     if (leader === null || leader.node === id) return;
     const center = hears === "answers" ? id : leader.node;
     const role = hears === "answers" ? "node" : "leader";
     this.#cluster.note(`${role} ${center} reaches all nodes, but gets only their answers`);
-    this.#connect({ center, peers: this.#peersOf(center), isAnswered: true, cutsRequests: true });
-    this.#restless = [id];
+    this.#router.connect({ center, peers: this.#peersOf(center), isAnswered: true, cutsRequests: true });
+    this.#router.mayTimeOut = [id];
     const node = this.traffic.node(id);
     const { campaigns } = node;
     const start = sent.length;
@@ -399,41 +304,15 @@ export class Director {
   }
 
   *#deliverLate(kind: MessageKind): Script {
-    const messages = this.#chooseLate(kind);
+    const messages = chooseLateMessages(kind, this.traffic, this.#cluster.settings, this.#router.star?.center);
     if (messages.length === 0) return;
     const links = [...new Set(messages.map(({ from, to }) => `${from} to ${to}`))].join(", ");
     this.#cluster.note(
       `${many(messages.length, `old ${kind}`)} ${messages.length > 1 ? "arrive" : "arrives"} (${links})`,
     );
     this.#reached.add(`a late ${kind}`);
-    for (const message of messages) this.#transmit(message);
+    for (const message of messages) this.#router.transmit(message);
     yield { timeouts: ROUND_TRIP / 2 };
-  }
-
-  /** The highest-ranked message of each link, and one more if an answer of the current term was held back. */
-  #chooseLate(kind: MessageKind): readonly Sent[] {
-    const { seed } = this.#cluster.settings;
-    const { next } = choices(seed, `late ${kind} ${this.traffic.leader?.term}`);
-    const isAllowed = ({ deliveries }: Sent): boolean =>
-      deliveries === 0 ? this.#allows("delays") : deliveries < MAX_DELIVERIES && this.#allows("duplicates");
-    const ranked = this.traffic.sent
-      .filter((one) => one.kind === kind && one.from !== one.to && isAllowed(one) && this.traffic.isOutdated(one))
-      .map((message) => ({ message, rank: this.#weightOf(message) + next() })).sort((a, b) => b.rank - a.rank)
-      .map(({ message }) => message);
-    const groupOf = ({ deliveries, from, isAnswer, term, to }: Sent): string =>
-      `${from} ${to} ${isAnswer && deliveries === 0 && term === this.traffic.node(to).term}`;
-    return [...groupBy(ranked, groupOf).values()].map(([first]) => first).slice(0, MAX_LATE_MESSAGES);
-  }
-
-  #weightOf({ deliveries, isAnswer, term, to }: Sent): number {
-    const receiverTerm = this.traffic.node(to).term;
-    if (!isAnswer) {
-      return (term === receiverTerm ? REQUEST_WEIGHTS.ofCurrentTerm : 0) +
-        (deliveries === 0 ? REQUEST_WEIGHTS.neverDelivered : 0);
-    }
-    return (to === this.#star?.center ? ANSWER_WEIGHTS.toConnectedNode : 0) +
-      (deliveries === 0 ? ANSWER_WEIGHTS.neverDelivered : 0) +
-      (term < receiverTerm ? ANSWER_WEIGHTS.ofEarlierTerm : 0);
   }
 
   #compact(id: number, kept: number): void {

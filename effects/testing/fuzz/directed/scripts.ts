@@ -2,7 +2,8 @@
 //
 // They have four nodes, because only an even size shows a quorum of half the nodes. Their links are as fast as healthy
 // ones, so that `warnings.ts` can expect a node to act on every message that it receives.
-import { type Move, movesOf, NEED_PARTITIONS } from "./moves.ts";
+import { type Move, NEED_PARTITIONS } from "./moves.ts";
+import { movesOf } from "./plan.ts";
 
 export const SCRIPTED_SEEDS = { from: 6_000_000_001, to: 6_999_999_999 } as const;
 export const SCRIPTED_SIZE = 4;

@@ -1,7 +1,7 @@
-// What the messages of a directed run show about each node, and which of them their receivers have moved past.
+// Tracks the messages of a directed run, and infers from them each node's term and role, which the director cannot read.
 //
-// This is the director's state, which changes while the run is in progress and decides the events of released
-// schedules. A failure is explained from the run's `History` instead, which `observed_run.ts` reads once it has ended.
+// This state changes while the run is in progress, and decides the events of released schedules. A failure is explained
+// from the run's `History` instead, which `observed_run.ts` reads once the run has ended.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
@@ -96,8 +96,8 @@ export class Traffic {
   isOutdated({ from, kind, order, term, to }: Sent): boolean {
     const receiver = this.node(to);
     // Within a term, a voter may have given its vote away, and a leader may have sent more since the request.
-    const isPassed = kind === "vote request" || kind === "acknowledgement";
-    return (term > 0 && term < receiver.term) || (isPassed && term === receiver.term) ||
+    const canBeSuperseded = kind === "vote request" || kind === "acknowledgement";
+    return (term > 0 && term < receiver.term) || (canBeSuperseded && term === receiver.term) ||
       order <= (this.#newest.get(`${from}>${to}`) ?? -1);
   }
 
@@ -125,9 +125,9 @@ export class Traffic {
     );
     if (response === null) return contentOf(message);
     const { answers, term, verdict } = response;
-    const asked = cause === null ? undefined : this.#byEnvelope.get(cause.envelope)?.kind;
-    const isPreVote = answers === "preVote" || asked === "pre-vote";
-    const isVote = answers === "vote" || (answers === null && asked === "vote request");
+    const requestKind = cause === null ? undefined : this.#byEnvelope.get(cause.envelope)?.kind;
+    const isPreVote = answers === "preVote" || requestKind === "pre-vote";
+    const isVote = answers === "vote" || (answers === null && requestKind === "vote request");
     const appendResult = verdict === false ? "rejection" : "acknowledgement";
     const kind = isPreVote ? "pre-vote" : isVote ? "vote" : appendResult;
     return {

@@ -3,9 +3,8 @@
 // A correct node may queue its input and output, drop late responses, ignore vote requests during a lease, or repeat a
 // request until it is answered. So these checks read only scripted situations, in which nothing is late, and
 // they give a node time to react.
-import { type Cause, causeLine, describeDiagnosis, diagnose, type Diagnosis } from "../../../checks/mod.ts";
+import { type Cause, diagnose, type Diagnosis } from "../../../checks/mod.ts";
 import { possible } from "../../../logs/mod.ts";
-import { readable } from "../readable.ts";
 import type { Sent, Traffic } from "./traffic.ts";
 
 /** A part of a run in which every message to `node` arrives at once or never. Its bounds are positions in `sent`. */
@@ -15,7 +14,7 @@ export interface Observation {
   readonly end: number;
 }
 
-type Facts =
+export type WarningFacts =
   /** After `received` of a higher term, the node has `sent` an append or begun a campaign in a lower one. */
   | { readonly kind: "higher-term-ignored"; readonly received: Sent; readonly sent: Sent }
   /** The node has begun two campaigns, and has `received` a steady series of appends in the term of the first. */
@@ -38,15 +37,13 @@ type Facts =
     readonly waitedMs: number;
   };
 
-export type Warning = Facts & { readonly diagnosis: Diagnosis };
+export type Warning = WarningFacts & { readonly diagnosis: Diagnosis };
 
 /** In election timeouts: how long a node may take to act on a message. With more, elections would hardly succeed. */
 const REACTION_TIME = 0.4;
 /** A node may drop one message, for example because its queue is full. */
 const MIN_RECEIVED = 2;
-const MAX_QUOTED_CHARS = 300;
-
-const CAUSES: readonly Cause<Facts>[] = [
+const CAUSES: readonly Cause<WarningFacts>[] = [
   possible("response-term-ignored", (facts) => facts.kind === "higher-term-ignored" && facts.received.isAnswer),
   possible("append-term-ignored", (facts) => facts.kind === "higher-term-ignored" && !facts.received.isAnswer),
   possible("candidate-ignores-leader", ({ kind }) => kind === "leader-ignored"),
@@ -56,7 +53,7 @@ const CAUSES: readonly Cause<Facts>[] = [
   possible("entries-not-sent", ({ kind }) => kind === "follower-left-behind"),
 ];
 
-function warningOf(facts: Facts): Warning {
+function warningOf(facts: WarningFacts): Warning {
   return { ...facts, diagnosis: diagnose(CAUSES, facts) };
 }
 
@@ -98,7 +95,11 @@ function campaignsIn(sent: readonly Sent[]): readonly Sent[] {
   });
 }
 
-function findIgnoredTerm(received: readonly Sent[], requests: readonly Sent[], reactionMs: number): Facts | null {
+function findIgnoredTerm(
+  received: readonly Sent[],
+  requests: readonly Sent[],
+  reactionMs: number,
+): WarningFacts | null {
   for (const sent of requests) {
     const higher = received.filter(({ sentAt, term }) => term > sent.term && sentAt + reactionMs <= sent.sentAt);
     if (sent.term > 0 && higher.length >= MIN_RECEIVED) {
@@ -108,7 +109,7 @@ function findIgnoredTerm(received: readonly Sent[], requests: readonly Sent[], r
   return null;
 }
 
-function findIgnoredLeader(all: readonly Sent[], campaigns: readonly Sent[], reactionMs: number): Facts | null {
+function findIgnoredLeader(all: readonly Sent[], campaigns: readonly Sent[], reactionMs: number): WarningFacts | null {
   const [first, second] = campaigns.slice(-2);
   if (second === undefined) return null;
   const received = all.filter(({ kind, order, term }) =>
@@ -128,7 +129,7 @@ function findIgnoredVotes(
   sent: readonly Sent[],
   peers: number,
   reactionMs: number,
-): Facts | null {
+): WarningFacts | null {
   const campaigns = campaignsIn(sent);
   const [first, second] = campaigns.slice(-2);
   if (second === undefined) return null;
@@ -150,16 +151,18 @@ function findIgnoredVotes(
 /** Finds a deposed leader that has refused a candidate with a newer log. The run must have no restarts or late messages. */
 export function findWrongRefusal({ sent }: Traffic): Warning | null {
   const wasLeading = ({ from, order }: Sent): boolean =>
-    sent.findLast((one) => one.from === from && one.order < order)?.kind === "append";
+    sent.findLast((message) => message.from === from && message.order < order)?.kind === "append";
   // A lease may make a leader refuse every candidate, unless the run shows that these leaders do vote.
   if (!sent.some((vote) => vote.isGranted && wasLeading(vote))) return null;
   for (const refusal of sent.filter((vote) => vote.isGranted === false && wasLeading(vote))) {
     const { from: voter, order, term } = refusal;
-    const campaign = sent.find((one) => one.from === voter && one.kind === "vote request" && one.term >= term);
+    const campaign = sent.find((message) =>
+      message.from === voter && message.kind === "vote request" && message.term >= term
+    );
     if (campaign === undefined || campaign.order < order || campaign.term !== term + 1) continue;
     // Any other message of these terms could have taken the node's vote or changed its log.
-    const [request, ...others] = sent.filter((one) =>
-      one.to === voter && one.deliveries > 0 && one.term >= term && one.order < campaign.order
+    const [request, ...others] = sent.filter((message) =>
+      message.to === voter && message.deliveries > 0 && message.term >= term && message.order < campaign.order
     );
     if (request?.term !== term || others.some(({ body }) => body !== request.body)) continue;
     const isNewer = request.last !== null && campaign.last !== null && request.last.term > campaign.last.term;
@@ -191,85 +194,12 @@ export function findFollowerBehind(traffic: Traffic, ids: readonly number[], wai
 function mayHoldEntry(sent: readonly Sent[], node: number, index: number, heartbeat: Sent): boolean {
   const mayCarryEntry = ({ entries, isAnswer, kind }: Sent): boolean =>
     kind === "snapshot" || (kind === "other" && !isAnswer) || entries.some((entry) => entry.index >= index);
-  if (sent.some((one) => (one.to === node ? one.deliveries > 0 : one.from === node) && mayCarryEntry(one))) return true;
+  if (
+    sent.some((message) =>
+      (message.to === node ? message.deliveries > 0 : message.from === node) && mayCarryEntry(message)
+    )
+  ) return true;
   // The entry may have arrived in a form that is not recognized, such as a snapshot inside an append.
   const answer = sent.findLast(({ from, isAnswer }) => from === node && isAnswer);
   return heartbeat.prevIndex >= index && answer?.kind !== "rejection";
-}
-
-/** The warning with its proof and its cause, on several lines. */
-export function describeWarning(warning: Warning, seed: number, size: number): string {
-  const { proof, text } = wordsOf(warning);
-  return [
-    `Warning (${warning.kind}): in seed ${seed} with ${size} nodes, ${text}.`,
-    ...proof.flatMap(([{ body, from, sentAt, to }, note]) => [
-      `  ${sentAt} ms, node ${from} to node ${to}: ${note}`,
-      `    ${readable(body).replace(/\p{C}/gu, " ").slice(0, MAX_QUOTED_CHARS)}`,
-    ]),
-    `  ${causeLine(describeDiagnosis(warning.diagnosis))}`,
-  ].join("\n");
-}
-
-function wordsOf(facts: Facts): { readonly text: string; readonly proof: readonly (readonly [Sent, note: string])[] } {
-  switch (facts.kind) {
-    case "higher-term-ignored": {
-      const { received, sent } = facts;
-      const action = sent.kind === "append" ? "still leads" : "campaigns in";
-      const input = received.isAnswer ? "a response" : "a leader's request";
-      return {
-        text: `node ${sent.from} ${action} term ${sent.term}, although it has received ${input} with the higher term ` +
-          `${received.term}`,
-        proof: [[received, `${input} of term ${received.term}`], [sent, `it ${action} term ${sent.term}`]],
-      };
-    }
-    case "leader-ignored": {
-      const { first, received, second } = facts;
-      const last = received[received.length - 1];
-      return {
-        text: `candidate ${first.from} campaigns again, although it keeps hearing from node ${last.from}, the leader ` +
-          `of its term ${first.term}`,
-        proof: [
-          [first, `it campaigns in term ${first.term}`],
-          [last, `the last of ${received.length} messages that it gets from the leader`],
-          [second, `it campaigns in term ${second.term}`],
-        ],
-      };
-    }
-    case "votes-ignored": {
-      const { first, second, votes } = facts;
-      return {
-        text:
-          `candidate ${first.from} gets the vote of every node in term ${first.term}, but campaigns again instead ` +
-          "of leading",
-        proof: [
-          [first, `it campaigns in term ${first.term}`],
-          ...votes.map((vote) => [vote, "a granted vote"] as const),
-          [second, `it campaigns in term ${second.term}`],
-        ],
-      };
-    }
-    case "vote-refused": {
-      const { campaign, refusal, request } = facts;
-      return {
-        text: `node ${refusal.from} refuses candidate ${request.from} in term ${request.term}, although it has not ` +
-          "voted in that term and the candidate's log ends in a later term than its own",
-        proof: [
-          [request, "the request, with the candidate's last entry"],
-          [refusal, "the refusal"],
-          [campaign, `the next campaign of node ${refusal.from}, with its own last entry`],
-        ],
-      };
-    }
-    case "follower-left-behind": {
-      const { append, heartbeat, waitedMs } = facts;
-      return {
-        text: `node ${heartbeat.to} does not get the last entry of leader ${append.from} within ${waitedMs} ms ` +
-          "without faults or new commands",
-        proof: [
-          [append, `the leader's last append with entries${append.deliveries === 0 ? ", which is lost" : ""}`],
-          [heartbeat, "the leader's last message to the follower"],
-        ],
-      };
-    }
-  }
 }

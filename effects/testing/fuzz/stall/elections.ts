@@ -1,4 +1,7 @@
-// Finds out why connected nodes elect no leader.
+// Finds out why connected nodes elect no leader, from the vote requests and responses of a `HealthyPeriod`.
+//
+// Each finder looks for one pattern, such as a candidate that never raises its term, or a voter that withholds a vote that it is
+// free to give. It returns facts and the log lines that show them. `hints/kinds.ts` turns the facts into words and causes.
 import type { EntryId } from "../../../../core/entry.ts";
 import {
   hasArrived,
@@ -41,7 +44,11 @@ function campaignsIn({ requests }: HealthyPeriod): readonly Campaign[] {
     const continues = round.length > 0 &&
       round.every(({ term, to, type }) => type === request.type && term === request.term && to !== request.to);
     if (continues) round.push(request);
-    else latest.set(request.from, campaigns[campaigns.push([request]) - 1]);
+    else {
+      const newRound = [request];
+      campaigns.push(newRound);
+      latest.set(request.from, newRound);
+    }
   }
   // The run may have ended before the responses to each node's last campaign.
   return campaigns.filter((round) => latest.get(round[0].from) !== round).slice(-MAX_CAMPAIGNS);
@@ -54,11 +61,11 @@ function grantsOf(campaign: Campaign): readonly Transit[] {
 function findFixedTerm({ nodes, requests }: HealthyPeriod): FoundHint | null {
   const votes = requests.filter(({ type }) => type === "RequestVote");
   for (const node of nodes) {
-    const own = votes.filter(({ from }) => from === node);
-    if (own.length < MIN_REPEATS * nodes.length || own.some(({ term }) => term !== own[0].term)) continue;
+    const ofNode = votes.filter(({ from }) => from === node);
+    if (ofNode.length < MIN_REPEATS * nodes.length || ofNode.some(({ term }) => term !== ofNode[0].term)) continue;
     return {
-      facts: { kind: "term-not-raised", node, voter: own[0].to, term: own[0].term },
-      quotes: [[lineOf(own.at(0)), "one request"], [lineOf(own.at(-1)), "a later one"]],
+      facts: { kind: "term-not-raised", node, voter: ofNode[0].to, term: ofNode[0].term },
+      quotes: [[lineOf(ofNode.at(0)), "one request"], [lineOf(ofNode.at(-1)), "a later one"]],
     };
   }
   return null;
@@ -70,7 +77,7 @@ function factsOfWins(run: ObservedRun, campaigns: readonly Campaign[]): Partial<
   return {
     hasOtherTerm: votes.length > 0 && votes.every(({ response, term }) => response?.term !== term),
     staysCandidate: won.some(([{ from, sentBy, term, type }]) => {
-      const next = campaigns.find(([one]) => one.from === from && one.sentBy > sentBy)?.[0];
+      const next = campaigns.find(([request]) => request.from === from && request.sentBy > sentBy)?.[0];
       const isPromoted = type === "RequestPreVote" && next?.type === "RequestVote";
       return next !== undefined && !isPromoted && termsReaching(run, from, next.sentBy) <= term;
     }),
@@ -108,17 +115,19 @@ function votesIn({ requests }: ObservedRun): ReadonlyMap<number, readonly Vote[]
 
 /** The last entry of the latest append or snapshot that the node has accepted. Null if the run does not give its term. */
 function acceptedBy({ requests }: ObservedRun, node: number): EntryId | null {
-  const accepted = requests.filter((one) => one.to === node && isReplication(one) && one.response?.isPositive);
+  const accepted = requests.filter((request) =>
+    request.to === node && isReplication(request) && request.response?.isPositive
+  );
   const term = highest(accepted.map(({ term }) => term));
-  const ends = accepted.filter((one) => one.term === term).map(({ end }) => end);
+  const ends = accepted.filter((request) => request.term === term).map(({ end }) => end);
   const end = ends.reduce((a, b) => b.index > a.index ? b : a, { index: 0, term: 0 });
   return end.index > 0 && end.term === 0 ? null : end;
 }
 
 /** Without a leader no log changes, so a voter's own requests show its log. Null if the run does not show it. */
 function logOf({ requests, run }: HealthyPeriod, node: number): EntryId | null {
-  const own = requests.findLast((one) => one.from === node && isCampaign(one));
-  if (own !== undefined) return own.position;
+  const ofNode = requests.findLast((request) => request.from === node && isCampaign(request));
+  if (ofNode !== undefined) return ofNode.position;
   return run.requests.some(isFromLeader) ? null : { index: -Infinity, term: -Infinity };
 }
 
@@ -143,11 +152,13 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
   for (const voter of nodes) {
     const log = logOf(period, voter);
     if (log === null) continue;
-    const withheld = campaigns.flat().filter((one) => one.to === voter && !isNewer(log, one.position) && isFree(one));
+    const withheld = campaigns.flat().filter((request) =>
+      request.to === voter && !isNewer(log, request.position) && isFree(request)
+    );
     const last = withheld.at(-1);
     if (last === undefined || withheld.length < MIN_REPEATS) continue;
     const firstLead = run.requests.find(isFromLeader)?.sentBy ?? Infinity;
-    const early = run.requests.filter((one) => one.type === last.type && one.sentBy < firstLead);
+    const early = run.requests.filter((request) => request.type === last.type && request.sentBy < firstLead);
     const hasNeverVoted = ({ term, to }: Transit): boolean => (votesOf(to).at(0)?.term ?? Infinity) > term;
     const isNewerLog = ({ position }: Transit): boolean => firstLead < Infinity && isNewer(position, log);
     const accepted = acceptedBy(run, last.from);
@@ -158,26 +169,28 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
       term: last.term,
       isPreVote: last.type === "RequestPreVote",
       isSilent: withheld.every(({ response }) => response === null),
-      hasEverAnswered: run.requests.some((one) => isCampaign(one) && one.response !== null),
+      hasEverAnswered: run.requests.some((request) => isCampaign(request) && request.response !== null),
       keepsTerm: withheld.some(keepsTerm),
       refusesEqualLog: !withheld.every(isNewerLog),
       refusesNewerLog: withheld.some(isNewerLog),
       understatesLog: accepted !== null && isNewer(accepted, last.position) && run.lastCrashOf(last.from) < 0,
       grantsEqualLog: early.some(({ response }) => response?.isPositive),
-      refusesFirstVote: early.some((one) => one.response?.isPositive === false && hasNeverVoted(one) && isFree(one)),
+      refusesFirstVote: early.some((request) =>
+        request.response?.isPositive === false && hasNeverVoted(request) && isFree(request)
+      ),
       changesVote: run.requests.some(({ from, response, term, to, type }) =>
         type === "RequestVote" && response?.isPositive &&
         votesOf(to).some((earlier) => earlier.term < term && earlier.candidate !== from)
       ),
       hasHadLeader: firstLead < Infinity,
     };
-    const own = period.requests.findLast((one) => one.from === voter && isCampaign(one));
+    const ofNode = period.requests.findLast((request) => request.from === voter && isCampaign(request));
     return {
       facts,
       quotes: [
         [lineOf(last), "the request"],
         [lineOf(last.response), "the refusal"],
-        [lineOf(own), `node ${voter} shows its own log`],
+        [lineOf(ofNode), `node ${voter} shows its own log`],
       ],
     };
   }
@@ -186,15 +199,15 @@ function findWithheldVote(period: HealthyPeriod, campaigns: readonly Campaign[])
 
 function findStaleCandidate(campaigns: readonly Campaign[]): FoundHint | null {
   const found = campaigns.flatMap((campaign, i): readonly FoundHint[] => {
-    const next = campaigns.find(([one], j) => j > i && one.from === campaign[0].from)?.[0];
-    const told = campaign.map(({ response }) => response).find((response) =>
+    const next = campaigns.find(([request], j) => j > i && request.from === campaign[0].from)?.[0];
+    const refusal = campaign.map(({ response }) => response).find((response) =>
       next !== undefined && response !== null && response.at < next.sentBy && !response.isPositive &&
       response.term >= next.term + Number(next.type === "RequestPreVote")
     );
-    if (next === undefined || !told) return [];
+    if (next === undefined || !refusal) return [];
     return [{
-      facts: { kind: "stale-candidate", node: next.from, term: next.term, higherTerm: told.term },
-      quotes: [[lineOf(told), "the response"], [lineOf(next), "its next campaign"]],
+      facts: { kind: "stale-candidate", node: next.from, term: next.term, higherTerm: refusal.term },
+      quotes: [[lineOf(refusal), "the response"], [lineOf(next), "its next campaign"]],
     }];
   });
   return found.length >= MIN_REPEATS ? found[found.length - 1] : null;
@@ -223,8 +236,9 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
   const roles = nodes.map((node, i) => {
     const last = lastRequests[i];
     if (last === undefined) return run.lastCrashOf(node) < 0 ? "follower" : "restarted";
-    const hasLeader = run.requests.some((one) =>
-      one.to === node && isFromLeader(one) && one.term >= last.term && hasArrived(one) && one.at > last.sentBy
+    const hasLeader = run.requests.some((request) =>
+      request.to === node && isFromLeader(request) && request.term >= last.term && hasArrived(request) &&
+      request.at > last.sentBy
     );
     if (hasLeader || termsReaching(run, node, Infinity) > last.term) return "deposed";
     return isCampaign(last) ? "candidate" : "leader";
@@ -232,7 +246,8 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
   const isUnresponsive = received.length >= MIN_REPEATS && received.every(({ response }) => response === null);
   const refusesVotes = received.length >= MIN_REPEATS && !isUnresponsive;
   // Where timeouts vary, some wait for the next request is longer than the timeout that the previous one has started.
-  const hasLongGaps = !intervalsOf(campaignsIn(period)).every((own) => isRegular(own, run.cluster.settings.tickMs)) &&
+  const hasLongGaps =
+    !intervalsOf(campaignsIn(period)).every((ofNode) => isRegular(ofNode, run.cluster.settings.tickMs)) &&
     nodes.some((node) => {
       const times = received.filter(({ to }) => to === node).map(({ sentMs }) => sentMs);
       return times.filter((at, i) => at - times[i - 1] > firstTimeoutOf(run)).length >= MIN_REPEATS;
@@ -258,7 +273,7 @@ function findPassiveNodes(period: HealthyPeriod): FoundHint | null {
 function intervalsOf(campaigns: readonly Campaign[]): readonly (readonly number[])[] {
   const times = new Map<number, number[]>();
   for (const [{ from, sentMs, type }] of campaigns) if (type === "RequestVote") pushTo(times, from, sentMs);
-  return [...times.values()].map((own) => own.slice(1).map((at, i) => at - own[i]));
+  return [...times.values()].map((ofNode) => ofNode.slice(1).map((at, i) => at - ofNode[i]));
 }
 
 /** Whether the intervals differ by no more than the rounding of a timer. */
@@ -269,7 +284,7 @@ function isRegular(intervals: readonly number[], tickMs: number): boolean {
 function factsOfTimeouts(run: ObservedRun, campaigns: readonly Campaign[]): Partial<HintFacts<"split-votes">> {
   const intervals = intervalsOf(campaigns);
   return {
-    isRegular: intervals.every((own) => isRegular(own, run.cluster.settings.tickMs)),
+    isRegular: intervals.every((ofNode) => isRegular(ofNode, run.cluster.settings.tickMs)),
     isHasty: MIN_REPEATS * highest(intervals.flat()) < firstTimeoutOf(run),
   };
 }

@@ -1,4 +1,5 @@
-// The end of a run, in which some nodes are up and connected. A missing message was then never sent.
+// The healthy period is the end of a stalled run, in which some nodes are up and connected. No message between them is lost, so
+// a missing message was never sent. `elections.ts` and `replication.ts` search this period for the cause of the stall.
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Transit } from "../../../checks/mod.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
@@ -19,9 +20,16 @@ export interface HealthyPeriod {
 }
 
 export function periodOf(run: ObservedRun, nodes: readonly number[], startMs: number, endMs: number): HealthyPeriod {
-  const isIn = ({ at, from, sentMs, to }: Transit): boolean =>
+  const isInPeriod = ({ at, from, sentMs, to }: Transit): boolean =>
     sentMs >= startMs && at < Infinity && nodes.includes(from) && nodes.includes(to);
-  return { run, nodes, startMs, endMs, requests: run.requests.filter(isIn), responses: run.responses.filter(isIn) };
+  return {
+    run,
+    nodes,
+    startMs,
+    endMs,
+    requests: run.requests.filter(isInPeriod),
+    responses: run.responses.filter(isInPeriod),
+  };
 }
 
 /** Passes some requests and their responses to the finders of `replay`. They report only on the `suspects`. */
@@ -32,21 +40,21 @@ export function findIn(
 ): readonly FoundHint[] {
   // The network's duplicates have the same time of sending.
   const chosen = new Set(requests.map(({ sentBy }) => sentBy));
-  const messages = run.all.filter((one) => chosen.has((one.request ?? one).sentBy));
-  const events = messages.flatMap((one): readonly (LogEvent & { readonly quoted: number })[] => [
+  const messages = run.all.filter((transit) => chosen.has((transit.request ?? transit).sentBy));
+  const events = messages.flatMap((transit): readonly (LogEvent & { readonly quoted: number })[] => [
     {
-      node: one.from,
-      at: one.sentMs,
-      line: one.sentBy,
-      quoted: one.line,
-      happened: { kind: "sent", sent: one.message },
+      node: transit.from,
+      at: transit.sentMs,
+      line: transit.sentBy,
+      quoted: transit.line,
+      happened: { kind: "sent", sent: transit.message },
     },
     {
-      node: one.to,
-      at: one.arrivedMs,
-      line: one.at,
-      quoted: one.line,
-      happened: { kind: "message", message: withRejectedIndex(one) },
+      node: transit.to,
+      at: transit.arrivedMs,
+      line: transit.at,
+      quoted: transit.line,
+      happened: { kind: "message", message: withRejectedIndex(transit) },
     },
   ]).filter(({ line }) => line < Infinity).sort((a, b) => a.line - b.line);
   return findFacts({
@@ -77,7 +85,7 @@ export function withFacts<Kind extends HintKind>(
   kind: Kind,
   add: (facts: HintFacts<Kind>) => Partial<HintFacts<Kind>> | null = () => ({}),
 ): FoundHint | null {
-  const found = hints.find((one): one is FoundHint & FoundHint<HintFacts<Kind>> => one.facts.kind === kind);
+  const found = hints.find((hint): hint is FoundHint & FoundHint<HintFacts<Kind>> => hint.facts.kind === kind);
   const added = found && add(found.facts);
   return added ? { ...found, facts: { ...found.facts, ...added } } : null;
 }

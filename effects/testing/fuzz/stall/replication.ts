@@ -11,7 +11,7 @@ import { findIn, type HealthyPeriod, MIN_REPEATS, withFacts } from "./healthy_pe
 const MIN_COMMIT_TIMEOUTS = 4;
 
 /** One leader's term. */
-export interface Reign {
+export interface Leadership {
   readonly period: HealthyPeriod;
   readonly leader: number;
   readonly term: number;
@@ -23,17 +23,18 @@ export interface Reign {
 }
 
 /** `term` must have a leader in the period. */
-export function reignOf(period: HealthyPeriod, term: number): Reign {
+export function leadershipOf(period: HealthyPeriod, term: number): Leadership {
   const isOwn = (request: Transit): boolean => isFromLeader(request) && request.term === term;
   const requests = period.requests.filter(isOwn);
   const allRequests = period.run.requests.filter(isOwn);
+  // Entries from the last quarter of the period may still be on their way.
   const settledMs = (requests[0].sentMs + 3 * requests[requests.length - 1].sentMs) / 4;
-  const lastIndex = highest(allRequests.map((one) => one.sentMs <= settledMs ? one.end.index : 0));
+  const lastIndex = highest(allRequests.map((transit) => transit.sentMs <= settledMs ? transit.end.index : 0));
   return { period, leader: requests[0].from, term, requests, allRequests, lastIndex };
 }
 
 /** The highest index that the follower has acknowledged to this leader. */
-function matchOf({ allRequests }: Reign, node: number): number {
+function matchOf({ allRequests }: Leadership, node: number): number {
   return highest(
     allRequests.map(({ response, to }) => to === node && hasArrived(response) ? acknowledgedBy(response) : 0),
   );
@@ -43,35 +44,37 @@ function commitIn({ message }: Transit): number {
   return "commit" in message ? message.commit : 0;
 }
 
-export function findReplicationStall(reign: Reign, behind: readonly number[]): FoundHint | null {
-  const { allRequests, leader, period } = reign;
+export function findReplicationStall(leadership: Leadership, behind: readonly number[]): FoundHint | null {
+  const { allRequests, leader, period } = leadership;
   const { endMs, nodes, run, startMs } = period;
   // A leader that applies nothing may be waiting for any follower.
   const suspects = behind.includes(leader) ? nodes : [leader, ...behind];
   // The responses that are in flight at the end of the run are not missing.
-  const end = reign.requests.find(({ response }) => response !== null && !hasArrived(response))?.sentBy ?? Infinity;
+  const end = leadership.requests.find(({ response }) => response !== null && !hasArrived(response))?.sentBy ??
+    Infinity;
   const found = findIn(period, allRequests.filter(({ sentBy }) => sentBy < end), suspects);
-  const stuck = withFacts(found, "snapshot-repeated", ({ node }) => factsOfSnapshots(reign, node)) ??
-    withFacts(found, "appends-rejected", (facts) => factsOfRejections(reign, facts)) ??
-    withFacts(found, "unanswered-requests", ({ node }) => factsOfSilence(reign, node)) ??
-    findRepeatedAppend(reign, suspects.filter((node) => matchOf(reign, node) < reign.lastIndex)) ??
-    withFacts(found, "lagging-follower", ({ node }) => factsOfLag(reign, node));
+  const stuck = withFacts(found, "snapshot-repeated", ({ node }) => factsOfSnapshots(leadership, node)) ??
+    withFacts(found, "appends-rejected", (facts) => factsOfRejections(leadership, facts)) ??
+    withFacts(found, "unanswered-requests", ({ node }) => factsOfSilence(leadership, node)) ??
+    findRepeatedAppend(leadership, suspects.filter((node) => matchOf(leadership, node) < leadership.lastIndex)) ??
+    withFacts(found, "lagging-follower", ({ node }) => factsOfLag(leadership, node));
   // A flood of messages can end the wait before a command has had the time to be proposed and applied.
   if (stuck !== null || endMs - startMs < MIN_COMMIT_TIMEOUTS * run.cluster.settings.electionMs) return stuck;
-  return withFacts(found, "commit-stalled", (facts) => factsOfCommit(reign, facts)) ?? findMissingEntries(reign) ??
-    findUnappliedCommit(reign, behind);
+  return withFacts(found, "commit-stalled", (facts) => factsOfCommit(leadership, facts)) ??
+    findMissingEntries(leadership) ??
+    findUnappliedCommit(leadership, behind);
 }
 
 /** The appends and snapshots for a follower. */
-function sentTo({ allRequests }: Reign, node: number): readonly Transit[] {
-  return allRequests.filter((one) => one.to === node && isReplication(one));
+function sentTo({ allRequests }: Leadership, node: number): readonly Transit[] {
+  return allRequests.filter((transit) => transit.to === node && isReplication(transit));
 }
 
-function factsOfLag(reign: Reign, node: number): Partial<HintFacts<"lagging-follower">> | null {
-  const match = matchOf(reign, node);
-  const snapshot = reign.period.run.snapshotOf(reign.leader);
-  if (match >= Math.max(reign.lastIndex, snapshot)) return null;
-  const sent = sentTo(reign, node);
+function factsOfLag(leadership: Leadership, node: number): Partial<HintFacts<"lagging-follower">> | null {
+  const match = matchOf(leadership, node);
+  const snapshot = leadership.period.run.snapshotOf(leadership.leader);
+  if (match >= Math.max(leadership.lastIndex, snapshot)) return null;
+  const sent = sentTo(leadership, node);
   const latest = sent.findLast(({ entries, type }) => type === "InstallSnapshot" || entries.length > 0);
   const isAcknowledged = !!latest?.response?.isPositive && hasArrived(latest.response);
   const answer = sent.findLast(({ response }) => hasArrived(response))?.response;
@@ -82,15 +85,17 @@ function factsOfLag(reign: Reign, node: number): Partial<HintFacts<"lagging-foll
   };
 }
 
-function factsOfSnapshots(reign: Reign, node: number): Partial<HintFacts<"snapshot-repeated">> {
-  const { period: { run }, requests } = reign;
-  const snapshots = sentTo(reign, node).filter((one) => one.type === "InstallSnapshot" && hasArrived(one));
+function factsOfSnapshots(leadership: Leadership, node: number): Partial<HintFacts<"snapshot-repeated">> {
+  const { period: { run }, requests } = leadership;
+  const snapshots = sentTo(leadership, node).filter((transit) =>
+    transit.type === "InstallSnapshot" && hasArrived(transit)
+  );
   const latest = snapshots.slice(-MIN_REPEATS);
   const last = latest.findLast(({ response }) => response !== null) ?? latest[0];
   const { index, term } = last.position;
   const next = requests.findLast(({ position, response, to, type }) =>
     to === node && type === "Append" && response?.isPositive === false &&
-    latest.some((one) => one.position.index === position.index)
+    latest.some((transit) => transit.position.index === position.index)
   );
   /** By index, the term of the entry that the follower has last sent or accepted. */
   const held = new Map<number, number>();
@@ -116,28 +121,32 @@ function hasOtherTerm({ response, term }: Transit): boolean {
   return response !== null && response.term !== term;
 }
 
-function factsOfSilence(reign: Reign, node: number): Partial<HintFacts<"unanswered-requests">> | null {
+function factsOfSilence(leadership: Leadership, node: number): Partial<HintFacts<"unanswered-requests">> | null {
   // A correct follower may queue its responses, or answer only appends with entries.
-  if (reign.requests.some((one) => one.to === node && one.entries.length > 0 && one.response !== null)) return null;
-  const { requests, responses, run } = reign.period;
-  const sent = sentTo(reign, node);
+  if (
+    leadership.requests.some((transit) =>
+      transit.to === node && transit.entries.length > 0 && transit.response !== null
+    )
+  ) return null;
+  const { requests, responses, run } = leadership.period;
+  const sent = sentTo(leadership, node);
   const prev = sent.at(-1)?.position.index ?? Infinity;
   const answers = run.requests.filter(isReplication).map(({ response }) => response);
   return {
     isAlive: [...requests, ...responses].some(({ from }) => from === node),
-    hasEverAccepted: answers.some((one) => one?.isPositive),
-    hasEverRejected: answers.some((one) => one?.isPositive === false && one.term === one.request?.term),
+    hasEverAccepted: answers.some((transit) => transit?.isPositive),
+    hasEverRejected: answers.some((transit) => transit?.isPositive === false && transit.term === transit.request?.term),
     startsInSnapshot: prev < run.snapshotOf(node),
     isMatch: sent.some(({ response }) => response !== null && acknowledgedBy(response) >= prev),
   };
 }
 
 function factsOfRejections(
-  reign: Reign,
+  leadership: Leadership,
   { node, prev }: HintFacts<"appends-rejected">,
 ): Partial<HintFacts<"appends-rejected">> {
-  const { allRequests, leader, period: { run } } = reign;
-  const rejected = sentTo(reign, node).filter(({ position, response }) =>
+  const { allRequests, leader, period: { run } } = leadership;
+  const rejected = sentTo(leadership, node).filter(({ position, response }) =>
     response?.isPositive === false && position.index === prev
   );
   const entryTerm = allRequests.map(({ entries, position }) => entries[prev - position.index - 1]?.term).find((term) =>
@@ -151,7 +160,9 @@ function factsOfRejections(
     hasAnyAccepted: run.requests.some(({ response, type }) => type === "Append" && response?.isPositive),
     sendsSnapshots: run.requests.some(({ type }) => type === "InstallSnapshot"),
     goesBack: goesBack(run),
-    hasLedBefore: run.requests.some((one) => one.from === leader && isFromLeader(one) && one.term < reign.term),
+    hasLedBefore: run.requests.some((transit) =>
+      transit.from === leader && isFromLeader(transit) && transit.term < leadership.term
+    ),
     hasHint: rejected.some(({ response }) => response?.hasHint),
   };
 }
@@ -167,7 +178,7 @@ function goesBack({ requests }: ObservedRun): boolean {
   });
 }
 
-function findRepeatedAppend({ leader, requests }: Reign, nodes: readonly number[]): FoundHint | null {
+function findRepeatedAppend({ leader, requests }: Leadership, nodes: readonly number[]): FoundHint | null {
   for (const node of nodes) {
     const accepted = requests.filter(({ entries, response, to }) =>
       to === node && entries.length > 0 && response?.isPositive
@@ -193,18 +204,18 @@ function findRepeatedAppend({ leader, requests }: Reign, nodes: readonly number[
 }
 
 /** The highest index that a majority has acknowledged, up to the settled end of the leader's log. */
-function replicatedOf(reign: Reign): number {
-  const { lastIndex, leader, period: { run } } = reign;
-  const matches = run.ids.map((node) => node === leader ? Infinity : matchOf(reign, node)).sort((a, b) => b - a);
+function replicatedOf(leadership: Leadership): number {
+  const { lastIndex, leader, period: { run } } = leadership;
+  const matches = run.ids.map((node) => node === leader ? Infinity : matchOf(leadership, node)).sort((a, b) => b - a);
   return Math.min(matches[run.majority - 1], lastIndex);
 }
 
 function factsOfCommit(
-  reign: Reign,
+  leadership: Leadership,
   { commit, replicated }: HintFacts<"commit-stalled">,
 ): Partial<HintFacts<"commit-stalled">> | null {
-  const { allRequests, leader, period: { run }, requests, term } = reign;
-  if (!allRequests.some((one) => one.showsCommit) || replicated <= commit + 1) return null;
+  const { allRequests, leader, period: { run }, requests, term } = leadership;
+  if (!allRequests.some((transit) => transit.showsCommit) || replicated <= commit + 1) return null;
   // The leader has committed more than it announces.
   if (run.reachedBy(leader) > commit + 1) return null;
   // Formats that omit the terms of entries give them as 0.
@@ -220,37 +231,37 @@ function factsOfCommit(
   };
 }
 
-function findMissingEntries(reign: Reign): FoundHint | null {
-  const { allRequests, leader, period, requests } = reign;
+function findMissingEntries(leadership: Leadership): FoundHint | null {
+  const { allRequests, leader, period, requests } = leadership;
   const earlier = allRequests.filter(({ sentMs }) => sentMs < period.startMs);
   const grows = (measure: (request: Transit) => number): boolean =>
     highest(requests.map(measure)) > highest(earlier.map(measure));
-  if (earlier.length === 0 || grows((one) => one.end.index) || grows(({ command = 0 }) => command)) return null;
+  if (earlier.length === 0 || grows((transit) => transit.end.index) || grows(({ command = 0 }) => command)) return null;
   // A leader that limits the size of its appends shows no later entry while it repeats one.
-  return findRepeatedAppend(reign, period.nodes) ?? {
+  return findRepeatedAppend(leadership, period.nodes) ?? {
     facts: { kind: "proposal-not-sent", leader },
     quotes: [[lineOf(requests.at(-1)), "one of its last messages"]],
   };
 }
 
-function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundHint | null {
-  const { leader, period: { nodes, run, startMs }, requests } = reign;
+function findUnappliedCommit(leadership: Leadership, behind: readonly number[]): FoundHint | null {
+  const { leader, period: { nodes, run, startMs }, requests } = leadership;
   const node = behind.find((id) => id !== leader) ?? leader;
-  const told = requests.filter((one) => node === leader || (one.to === node && one.response?.isPositive));
-  if (!told.some((one) => one.showsCommit)) return null;
-  const commit = highest(told.map(commitIn));
+  const announcements = requests.filter((transit) =>
+    node === leader || (transit.to === node && transit.response?.isPositive)
+  );
+  if (!announcements.some((transit) => transit.showsCommit)) return null;
+  const commit = highest(announcements.map(commitIn));
   const quotes = [[
-    lineOf(told.findLast((one) => one.showsCommit && commitIn(one) === commit)),
+    lineOf(announcements.findLast((transit) => transit.showsCommit && commitIn(transit) === commit)),
     "the commit index",
   ]] as const;
   const applied = run.reachedBy(leader);
-  if (commit + 1 < replicatedOf(reign)) {
+  if (commit + 1 < replicatedOf(leadership)) {
     const isKnown = node !== leader && commit + 1 < applied;
     return isKnown ? { facts: { kind: "commit-not-sent", leader, node, applied, commit }, quotes } : null;
   }
   const events = run.eventsOf(["apply", "crash", "restore"], node);
-  const before = events.at(-2)?.kind;
-  const last = events.at(-1)?.kind;
   return {
     facts: {
       kind: "not-applied",
@@ -262,13 +273,15 @@ function findUnappliedCommit(reign: Reign, behind: readonly number[]): FoundHint
       hasAnyApplied: run.ids.some((id) => run.eventsOf("apply", id).length > 0),
       hasWorkingFollower: nodes.some((id) => id !== leader && !behind.includes(id)),
       isLeaderBehind: behind.includes(leader),
-      // A snapshot that is restored after a crash belongs to the restart.
-      latest: last === "restore" && before === "crash"
-        ? "crash"
-        : last === "apply" || last === "crash" || last === "restore"
-        ? last
-        : "nothing",
+      latest: latestEventOf(events),
     },
     quotes,
   };
+}
+
+/** What last happened to a node's state machine. A snapshot that is restored after a crash belongs to the restart. */
+function latestEventOf(events: readonly { readonly kind: string }[]): HintFacts<"not-applied">["latest"] {
+  const last = events.at(-1)?.kind;
+  if (last === "restore" && events.at(-2)?.kind === "crash") return "crash";
+  return last === "apply" || last === "crash" || last === "restore" ? last : "nothing";
 }

@@ -1,0 +1,94 @@
+// Short runs with few or no faults that precede the seeds of `fuzzRaft`. They measure how long an election takes, which scales
+// every schedule, and find out what the implementation supports.
+import { BadInput } from "../../base/input/bad_input.ts";
+import type { RunSettings } from "./cluster.ts";
+import type { Coverage } from "./coverage.ts";
+import { SCRIPTED_SIZE } from "./directed/scripts.ts";
+import { failureOf } from "./failure.ts";
+import { RECOVERY_TIMEOUTS, type Run, runIdle, runTrial, type Trial } from "./run.ts";
+import { verdictOn } from "./verdict.ts";
+
+/** In election timeouts: how long four nodes may take to start, and to replace their leader. */
+const SIZE_TRIAL_TIMEOUTS = 40;
+const TRIAL_SEEDS = [1, 2, 3];
+/** How long a trial waits for progress, unless a stated election timeout allows more. */
+const TRIAL_LIMIT_MS = 120_000;
+/** A lower bound on the measured election, which keeps the recovery time generous. */
+const MIN_ELECTION_MS = 50;
+
+/** A Raft may refuse four nodes by throwing, and an adapter may be written for three and five. Both get three. */
+export async function chooseScriptedSize(settings: RunSettings, coverage: Coverage): Promise<number> {
+  const trial = { ...settings, seed: TRIAL_SEEDS[0], size: SCRIPTED_SIZE };
+  try {
+    const run = await runTrial(trial, SIZE_TRIAL_TIMEOUTS * settings.electionMs);
+    const hasFailed = run.cluster.thrown !== null;
+    if (!hasFailed && run.stall === null && addressesFormerLeader(run)) return SCRIPTED_SIZE;
+    coverage.refusal = hasFailed ? "error" : "stall";
+  } catch (error) {
+    // A program may state its refusal in place of an answer.
+    if (!(error instanceof BadInput)) throw error;
+    await settings.subject.reset?.();
+    coverage.refusal = "error";
+  }
+  return SCRIPTED_SIZE - 1;
+}
+
+/** Three nodes that do not know of the fourth pass a trial if the fourth is its first leader. */
+function addressesFormerLeader({ cluster: { clock, machines }, failoverMs, formerLeader }: Trial): boolean {
+  const since = clock.now() - failoverMs / 2;
+  return machines.transcript.history.some((event) =>
+    event.kind === "send" && event.at >= since && event.envelope.to === formerLeader &&
+    event.envelope.from !== formerLeader
+  );
+}
+
+interface Measurements {
+  /** The stated duration of an election, or else the measured one. */
+  readonly electionMs: number;
+  readonly measuredMs: number;
+  readonly trustsResponses: boolean;
+  readonly usesStore: boolean;
+  /** The trial in which the nodes elected a leader but applied no command. Only their elections were measured. */
+  readonly unapplied: Run | null;
+}
+
+/** Measures the implementation's pace, and finds out which features it has. The trials have fixed seeds, so a seed runs alone as it does among others. */
+export async function measure(
+  base: Omit<RunSettings, "electionMs">,
+  statedMs: number | undefined,
+): Promise<Measurements> {
+  const limitMs = Math.max(TRIAL_LIMIT_MS, RECOVERY_TIMEOUTS * (statedMs ?? 0));
+  let trustsResponses = true;
+  let usesStore = false;
+  const requirePass = (trial: Run): void => {
+    const verdict = verdictOn(trial, trustsResponses);
+    if (verdict.rule !== null) {
+      throw failureOf(base.seed, trial, verdict, [
+        "This run precedes every seed. It is a trial, which any seed repeats.",
+      ]);
+    }
+  };
+  // The fastest trial is the one without split votes.
+  let startMs = Infinity;
+  let failoverMs = Infinity;
+  for (const seed of TRIAL_SEEDS) {
+    const trial = await runTrial({ ...base, seed, electionMs: statedMs ?? 4 * MIN_ELECTION_MS }, limitMs);
+    trustsResponses &&= !trial.cluster.lines.some((line) => trial.cluster.reader.hidesVerdict(line));
+    if (seed === TRIAL_SEEDS[0] && onlyElects(trial) && verdictOn(trial, trustsResponses).rule === "no-progress") {
+      return { ...await measure({ ...base, electionsOnly: true }, statedMs), unapplied: trial };
+    }
+    requirePass(trial);
+    usesStore ||= trial.cluster.usesStore;
+    startMs = Math.min(startMs, trial.startMs);
+    failoverMs = Math.min(failoverMs, trial.failoverMs);
+  }
+  const measuredMs = Math.max(MIN_ELECTION_MS, startMs, failoverMs);
+  const electionMs = statedMs ?? measuredMs;
+  requirePass(await runIdle({ ...base, seed: TRIAL_SEEDS[0], electionMs }));
+  return { electionMs, measuredMs, trustsResponses, usesStore, unapplied: null };
+}
+
+function onlyElects({ cluster: { lines, machines, reader, settings } }: Run): boolean {
+  return !settings.electionsOnly && !machines.hasAppliedCommand &&
+    lines.some((line) => reader.leaderTermIn(line) !== null);
+}
