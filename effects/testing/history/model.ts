@@ -1,4 +1,5 @@
-// The sequential specification of a single key.
+// The sequential specification of a single key: what each operation does to its value, and what a response reveals about
+// the value before it. `operation.ts` defines the outputs, such as "0" for a `cas` or a `delete` that changed nothing.
 import type { Operation } from "./operation.ts";
 
 /** The value of a key; null if the key does not exist. */

@@ -1,7 +1,8 @@
-// Records client operations as they are invoked and completed.
+// Records client operations as they are invoked and completed. The result is the history that the checks of a
+// simulation read.
 import type { Clock } from "../../base/clock/clock.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import type { ClientOperation, ObservedAnswer, Read, ReceivedReply, Write, WriteMode } from "./client_operation.ts";
+import type { ClientOperation, ObservedAnswer, ReceivedReply, Write, WriteMode } from "./client_operation.ts";
 
 /** A write in flight. Retries can produce several replies; the first completes the write. */
 export interface PendingWrite<Reply> {
@@ -9,13 +10,13 @@ export interface PendingWrite<Reply> {
   /** Records a reply. */
   answered(observed: ReceivedReply<Reply>): void;
   /** Gives up: false if the command certainly had no effect, null if the outcome is unknown. */
-  over(ok: false | null): void;
+  abandon(ok: false | null): void;
 }
 
 /** A read in flight. */
 export interface PendingRead<Answer> {
   /** Completes the read, with null if it failed. */
-  over(seen: ObservedAnswer<Answer> | null): void;
+  complete(seen: ObservedAnswer<Answer> | null): void;
 }
 
 /** How a command is proposed. */
@@ -24,8 +25,8 @@ export type WriteOptions = Pick<Write<unknown, unknown>, "client" | "manner" | "
 /** Notified of every invocation and every response. */
 export interface OperationListener<Command, Reply, Query, Answer> {
   called(operation: ClientOperation<Command, Reply, Query, Answer>): void;
-  /** `first` is false for further replies to a retried write. */
-  answered(operation: ClientOperation<Command, Reply, Query, Answer>, first: boolean): void;
+  /** `isFirst` is false for further replies to a retried write. */
+  answered(operation: ClientOperation<Command, Reply, Query, Answer>, isFirst: boolean): void;
 }
 
 /** The operations of a run, in invocation order. */
@@ -64,18 +65,18 @@ export class OperationLog<Command, Reply, Query, Answer> {
     const replies: ReceivedReply<Reply>[] = [];
     const number = this.#operations.length + 1;
     const call = this.#now();
-    const asked = { type: "Write", number, client, manner, session, command, call, replies } as const;
-    const set = (ok: boolean | null, end: number | null) =>
-      this.#operations[number - 1] = { ...asked, ok, return: end };
-    this.#listener.called(set(null, null));
+    const invocation = { type: "Write", number, client, manner, session, command, call, replies } as const;
+    this.#listener.called(this.#store({ ...invocation, ok: null, return: null }));
     return {
       number,
-      answered: (observed) => {
-        const first = replies.push(observed) === 1;
-        this.#listener.answered(first ? set(true, this.#now()) : this.#operations[number - 1], first);
+      answered: (reply) => {
+        replies.push(reply);
+        const isFirst = replies.length === 1;
+        if (isFirst) this.#store({ ...invocation, ok: true, return: this.#now() });
+        this.#listener.answered(this.#operations[number - 1], isFirst);
       },
-      over: (ok) => {
-        if (replies.length === 0 && ok === false) set(false, this.#now());
+      abandon: (ok) => {
+        if (replies.length === 0 && ok === false) this.#store({ ...invocation, ok: false, return: this.#now() });
       },
     };
   }
@@ -84,16 +85,20 @@ export class OperationLog<Command, Reply, Query, Answer> {
   read(client: number, node: NodeId, query: Query): PendingRead<Answer> {
     const number = this.#operations.length + 1;
     const call = this.#now();
-    const asked = { type: "Read", number, client, node, query, call } as const;
-    const set = (read: Pick<Read<Query, Answer>, "ok" | "return" | "seen">) =>
-      this.#operations[number - 1] = { ...asked, ...read };
-    this.#listener.called(set({ ok: null, return: null, seen: null }));
+    const invocation = { type: "Read", number, client, node, query, call } as const;
+    this.#listener.called(this.#store({ ...invocation, ok: null, return: null, seen: null }));
     return {
-      over: (seen) => {
-        const operation = set({ ok: seen !== null, return: this.#now(), seen });
+      complete: (seen) => {
+        const operation = this.#store({ ...invocation, ok: seen !== null, return: this.#now(), seen });
         if (seen !== null) this.#listener.answered(operation, true);
       },
     };
+  }
+
+  /** Adds an operation, or replaces its earlier state. */
+  #store(operation: ClientOperation<Command, Reply, Query, Answer>): ClientOperation<Command, Reply, Query, Answer> {
+    this.#operations[operation.number - 1] = operation;
+    return operation;
   }
 }
 

@@ -1,11 +1,12 @@
-// What `rerun` knows about a host between a start and a crash.
+// What `rerun` knows about a host between a start and a crash: the inputs that it has not stepped yet, the delays that
+// it waits for, and the messages that it may not send before its next write. Messages are identified by `keyOf`.
 import type { Outbox } from "../../../core/outbox.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
 import { Message } from "../../recorder/mod.ts";
 import type { GiveInput } from "./surroundings.ts";
 
 export class HostProcess {
-  /** Null until the host has started. */
+  /** Gives the host an input. Null until the host has started. */
   give: GiveInput | null = null;
   hasCrashed = false;
   ticksGiven = 0;
@@ -23,14 +24,16 @@ export class HostProcess {
   /** The messages that may have left. */
   readonly #released = new Set<string>();
 
+  /** Notes that the host has passed `message` to the reducer, which returned `outbox`. */
   stepped(message: Message, outbox: Outbox): void {
     const key = keyOf(message);
     if (!remove(this.queued, key)) this.produced.push(key);
     if (message.type === "Tick") this.ticksStepped++;
     for (const { sync, then } of outbox.filter((effect) => effect.type === "Persist")) {
       if (sync) this.#waiting ??= new Set();
-      for (const one of then) {
-        if (!isSelfAddressed(one)) (this.#waiting ?? this.#released).add(keyOf(one));
+      const keys = this.#waiting ?? this.#released;
+      for (const dependent of then) {
+        if (!isSelfAddressed(dependent)) keys.add(keyOf(dependent));
       }
     }
   }
@@ -50,10 +53,11 @@ export class HostProcess {
 export function keyOf(message: Message): string {
   if (message.type === "Propose") return JSON.stringify(Message.encode({ ...message, ticket: 0 }));
   if (message.type === "SnapshotAvailable") return `${message.type} ${message.index}`;
-  return "from" in message || message.type === "Persisted" ? JSON.stringify(Message.encode(message)) : message.type;
+  if ("from" in message || message.type === "Persisted") return JSON.stringify(Message.encode(message));
+  return message.type;
 }
 
-/** Returns whether the list had the key. */
+/** Removes the first occurrence of `key`, and returns whether there was one. */
 export function remove(keys: string[], key: string): boolean {
   const at = keys.indexOf(key);
   if (at >= 0) keys.splice(at, 1);

@@ -1,4 +1,9 @@
-// Repeats one node's steps on a host, records what the host does, and checks that record.
+// Repeats one node's recorded steps on the host under test, records what the host does, and checks that record against
+// the rules for hosts ("host-rule-N").
+//
+// A recorded step is either an input (a tick, a request or a peer's message), which is given to the host, or a report
+// (such as `Persisted`), which the host must produce itself. The host's I/O is replaced by `delay()`, so this class
+// decides when each write finishes: when the log shows its report.
 //
 // The host need not take the recorded steps. It may have been fixed, and its queue may order inputs and reports
 // differently. So the two runs are never compared: only the new one can prove a mistake.
@@ -32,11 +37,13 @@ export interface Trial {
 /** The inputs that a host produces by itself, besides the messages that wait for its writes. */
 const REPORTS: readonly Message["type"][] = ["Applied", "ApplyConfChange", "SnapshotStatus", "SnapshotUnavailable"];
 
+/** How far ahead to look for a report that the recorded disk has finished out of order. */
 const LOOKAHEAD_STEPS = 20;
 const START_TIMEOUT_MS = 2_000;
 
-/** A host that flushes in a loop always has a delay pending. These limit the delays in a row without a result, and all. */
+/** A host that flushes in a loop always has a delay pending. It counts as idle after this many without a result. */
 const MAX_IDLE_DELAYS = 64;
+/** A host that has results after this many delays in a row never stops working. */
 const MAX_DELAYS = 100_000;
 
 const USE_DELAY = "Replace its timers and its I/O by delay() and store.";
@@ -57,7 +64,7 @@ export class NodeRun {
   readonly #accepted = new Set<string>();
   /** The broken rules that the log of one node cannot show. */
   #earlyMessage: string | null = null;
-  #otherChange: string | null = null;
+  #divergentChange: string | null = null;
   /** The host's first state, and its latest. */
   #states: { readonly first: Node; readonly latest: Node } | null = null;
   #needsStore = false;
@@ -75,18 +82,21 @@ export class NodeRun {
     try {
       await this.#restart();
       for (const [i, step] of this.steps.entries()) {
-        if (step.followsRestart && i === this.steps.length - 1) break;
-        if (step.followsRestart) await this.#finishDelays().then(() => this.#restart());
+        if (step.followsRestart) {
+          if (i === this.steps.length - 1) break;
+          await this.#finishDelays().then(() => this.#restart());
+        }
         await this.#repeat(step, this.steps.slice(i + 1, i + LOOKAHEAD_STEPS));
       }
       let finished = 0;
       await this.#finishDelays(() => finished++ < maxWrites);
       const latest = this.#states?.latest;
+      const hasFinishedAllWrites = maxWrites === Infinity;
       // A host that is about to crash may still owe reports, so only the restart is checked.
-      if (maxWrites === Infinity) await this.#check();
+      if (hasFinishedAllWrites) await this.#check();
       await this.#restart();
       await this.#check();
-      if (maxWrites === Infinity) this.#requireFollowed(latest);
+      if (hasFinishedAllWrites) this.#requireFollowed(latest);
       return Math.min(finished, maxWrites);
     } finally {
       this.#process.hasCrashed = true;
@@ -100,7 +110,8 @@ export class NodeRun {
     const { delays, produced } = process;
     const key = keyOf(message);
     const isRestore = message.type === "SnapshotAvailable" && message.index === before.log.snapshot.index;
-    if (isSelfAddressed(message) || isRestore || REPORTS.includes(message.type)) {
+    const isReport = isSelfAddressed(message) || isRestore || REPORTS.includes(message.type);
+    if (isReport) {
       // The disk is as slow as it was in the log, and finishes writes in the same order.
       const isEarly = this.trial.hasMistake && later.some((step) => overtakes(message, step.message));
       if (isEarly && !produced.includes(key)) delays.reverse();
@@ -148,22 +159,26 @@ export class NodeRun {
     }
   }
 
+  /** Finishes the host's delays, oldest first, for as long as `isDue` holds and the host is not idle. */
   async #finishDelays(isDue: () => boolean = () => true): Promise<void> {
     const { delays } = this.#process;
     const { pace } = this.trial;
     for (let count = 0, idle = 0; delays.length > 0 && idle < MAX_IDLE_DELAYS && isDue(); count++) {
-      if (count === MAX_DELAYS) throw this.#undrivable("it never stops working. Let it rest until its next input.");
-      const calls = pace.calls;
-      const pending = delays.length;
+      if (count === MAX_DELAYS) throw this.#cannotDrive("it never stops working. Let it rest until its next input.");
+      const callsBefore = pace.calls;
+      const delaysBefore = delays.length;
       await this.#call(() => delays.shift()?.finish());
-      idle = pace.calls === calls + 1 && delays.length === pending ? idle + 1 : 0;
+      const hasOnlyDelayedAgain = pace.calls === callsBefore + 1 && delays.length === delaysBefore;
+      idle = hasOnlyDelayedAgain ? idle + 1 : 0;
     }
   }
 
   /** Lets the host work until it waits. Its result is not awaited, because a request may never end. */
   async #call(work: () => unknown): Promise<void> {
     const process = this.#process;
-    new Promise((resolve) => resolve(work())).catch((error) => process.hasCrashed || this.#errors.push(error));
+    new Promise((resolve) => resolve(work())).catch((error) => {
+      if (!process.hasCrashed) this.#errors.push(error);
+    });
     await this.trial.pace.settle();
   }
 
@@ -175,13 +190,13 @@ export class NodeRun {
     const hasEnded = (): boolean => process.give !== null || this.#errors.length > 0;
     await this.#call(async () => {
       const give = await this.trial.start(this.#surroundingsOf(process));
-      if (typeof give !== "function") throw this.#undrivable(`start must return a function, got ${typeof give}.`);
+      if (typeof give !== "function") throw this.#cannotDrive(`start must return a function, got ${typeof give}.`);
       process.give = give;
     });
     for (let count = 0; !hasEnded(); count++) {
       const isWorking = await pollUntil(() => hasEnded() || process.delays.length > 0, START_TIMEOUT_MS);
       if (!isWorking || count === MAX_IDLE_DELAYS) {
-        throw this.#undrivable(`start does not finish. It must not wait for a leader or a peer. ${USE_DELAY}`);
+        throw this.#cannotDrive(`start does not finish. It must not wait for a leader or a peer. ${USE_DELAY}`);
       }
       await this.#finishDelays(() => process.give === null);
     }
@@ -190,7 +205,7 @@ export class NodeRun {
   // ---- The host's calls ----
 
   #surroundingsOf(process: HostProcess): Surroundings {
-    const [{ before: { configuration: { voters }, id } }] = this.steps;
+    const { configuration: { voters }, id } = this.steps[0].before;
     const unlessCrashed = <A>(work: () => A): A | undefined => {
       if (process.hasCrashed) return undefined;
       this.trial.pace.calls++;
@@ -231,7 +246,7 @@ export class NodeRun {
   #checkSent(json: unknown): void {
     const message = Message.is(json) ? E.right(json) : Message.decode(json);
     if (E.isLeft(message)) {
-      this.#errors.push(this.#undrivable(`send needs one message as JSON, got ${JSON.stringify(json)}.`));
+      this.#errors.push(this.#cannotDrive(`send needs one message as JSON, got ${JSON.stringify(json)}.`));
     } else if (this.#process.waitsForWrite(message.right)) {
       this.#earlyMessage ??= `host-rule-2: the host sends ${keyOf(message.right)} before the write that it waits for.`;
     }
@@ -243,47 +258,56 @@ export class NodeRun {
     const key = JSON.stringify([entry?.index, entry?.term, entry?.data.join(), configuration]);
     const result = JSON.stringify(after.configuration);
     if ((changes.get(key) ?? result) !== result) {
-      this.#otherChange ??= `host-rule-4: the change at index ${entry?.index} has different results on two nodes.`;
+      this.#divergentChange ??= `host-rule-4: the change at index ${entry?.index} has different results on two nodes.`;
     }
     changes.set(key, result);
   }
 
   // ---- The verdict ----
 
+  /** Throws if the host has broken a rule, or if it cannot be tested. */
   async #check(): Promise<void> {
     const process = this.#process;
     // A log shows a node's state only through its next step.
     const { ticksStepped } = process;
     await this.#give(PATIENT_TICK);
     await this.#waitUntil(() => process.ticksStepped > ticksStepped);
-    const [hint] = this.#log.lines.length === 0 ? [] : hostHintsIn(orThrow(findingsIn(this.#log.lines)))
-      .filter(({ finding, kind }) => kind !== "host-rule-6" || finding.mistake.kind === "objection");
+    const hint = this.#firstHint();
     if (hint === undefined && this.#errors.length > 0) throw this.#errors[0];
-    const breach = hint === undefined
-      ? this.#otherChange ?? (this.#usesStore ? this.#earlyMessage : null)
-      : `${hint.kind}: ${hint.message}. ${hint.cause}`;
+    const breach = hint === undefined ? this.#breachOutsideLog() : `${hint.kind}: ${hint.message}. ${hint.cause}`;
     if (breach === null && process.ticksStepped > ticksStepped) return;
 
     const { pace } = this.trial;
-    if (pace.usesRealTime || await pace.actsLater()) throw this.#undrivable(`it waits in real time. ${USE_DELAY}`);
+    if (pace.usesRealTime || await pace.actsLater()) throw this.#cannotDrive(`it waits in real time. ${USE_DELAY}`);
     this.#requireEmptyStart();
     if (this.#needsStore && this.#store.size === 0) {
-      throw this.#undrivable(`it never calls store.set, so its writes cannot be seen. ${USE_DELAY}`);
+      throw this.#cannotDrive(`it never calls store.set, so its writes cannot be seen. ${USE_DELAY}`);
     }
     if (breach !== null) throw new Error(this.#hasOverlappedInputs ? `${breach} ${QUEUE_INPUTS}` : breach);
-    throw this.#undrivable(`it does not pass a Tick to the given step. Call that step for each input. ${USE_DELAY}`);
+    throw this.#cannotDrive(`it does not pass a Tick to the given step. Call that step for each input. ${USE_DELAY}`);
+  }
+
+  /** The first mistake in the host's new log. The timing of ticks is not the host's, because they come from the old log. */
+  #firstHint(): HostHint | undefined {
+    if (this.#log.lines.length === 0) return undefined;
+    const hints = hostHintsIn(orThrow(findingsIn(this.#log.lines)));
+    return hints.find(({ finding, kind }) => kind !== "host-rule-6" || finding.mistake.kind === "objection");
+  }
+
+  #breachOutsideLog(): string | null {
+    return this.#divergentChange ?? (this.#usesStore ? this.#earlyMessage : null);
   }
 
   #requireEmptyStart(): void {
     if ((this.#states?.first.term ?? 0) === 0) return;
-    throw this.#undrivable("it starts with the data of an earlier run. Keep all its data in store.");
+    throw this.#cannotDrive("it starts with the data of an earlier run. Keep all its data in store.");
   }
 
   /** A host that has not followed the log has not been tested. `latest` is its state at the end of the log. */
   #requireFollowed(latest: Node | undefined): void {
     this.#requireEmptyStart();
     if (this.#accepted.size > 0 && !this.#hearsPeers) {
-      throw this.#undrivable("it steps no message of a peer. If it expects JSON, encode each with peerMessageFor.");
+      throw this.#cannotDrive("it steps no message of a peer. If it expects JSON, encode each with peerMessageFor.");
     }
     const { after: recorded } = this.steps[this.steps.length - 1];
     if (latest === undefined || (latest.term >= recorded.term && latest.log.lastIndex >= recorded.log.lastIndex)) {
@@ -292,12 +316,12 @@ export class NodeRun {
     const actual = new Map(Object.entries(latest.options));
     for (const [name, value] of Object.entries(recorded.options)) {
       if (name in DEFAULT_OPTIONS && actual.get(name) !== value) {
-        throw this.#undrivable(`its option ${name} must be ${value} as in the log, got ${actual.get(name)}.`);
+        throw this.#cannotDrive(`its option ${name} must be ${value} as in the log, got ${actual.get(name)}.`);
       }
     }
   }
 
-  #undrivable(reason: string): Error {
+  #cannotDrive(reason: string): Error {
     return new Error(`rerun cannot drive the host of node ${this.steps[0].node}: ${reason}`);
   }
 }

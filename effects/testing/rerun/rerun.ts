@@ -1,4 +1,5 @@
-// Chooses the part of a message log that `rerun` repeats, and refuses a log that cannot test a host.
+// `rerun` tests a handwritten host against a message log. This file chooses the steps to repeat, and refuses a log that
+// cannot test a host. `NodeRun` repeats the steps of one node.
 import type { Bytes } from "../../../core/entry.ts";
 import { type Findings, type HostHint, type ScannedStep, scanWithFindings } from "../../logs/mod.ts";
 import { isSameState } from "../../recorder/mod.ts";
@@ -8,6 +9,8 @@ import { hostHintsIn, NodeRun, type Trial } from "./node_run.ts";
 import { Pace } from "./pace.ts";
 import type { StartHost } from "./surroundings.ts";
 
+const RULE_ABOUT_TICKS = "host-rule-6";
+/** Each node is also crashed with none, one, and up to this many of its last writes finished. */
 const MAX_WRITES_BEFORE_CRASH = 4;
 
 /**
@@ -23,23 +26,34 @@ const MAX_WRITES_BEFORE_CRASH = 4;
 export async function rerun(log: string | Bytes | Iterable<string>, start: StartHost): Promise<void> {
   const { findings, steps } = read(log);
   const hint = chooseHint(findings);
-  const quoted = hint?.evidence.map(({ line }) => stepAt(steps, findings.story.locate(line).line)) ?? steps;
-  // The peers' later messages answer the mistake, so they would not fit a fixed host.
-  const byNode = groupBy(steps.slice(0, steps.findLastIndex((step) => quoted.includes(step)) + 1), ({ node }) => node);
-  const parts = [...new Set(quoted.map(({ node }) => node).reverse())].map((id) => byNode.get(id) ?? []);
-  for (const [{ before, node }] of parts) {
+  const stepsOfNodes = stepsToRepeat(steps, findings, hint);
+  for (const [{ before, node }] of stepsOfNodes) {
     if (before.term > 0) {
       throw unusable(`it lacks the first start of node ${node}, so its disk is unknown. Record from an empty disk.`);
     }
   }
-  if (hint === null) requireEveryStep(findings, parts);
+  if (hint === null) requireEveryStep(findings, stepsOfNodes);
   const trial: Trial = { start, hasMistake: hint !== null, changes: new Map(), pace: new Pace() };
-  for (const own of parts) {
-    const pending = await new NodeRun(own, trial).run(Infinity);
-    for (let count = 0; count <= Math.min(pending, MAX_WRITES_BEFORE_CRASH); count++) {
-      await new NodeRun(own, trial).run(count);
+  for (const nodeSteps of stepsOfNodes) {
+    const pendingWrites = await new NodeRun(nodeSteps, trial).run(Infinity);
+    for (let writes = 0; writes <= Math.min(pendingWrites, MAX_WRITES_BEFORE_CRASH); writes++) {
+      await new NodeRun(nodeSteps, trial).run(writes);
     }
   }
+}
+
+/** The steps of each node that the hint quotes, or of all nodes if there is no hint. */
+function stepsToRepeat(
+  steps: readonly ScannedStep[],
+  { story }: Findings,
+  hint: HostHint | null,
+): readonly (readonly ScannedStep[])[] {
+  const quoted = hint?.evidence.map(({ line }) => stepAt(steps, story.locate(line).line)) ?? steps;
+  // The peers' later messages answer the mistake, so they would not fit a fixed host.
+  const end = steps.findLastIndex((step) => quoted.includes(step)) + 1;
+  const byNode = groupBy(steps.slice(0, end), ({ node }) => node);
+  const nodes = new Set(quoted.map(({ node }) => node).reverse());
+  return [...nodes].map((id) => byNode.get(id) ?? []);
 }
 
 function read(log: string | Bytes | Iterable<string>): ReturnType<typeof scanWithFindings> {
@@ -57,23 +71,25 @@ function read(log: string | Bytes | Iterable<string>): ReturnType<typeof scanWit
 function chooseHint(findings: Findings): HostHint | null {
   const hints = hostHintsIn(findings);
   const hint = hints.find(({ finding, kind }) =>
-    kind !== "host-rule-6" && finding.mistake.kind !== "start-with-other-members"
+    kind !== RULE_ABOUT_TICKS && finding.mistake.kind !== "start-with-other-members"
   );
   if (hint !== undefined || hints.length === 0) return hint ?? null;
   const [{ kind, message }] = hints;
-  const advice = kind === "host-rule-6"
+  const advice = kind === RULE_ABOUT_TICKS
     ? "The ticks come from the log, so test your timer with fuzzRaft."
     : "The first voters come from the log, so record with the same list on every node.";
   throw unusable(`${message}. ${advice}`);
 }
 
-function requireEveryStep({ story }: Findings, parts: readonly (readonly ScannedStep[])[]): void {
+function requireEveryStep({ story }: Findings, stepsOfNodes: readonly (readonly ScannedStep[])[]): void {
   const advice = "Pass a log with every step.";
   if (story.losses.length > 0) throw unusable(`${story.losses[0]} ${advice}`);
-  for (const own of parts) {
-    const jump = own.find((step, i) => i > 0 && !step.followsRestart && !isSameState(own[i - 1].after, step.before));
-    if (jump !== undefined) {
-      throw unusable(`steps of node ${jump.node} are missing before line ${jump.line}. ${advice}`);
+  for (const nodeSteps of stepsOfNodes) {
+    const afterGap = nodeSteps.find((step, i) =>
+      i > 0 && !step.followsRestart && !isSameState(nodeSteps[i - 1].after, step.before)
+    );
+    if (afterGap !== undefined) {
+      throw unusable(`steps of node ${afterGap.node} are missing before line ${afterGap.line}. ${advice}`);
     }
   }
 }

@@ -1,4 +1,5 @@
-// Reruns a failed simulation with recorders and shrinks its plan.
+// Follows up on a failed simulation: reruns it to check that it is reproducible and to record its nodes, and then shrinks
+// its plan to the smallest one that fails the same check.
 import { RunRecording } from "./batch/recording.ts";
 import type { FailedRun, Smallest } from "./observe/describe.ts";
 import type { FailedOutcome, Failure, RunOutcome } from "./observe/outcome.ts";
@@ -25,12 +26,17 @@ export async function investigateFailure(
 ): Promise<FailedRun> {
   const recording = recordings === undefined ? undefined : new RunRecording();
   const unrepeatable = (await run(plan, recording)).hash !== hash;
-  const kept = await recording?.copyTo(`${recordings}/seed-${plan.seed}`).then(
-    () => ({ recording: `${recordings}/seed-${plan.seed}` }),
-    (error) => ({ unrecorded: String(error?.message ?? error) }), // do not hide the run's own failure
-  );
+  const saved = recording === undefined ? {} : await save(recording, `${recordings}/seed-${plan.seed}`);
   const smallest = unrepeatable || shrinkRuns === 0 ? null : await smallestPlan({ plan, failure }, run, shrinkRuns);
-  return { seed: plan.seed, failure, repeat, ...kept, smallest, unrepeatable };
+  return { seed: plan.seed, failure, repeat, ...saved, smallest, unrepeatable };
+}
+
+/** Returns an error as text instead of throwing it, so that it does not hide the run's own failure. */
+function save(recording: RunRecording, directory: string): Promise<Pick<FailedRun, "recording" | "unrecorded">> {
+  return recording.copyTo(directory).then(
+    () => ({ recording: directory }),
+    (error) => ({ unrecorded: String(error?.message ?? error) }),
+  );
 }
 
 /** Shrinks a failed plan, in at most `runs` runs, to the smallest that violates the same check. */
@@ -41,9 +47,9 @@ export async function smallestPlan(
 ): Promise<Smallest> {
   let smallest = failure;
   const shrunk = await shrinkPlan(plan, async (candidate) => {
-    const { failure: again } = await run(candidate);
-    if (again?.check !== failure.check) return false;
-    smallest = again;
+    const { failure: candidateFailure } = await run(candidate);
+    if (candidateFailure?.check !== failure.check) return false;
+    smallest = candidateFailure;
     return true;
   }, { runs, failedAt: failure.at });
   return { plan: shrunk.plan, failure: smallest, runs: shrunk.runs };

@@ -30,16 +30,16 @@ const STEP_LIMIT = 200_000;
 export function kvApp({ durable = false, stepLimit = STEP_LIMIT }: KvAppOptions = {}): KvApp {
   // After a crash, a new state machine starts on the store's durable state.
   const stores = new WeakMap<StateMachine<KvCommand, KvReply, KvQuery, KvAnswer>, MemoryStore>();
-  const on = (store: MemoryStore): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> => {
+  const machineOn = (store: MemoryStore): StateMachine<KvCommand, KvReply, KvQuery, KvAnswer> => {
     const machine = kvStateMachine(store);
     stores.set(machine, store);
     return machine;
   };
   return {
     name: durable ? "RaftKV on a durable store" : "RaftKV",
-    machine: (machineContext) => on(memoryStore({ durable, clock: slowClock(machineContext) })),
+    machine: (machineContext) => machineOn(memoryStore({ durable, clock: slowClock(machineContext) })),
     afterCrash: (machine, machineContext) => {
-      return on(stores.get(machine)?.crash() ?? memoryStore({ durable, clock: slowClock(machineContext) }));
+      return machineOn(stores.get(machine)?.crash() ?? memoryStore({ durable, clock: slowClock(machineContext) }));
     },
     command: (random) => toRandomCommand(randomWrite(random)),
     query: (random) => queryOf(randomKey(random)),
@@ -60,41 +60,50 @@ export function linearizabilityFailure(history: readonly Operation[], stepLimit 
   }
 }
 
-/** Few enough keys for contention, but enough to keep each key's history short. The last key is a counter. */
-const KEYS: readonly string[] = ["a", "b", "c", "d", "n"];
+const COUNTER_KEY = "n";
+/** This key's values repeat, which exposes ABA bugs. The other keys get unique values, which identify their write. */
+const REPEATING_KEY = "d";
+/** Few enough keys for contention, but enough to keep each key's history short. */
+const KEYS: readonly string[] = ["a", "b", "c", REPEATING_KEY, COUNTER_KEY];
+
+/** A unique value has five digits in base 36. */
+const UNIQUE_VALUES = 36 ** 5;
 
 function randomKey(random: Random): string {
   return KEYS[Math.floor(random.next() * KEYS.length)];
 }
 
-/** Issues the write plainly, in a transaction or with a TTL, depending on its random value. */
+/** Issues a quarter of the writes in a transaction, and a quarter of the puts with a TTL. The write's random value decides. */
 function toRandomCommand(request: OperationRequest): KvCommand {
   const command = commandOf(request);
-  const form = request.value?.charCodeAt(request.value.length - 1) ?? 0;
-  if (command.type === "Set" && form % 4 === 0) {
-    return { ...command, cf: "default", type: "SetLiving", lifetime: { type: "For", ms: 20 * form } };
+  const lastCharCode = request.value?.charCodeAt(request.value.length - 1) ?? 0;
+  const hasTtl = lastCharCode % 4 === 0;
+  const isTransaction = lastCharCode % 4 === 1;
+  if (hasTtl && command.type === "Set") {
+    return { ...command, cf: "default", type: "SetLiving", lifetime: { type: "For", ms: 20 * lastCharCode } };
   }
-  return form % 4 === 1 ? asTransaction(command) : command;
+  return isTransaction ? asTransaction(command) : command;
 }
 
-/** Most keys get unique values, which identify the write that a read saw. Key "d" repeats values, which exposes ABA bugs. */
+/** 45 % puts, 25 % appends, 15 % deletes and 15 % compare-and-sets, except on the two special keys. */
 function randomWrite(random: Random): OperationRequest {
   const key = randomKey(random);
-  const what = random.next();
-  const value = Math.floor(random.next() * 36 ** 5).toString(36);
-  if (key === "n") return { op: "incr", key, value: String(Math.floor(what * 10)), expect: null };
-  if (key === "d" && what < 0.7) {
+  const roll = random.next();
+  const value = Math.floor(random.next() * UNIQUE_VALUES).toString(36);
+  if (key === COUNTER_KEY) return { op: "incr", key, value: String(Math.floor(roll * 10)), expect: null };
+  if (key === REPEATING_KEY && roll < 0.7) {
     const digit = (): string => String(Math.floor(random.next() * 3));
-    return what < 0.35
+    return roll < 0.35
       ? { op: "put", key, value: digit(), expect: null }
       : { op: "cas", key, value: digit(), expect: digit() };
   }
-  if (what < 0.45) return { op: "put", key, value, expect: null };
-  if (what < 0.7) return { op: "append", key, value: `,${value}`, expect: null };
-  if (what < 0.85) return { op: "delete", key, value: null, expect: null };
+  if (roll < 0.45) return { op: "put", key, value, expect: null };
+  if (roll < 0.7) return { op: "append", key, value: `,${value}`, expect: null };
+  if (roll < 0.85) return { op: "delete", key, value: null, expect: null };
   return { op: "cas", key, value, expect: null };
 }
 
+/** A clock whose `soon` takes a random time. */
 function slowClock({ clock, random }: MachineContext): Clock {
   return {
     now: () => clock.now(),

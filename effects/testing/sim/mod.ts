@@ -54,11 +54,6 @@ export type { GiveInput, StartHost, Surroundings } from "../rerun/surroundings.t
 export { runPlan } from "./run_plan.ts";
 export type { SeedRange, Seeds } from "./plan/seeds.ts";
 export { simulate, type SimulateOptions, SimulationFailure } from "./simulate.ts";
-export {
-  type JobRelease,
-  type ReleaseOptions,
-  type ReleaseTally,
-  simulateReleases,
-  type StoreRelease,
-} from "./simulate_releases.ts";
+export { type ReleaseOptions, simulateReleases } from "./simulate_releases.ts";
+export type { JobRelease, ReleaseTally, StoreRelease } from "./releases/release.ts";
 export type { RunHooks, SimHost, SimWorld, Workload, WorkloadMaker } from "./workload.ts";

@@ -45,6 +45,7 @@ export function runPlan<Command, Reply, Query = unknown, Answer = unknown>(
   plan: Plan,
   hooks: RunHooks<Command, Reply, Query, Answer> = {},
 ): Promise<RunOutcome> {
+  // A last resort, well above the sum of the steps' own limits.
   const limitMs = plan.ms + 10 * STEP_TIMEOUTS * plan.electionMs + 60 * SLACK_MS;
   return runWorld(new World(app, plan, hooks), (world) => simulatePlan(world, hooks), limitMs);
 }
@@ -55,16 +56,16 @@ export async function runWorld<Command, Reply, Query, Answer>(
   work: (world: World<Command, Reply, Query, Answer>) => Promise<void>,
   limitMs: number,
 ): Promise<RunOutcome> {
-  const unhandled = (reason: unknown): void => world.failWith(reason);
-  process.on("unhandledRejection", unhandled);
+  const onUnhandled = (reason: unknown): void => world.failWith(reason);
+  process.on("unhandledRejection", onUnhandled);
   try {
-    let over = false;
-    world.watch(work(world).then(() => over = true));
-    await world.clock.runUntil(() => over || world.failed, limitMs).catch(unhandled); // a timer may throw
-    if (!over) world.fail("The run ends", `it is still running after ${limitMs} simulated ms`);
+    let isFinished = false;
+    world.watch(work(world).then(() => isFinished = true));
+    await world.clock.runUntil(() => isFinished || world.failed, limitMs).catch(onUnhandled); // a timer may throw
+    if (!isFinished) world.fail("The run ends", `it is still running after ${limitMs} simulated ms`);
     await closeAll(world);
   } finally {
-    process.off("unhandledRejection", unhandled);
+    process.off("unhandledRejection", onUnhandled);
   }
   return outcomeOf(world);
 }
@@ -84,6 +85,7 @@ async function simulatePlan<Command, Reply, Query, Answer>(
   const rollout = rollOut(world, versions);
   world.watch(rollout);
   await world.sleep(world.plan.ms - world.clock.now());
+
   world.tell("The faults are over.");
   nemesis.heal();
   const slowest = Math.max(1, ...world.hosts.map(({ timeScale }) => timeScale));
@@ -134,14 +136,15 @@ export async function runFinalChecks<Command, Reply, Query, Answer>(
   await workload.conclude();
 }
 
+/** Polls `condition`, and fails the run after `timeouts` election timeouts. */
 async function waitUntil<Command, Reply, Query, Answer>(
   world: World<Command, Reply, Query, Answer>,
   what: string,
-  elections: number,
+  timeouts: number,
   condition: () => boolean,
 ): Promise<void> {
   const { electionMs } = world.plan;
-  const deadline = world.clock.now() + elections * electionMs + SLACK_MS;
+  const deadline = world.clock.now() + timeouts * electionMs + SLACK_MS;
   while (!condition()) {
     if (world.clock.now() > deadline) return failRecovery(world, what);
     await world.sleep(electionMs / 10);

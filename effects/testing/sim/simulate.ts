@@ -51,6 +51,7 @@ export interface SimulateOptions extends Omit<PlanOptions, "faults"> {
   readonly recordings?: string;
 }
 
+const DEFAULT_SHRINK_RUNS = 200;
 const SIMULATE_OPTIONS: OptionTable<SimulateOptions> = {
   seeds: required(SEEDS),
   ...PLAN_OPTIONS,
@@ -115,9 +116,9 @@ async function toSimulationFailure(
 ): Promise<SimulationFailure> {
   const { plan } = outcome;
   const repeat = `simulate(app, ${toSourceCode({ ...options, seeds: [plan.seed] })})`;
-  const { recordings, shrinkRuns = 200 } = options;
-  const examined = await investigateFailure(outcome, run, { repeat, recordings, shrinkRuns });
-  return new SimulationFailure(tellFailure(examined).join("\n"), outcome, examined.smallest?.plan ?? plan);
+  const { recordings, shrinkRuns = DEFAULT_SHRINK_RUNS } = options;
+  const failedRun = await investigateFailure(outcome, run, { repeat, recordings, shrinkRuns });
+  return new SimulationFailure(tellFailure(failedRun).join("\n"), outcome, failedRun.smallest?.plan ?? plan);
 }
 
 /** Formats a value as source code. Function fields become shorthand properties. */

@@ -1,4 +1,5 @@
-// A simulated cluster: hosts, network, clock, and the observer of all of them.
+// The state of one simulation: its hosts, network and clock, and the observer of all of them. Workloads see it as a
+// `SimWorld` and the nemesis as a `FaultyWorld`; those interfaces document its members. `run_plan.ts` drives it.
 import type { Configuration } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
@@ -36,6 +37,11 @@ const HARMLESS_FAULTS: readonly string[] = ["memberChanges", "clientRetries", "l
 /** A crash or a partition no longer disturbs a cluster this many election timeouts after its end. */
 const SETTLING_TIMEOUTS = 20;
 
+/** The share of runs whose transport reports closed connections. The others stand for transports that report nothing. */
+const CONNECTION_REPORTS_PROBABILITY = 0.75;
+
+/** A node that has lost its disk runs three times, for these shares of its time. Its refusal must survive the restarts. */
+const OUTCAST_RUN_SHARES = [0.7, 0.15, 0.15];
 export class World<Command, Reply, Query, Answer> implements SimWorld<Command, Reply, Query, Answer>, FaultyWorld {
   readonly clock: SimulatedClock = new SimulatedClock();
   readonly network: MemoryNetwork;
@@ -59,8 +65,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   ) {
     this.network = memoryNetwork(this.clock, this.chance("network"), continuousFaults(plan));
     this.reports = new ConnectionReports(this.clock, this.chance("connection reports"));
-    // The other runs stand for transports that report nothing.
-    if (this.chance("transport").next() < 0.75) {
+    if (this.chance("transport").next() < CONNECTION_REPORTS_PROBABILITY) {
       const transport = this.network.transport.bind(this.network);
       this.network.transport = (address) => this.reports.wrap(transport(address));
     }
@@ -126,15 +131,15 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   get isDisturbed(): boolean {
     const { electionMs, events } = this.plan;
     const settledAt = this.clock.now() - SETTLING_TIMEOUTS * electionMs;
-    const ended = events.filter((one) =>
-      (one.type === "crashes" || one.type === "partitions") && one.at + one.forMs < settledAt
+    const settled = events.filter((event) =>
+      (event.type === "crashes" || event.type === "partitions") && event.at + event.forMs < settledAt
     );
-    const hasLaterFault = events.some((one) =>
-      one.type !== "memberChanges" && one.at <= this.clock.now() && !ended.includes(one)
+    const hasUnsettledFault = events.some((event) =>
+      event.type !== "memberChanges" && event.at <= this.clock.now() && !settled.includes(event)
     );
-    return hasLaterFault
+    return hasUnsettledFault
       ? this.hasHadFaults
-      : this.#hasHadFaultsBesides((name) => ended.filter(({ type }) => type === name).length);
+      : this.#hasHadFaultsBesides((name) => settled.filter(({ type }) => type === name).length);
   }
 
   #hasHadFaultsBesides(ignoredCount: (name: string) => number): boolean {
@@ -217,8 +222,7 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     const outcast = this.#outcast(id);
     if (disk !== undefined) outcast.replaceDisk(disk);
     this.tell(`Node ${id} restarts with an ${disk === undefined ? "empty" : "old"} disk.`);
-    // A refusal must survive restarts of the refused node.
-    for (const share of [0.7, 0.15, 0.15]) {
+    for (const share of OUTCAST_RUN_SHARES) {
       outcast.crash();
       await outcast.start();
       await this.sleep(share * ms);
@@ -236,8 +240,8 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
     if (isCut) this.network.cut(from, to);
     else this.network.heal(from, to);
     if (delayMs === before.delayMs) return;
-    const [minDelayMs, max] = this.plan.faults.delayMs;
-    this.network.set({ minDelayMs, maxDelayMs: max + delayMs }, { from, to });
+    const [minDelayMs, maxDelayMs] = this.plan.faults.delayMs;
+    this.network.set({ minDelayMs, maxDelayMs: maxDelayMs + delayMs }, { from, to });
   }
 
   /** A host that reuses a member's ID without its data. Its peers must refuse it. */

@@ -1,4 +1,5 @@
-// A generic test client that sends random reads and writes to random nodes.
+// A generic test client that sends random reads and writes to random nodes. It does not know how a request travels, so
+// simulations and tests of real processes share it.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Random } from "../../base/random/random.ts";
@@ -34,13 +35,13 @@ export class Client<Command, Query> {
     this.#options = options;
   }
 
-  /** Sends requests sequentially until `over` returns true. */
-  async work(over: () => boolean): Promise<void> {
+  /** Sends requests sequentially until `isOver` returns true. */
+  async work(isOver: () => boolean): Promise<void> {
     const { anyNode, source, pause, random } = this.#options;
-    while (!over()) {
+    while (!isOver()) {
       await pause();
       const node = await anyNode();
-      if (O.isNone(node) || over()) continue;
+      if (O.isNone(node) || isOver()) continue;
       if (source.query !== undefined && random.next() < READ_FRACTION) await this.read(node.value);
       else await this.write(node.value);
     }

@@ -1,4 +1,5 @@
-// Tracks the possibly overlapping faults on the links between nodes.
+// Tracks the faults on the links between nodes. Faults may overlap, so each link's state is recomputed from all active
+// faults whenever one begins or ends.
 import type { NodeId } from "../../../core/entry.ts";
 
 /** The state of one direction of a link. */
@@ -60,7 +61,7 @@ export class Links {
 
   #refresh(from: NodeId, to: NodeId): void {
     const before = this.get(from, to);
-    const link = [...this.#faults].reduce((sum, fault): Link => ({ ...sum, ...fault(from, to) }), HEALTHY_LINK);
+    const link = [...this.#faults].reduce((state, fault): Link => ({ ...state, ...fault(from, to) }), HEALTHY_LINK);
     this.#links.set(`${from} ${to}`, link);
     if (link.isCut !== before.isCut || link.delayMs !== before.delayMs) this.#changed(from, to, before);
   }

@@ -1,4 +1,5 @@
-// Injects the faults that apply to both processes and simulated nodes.
+// A nemesis (Jepsen's name for the part of a test that injects faults) for the faults that both real processes and
+// simulated nodes can suffer: crashes, pauses and network faults. It turns one planned event into actions on a cluster.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Random } from "../../base/random/random.ts";
 import { describeEventAsSentence, groupOf } from "./scheduled_faults.ts";
@@ -178,7 +179,7 @@ function linkFault(event: LinkEvent): LinkFault {
       return cut((a, b) => groupOf(event.mask, a) !== groupOf(event.mask, b));
     case "bridges":
       return cut((a, b) =>
-        ![a, b].some((id) => id === event.bridge) && groupOf(event.mask, a) !== groupOf(event.mask, b)
+        a !== event.bridge && b !== event.bridge && groupOf(event.mask, a) !== groupOf(event.mask, b)
       );
     case "oneWayCuts":
       return cut((a, b) => a === event.from && b === event.to);

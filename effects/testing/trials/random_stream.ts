@@ -10,6 +10,7 @@ export function randomStream(seed: number, name: string): Random {
   return seededRandom(state);
 }
 
+/** An integer hash with the constants of MurmurHash3's finalizer, so that similar names give unrelated streams. */
 function mixBits(state: number): number {
   const spread = Math.imul(state + 0x9e3779b9, 0x85ebca6b);
   return Math.imul(spread ^ (spread >>> 13), 0xc2b2ae35) ^ (spread >>> 16);

@@ -1,4 +1,4 @@
-// Generates a schedule of fault events from a seed.
+// Generates a schedule of fault events from a seed. Each kind of fault arrives as a Poisson process with its own rate.
 import type { Random } from "../../base/random/random.ts";
 import { randomStream } from "./random_stream.ts";
 import { FAULT_NAMES, type FaultName } from "./faults.ts";
@@ -18,26 +18,30 @@ export interface ScheduleOptions {
 /** No fault begins in the last tenth of a run, which leaves time for earlier faults to take effect. */
 const ACTIVE_FRACTION = 0.9;
 
+const MS_PER_MINUTE = 60_000;
 export const EVENTS: readonly EventName[] = FAULT_NAMES.filter(isEvent);
 
 /** Generates the events for `seed`, in time order. */
-export function generateEvents(seed: number, frame: ScheduleOptions): readonly PlannedEvent[] {
+export function generateEvents(seed: number, options: ScheduleOptions): readonly PlannedEvent[] {
   // Each kind has its own random stream, so changing one rate does not move the other events.
   const all = EVENTS.flatMap((name) => {
     const random = randomStream(seed, name);
-    return poissonTimes(random, frame.rates[name] ?? 0, frame.ms).map((at) => randomEvent(name, at, random, frame));
+    return poissonTimes(random, options.rates[name] ?? 0, options.ms).map((at) =>
+      randomEvent(name, at, random, options)
+    );
   });
   return all.sort((a, b) => a.at - b.at);
 }
 
 /** The arrival times of a Poisson process with `rate` events per minute. */
 function poissonTimes(random: Random, rate: number, ms: number): readonly number[] {
-  const found: number[] = [];
-  if (rate <= 0) return found;
-  for (let at = 0;;) {
-    at += -Math.log(1 - random.next()) * 60_000 / rate;
-    if (at >= ms * ACTIVE_FRACTION) return found;
-    found.push(Math.round(at));
+  const times: number[] = [];
+  if (rate <= 0) return times;
+  let at = 0;
+  while (true) {
+    at += -Math.log(1 - random.next()) * MS_PER_MINUTE / rate;
+    if (at >= ms * ACTIVE_FRACTION) return times;
+    times.push(Math.round(at));
   }
 }
 

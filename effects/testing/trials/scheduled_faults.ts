@@ -205,7 +205,7 @@ export function describeEventAsSentence(event: PlannedEvent, nodes: number): str
   return `${text[0].toUpperCase()}${text.slice(1)}.`;
 }
 
-/** The side of the partition that `mask` assigns to a node. */
+/** The side of the partition, 0 or 1, that `mask` assigns to a node. Node 1 has the lowest bit. */
 export function groupOf(mask: number, id: NodeId): number {
   return mask >>> ((id - 1) & 31) & 1;
 }
@@ -230,8 +230,8 @@ function randomPairs(random: Random, nodes: number): readonly (readonly [number,
 }
 
 function randomChange(random: Random): "remove" | "demote" | "add" | "swap" {
-  const which = random.next();
-  if (which < 0.2) return "remove";
-  if (which < 0.4) return "demote";
-  return which < 0.8 ? "add" : "swap";
+  const roll = random.next();
+  if (roll < 0.2) return "remove";
+  if (roll < 0.4) return "demote";
+  return roll < 0.8 ? "add" : "swap";
 }

@@ -7,7 +7,8 @@ import * as E from "fp-ts/lib/Either.js";
 import { systemClock, wait } from "../../../effects/base/clock/clock.ts";
 import { type Random, seededRandom } from "../../../effects/base/random/random.ts";
 import type { ProcessCluster } from "../../tools/processes/cluster.ts";
-import { type Reply, ReplyError, RespClient } from "../../../effects/testing/processes/resp_client.ts";
+import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
+import { type Reply, ReplyError } from "../../../effects/testing/processes/resp_reply.ts";
 import {
   CATCHES_UP,
   COSTS_LITTLE,

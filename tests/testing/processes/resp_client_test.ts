@@ -1,7 +1,8 @@
 // The RESP client parses fragmented replies and distinguishes request outcomes.
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { type Cancel, type Clock, systemClock } from "../../../effects/base/clock/clock.ts";
-import { type Reply, ReplyError, ReplyReader, RespClient } from "../../../effects/testing/processes/resp_client.ts";
+import { RespClient } from "../../../effects/testing/processes/resp_client.ts";
+import { type Reply, ReplyError, ReplyReader } from "../../../effects/testing/processes/resp_reply.ts";
 import { left, right } from "../../support/either.ts";
 import { testsThatNeed } from "../../support/permissions.ts";
 

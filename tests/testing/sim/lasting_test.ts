@@ -1,6 +1,7 @@
 // The lasting phase: its options, its scenarios, and that it can fail. The mutants show which bugs it finds.
 import { assert, assertEquals, assertGreater, assertMatch } from "@std/assert";
-import { describeScenario, type Scenario, scenarioOf } from "../../../effects/testing/sim/lasting/scenario.ts";
+import { type Scenario, scenarioOf } from "../../../effects/testing/sim/lasting/scenario.ts";
+import { describeScenario } from "../../../effects/testing/sim/lasting/describe_scenario.ts";
 import { type App, type Plan, simulate } from "../../../effects/testing/sim/mod.ts";
 import { CALM } from "../../../effects/testing/trials/faults.ts";
 import { describePlan } from "../../../effects/testing/sim/observe/describe.ts";

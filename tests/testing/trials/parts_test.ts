@@ -3,13 +3,9 @@ import { assert, assertEquals, assertGreater, assertStringIncludes, assertThrows
 import type { TortureOptions } from "../../tools/commands/options.ts";
 import { orThrow } from "../../../effects/base/problem.ts";
 import type { Operation, OperationName, OperationRequest } from "../../../effects/testing/history/operation.ts";
-import {
-  outcomeOf,
-  type Reply,
-  ReplyError,
-  type RespOutcome,
-  toRedisCommand,
-} from "../../../effects/testing/processes/resp_client.ts";
+import type { RespOutcome } from "../../../effects/testing/processes/resp_client.ts";
+import { outcomeOf, toRedisCommand } from "../../../effects/testing/processes/resp_operations.ts";
+import { type Reply, ReplyError } from "../../../effects/testing/processes/resp_reply.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
 import { clusterOptions, describeReport, reproCommand, trialSettings } from "../../tools/commands/torture.ts";

@@ -2,7 +2,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Connection } from "../trials/cluster.ts";
-import { isValue, outcomeOf, type RespClient, toRedisCommand } from "../../../effects/testing/processes/resp_client.ts";
+import type { RespClient } from "../../../effects/testing/processes/resp_client.ts";
+import { isValue, outcomeOf, toRedisCommand } from "../../../effects/testing/processes/resp_operations.ts";
 
 export function respConnection(client: RespClient): Connection {
   return {

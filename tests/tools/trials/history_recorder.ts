@@ -17,7 +17,7 @@ export class HistoryRecorder {
   call(client: number, { op, key, value, expect }: OperationRequest): (outcome: OperationOutcome) => void {
     const call = this.#log.write({ client, manner: "plain", session: null }, { op, key, value, expect });
     return ({ ok, output }) =>
-      ok === true ? call.answered({ node: 0, reply: output, bytes: EMPTY_BYTES }) : call.over(ok);
+      ok === true ? call.answered({ node: 0, reply: output, bytes: EMPTY_BYTES }) : call.abandon(ok);
   }
 
   /** The number of recorded requests. */

@@ -1,4 +1,5 @@
-// The messages between the `simulate` command and its workers.
+// The messages between the `simulate` command and its workers. A worker receives one `Job` and then one seed at a time,
+// and answers each seed with a `WorkerReply`.
 import type { PlanOptions } from "../plan/make_plan.ts";
 import type { RunOutcome } from "../observe/outcome.ts";
 

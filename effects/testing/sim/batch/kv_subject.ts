@@ -1,4 +1,4 @@
-// RaftKV as the `simulate` command runs it. Every third seed uses a store that survives crashes, and every fifth uses Redis clients.
+// RaftKV as the `simulate` command runs it. The seed decides which store and which clients a run uses.
 import { loadLua } from "../../../kv/lua/mod.ts";
 import { kvHistory } from "../clients/kv_history.ts";
 import { toPorcupine } from "../clients/porcupine.ts";
@@ -9,8 +9,16 @@ import { type KvWorld, RedisWorkload } from "../redis/workload.ts";
 import { runPlan } from "../run_plan.ts";
 import { type Subject, subjectOf } from "./subject.ts";
 
-const appOf = ({ seed }: Plan): KvApp => kvApp({ durable: seed % 3 === 0 });
+/** Every third seed uses a store that survives crashes. */
+const DURABLE_SEED_INTERVAL = 3;
+/** Every fifth seed uses Redis clients. */
+const REDIS_SEED_INTERVAL = 5;
 
+function appOf({ seed }: Plan): KvApp {
+  return kvApp({ durable: seed % DURABLE_SEED_INTERVAL === 0 });
+}
+
+/** RaftKV with clients that call the node's methods directly. */
 const librarySubject = subjectOf(appOf, { toLines: (operations) => toPorcupine(kvHistory(operations)) });
 
 /** RaftKV with Redis clients for every seed. */
@@ -18,14 +26,23 @@ export const redisSubject: Subject = {
   async run(plan, recording) {
     await loadLua();
     let clients: RedisWorkload | undefined;
-    const workload = (world: KvWorld): RedisWorkload => clients = new RedisWorkload(world);
+    const workload = (world: KvWorld): RedisWorkload => {
+      clients = new RedisWorkload(world);
+      return clients;
+    };
     const outcome = await runPlan(appOf(plan), plan, recording?.hooks(workload) ?? { workload });
-    const history = () => toPorcupine(clients?.history.operations.filter(({ key }) => STRING_KEYS.includes(key)) ?? []);
+    const history = (): string => {
+      const operations = clients?.history.operations ?? [];
+      return toPorcupine(operations.filter(({ key }) => STRING_KEYS.includes(key)));
+    };
     return { outcome, history };
   },
 };
 
-/** The lasting phase brings library clients of its own, which cannot share a history with Redis clients. */
 export const subject: Subject = {
-  run: (plan, recording) => (plan.seed % 5 === 0 && !plan.lasting ? redisSubject : librarySubject).run(plan, recording),
+  run(plan, recording) {
+    // A plan with a lasting fault brings library clients of its own, which cannot share a history with Redis clients.
+    const usesRedis = plan.seed % REDIS_SEED_INTERVAL === 0 && !plan.lasting;
+    return (usesRedis ? redisSubject : librarySubject).run(plan, recording);
+  },
 };

@@ -20,38 +20,61 @@ export interface SeedBatch {
 /** Runs the seeds, and resolves when every started seed has been passed to `take`. */
 export async function runSeeds({ workers, job, seeds, take, shouldContinue }: SeedBatch): Promise<void> {
   // Bundles and compiled executables may lack the worker's file. Seeds then run on this thread, one at a time.
-  const hasWorker = WORKER_URL.protocol !== "file:" || existsSync(WORKER_URL);
-  const done = new Map<number, SeedResult>();
-  let begun = 0;
-  let taken = 0;
-  let taking = Promise.resolve();
-  let broken = false;
-  const takeInOrder = async (): Promise<void> => {
-    for (let next = done.get(taken); next !== undefined; next = done.get(taken)) {
-      done.delete(taken++);
-      await take(next);
-    }
-  };
-  const work = async (): Promise<void> => {
-    const worker = hasWorker ? new SeedWorker(job) : null;
+  const canUseWorkers = WORKER_URL.protocol !== "file:" || existsSync(WORKER_URL);
+  const results = new OrderedResults(take);
+  let startedSeeds = 0;
+  let hasFailed = false;
+
+  async function runOneAfterAnother(): Promise<void> {
+    const worker = canUseWorkers ? new SeedWorker(job) : null;
     try {
-      while (!broken && shouldContinue()) {
+      while (!hasFailed && shouldContinue()) {
         const next = seeds.next();
         if (next.done) return;
-        const number = begun++;
-        done.set(number, await (worker?.run(next.value) ?? runSeed(job, next.value)));
-        taking = taking.then(takeInOrder);
-        await taking;
+        const position = startedSeeds++;
+        const result = await (worker?.run(next.value) ?? runSeed(job, next.value));
+        await results.add(position, result);
       }
     } catch (error) {
-      broken = true;
+      hasFailed = true;
       throw error;
     } finally {
       worker?.close();
     }
-  };
-  const ends = await Promise.allSettled(Array.from({ length: hasWorker ? workers : 1 }, work));
-  for (const end of ends) if (end.status === "rejected") throw end.reason;
+  }
+
+  const loops = Array.from({ length: canUseWorkers ? workers : 1 }, runOneAfterAnother);
+  for (const outcome of await Promise.allSettled(loops)) {
+    if (outcome.status === "rejected") throw outcome.reason;
+  }
+}
+
+/** Passes results on one at a time, in the order in which their seeds were started. */
+class OrderedResults {
+  readonly #take: SeedBatch["take"];
+  readonly #waiting = new Map<number, SeedResult>();
+  #nextPosition = 0;
+  #draining = Promise.resolve();
+
+  constructor(take: SeedBatch["take"]) {
+    this.#take = take;
+  }
+
+  /** Resolves when every result that no earlier seed holds back has been passed on. */
+  add(position: number, result: SeedResult): Promise<void> {
+    this.#waiting.set(position, result);
+    this.#draining = this.#draining.then(() => this.#drain());
+    return this.#draining;
+  }
+
+  async #drain(): Promise<void> {
+    while (true) {
+      const result = this.#waiting.get(this.#nextPosition);
+      if (result === undefined) return;
+      this.#waiting.delete(this.#nextPosition++);
+      await this.#take(result);
+    }
+  }
 }
 
 class SeedWorker {

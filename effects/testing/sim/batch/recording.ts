@@ -7,11 +7,8 @@ import type { Disk } from "../../../base/disk/disk.ts";
 import { type MemoryDisk, memoryDisk } from "../../../base/disk/memory_disk.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import { diskFiles } from "../../../recording/disk_files.ts";
-import { fileRecorder } from "../../../recording/public.ts";
 import type { RunHooks, WorkloadMaker } from "../workload.ts";
-
-/** The maximum number of steps buffered between writes. */
-const MAX_BUFFERED_STEPS = 1_000;
+import { SimulationRecorder } from "./simulation_recorder.ts";
 
 /** The recordings of all nodes of one run. */
 export class RunRecording {
@@ -39,7 +36,7 @@ export class RunRecording {
 
   /** Creates a recorder for one start of node `id`, continuing that node's recording. */
   recorder(id: NodeId): Recorder {
-    this.#recorders.get(id)?.write();
+    this.#recorders.get(id)?.flush();
     const recorder = new SimulationRecorder(
       { disk: withoutLocking(this.#disk), folder: nodeDirName(id) },
       () => this.#now(),
@@ -52,17 +49,22 @@ export class RunRecording {
    * Flushes the recordings and copies them to one subdirectory of `folder` per node, replacing those of an earlier run.
    */
   async copyTo(folder: string): Promise<void> {
-    for (
-      let id = 1;
-      await removeIfExists(`${folder}/${nodeDirName(id)}`) || id < Math.max(...this.#recorders.keys());
-      id++
-    );
+    await this.#removeEarlierRun(folder);
     for (const [id, recorder] of this.#recorders) {
-      recorder.write();
+      recorder.flush();
       await mkdir(`${folder}/${nodeDirName(id)}`, { recursive: true });
       for (const { name, chunks } of diskFiles(this.#disk, nodeDirName(id))) {
         await writeFile(`${folder}/${name}`, chunks());
       }
+    }
+  }
+
+  /** The earlier run may have had more nodes, so this continues past the highest ID until a directory is missing. */
+  async #removeEarlierRun(folder: string): Promise<void> {
+    const highestId = Math.max(...this.#recorders.keys());
+    for (let id = 1; true; id++) {
+      const existed = await removeIfExists(`${folder}/${nodeDirName(id)}`);
+      if (!existed && id >= highestId) return;
     }
   }
 }
@@ -93,69 +95,4 @@ function withoutLocking(disk: Disk): Disk {
     syncFolder: (folder) => disk.syncFolder(folder),
     lock: () => O.some(() => {}),
   };
-}
-
-/** Writes without timers of the simulated clock, so that a run is the same with and without a recorder. */
-class SimulationRecorder implements Recorder {
-  readonly #inner: Recorder;
-  readonly #clock: ManualClock;
-  #steps = 0;
-  /** The millisecond of the last step. */
-  #at = 0;
-
-  constructor(place: { readonly disk: Disk; readonly folder: string }, now: () => number) {
-    const clock = new ManualClock(now);
-    this.#clock = clock;
-    // Use simulated time as wall time, so that all nodes' recordings share one clock.
-    const wall = (): string => new Date(now()).toISOString();
-    this.#inner = fileRecorder({ ...place, clock, wall, maxBytes: Infinity, bufferBytes: Infinity });
-  }
-
-  begin(...start: Parameters<Recorder["begin"]>): void {
-    this.#inner.begin(...start);
-  }
-
-  folded(...step: Parameters<Recorder["folded"]>): void {
-    // A batch is stamped with the time of its first step, so flush when the time changes.
-    const at = Math.floor(this.#clock.now());
-    if (at !== this.#at || ++this.#steps % MAX_BUFFERED_STEPS === 0) this.write();
-    this.#at = at;
-    this.#inner.folded(...step);
-  }
-
-  /** Flushes all buffered steps. */
-  write(): void {
-    this.#clock.run();
-  }
-
-  close(why?: string): Promise<void> {
-    this.write();
-    const closed = this.#inner.close(why);
-    this.write();
-    return closed;
-  }
-}
-
-/** A clock whose callbacks run when `run` is called. */
-class ManualClock implements Clock {
-  readonly now: () => number;
-  #callbacks: (() => void)[] = [];
-
-  constructor(now: () => number) {
-    this.now = now;
-  }
-
-  after(_ms: number, callback: () => void): () => void {
-    this.soon(callback);
-    return () => this.#callbacks = this.#callbacks.filter((other) => other !== callback);
-  }
-
-  soon(callback: () => void): void {
-    this.#callbacks.push(callback);
-  }
-
-  /** Runs all pending callbacks, including those scheduled meanwhile. */
-  run(): void {
-    for (let next = this.#callbacks.shift(); next !== undefined; next = this.#callbacks.shift()) next();
-  }
 }

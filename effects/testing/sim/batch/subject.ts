@@ -1,4 +1,5 @@
-// An application and its clients, as the `simulate` command runs them.
+// A subject is what the `simulate` command tests: an application together with its clients. A worker thread loads it from
+// a module that exports it as `subject`.
 import type { App } from "../app.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
 import { type ClientWorkload, clientWorkload } from "../clients/workload.ts";
@@ -25,6 +26,7 @@ export interface SubjectOptions<Command, Reply, Query, Answer> {
   readonly toLines?: (operations: readonly ClientOperation<Command, Reply, Query, Answer>[]) => string;
 }
 
+/** A subject whose clients are the simulator's standard ones. */
 export function subjectOf<Command, Reply, Query, Answer>(
   app: (plan: Plan) => App<Command, Reply, Query, Answer>,
   { toLines = () => "" }: SubjectOptions<Command, Reply, Query, Answer> = {},
@@ -32,7 +34,10 @@ export function subjectOf<Command, Reply, Query, Answer>(
   return {
     async run(plan, recording) {
       let clients: ClientWorkload<Command, Reply, Query, Answer> | null = null;
-      const workload = (world: SimWorld<Command, Reply, Query, Answer>) => clients = clientWorkload(world);
+      const workload = (world: SimWorld<Command, Reply, Query, Answer>) => {
+        clients = clientWorkload(world);
+        return clients;
+      };
       const outcome = await runPlan(app(plan), plan, recording?.hooks(workload) ?? { workload });
       return { outcome, history: () => toLines(clients?.operations ?? []) };
     },

@@ -1,4 +1,4 @@
-// Aggregates the results of seeds as they arrive.
+// Adds up the results of a batch of seeds as they arrive, for the summary that `simulate` prints at the end.
 import type { FailedOutcome, Tally } from "../observe/outcome.ts";
 import type { SeedRange } from "../plan/seeds.ts";
 import { addTallies, emptyTally } from "../observe/tally.ts";
@@ -10,7 +10,7 @@ export class BatchTotals {
   readonly failed: FailedOutcome[] = [];
   readonly #ranges: SeedRange[] = [];
 
-  /** The seeds that were run. */
+  /** The seeds that were run, with consecutive ones merged into a range. */
   get ranges(): readonly SeedRange[] {
     return this.#ranges;
   }

@@ -1,11 +1,10 @@
-// Checks that a membership change does not interrupt a healthy cluster for longer than a leadership transfer takes. A
-// leader that loses its vote without a transfer steps down, and the others then wait for their election timeout.
+// Checks that a membership change does not interrupt a healthy cluster for longer than a leadership transfer takes. The
+// bug that this catches: a leader that loses its vote without a transfer steps down, and the others then wait for their
+// election timeout. Only plans with `STRICT_CHANGES` have this check.
 //
-// The limit is one heartbeat, and eight times the plan's longest delay and fsync. A change in which no voter keeps its
-// vote gets ten election timeouts. Once a run has had another fault, its changes are excused and counted. The
-// excuse of a crash or a partition expires twenty election timeouts after its end.
-// A test may instead declare one member `impaired`, which excuses nothing, and may watch a transfer as an empty change.
-// Only plans with `STRICT_CHANGES` have this check.
+// Any other fault can explain a pause, so a change during one is counted as excused and not measured. A crash or a
+// partition excuses changes until twenty election timeouts after its end, and other faults for the rest of the run.
+// A test that wants a slow member without that excuse sets `impaired`. It may also watch a transfer, as an empty change.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -26,14 +25,15 @@ interface CheckedWorld extends Pick<FaultyWorld, "clock" | "configuration" | "fa
 }
 
 /** A change that is in progress, or after which the cluster has not served yet. */
-interface Watched {
+interface WatchedChange {
   readonly allowedMs: number;
   hasEnded: boolean;
   /** False until the first election is over, which the change has not caused. */
   hasServed: boolean;
+  /** How long the current pause has lasted. */
   pauseMs: number;
   /** When the cluster was last seen waiting for a leader, or null if it was doing something else. */
-  waitedAt: number | null;
+  lastWaitingAt: number | null;
 }
 
 export class ChangePauses implements Check {
@@ -42,7 +42,7 @@ export class ChangePauses implements Check {
   /** A member that is slow, silent or stopped. The others must not wait for it, not even for its state machine. */
   impaired: NodeId | null = null;
   readonly #world: CheckedWorld;
-  #watched: readonly Watched[] = [];
+  #watched: readonly WatchedChange[] = [];
 
   constructor(world: CheckedWorld) {
     this.#world = world;
@@ -54,7 +54,7 @@ export class ChangePauses implements Check {
     const keepsVote = (id: number): boolean => !changes.remove?.includes(id) && !changes.learners?.has(id);
     // Only a voter can be a leader's successor, so a change that replaces all voters takes an election.
     const allowedMs = configuration?.voters.some(keepsVote) ? transferMs(plan) : boundMs(plan.electionMs);
-    const watched = { allowedMs, hasEnded: false, hasServed: false, pauseMs: 0, waitedAt: null };
+    const watched = { allowedMs, hasEnded: false, hasServed: false, pauseMs: 0, lastWaitingAt: null };
     this.#watched = [...this.#watched, watched];
     this.stepped();
     const outcome = await change();
@@ -69,7 +69,7 @@ export class ChangePauses implements Check {
       this.counted.excused += this.#watched.length;
       this.#watched = [];
     } else if (acceptsWrites(leader?.node ?? null)) {
-      for (const watched of this.#watched) Object.assign(watched, { hasServed: true, pauseMs: 0, waitedAt: null });
+      for (const watched of this.#watched) Object.assign(watched, { hasServed: true, pauseMs: 0, lastWaitingAt: null });
       this.counted.verified += this.#watched.filter(({ hasEnded }) => hasEnded).length;
       this.#watched = this.#watched.filter(({ hasEnded }) => !hasEnded);
     } else {
@@ -78,14 +78,15 @@ export class ChangePauses implements Check {
   }
 
   /** A successor must apply its entries before it campaigns. That time is the application's, and is not counted. */
-  #measure(watched: Watched): void {
+  #measure(watched: WatchedChange): void {
     const { clock, up } = this.#world;
     const now = clock.now();
-    watched.pauseMs += now - (watched.waitedAt ?? now);
+    watched.pauseMs += now - (watched.lastWaitingAt ?? now);
     const isApplying = up.some(({ id, node }) => id !== this.impaired && node !== null && node.applied < node.commit);
-    watched.waitedAt = isApplying ? null : now;
+    watched.lastWaitingAt = isApplying ? null : now;
     if (watched.pauseMs <= watched.allowedMs) return;
-    const [pauseMs, allowedMs] = [watched.pauseMs, watched.allowedMs].map(Math.round);
+    const pauseMs = Math.round(watched.pauseMs);
+    const allowedMs = Math.round(watched.allowedMs);
     this.#world.fail(
       CHANGE_PAUSES_BRIEFLY,
       `no leader accepted writes for ${pauseMs} ms, but ${allowedMs} ms are allowed`,
@@ -94,8 +95,11 @@ export class ChangePauses implements Check {
 }
 
 /** A transfer may also wait for a heartbeat, to learn how far its target is. */
-function transferMs({ faults: { delayMs, syncMs }, heartbeatMs }: Plan): number {
-  return heartbeatMs + TRANSFER_ROUND_TRIPS * 2 * (delayMs[1] + syncMs[1]);
+function transferMs({ faults, heartbeatMs }: Plan): number {
+  const [, maxDelayMs] = faults.delayMs;
+  const [, maxSyncMs] = faults.syncMs;
+  const roundTripMs = 2 * (maxDelayMs + maxSyncMs);
+  return heartbeatMs + TRANSFER_ROUND_TRIPS * roundTripMs;
 }
 
 function acceptsWrites(node: Node | null): boolean {

@@ -48,7 +48,7 @@ export class ConfirmedChanges implements Check {
   stepped({ after, before, message }: Stepped): void {
     if (message.type !== "ApplyConfChange" || before.role !== "leader") return;
     const { commit, configuration, log, term } = after;
-    const isSame = !isJoint(before.configuration) && `${before.configuration.voters}` === `${configuration.voters}`;
+    const isSame = !isJoint(before.configuration) && areSameVoters(before.configuration.voters, configuration.voters);
     if (isSame || isJoint(configuration)) return;
     const entry = log.slice(log.first, commit).findLast(isConfChange);
     if (entry !== undefined) this.#applied.push({ voters: configuration.voters, index: entry.index, term });
@@ -72,7 +72,7 @@ export class ConfirmedChanges implements Check {
     report?.(outcome);
     if (E.isLeft(outcome)) return;
     const voters = outcome.right.voters.toSorted((a, b) => a - b);
-    const change = this.#applied.findLast((one) => `${one.voters}` === `${voters}`);
+    const change = this.#applied.findLast((applied) => areSameVoters(applied.voters, voters));
     const mayExcuse = world.hasHadFaults || !(STRICT_CHANGES in world.plan);
     const fail = (what: string): void =>
       world.fail(CHANGE_SURVIVES, `node ${host.id} confirmed the voters ${voters.join(", ")}, but ${what}`);
@@ -83,19 +83,22 @@ export class ConfirmedChanges implements Check {
       this.counted.excused++;
       return;
     }
-    const term = Math.max(change.term, termAtStart);
-    const hasLostLeader = world.leader?.node?.term !== term || world.hosts.some(({ node }) => (node?.term ?? 0) > term);
+
+    // The excuse describes this moment, so it is chosen before the disks are read.
     let excuse: string | null = null;
     if (hasStopped || host.raft !== raft) excuse = "its node has stopped";
     else if ((world.clock.now() - startedAt) * host.rate >= timeoutMs - 1) excuse = "its deadline has passed";
-    else if (hasLostLeader) excuse = "its leader is lost";
-    const informed = await this.#informed(change);
+    else if (this.#hasLostLeaderOf(Math.max(change.term, termAtStart))) excuse = "its leader is lost";
+
+    const informed = await this.#informedVoters(change);
     const corrupt = voters.filter((id) => !informed.includes(id) && world.hosts[id - 1].diskFaults.has("flippedBits"));
-    if (2 * informed.length > voters.length) {
+    const isMajority = (count: number): boolean => 2 * count > voters.length;
+    const removesNobody = (changes.remove ?? []).length === 0;
+    if (isMajority(informed.length)) {
       this.counted.verified++;
-    } else if (2 * (informed.length + corrupt.length) > voters.length) {
+    } else if (isMajority(informed.length + corrupt.length)) {
       this.counted.excused++;
-    } else if (excuse !== null && mayExcuse && (changes.remove ?? []).length === 0) {
+    } else if (excuse !== null && mayExcuse && removesNobody) {
       this.counted.excused++;
       world.tell(`The change has succeeded without a confirmation, because ${excuse}.`);
     } else {
@@ -103,8 +106,13 @@ export class ConfirmedChanges implements Check {
     }
   }
 
+  #hasLostLeaderOf(term: number): boolean {
+    const { hosts, leader } = this.#world;
+    return leader?.node?.term !== term || hosts.some(({ node }) => (node?.term ?? 0) > term);
+  }
+
   /** The voters that would know of `change` after a power failure now. */
-  async #informed({ index, voters }: AppliedChange): Promise<readonly NodeId[]> {
+  async #informedVoters({ index, voters }: AppliedChange): Promise<readonly NodeId[]> {
     const { clock, hosts } = this.#world;
     const answers = await Promise.all(voters.map(async (id) => {
       const found = await inspectDisk(hosts[id - 1].disk, clock);
@@ -112,4 +120,9 @@ export class ConfirmedChanges implements Check {
     }));
     return voters.filter((_, i) => answers[i]);
   }
+}
+
+/** Both lists must be sorted. */
+function areSameVoters(a: readonly NodeId[], b: readonly NodeId[]): boolean {
+  return a.join() === b.join();
 }

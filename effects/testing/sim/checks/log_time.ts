@@ -1,4 +1,5 @@
-// Checks that log time follows true time despite one wrong clock, and that deadlines fire without writes.
+// Checks log time, the clock that the leader writes into the log and by which state machines expire their state. It
+// must follow true time although one node's clock is wrong, and deadlines must fire even when nobody writes.
 import { trueDate } from "../simulated_host/host_clock.ts";
 import type { SimWorld } from "../workload.ts";
 import { eventually } from "./eventually.ts";
@@ -22,12 +23,12 @@ export function checkNotAhead<C, R, Q, A>(world: SimWorld<C, R, Q, A>): void {
 export async function checkExpiry<C, R, Q, A>(world: SimWorld<C, R, Q, A>): Promise<void> {
   const due = world.leader?.machine?.due?.() ?? null;
   if (due === null || due > trueDate(world.clock) + MAX_EXPIRY_WAIT_MS) return;
-  const overdue = () =>
+  const findOverdueHost = () =>
     world.hosts.find(({ machine, raft }) =>
       raft !== null && machine?.due?.() === due && (raft.status().time ?? 0) < due
     );
-  if (await eventually(world, () => overdue() === undefined, MAX_EXPIRY_WAIT_MS + TOLERANCE_MS)) return;
-  world.fail("Log Time", `the deadline ${due} has not fired on node ${overdue()?.id} after healing`);
+  if (await eventually(world, () => findOverdueHost() === undefined, MAX_EXPIRY_WAIT_MS + TOLERANCE_MS)) return;
+  world.fail("Log Time", `the deadline ${due} has not fired on node ${findOverdueHost()?.id} after healing`);
 }
 
 /** A linearizable read must not see a state whose deadline had passed when the read was called. */
@@ -36,6 +37,8 @@ export function checkNotExpired<Q, A>(
   calledAt: number,
   report: ReportViolation,
 ): void {
-  if (typeof due !== "number" || due <= (seen?.at?.time ?? 0) || calledAt - due <= TOLERANCE_MS) return;
+  if (typeof due !== "number") return;
+  const hasDeadlineFired = due <= (seen?.at?.time ?? 0);
+  if (hasDeadlineFired || calledAt - due <= TOLERANCE_MS) return;
   report("Log Time", `node ${node} answers a read from a state that expired ${Math.round(calledAt - due)} ms ago`);
 }

@@ -1,7 +1,10 @@
 // Checks real-time order: an operation that completed before another was invoked must precede it in the log.
+//
+// Each response proves that some number of commands has been applied. An operation notes the highest such bound when it
+// is invoked, and must take effect after that many commands.
 import type { ReportViolation } from "./guarantees.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
-import type { Sequence } from "./sequence.ts";
+import { NOT_APPLIED, type Sequence } from "./sequence.ts";
 import { show } from "./values.ts";
 
 /** A lower bound on the number of applied commands, and the response that proves it. */
@@ -13,8 +16,9 @@ interface LowerBound {
 export class RealTimeOrderCheck<C, R, Q, A> {
   readonly #sequence: Sequence<C>;
   readonly #report: ReportViolation;
-  readonly #floors = new Map<number, LowerBound>();
-  #floor: LowerBound = { count: 0, because: "" };
+  /** The bound at the invocation of each operation, by its number. */
+  readonly #boundsAtCall = new Map<number, LowerBound>();
+  #bound: LowerBound = { count: 0, because: "" };
 
   constructor(sequence: Sequence<C>, report: ReportViolation) {
     this.#sequence = sequence;
@@ -23,13 +27,13 @@ export class RealTimeOrderCheck<C, R, Q, A> {
 
   /** Records an invocation, which must be ordered after all completed operations. */
   called({ number }: ClientOperation<C, R, Q, A>): void {
-    this.#floors.set(number, this.#floor);
+    this.#boundsAtCall.set(number, this.#bound);
   }
 
   /** Checks a completed operation and raises the lower bound. */
   answered(operation: ClientOperation<C, R, Q, A>): void {
     this.#check(operation);
-    this.#floor = raiseBound(this.#floor, operation, this.#sequence);
+    this.#bound = raiseBound(this.#bound, operation, this.#sequence);
   }
 
   /** Checks operations with an unknown outcome and the order within sessions. Call at the end of a run. */
@@ -39,8 +43,8 @@ export class RealTimeOrderCheck<C, R, Q, A> {
   }
 
   #check(operation: ClientOperation<C, R, Q, A>): void {
-    const floor = this.#floors.get(operation.number);
-    if (floor !== undefined) checkOrder(operation, floor, this.#sequence, this.#report);
+    const bound = this.#boundsAtCall.get(operation.number);
+    if (bound !== undefined) checkOrder(operation, bound, this.#sequence, this.#report);
   }
 }
 
@@ -53,26 +57,26 @@ function checkOrder<C, R, Q, A>(
   const name = describeOperation(operation);
   if (operation.type === "Read") {
     if (operation.seen === null || operation.seen.to >= count) return;
-    const sentence = `${name} saw only ${operation.seen.to} commands, although ${because} before it was called`;
-    return report("Real-Time Order", sentence);
+    const message = `${name} saw only ${operation.seen.to} commands, although ${because} before it was called`;
+    return report("Real-Time Order", message);
   }
   const position = sequence.positionOf(operation.number);
-  if (position === 0 || position > count) return;
+  if (position === NOT_APPLIED || position > count) return;
   report("Real-Time Order", `${name} is command ${position}, although ${because} before it was called`);
 }
 
 function raiseBound<C, R, Q, A>(
-  floor: LowerBound,
+  bound: LowerBound,
   operation: ClientOperation<C, R, Q, A>,
   sequence: Sequence<C>,
 ): LowerBound {
   const name = describeOperation(operation);
   if (operation.type === "Write") {
     const count = sequence.positionOf(operation.number);
-    return count > floor.count ? { count, because: `${name} was answered as command ${count}` } : floor;
+    return count > bound.count ? { count, because: `${name} was answered as command ${count}` } : bound;
   }
   const count = operation.seen?.from ?? 0;
-  return count > floor.count ? { count, because: `${name} saw ${count} commands` } : floor;
+  return count > bound.count ? { count, because: `${name} saw ${count} commands` } : bound;
 }
 
 function checkSessionOrder<C, R, Q, A>(
@@ -80,12 +84,12 @@ function checkSessionOrder<C, R, Q, A>(
   sequence: Sequence<C>,
   report: ReportViolation,
 ): void {
-  const last = new Map<string, { readonly position: number; readonly name: string }>();
+  const latestBySession = new Map<string, { readonly position: number; readonly name: string }>();
   for (const operation of operations) {
     if (operation.type === "Read" || operation.session === null) continue;
     const position = sequence.positionOf(operation.number);
-    if (position === 0) continue;
-    const before = last.get(operation.session.name);
+    if (position === NOT_APPLIED) continue;
+    const before = latestBySession.get(operation.session.name);
     const name = describeOperation(operation);
     if (before !== undefined && before.position > position) {
       report(
@@ -93,7 +97,7 @@ function checkSessionOrder<C, R, Q, A>(
         `${name} is command ${position}, but its predecessor, ${before.name}, is command ${before.position}`,
       );
     }
-    last.set(operation.session.name, { position, name });
+    latestBySession.set(operation.session.name, { position, name });
   }
 }
 

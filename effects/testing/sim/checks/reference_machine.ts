@@ -1,5 +1,8 @@
 // Applies all commands to a single reference state machine, which must give the same replies and query results as the
 // cluster.
+//
+// A read that overlapped an `apply` may have seen any state from `seen.from` to `seen.to` commands. It is compared with
+// each of those states in turn, and fails only if none matches.
 import { groupBy } from "../../../base/group_by.ts";
 import { beginAt, managedOf } from "../../../machine/managed.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
@@ -11,7 +14,7 @@ import { equalReplies } from "../../../machine/marks/comparable_reply.ts";
 import type { AppliedCommand, TimeAdvance } from "./sequence.ts";
 
 /**
- * Replays `commands` and the time advances in `passed` on an empty reference machine, comparing its replies and answers
+ * Replays `commands` and the time advances in `timeAdvances` on an empty reference machine, comparing its replies and answers
  * with the cluster's.
  */
 export async function checkAgainstReference<C, R, Q, A>(
@@ -19,22 +22,22 @@ export async function checkAgainstReference<C, R, Q, A>(
   commands: readonly AppliedCommand<C>[],
   operations: readonly ClientOperation<C, R, Q, A>[],
   report: ReportViolation,
-  passed: readonly TimeAdvance[] = [],
+  timeAdvances: readonly TimeAdvance[] = [],
 ): Promise<void> {
-  const reads = groupBy(completedReads(operations), ({ seen }) => seen.from);
-  const times = groupBy(passed, ({ count }) => count);
+  const readsByFirstState = groupBy(completedReads(operations), ({ seen }) => seen.from);
+  const advancesByCount = groupBy(timeAdvances, ({ count }) => count);
   const versions = managedOf(machine)?.versions;
   beginAt(machine, { hasExactInitial: true });
-  let waiting: readonly CompletedRead<Q, A>[] = [];
+  let unmatched: readonly CompletedRead<Q, A>[] = [];
   for (let count = 0; count <= commands.length; count++) {
     if (count > 0) await applyAndCompare(machine, commands[count - 1], count, report);
-    waiting = [...waiting, ...reads.get(count) ?? []];
-    for (const { change, time } of times.get(count) ?? []) {
-      waiting = await mismatchedReads(machine, waiting);
+    unmatched = [...unmatched, ...readsByFirstState.get(count) ?? []];
+    for (const { change, time } of advancesByCount.get(count) ?? []) {
+      unmatched = await mismatchedReads(machine, unmatched);
       if (change !== undefined) await versions?.switchTo({ ...change, time });
       await machine.apply({ commands: [], index: commands[count - 1]?.index ?? 0, time, records: () => [] });
     }
-    waiting = await compareReads(machine, waiting, count, report);
+    unmatched = await compareReads(machine, unmatched, count, report);
   }
 }
 
@@ -64,11 +67,11 @@ async function applyAndCompare<C, R, Q, A>(
   count: number,
   report: ReportViolation,
 ): Promise<void> {
-  const reference = await applySingle(machine, command, { index, time });
-  if (equalReplies(reference, reply)) return;
-  const sentence = `node ${by} replied ${show(reply)} to command ${count}, ` +
-    `${show(command)}, but the reference machine replied ${show(reference)}`;
-  report("Same as One Machine", sentence);
+  const expected = await applySingle(machine, command, { index, time });
+  if (equalReplies(expected, reply)) return;
+  const message = `node ${by} replied ${show(reply)} to command ${count}, ` +
+    `${show(command)}, but the reference machine replied ${show(expected)}`;
+  report("Same as One Machine", message);
 }
 
 /** Compares reads with the current state, and returns the reads that may have seen a later state. */
@@ -78,15 +81,15 @@ async function compareReads<C, R, Q, A>(
   count: number,
   report: ReportViolation,
 ): Promise<readonly CompletedRead<Q, A>[]> {
-  const others = await mismatchedReads(machine, reads);
-  for (const read of others.filter(({ seen }) => seen.to <= count)) {
-    const sentence = `${describeOperation(read)} returned ${show(read.seen.answer)} after ${count} commands`;
+  const mismatched = await mismatchedReads(machine, reads);
+  for (const read of mismatched.filter(({ seen }) => seen.to <= count)) {
+    const message = `${describeOperation(read)} returned ${show(read.seen.answer)} after ${count} commands`;
     report(
       "Same as One Machine",
-      `${sentence}, but the reference machine answers ${show(await repeatQuery(machine, read))}`,
+      `${message}, but the reference machine answers ${show(await repeatQuery(machine, read))}`,
     );
   }
-  return others.filter(({ seen }) => seen.to > count);
+  return mismatched.filter(({ seen }) => seen.to > count);
 }
 
 /** The reads that `machine` answers differently. */
@@ -94,9 +97,11 @@ async function mismatchedReads<C, R, Q, A>(
   machine: StateMachine<C, R, Q, A>,
   reads: readonly CompletedRead<Q, A>[],
 ): Promise<readonly CompletedRead<Q, A>[]> {
-  const others: CompletedRead<Q, A>[] = [];
-  for (const read of reads) if (!deepEqual(await repeatQuery(machine, read), read.seen.answer)) others.push(read);
-  return others;
+  const mismatched: CompletedRead<Q, A>[] = [];
+  for (const read of reads) {
+    if (!deepEqual(await repeatQuery(machine, read), read.seen.answer)) mismatched.push(read);
+  }
+  return mismatched;
 }
 
 function repeatQuery<C, R, Q, A>(

@@ -12,7 +12,7 @@ import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
 import { tagCommand, untagCommand } from "./tagged_command.ts";
 import { tryClone } from "./values.ts";
-import { Sequence } from "./sequence.ts";
+import { Sequence, UNTRACKED } from "./sequence.ts";
 import { overriding } from "../overriding.ts";
 
 /** A read in flight, with the state machine's answer once there is one. */
@@ -50,8 +50,8 @@ export class Replicas<Command, Reply, Query, Answer> {
   readonly sequence: Sequence<Command>;
   readonly #report: ReportViolation;
   readonly #newest = new Map<NodeId, InstrumentedMachine<Command, Reply, Query, Answer>>();
-  readonly #pending = new Set<PendingRead<Query, Answer>>();
-  readonly #proposed = new Set<PendingProposal<Command>>();
+  readonly #pendingReads = new Set<PendingRead<Query, Answer>>();
+  readonly #proposals = new Set<PendingProposal<Command>>();
   /** The latest result of `due` on any replica, by command count and log time. */
   readonly #deadlines = new Map<string, number>();
   #paused: Promise<void> | null = null;
@@ -80,18 +80,18 @@ export class Replicas<Command, Reply, Query, Answer> {
    * false if an identical command of another operation is still waiting to be encoded.
    */
   propose(node: NodeId, command: Command, operation: number): boolean {
-    for (const other of this.#proposed) {
+    for (const other of this.#proposals) {
       if (other.node !== node || !Object.is(other.command, command)) continue;
       if (other.operation !== operation) return false;
     }
-    this.#proposed.add({ node, command, operation });
+    this.#proposals.add({ node, command, operation });
     return true;
   }
 
   /** Undoes `propose` when the request ends. */
   withdraw(node: NodeId, operation: number): void {
-    for (const proposed of this.#proposed) {
-      if (proposed.node === node && proposed.operation === operation) this.#proposed.delete(proposed);
+    for (const proposal of this.#proposals) {
+      if (proposal.node === node && proposal.operation === operation) this.#proposals.delete(proposal);
     }
   }
 
@@ -100,20 +100,20 @@ export class Replicas<Command, Reply, Query, Answer> {
   }
 
   /** Whether a read with this query is in flight on this node. */
-  isAsked(node: NodeId, query: Query): boolean {
-    for (const pending of this.#pending) if (pending.node === node && Object.is(pending.query, query)) return true;
+  isReadPending(node: NodeId, query: Query): boolean {
+    for (const pending of this.#pendingReads) if (pending.node === node && Object.is(pending.query, query)) return true;
     return false;
   }
 
   /** Registers a read until `finish` is called. */
   expect(node: NodeId, query: Query): PendingRead<Query, Answer> {
     const pending = { node, query, seen: null };
-    this.#pending.add(pending);
+    this.#pendingReads.add(pending);
     return pending;
   }
 
   finish(pending: PendingRead<Query, Answer>): void {
-    this.#pending.delete(pending);
+    this.#pendingReads.delete(pending);
   }
 
   /** Returns an instrumented wrapper of `machine` for node `id`. */
@@ -123,21 +123,21 @@ export class Replicas<Command, Reply, Query, Answer> {
   ): StateMachine<Command, Reply, Query, Answer> {
     const index = machine.durability?.index ?? 0;
     const done = this.sequence.countAt(index);
-    const watched: InstrumentedMachine<Command, Reply, Query, Answer> = {
+    const replica: InstrumentedMachine<Command, Reply, Query, Answer> = {
       machine,
       done,
       begun: done,
       index,
       time: null,
     };
-    this.#newest.set(id, watched);
+    this.#newest.set(id, replica);
     const managed = managedOf(machine);
     return {
-      codec: { command: this.#numbered(id, machine.codec.command), reply: machine.codec.reply },
-      apply: (batch) => this.#paused?.then(() => this.#apply(id, watched, batch)) ?? this.#apply(id, watched, batch),
-      query: (query, at) => this.#query(id, watched, { query, at }),
-      snapshot: () => prefixCommandCount(watched.done, machine.snapshot()),
-      restore: (chunks, at) => this.#restore(id, watched, chunks, at),
+      codec: { command: this.#numberingCodec(id, machine.codec.command), reply: machine.codec.reply },
+      apply: (batch) => this.#paused?.then(() => this.#apply(id, replica, batch)) ?? this.#apply(id, replica, batch),
+      query: (query, at) => this.#query(id, replica, { query, at }),
+      snapshot: () => prefixCommandCount(replica.done, machine.snapshot()),
+      restore: (chunks, at) => this.#restore(id, replica, chunks, at),
       get durability() {
         return machine.durability;
       },
@@ -145,10 +145,10 @@ export class Replicas<Command, Reply, Query, Answer> {
       endsBatch: (command) => machine.endsBatch?.(untagCommand(command).command) ?? false,
       digest: machine.digest?.bind(machine),
       ...hasFixedRules(machine) && { [HAS_FIXED_RULES]: true },
-      [MANAGED]: managed === null ? undefined : this.#watchManaged(id, watched, managed),
+      [MANAGED]: managed === null ? undefined : this.#watchManaged(id, replica, managed),
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
-        this.#bestDeadline(watched, due);
+        this.#bestDeadline(replica, due);
         return due;
       },
     };
@@ -156,23 +156,23 @@ export class Replicas<Command, Reply, Query, Answer> {
 
   #watchManaged(
     id: NodeId,
-    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
+    replica: InstrumentedMachine<Command, Reply, Query, Answer>,
     managed: ManagedMachine,
   ): ManagedMachine {
     const { versions } = managed;
     const isProposed = (value: unknown): boolean =>
-      [...this.#proposed].some(({ command }) => Object.is(command, value));
+      [...this.#proposals].some(({ command }) => Object.is(command, value));
     return overriding(managed, {
       // The machine must see the program's wrapper, and not those of the simulator.
-      whyUnusable: () => managed.whyUnusable(watched.machine),
+      whyUnusable: () => managed.whyUnusable(replica.machine),
       // A node that holds a command back copies it, which would lose its operation number.
       copy: (value) => isProposed(value) ? value : managed.copy(value),
       versions: versions && overriding(versions, {
         switchTo: (change, entry) => {
-          this.sequence.switched(id, watched.done, change);
+          this.sequence.switched(id, replica.done, change);
           return versions.switchTo(change, entry);
         },
-        codec: () => this.#numbered(id, versions.codec() as Codec<Command>),
+        codec: () => this.#numberingCodec(id, versions.codec() as Codec<Command>),
       }),
     });
   }
@@ -189,9 +189,10 @@ export class Replicas<Command, Reply, Query, Answer> {
     return best;
   }
 
-  #numbered(id: NodeId, codec: Codec<Command>): Codec<Command> {
+  /** Wraps a codec, so that a command's operation number travels through the log with it. */
+  #numberingCodec(id: NodeId, codec: Codec<Command>): Codec<Command> {
     return {
-      encode: (command) => prefixNumber(this.#operationOf(id, command), codec.encode(command)),
+      encode: (command) => prefixNumber(this.#takeOperationNumber(id, command), codec.encode(command)),
       decode: (bytes) => {
         if (bytes.length < NUMBER_BYTES) return E.left("The command lacks its operation number.");
         const data = bytes.subarray(NUMBER_BYTES);
@@ -204,21 +205,21 @@ export class Replicas<Command, Reply, Query, Answer> {
     };
   }
 
-  #operationOf(id: NodeId, command: Command): number {
-    for (const proposed of this.#proposed) {
-      if (proposed.node !== id || !Object.is(proposed.command, command)) continue;
-      this.#proposed.delete(proposed);
-      return proposed.operation;
+  #takeOperationNumber(id: NodeId, command: Command): number {
+    for (const proposal of this.#proposals) {
+      if (proposal.node !== id || !Object.is(proposal.command, command)) continue;
+      this.#proposals.delete(proposal);
+      return proposal.operation;
     }
-    return 0;
+    return UNTRACKED;
   }
 
   #apply(
     id: NodeId,
-    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
+    replica: InstrumentedMachine<Command, Reply, Query, Answer>,
     given: Batch<Command, Reply>,
   ): readonly Reply[] | Promise<readonly Reply[]> {
-    const { machine } = watched;
+    const { machine } = replica;
     const tagged = given.commands.map(untagCommand);
     const commands = tagged.map(({ command }) => command);
     const batch: Batch<Command, Reply> = {
@@ -229,67 +230,67 @@ export class Replicas<Command, Reply, Query, Answer> {
       stamped: given.stamped,
       records: (replies) => given.records(replies),
     };
-    watched.begun += batch.commands.length;
-    watched.time = null;
-    const applied = (replies: readonly Reply[]): readonly Reply[] => {
+    replica.begun += batch.commands.length;
+    replica.time = null;
+    const recordReplies = (replies: readonly Reply[]): readonly Reply[] => {
       for (let i = 0; i < replies.length && i < tagged.length; i++) {
         const { decodeAgain, operation } = tagged[i];
         // The machine may keep the command in its state, and update it there.
         const command = decodeAgain?.() ?? commands[i];
         const reply = machine.codec.reply.encode(replies[i]);
         const index = batch.indexes?.[i] ?? batch.index - (tagged.length - 1 - i);
-        this.sequence.apply(watched.done++, { operation, command, reply, index, by: id, time: batch.time ?? 0 });
+        this.sequence.apply(replica.done++, { operation, command, reply, index, by: id, time: batch.time ?? 0 });
       }
-      watched.done = watched.begun;
-      watched.index = batch.index;
-      watched.time = batch.time ?? 0;
-      if (batch.commands.length === 0) this.sequence.timePassed(watched.done, batch.time ?? 0);
-      this.sequence.reached(id, batch.index, watched.done);
+      replica.done = replica.begun;
+      replica.index = batch.index;
+      replica.time = batch.time ?? 0;
+      if (batch.commands.length === 0) this.sequence.timePassed(replica.done, batch.time ?? 0);
+      this.sequence.reached(id, batch.index, replica.done);
       return replies;
     };
     const replies = machine.apply(batch);
-    return isInstance(replies, Promise) ? replies.then(applied) : applied(replies);
+    return isInstance(replies, Promise) ? replies.then(recordReplies) : recordReplies(replies);
   }
 
   #query(
     id: NodeId,
-    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
+    replica: InstrumentedMachine<Command, Reply, Query, Answer>,
     { query, at }: { readonly query: Query; readonly at?: QueriedAt },
   ): Answer | Promise<Answer> {
-    const pending = [...this.#pending].find((one) => one.node === id && Object.is(one.query, query));
-    const from = watched.done;
-    if (pending !== undefined) pending.due = this.#bestDeadline(watched, watched.machine.due?.() ?? null);
-    const answered = (answer: Answer): Answer => {
+    const pending = [...this.#pendingReads].find((read) => read.node === id && Object.is(read.query, query));
+    const from = replica.done;
+    if (pending !== undefined) pending.due = this.#bestDeadline(replica, replica.machine.due?.() ?? null);
+    const recordAnswer = (answer: Answer): Answer => {
       if (pending !== undefined) {
-        pending.seen = { answer: tryClone(answer), from, to: watched.begun, ...(at && { at }) };
+        pending.seen = { answer: tryClone(answer), from, to: replica.begun, ...(at && { at }) };
       }
       return answer;
     };
-    const answer = watched.machine.query(query, at);
-    return isInstance(answer, Promise) ? answer.then(answered) : answered(answer);
+    const answer = replica.machine.query(query, at);
+    return isInstance(answer, Promise) ? answer.then(recordAnswer) : recordAnswer(answer);
   }
 
   async #restore(
     id: NodeId,
-    watched: InstrumentedMachine<Command, Reply, Query, Answer>,
+    replica: InstrumentedMachine<Command, Reply, Query, Answer>,
     chunks: AsyncIterable<Bytes>,
     at: Parameters<StateMachine<Command, Reply, Query, Answer>["restore"]>[1],
   ): Promise<void> {
     const iterator = chunks[Symbol.asyncIterator]();
     const first = await iterator.next();
     const count = first.done === true ? -1 : readNumberPrefix(first.value);
-    const known = this.sequence.countAt(at.index);
-    if (count !== known) {
-      const sentence = `node ${id} restores a snapshot at index ${at.index} that contains ${count} commands`;
-      this.#report("Equal Replicas", `${sentence}, expected ${known}`);
+    const expected = this.sequence.countAt(at.index);
+    if (count !== expected) {
+      const message = `node ${id} restores a snapshot at index ${at.index} that contains ${count} commands`;
+      this.#report("Equal Replicas", `${message}, expected ${expected}`);
     }
-    watched.begun = Math.max(watched.begun, count);
-    watched.done = Math.min(watched.done, count);
-    watched.time = null;
-    await watched.machine.restore({ [Symbol.asyncIterator]: () => iterator }, at);
-    watched.begun = count;
-    watched.done = count;
-    watched.index = at.index;
+    replica.begun = Math.max(replica.begun, count);
+    replica.done = Math.min(replica.done, count);
+    replica.time = null;
+    await replica.machine.restore({ [Symbol.asyncIterator]: () => iterator }, at);
+    replica.begun = count;
+    replica.done = count;
+    replica.index = at.index;
   }
 }
 

@@ -1,4 +1,5 @@
-// A cluster must replace its leader even if an fsync takes longer than an election timeout.
+// A liveness check: a cluster must replace its leader even if an fsync takes longer than an election timeout. Each vote
+// waits for an fsync, so candidates that never extended their timeout would start new elections forever.
 import { isFit } from "../../../../core/campaign.ts";
 import type { World } from "../world.ts";
 import { eventually } from "./eventually.ts";
@@ -15,11 +16,13 @@ export async function checkSlowElection<C, R, Q, A>(world: World<C, R, Q, A>): P
   const { configuration, leader, plan } = world;
   const voters = configuration?.voters ?? [];
   const others = world.up.filter(({ id, node }) => id !== leader?.id && voters.includes(id) && node && isFit(node));
-  if (!leader?.node || others.length <= voters.length / 2) return;
+  const canElect = others.length > voters.length / 2;
+  if (!leader?.node || !canElect) return;
 
   const random = world.chance("slow election");
   const electionMs = Math.max(...others.map(({ timeScale }) => timeScale)) * plan.electionMs;
-  const syncMs = Math.round((MIN_SYNC_TIMEOUTS + random.next() * (MAX_SYNC_TIMEOUTS - MIN_SYNC_TIMEOUTS)) * electionMs);
+  const syncTimeouts = MIN_SYNC_TIMEOUTS + random.next() * (MAX_SYNC_TIMEOUTS - MIN_SYNC_TIMEOUTS);
+  const syncMs = Math.round(syncTimeouts * electionMs);
   const slow = others.slice(Math.floor(random.next() * others.length));
   const problem = `each fsync takes ${syncMs} ms on node ${slow.map(({ id }) => id).join(" and ")}`;
   world.tell(`Node ${leader.id} is partitioned, and ${problem}.`);

@@ -51,15 +51,15 @@ export function kvHistory(
   operations: readonly ClientOperation<KvCommand, KvReply, KvQuery, KvAnswer>[],
 ): readonly Operation[] {
   return operations.flatMap((operation) => {
-    const asked = operation.type === "Write" ? requestOf(operation.command) : readOf(operation.query);
-    if (asked === null) return [];
+    const request = operation.type === "Write" ? requestOf(operation.command) : requestOfQuery(operation.query);
+    if (request === null) return [];
     let output = null;
     if (operation.type === "Read" && operation.seen !== null) output = valueFromAnswer(operation.seen.answer);
-    if (operation.type === "Write" && operation.ok === true) output = outputOf(asked, operation.replies[0].reply);
-    const done = toOperation(operation, asked, output);
+    if (operation.type === "Write" && operation.ok === true) output = outputOf(request, operation.replies[0].reply);
+    const entry = toOperation(operation, request, output);
     return operation.type === "Write" && operation.command.type === "SetLiving" && operation.ok !== false
-      ? [done, expiryAsDelete(done)]
-      : [done];
+      ? [entry, expiryAsDelete(entry)]
+      : [entry];
   });
 }
 
@@ -104,7 +104,6 @@ function requestOf(command: KvCommand): OperationRequest | null {
     case "Expire":
     case "Publish":
     case "Clear":
-      return null;
     case "Run":
       return null;
     case "Transaction":
@@ -115,15 +114,16 @@ function requestOf(command: KvCommand): OperationRequest | null {
 /** The inverse of `asTransaction`. */
 function requestFromTransaction({ expected, steps }: Transaction): OperationRequest | null {
   const [step] = steps;
-  const isOne = steps.length === 1 && step.type !== "Get" && step.type !== "GetLengths" && step.type !== "GetDeadlines";
-  if (!isOne || expected.length > 1) return null;
+  const isSingleWrite = steps.length === 1 && step.type !== "Get" && step.type !== "GetLengths" &&
+    step.type !== "GetDeadlines";
+  if (!isSingleWrite || expected.length > 1) return null;
   const request = requestOf(step);
   if (request === null || expected.length === 0) return request;
   const [{ value = O.none }] = expected;
   return { ...request, op: "cas", expect: O.isSome(value) ? text(value.value) : null };
 }
 
-function readOf(query: KvQuery): OperationRequest | null {
+function requestOfQuery(query: KvQuery): OperationRequest | null {
   if (query.type !== "Get" || query.keys.length !== 1 || query.cf !== "default") return null;
   return { op: "get", key: text(query.keys[0]), value: null, expect: null };
 }

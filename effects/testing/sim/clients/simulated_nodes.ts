@@ -1,4 +1,5 @@
-// Simulated clients that write plainly, with idempotency keys or in sessions.
+// Simulated clients. `Client` decides what to request and when. `SimulatedNodes` is its view of the cluster: it picks a
+// node, and sends each write in the client's mode, which is plain, with an idempotency key, or in a session.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -27,6 +28,12 @@ const LONG_PAUSE_MS = 8_000;
 const MAX_ATTEMPTS = 4;
 /** The probability that an acknowledged write is resent much later with the same key. */
 const RESEND_PROBABILITY = 0.2;
+/** The probability that such a resend waits for a still later write. */
+const POSTPONE_RESEND_PROBABILITY = 0.5;
+/** The probability that a request goes to a node that considers itself leader, instead of any node. */
+const PREFER_LEADER_PROBABILITY = 0.5;
+/** A request's deadline is between one and this many election timeouts. */
+const MAX_REQUEST_TIMEOUTS = 3;
 /** The probability that a session pipelines two commands. */
 const PIPELINE_PROBABILITY = 0.2;
 /** The probability that a client keeps its session after a failed request. */
@@ -48,7 +55,11 @@ export function simulatedClient<Command, Reply, Query, Answer>(
   const { world } = context;
   const random = world.chance(`client ${id}`);
   const nodes = new SimulatedNodes(id, mode, context, random);
-  const pause = () => world.sleep(random.next() * (random.next() < BURST_PROBABILITY ? SHORT_PAUSE_MS : LONG_PAUSE_MS));
+  const pause = (): Promise<void> => {
+    const fraction = random.next();
+    const maxMs = random.next() < BURST_PROBABILITY ? SHORT_PAUSE_MS : LONG_PAUSE_MS;
+    return world.sleep(fraction * maxMs);
+  };
   return { client: new Client({ source: world.app, random, pause, anyNode: () => nodes.any() }), nodes };
 }
 
@@ -57,10 +68,10 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   readonly #mode: WriteMode;
   readonly #context: ClientContext<Command, Reply, Query, Answer>;
   readonly #random: Random;
-  #sessions = 0;
+  #openedSessions = 0;
   #session: Option<OpenSession<Command, Reply, Query, Answer>> = O.none;
   /** An acknowledged write to resend later. */
-  #answered: Option<KeyedWrite<Command, Reply>> = O.none;
+  #toResend: Option<KeyedWrite<Command, Reply>> = O.none;
 
   constructor(id: number, mode: WriteMode, context: ClientContext<Command, Reply, Query, Answer>, random: Random) {
     this.#id = id;
@@ -79,7 +90,7 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
 
   async #read(node: Node<Command, Reply, Query, Answer>, query: Query): Promise<boolean> {
     const { requests } = this.#context;
-    if (requests.isAsked(node, query)) return false;
+    if (requests.isReadPending(node, query)) return false;
     return E.isRight(await requests.read(this.#id, node, query, this.#timeoutMs()));
   }
 
@@ -97,47 +108,47 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   /** Retries a command with one idempotency key across nodes, sometimes two at once, until it succeeds. */
   async #writeKeyed(first: Node<Command, Reply, Query, Answer>, command: Command): Promise<boolean> {
     const { log, world } = this.#context;
-    await this.#repeatAnswered(first);
+    await this.#maybeResend(first);
     const call = log.write({ client: this.#id, manner: "keyed", session: null }, command);
     const keyed = { command, call, key: `${this.#id}.${call.number}`, timeoutMs: this.#timeoutMs() };
     let mayBeApplied = false;
     let node = O.some(first);
-    for (let tries = 0; tries < MAX_ATTEMPTS; tries++) {
-      const asked = [node];
-      if (this.#isRepeated()) asked.push(this.#anyNode());
-      if (asked.length > 1 && asked.every(O.isSome)) world.countRetry();
-      const results = await Promise.all(asked.filter(O.isSome).map(({ value }) => this.#proposeKeyed(value, keyed)));
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      const targets = [node];
+      if (this.#shouldRepeat()) targets.push(this.#anyNode());
+      if (targets.length > 1 && targets.every(O.isSome)) world.countRetry();
+      const results = await Promise.all(targets.filter(O.isSome).map(({ value }) => this.#proposeKeyed(value, keyed)));
       if (results.some(E.isRight)) {
-        if (this.#isRepeated(RESEND_PROBABILITY)) this.#answered = O.some(keyed);
+        if (this.#shouldRepeat(RESEND_PROBABILITY)) this.#toResend = O.some(keyed);
         return true;
       }
       mayBeApplied ||= results.some((result) => E.isLeft(result) && result.left === null);
       await world.sleep(world.plan.heartbeatMs);
       node = this.#anyNode();
     }
-    call.over(mayBeApplied ? null : false);
+    call.abandon(mayBeApplied ? null : false);
     return false;
   }
 
   /** Resends an acknowledged write, which must return the same reply without being applied again. */
-  async #repeatAnswered(node: Node<Command, Reply, Query, Answer>): Promise<void> {
-    const answered = this.#answered;
-    if (O.isNone(answered) || this.#random.next() < 0.5) return;
-    this.#answered = O.none;
+  async #maybeResend(node: Node<Command, Reply, Query, Answer>): Promise<void> {
+    const write = this.#toResend;
+    if (O.isNone(write) || this.#random.next() < POSTPONE_RESEND_PROBABILITY) return;
+    this.#toResend = O.none;
     this.#context.world.countRetry();
-    await this.#proposeKeyed(node, answered.value);
+    await this.#proposeKeyed(node, write.value);
   }
 
   #proposeKeyed(
     node: Node<Command, Reply, Query, Answer>,
     { command, call, key: idempotencyKey, timeoutMs }: KeyedWrite<Command, Reply>,
   ): Promise<Either<FailedOutcome, Reply>> {
-    const ask = () => node.propose(command, { idempotencyKey, timeoutMs });
-    return this.#context.requests.propose({ client: this.#id, node, command, call, timeoutMs, ask });
+    const send = () => node.propose(command, { idempotencyKey, timeoutMs });
+    return this.#context.requests.propose({ client: this.#id, node, command, call, timeoutMs, send });
   }
 
   /** Randomly decides whether to send a request a second time. */
-  #isRepeated(probability: number = this.#context.world.plan.faults.clientRetries): boolean {
+  #shouldRepeat(probability: number = this.#context.world.plan.faults.clientRetries): boolean {
     return this.#context.world.plan.faults.clientRetries > 0 && this.#random.next() < probability;
   }
 
@@ -151,15 +162,15 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   }
 
   async #proposeIn(session: OpenSession<Command, Reply, Query, Answer>, command: Command): Promise<boolean> {
-    const { name, node, session: open } = session;
+    const { name, node, session: handle } = session;
     const { log, requests } = this.#context;
-    const way = { client: this.#id, manner: "session", session: { name, sequence: ++session.count } } as const;
-    const call = log.write(way, command);
+    const options = { client: this.#id, manner: "session", session: { name, sequence: ++session.count } } as const;
+    const call = log.write(options, command);
     const timeoutMs = 2 * this.#timeoutMs();
-    const ask = () => open.propose(command, { timeoutMs });
-    const result = await requests.propose({ client: this.#id, node, command, call, timeoutMs, ask });
+    const send = () => handle.propose(command, { timeoutMs });
+    const result = await requests.propose({ client: this.#id, node, command, call, timeoutMs, send });
     if (E.isRight(result)) return true;
-    call.over(result.left);
+    call.abandon(result.left);
     if (this.#random.next() >= KEEP_SESSION_PROBABILITY) this.#session = O.none;
     return false;
   }
@@ -168,12 +179,12 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   async #openSession(
     node: Node<Command, Reply, Query, Answer>,
   ): Promise<Option<OpenSession<Command, Reply, Query, Answer>>> {
-    const leaves = this.#random.next() < NEW_SESSION_PROBABILITY;
-    if (O.isSome(this.#session) && !leaves && this.#isUp(this.#session.value.node)) return this.#session;
+    const abandonsSession = this.#random.next() < NEW_SESSION_PROBABILITY;
+    if (O.isSome(this.#session) && !abandonsSession && this.#isUp(this.#session.value.node)) return this.#session;
     this.#session = pipe(
       await this.#context.requests.openSession(node, this.#timeoutMs()),
       O.fromEither,
-      O.map((session) => ({ name: `${this.#id}.${++this.#sessions}`, node, session, count: 0 })),
+      O.map((session) => ({ name: `${this.#id}.${++this.#openedSessions}`, node, session, count: 0 })),
     );
     return this.#session;
   }
@@ -183,15 +194,15 @@ class SimulatedNodes<Command, Reply, Query, Answer> {
   }
 
   #timeoutMs(): number {
-    return (1 + Math.floor(this.#random.next() * 3)) * this.#context.world.plan.electionMs;
+    return (1 + Math.floor(this.#random.next() * MAX_REQUEST_TIMEOUTS)) * this.#context.world.plan.electionMs;
   }
 
   /** Picks a node, favoring those that consider themselves leader, including deposed ones. */
   #anyNode(): Option<Node<Command, Reply, Query, Answer>> {
     const running = this.#context.world.hosts.filter(({ raft, gone }) => raft !== null && !gone);
     const leaders = running.filter(({ node }) => node?.role === "leader");
-    const among = leaders.length > 0 && this.#random.next() < 0.5 ? leaders : running;
-    return O.fromNullable(among[Math.floor(this.#random.next() * among.length)]?.raft);
+    const candidates = leaders.length > 0 && this.#random.next() < PREFER_LEADER_PROBABILITY ? leaders : running;
+    return O.fromNullable(candidates[Math.floor(this.#random.next() * candidates.length)]?.raft);
   }
 }
 

@@ -22,14 +22,15 @@ export function clientWorkload<Command, Reply, Query, Answer>(
   return new Clients(world, monitorServices);
 }
 
+/** The clients of a run, and the `Checker` of their results. `Workload` documents the order in which a run calls this. */
 export class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Command, Reply, Query, Answer> {
   readonly #world: SimWorld<Command, Reply, Query, Answer>;
   readonly #checker: Checker<Command, Reply, Query, Answer>;
   readonly #monitor?: typeof monitorServices;
   #checkLiveness?: () => Promise<void>;
   #context: ClientContext<Command, Reply, Query, Answer> | null = null;
-  #working: readonly Promise<void>[] = [];
-  #over = false;
+  #runningClients: readonly Promise<void>[] = [];
+  #isStopped = false;
 
   /** Without `monitor`, only requests are checked. */
   constructor(world: SimWorld<Command, Reply, Query, Answer>, monitor?: typeof monitorServices) {
@@ -53,11 +54,11 @@ export class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Co
     const context = this.#checker.openRequests();
     this.#context = context;
     this.#checkLiveness = this.#monitor?.(this.#world, this.#checker.sequence);
-    this.#working = Array.from({ length: this.#world.plan.clients }, (_, i) => {
-      const work = simulatedClient(i + 1, WRITE_MODES[i % WRITE_MODES.length], context).client
-        .work(() => this.#over || this.#world.failed);
-      this.#world.watch(work);
-      return work;
+    this.#runningClients = Array.from({ length: this.#world.plan.clients }, (_, i) => {
+      const { client } = simulatedClient(i + 1, WRITE_MODES[i % WRITE_MODES.length], context);
+      const running = client.work(() => this.#isStopped || this.#world.failed);
+      this.#world.watch(running);
+      return running;
     });
   }
 
@@ -69,12 +70,12 @@ export class Clients<Command, Reply, Query, Answer> implements ClientWorkload<Co
 
   /** Stops the clients after their current requests. */
   stop(): void {
-    this.#over = true;
+    this.#isStopped = true;
   }
 
   async settle(): Promise<void> {
     this.stop();
-    await Promise.all(this.#working);
+    await Promise.all(this.#runningClients);
     if (this.#context !== null && !this.#world.failed) await this.#checker.checkRecovery(this.#context);
   }
 

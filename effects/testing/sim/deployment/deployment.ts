@@ -1,5 +1,6 @@
-// The pods of one deployment, which all run one program with one configuration, and the checks on the clusters that
-// they form.
+// The pods of one simulated deployment, as in Kubernetes: all run one program with one configuration, and find each other
+// through DNS. A scenario starts, crashes and wipes them. This file checks the clusters that they form: there should be
+// one, it must keep every acknowledged write, and it must not mix with another deployment's.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { type Check, CommittedEntries } from "../../../checks/invariants/mod.ts";
@@ -65,9 +66,12 @@ export interface Pod {
   onOperation?: (operation: DiskOperation) => void;
 }
 
-/** The log events that tell how a cluster forms have one of these: a wait, a start, an addition and a removal. */
+/** A log event with one of these fields is about how a cluster forms: a wait, a start, an addition or a removal. */
 const FORMING_FIELDS = ["errors", "founders", "incarnation", "formerIncarnation"];
 
+const PORT = 7001;
+const INITIAL_SIZE = 3;
+const READINESS_TIMEOUT_MS = 800;
 type Volume = Pick<Pod, "machine" | "member" | "incarnation" | "isOldCopy" | "hasGivenWay" | "hasMetCluster">;
 
 export class Deployment {
@@ -82,21 +86,22 @@ export class Deployment {
   /** Whether a node may be refused for its version, because a later release has started. */
   mayBeOutdated: (id: NodeId) => boolean = () => false;
   /** How many pods the configuration lists or expects. */
-  size = 3;
+  size: number = INITIAL_SIZE;
   readonly #world: World;
-  readonly #permanent: Pick<FormedCluster, "hosts" | "observer"> | null;
+  /** With `isPermanent`, one observer checks all pods from their first step. Otherwise, each cluster has its own. */
+  readonly #sharedObserver: Pick<FormedCluster, "hosts" | "observer"> | null;
   readonly #nodesSetAside = new WeakSet<RunningProgram["node"]>();
   readonly #onCrash = new WeakMap<Pod, () => void>();
-  #added = 0;
-  #written = 0;
+  #nextIndex = 0;
+  #lastValue = 0;
 
   constructor(readonly configuration: Configuration, world: World) {
     this.#world = world;
-    this.#permanent = configuration.isPermanent ? this.#observe(invariants.allChecks()) : null;
+    this.#sharedObserver = configuration.isPermanent ? this.#observe(invariants.allChecks()) : null;
   }
 
   /** Adds a stopped pod with an empty volume. `index` selects its name, which by default is a new one. */
-  add(index: number = this.#added++): Pod {
+  add(index: number = this.#nextIndex++): Pod {
     const setAside = this.#nodesSetAside;
     const pod: Pod = {
       name: this.#nameOf(index),
@@ -117,15 +122,9 @@ export class Deployment {
     const { namespace, service, stopped } = this.configuration;
     pod.endpoint = service === undefined
       ? network.attach(namespace, [pod.name], pod.name)
-      : network.attach(namespace, [pod.name, `${service}:7001`]);
+      : network.attach(namespace, [pod.name, `${service}:${PORT}`]);
     this.tell(pod, `starts at ${pod.endpoint.address}`);
-    const accused = (from: NodeId, reason: string): void => {
-      if (this.pods.some(({ isOldCopy, machine }) => isOldCopy && (machine.id === from || machine === pod.machine))) {
-        return;
-      }
-      if (decodeRefusal(reason)?.code === "Outdated" && this.mayBeOutdated(from)) return;
-      this.#world.fail("Correct nodes accept each other's messages", `node ${from}: ${reason}`);
-    };
+    const accused = (from: NodeId, reason: string): void => this.#checkAccusation(pod, from, reason);
     const transport = this.#watchingIncarnation(pod, network.transport(pod.endpoint));
     const process = Object.assign(pod.machine.boot(transport, { accused }), { pod });
     this.#run(process).catch((error) => {
@@ -168,7 +167,7 @@ export class Deployment {
 
   /** Whether the pod is a voter of the original cluster and serves reads. */
   async isReady({ node }: Pod): Promise<boolean> {
-    if (node === null || E.isLeft(await node.barrier({ timeoutMs: 800 }))) return false;
+    if (node === null || E.isLeft(await node.barrier({ timeoutMs: READINESS_TIMEOUT_MS }))) return false;
     const { clusterId, configuration, id } = node.status();
     return clusterId === this.original && configuration.voters.includes(id);
   }
@@ -176,14 +175,14 @@ export class Deployment {
   async write(pod: Pod): Promise<void> {
     const { program } = pod;
     if (program?.write === undefined) return;
-    const value = ++this.#written;
+    const value = ++this.#lastValue;
     const outcome = await program.write(value);
     if (pod.program !== program) return;
     this.requests[outcome]++;
     if (outcome !== "answered") return;
     const { clusterId } = program.node.status();
     if (clusterId === this.original) this.acknowledged.push(value);
-    if (clusterId !== undefined) this.#cluster(clusterId).hasWrites = true;
+    if (clusterId !== undefined) this.#clusterWithId(clusterId).hasWrites = true;
   }
 
   /** Checks that every pod has all acknowledged writes. */
@@ -202,34 +201,40 @@ export class Deployment {
     const running = this.pods.filter(({ hasGivenWay, member, node }) => !hasGivenWay && member && node);
     const second = running.filter(({ member }) => member?.clusterId !== this.original);
     for (const { member, name } of second) {
-      if (member && !this.#cluster(member.clusterId).hasWrites) {
+      if (member && !this.#clusterWithId(member.clusterId).hasWrites) {
         this.#world.fail("A cluster without writes gives way", `${name} runs`);
       }
     }
     // The first cluster cannot notice a pod that its discovery list does not lead to.
-    const isListed = second.some((pod) => this.configuration.isShared || this.pods.indexOf(pod) < 3);
-    for (const side of [second, isListed ? running.filter((pod) => !second.includes(pod)) : []]) {
-      const observed = side.flatMap(({ node }) => node?.journal.observations() ?? []);
-      const hasAlarm = observed.some((one) => one.type === "Alert" && one.code === "OtherCluster" && one.to === null);
-      if (side.length > 0 && !hasAlarm) {
-        this.#world.fail("Two clusters raise the alarm", `the cluster of ${side[0].name} does not`);
-      }
-    }
+    const isListed = second.some((pod) => this.configuration.isShared || this.pods.indexOf(pod) < INITIAL_SIZE);
+    this.#requireAlarm(second);
+    if (isListed) this.#requireAlarm(running.filter((pod) => !second.includes(pod)));
     return second;
+  }
+
+  /** One of these pods, which form one cluster, must have noticed the other cluster. */
+  #requireAlarm(pods: readonly Pod[]): void {
+    const observations = pods.flatMap(({ node }) => node?.journal.observations() ?? []);
+    const hasAlarm = observations.some((seen) =>
+      seen.type === "Alert" && seen.code === "OtherCluster" && seen.to === null
+    );
+    if (pods.length > 0 && !hasAlarm) {
+      this.#world.fail("Two clusters raise the alarm", `the cluster of ${pods[0].name} does not`);
+    }
   }
 
   /** Checks what must hold at all times. */
   check(): void {
-    if (this.#permanent !== null) return; // its observer sees every step
+    if (this.#sharedObserver !== null) return; // its observer sees every step
     const { isEphemeral, namespace } = this.configuration;
     for (const pod of this.pods) {
       const { clusterId, epoch = 0, id = 0, last, removed = [] } = pod.node?.status() ?? {};
       // An empty node takes the id of any cluster that it meets, even if it then stops.
       if (clusterId === undefined || last === 0) continue;
-      this.#cluster(clusterId).hasWrites ||= epoch > 0;
+      this.#clusterWithId(clusterId).hasWrites ||= epoch > 0;
       if (pod.member?.clusterId !== clusterId) this.#enter(pod, clusterId);
       pod.member = { clusterId, id };
-      if (!pod.isOldCopy) this.#checkStepsOf(pod.machine, this.#cluster(clusterId));
+      if (!pod.isOldCopy) this.#checkStepsOf(pod.machine, this.#clusterWithId(clusterId));
       const victim = this.pods.find(({ isOldCopy, member }) =>
         !isOldCopy && member?.clusterId === clusterId && removed.includes(member.id)
       );
@@ -247,10 +252,21 @@ export class Deployment {
     this.#world.trace.tell(`${this.configuration.namespace}/${name} ${sentence}`);
   }
 
+  /** Called when `pod` refuses a message of node `from`. Only a rolled-back volume or an old release justifies that. */
+  #checkAccusation(pod: Pod, from: NodeId, reason: string): void {
+    const involvesOldCopy = this.pods.some(({ isOldCopy, machine }) =>
+      isOldCopy && (machine.id === from || machine === pod.machine)
+    );
+    if (involvesOldCopy) return;
+    if (decodeRefusal(reason)?.code === "Outdated" && this.mayBeOutdated(from)) return;
+    this.#world.fail("Correct nodes accept each other's messages", `node ${from}: ${reason}`);
+  }
+
+  /** Called when a pod is first seen in a cluster. */
   #enter(pod: Pod, clusterId: string): void {
     const { name } = pod;
     const { namespace } = this.configuration;
-    const cluster = this.#cluster(clusterId);
+    const cluster = this.#clusterWithId(clusterId);
     this.tell(pod, `is node ${pod.node?.id} of cluster ${clusterId}`);
     this.original ??= clusterId;
     if (cluster.namespace !== namespace) {
@@ -278,7 +294,7 @@ export class Deployment {
   #forgetMember(pod: Pod): void {
     const { machine, member } = pod;
     machine.observer.wiped(machine);
-    const hosts = member === null ? [] : this.#cluster(member.clusterId).hosts;
+    const hosts = member === null ? [] : this.#clusterWithId(member.clusterId).hosts;
     if (hosts.includes(machine)) hosts.splice(hosts.indexOf(machine), 1);
     machine.observer = this.#observe([]).observer;
     machine.node = null;
@@ -290,7 +306,7 @@ export class Deployment {
   #watchingIncarnation(pod: Pod, transport: Transport): Transport {
     return {
       open: (local, handler) => {
-        if (local.incarnation !== (pod.incarnation ?? local.incarnation)) this.#startedOver(pod);
+        if (pod.incarnation !== null && pod.incarnation !== local.incarnation) this.#startedOver(pod);
         pod.incarnation = local.incarnation;
         return transport.open(local, handler);
       },
@@ -304,22 +320,28 @@ export class Deployment {
     this.#forgetMember(pod);
     if (member === null) return;
     this.tell(pod, "starts over");
-    const mustStay = member.clusterId === this.original || this.#cluster(member.clusterId).hasWrites;
+    const mustStay = member.clusterId === this.original || this.#clusterWithId(member.clusterId).hasWrites;
     if (mustStay && !isOldCopy && !this.configuration.isEphemeral) {
       this.#world.fail("A cluster with writes never stops", `${name} has set the data of ${member.clusterId} aside`);
     }
   }
 
   /** A node is checked from when it knows its cluster, so checks that need every vote and acknowledgement are left out. */
-  #cluster(id: string): FormedCluster {
+  #clusterWithId(id: string): FormedCluster {
     const { clusters } = this.#world;
     const known = clusters.get(id);
     if (known !== undefined) return known;
     const committed = new CommittedEntries();
     const checks = [
-      ...[invariants.electionSafety(), invariants.leaderAppendOnly(), invariants.logMatching()],
-      ...[invariants.leaderCompleteness(committed), invariants.stateMachineSafety(), invariants.oneVotePerTerm()],
-      ...[invariants.nothingGoesBack(), invariants.committedStays(committed), invariants.promisesAreKept(committed)],
+      invariants.electionSafety(),
+      invariants.leaderAppendOnly(),
+      invariants.logMatching(),
+      invariants.leaderCompleteness(committed),
+      invariants.stateMachineSafety(),
+      invariants.oneVotePerTerm(),
+      invariants.nothingGoesBack(),
+      invariants.committedStays(committed),
+      invariants.promisesAreKept(committed),
     ];
     const cluster = { namespace: this.configuration.namespace, ...this.#observe(checks), hasWrites: false };
     clusters.set(id, cluster);
@@ -332,8 +354,8 @@ export class Deployment {
   }
 
   #emptyVolume(owner: () => Pod): Volume {
-    const { hosts, observer } = this.#permanent ?? this.#observe([]);
-    const machine = new Machine(this.#permanent === null ? 0 : hosts.length + 1, {
+    const { hosts, observer } = this.#sharedObserver ?? this.#observe([]);
+    const machine = new Machine(this.#sharedObserver === null ? 0 : hosts.length + 1, {
       clock: this.#world.clock,
       random: this.#world.random,
       observer,
@@ -346,7 +368,7 @@ export class Deployment {
 
   #nameOf(index: number): Address {
     const { service } = this.configuration;
-    return service === undefined ? `192.0.2.${index + 1}:7001` : `pod-${index}.${service}:7001`;
+    return service === undefined ? `192.0.2.${index + 1}:${PORT}` : `pod-${index}.${service}:${PORT}`;
   }
 
   async #run(process: PodProcess): Promise<void> {
@@ -360,14 +382,14 @@ export class Deployment {
       const isNotable = level === "error" || FORMING_FIELDS.some((name) => fields?.[name] !== undefined);
       if (isNotable && !process.isDead) this.tell(pod, message);
     };
-    const cluster = isShared ? [`${service}:7001`] : Array.from({ length: this.size }, (_, i) => this.#nameOf(i));
-    const place = isNumbered && cluster.includes(pod.name)
+    const cluster = isShared ? [`${service}:${PORT}`] : Array.from({ length: this.size }, (_, i) => this.#nameOf(i));
+    const identity = isNumbered && cluster.includes(pod.name)
       ? { id: cluster.indexOf(pod.name) + 1 }
       : { expect: this.size === 1 && pod === this.pods[0] ? 1 : expect };
     const address = advertises ? pod.name : undefined;
     const running = await program({
       ...settings,
-      ...place,
+      ...identity,
       address,
       cluster,
       logger: { log },

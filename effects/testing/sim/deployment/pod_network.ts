@@ -1,5 +1,5 @@
-// A container network: pods without a fixed address get a new one on every start, released addresses are reused, and
-// each pod has its own lying resolver. A partition separates pods, whatever their node ids.
+// A simulated container network. Pods without a fixed address get a new one on every start, released addresses are reused,
+// and each pod has its own DNS resolver, whose answers may be stale. Faults apply to pods, whatever their node ids are.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -33,6 +33,7 @@ export interface Endpoint {
   readonly address: Address;
   /** The age of its resolver's answers. */
   readonly lagMs: number;
+  /** The period in which the pod had this address. `to` is `Infinity` while it runs. */
   readonly from: number;
   to: number;
 }
@@ -40,6 +41,12 @@ export interface Endpoint {
 /** A fault of all links of a pod. A deaf pod receives nothing, and nothing that a mute pod sends arrives. */
 export type LinkFault = "deaf" | "mute" | "slow";
 
+/** The probability that a new pod gets the address that was released last. */
+const ADDRESS_REUSE_PROBABILITY = 0.7;
+/** The probabilities that a pod's resolver is always up to date, and that it is slow to answer. */
+const FRESH_RESOLVER_PROBABILITY = 0.3;
+const SLOW_RESOLVER_PROBABILITY = 0.1;
+const LOOKUP_MS = 1;
 const SLOW_LINKS = new Conditions({ minDelayMs: 100, maxDelayMs: 400 });
 
 interface Listener {
@@ -81,9 +88,9 @@ export class PodNetwork {
   attach(namespace: string, names: readonly Address[], fixed?: Address): Endpoint {
     const random = this.#random;
     const count = this.#endpoints.length + 1;
-    const reused = fixed ?? (random.next() < 0.7 ? this.#released.pop() : undefined);
+    const reused = fixed ?? (random.next() < ADDRESS_REUSE_PROBABILITY ? this.#released.pop() : undefined);
     const address = reused ?? `198.18.${count >> 8}.${count & 255}:7001`;
-    const lagMs = random.next() < 0.3 ? 0 : random.next() * (this.#options.maxDnsLagMs ?? 0);
+    const lagMs = random.next() < FRESH_RESOLVER_PROBABILITY ? 0 : random.next() * (this.#options.maxDnsLagMs ?? 0);
     const endpoint = { namespace, names, address, lagMs, from: this.#clock.now(), to: Infinity };
     this.#endpoints.push(endpoint);
     return endpoint;
@@ -104,22 +111,29 @@ export class PodNetwork {
     return this.#canConnect(from, to) && this.#lookup(from, name).includes(to.address);
   }
 
-  transport(own: Endpoint): Transport {
-    const lookupMs = this.#random.next() < 0.1 ? this.#options.slowLookupMs ?? 1 : 1;
+  transport(self: Endpoint): Transport {
+    const lookupMs = this.#random.next() < SLOW_RESOLVER_PROBABILITY
+      ? this.#options.slowLookupMs ?? LOOKUP_MS
+      : LOOKUP_MS;
     const resolve = async (name: Address): Promise<E.Either<string, readonly Address[]>> => {
-      await wait(isHostName(name) ? lookupMs : 1, this.#clock);
-      const found = this.#lookup(own, name);
+      await wait(isHostName(name) ? lookupMs : LOOKUP_MS, this.#clock);
+      const found = this.#lookup(self, name);
       return found.length === 0 ? E.left("no such host") : E.right(found);
     };
     const transport: Transport = {
-      open: (local, handler) => Promise.resolve(E.right(Object.assign(this.#listen(own, local, handler), { resolve }))),
+      open: (local, handler) =>
+        Promise.resolve(E.right(Object.assign(this.#listen(self, local, handler), { resolve }))),
     };
     return this.#options.hasReports ? this.reports.wrap(transport) : transport;
   }
 
-  #listen(own: Endpoint, local: LocalNode, handler: TransportHandler): OpenMemoryTransport {
+  /**
+   * Opens a memory transport on this pod's view of the network. That transport knows peers by node id, so the view
+   * translates ids to the endpoints that they were dialed at.
+   */
+  #listen(self: Endpoint, local: LocalNode, handler: TransportHandler): OpenMemoryTransport {
     const dialed = new Map<NodeId, Endpoint>();
-    const endpointOf = (id: NodeId): Endpoint => id === local.id ? own : dialed.get(id) ?? own;
+    const endpointOf = (id: NodeId): Endpoint => id === local.id ? self : dialed.get(id) ?? self;
     const isCut = (from: NodeId, to: NodeId): boolean => this.#isCut(endpointOf(from), endpointOf(to));
     const isSlow = (id: NodeId): boolean => this.#faultOf(endpointOf(id)) === "slow";
     const of = (from: NodeId, to: NodeId): LinkConditions =>
@@ -131,21 +145,22 @@ export class PodNetwork {
       faults: { lost: 0, doubled: 0, overtaken: 0 },
       passes: (from, to) => !isCut(from, to),
       at: (name) => {
-        const listeners = this.#lookup(own, name).flatMap((address) => this.#listening.get(address) ?? []);
-        return O.fromNullable(listeners.find(({ endpoint }) => this.#canConnect(own, endpoint))?.transport);
+        const listeners = this.#lookup(self, name).flatMap((address) => this.#listening.get(address) ?? []);
+        return O.fromNullable(listeners.find(({ endpoint }) => this.#canConnect(self, endpoint))?.transport);
       },
       leave: (address) => void this.#listening.delete(address),
     };
     const session = (++this.#sessions).toString(16).padStart(16, "0");
-    const transport = new OpenMemoryTransport(view, { address: own.address, session, local, handler });
+    const transport = new OpenMemoryTransport(view, { address: self.address, session, local, handler });
+    // Tell the dialer which endpoint it has reached.
     const called = transport.called.bind(transport);
     transport.called = (dialer, link) => {
       for (const other of this.#listening.values()) {
-        if (other.session === dialer.session) other.dialed.set(local.id, own);
+        if (other.session === dialer.session) other.dialed.set(local.id, self);
       }
       called(dialer, link);
     };
-    this.#listening.set(own.address, { endpoint: own, transport, session, dialed });
+    this.#listening.set(self.address, { endpoint: self, transport, session, dialed });
     return transport;
   }
 
@@ -164,14 +179,20 @@ export class PodNetwork {
   }
 
   /** The addresses that a name had `lagMs` ago. A pod finds its own at once, and first, as with /etc/hosts. */
-  #lookup(own: Endpoint, name: Address): readonly Address[] {
+  #lookup(self: Endpoint, name: Address): readonly Address[] {
     if (!isHostName(name)) return [name];
     if (this.#clock.now() < this.outageUntil) return [];
-    const at = this.#clock.now() - own.lagMs;
-    const isLocal = own.names.some((one) => one.split(".").at(-1) === name.split(".").at(-1));
+    const at = this.#clock.now() - self.lagMs;
+    // A name that ends like one of the pod's own resolves within its namespace, and any other name outside it.
+    const isLocal = self.names.some((ownName) => lastLabelOf(ownName) === lastLabelOf(name));
     const others = this.#endpoints.filter(({ from, names, namespace, to }) =>
-      (namespace === own.namespace) === isLocal && names.includes(name) && from <= at && at < to
+      (namespace === self.namespace) === isLocal && names.includes(name) && from <= at && at < to
     );
-    return [...new Set([...own.names.includes(name) ? [own] : [], ...others].map(({ address }) => address))];
+    const found = self.names.includes(name) ? [self, ...others] : others;
+    return [...new Set(found.map(({ address }) => address))];
   }
+}
+
+function lastLabelOf(name: Address): string | undefined {
+  return name.split(".").at(-1);
 }

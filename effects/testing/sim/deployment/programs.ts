@@ -56,12 +56,13 @@ export async function startStore(options: ProgramOptions, job?: LeaderJob, paddi
     { values: new Array<number>(), padding: "x".repeat(paddingBytes) },
     job,
   );
-  const failed = (error: unknown): WriteOutcome => {
+  const outcomeOfError = (error: unknown): WriteOutcome => {
     if (!(error instanceof StoreError)) throw error;
     return error.reason === "OutcomeUnknown" ? "unknown" : "rejected";
   };
   return Object.assign(store, {
-    write: (value: number | null) => store.dispatch(value, WRITE_OPTIONS).then(() => "answered" as const, failed),
+    write: (value: number | null) =>
+      store.dispatch(value, WRITE_OPTIONS).then(() => "answered" as const, outcomeOfError),
     values: () => store.read(READ_OPTIONS).then(({ values }) => values, () => []),
   });
 }

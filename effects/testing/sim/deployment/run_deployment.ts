@@ -7,7 +7,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { openBackup } from "../../../runtime/backup/backup_file.ts";
 import { restoreBackup } from "../../../runtime/backup/restore.ts";
-import { memoryDisk } from "../../../base/disk/memory_disk.ts";
+import { type MemoryDisk, memoryDisk } from "../../../base/disk/memory_disk.ts";
 import { IN_SECOND_CLUSTER, LOST_ITS_DATA } from "../../../runtime/node/forming/wording.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { emptyFaultCounts } from "../../trials/faults.ts";
@@ -21,27 +21,49 @@ import { type Configuration, Deployment, type Pod } from "./deployment.ts";
 import { MAX_DNS_LAG_MS } from "./pod_network.ts";
 import { startLedger, startStore } from "./programs.ts";
 import { World } from "./world.ts";
+import { MEETING_MS, RECOVERY_MS, waitForRecovery } from "./wait_for_recovery.ts";
+import type { SnapshotFile } from "../../../runtime/storage/storage.ts";
 
 /** Runs `simulate --deployments`. Of a plan, it uses only the seed. */
 export const subject: Subject = {
   run: async (plan) => ({ outcome: await new DeploymentRun(plan).outcome(), history: () => "" }),
 };
 
-/** The time for every pod to become ready. It allows for stale answers at the leader and then at the new node. */
-const RECOVERY_MS = 8 * MAX_DNS_LAG_MS;
+/** How the pods of the main deployment and its neighbor find each other. The seed picks one style. */
+const DISCOVERY_STYLES = [
+  { isShared: false, advertises: true },
+  { isShared: true, advertises: true },
+  { isShared: false, advertises: true, expect: 1 },
+  { isShared: true, advertises: false },
+  { isShared: false, advertises: false },
+];
 
-/** How long two clusters may take to notice each other. */
-const MEETING_MS = 4 * MAX_DNS_LAG_MS;
+/** The same for the deployment that grows. */
+const GROWTH_STYLES = [
+  { isShared: false, isNumbered: true },
+  { isShared: false },
+  { isShared: false, isNumbered: true },
+  { isShared: true },
+];
+
+/** Loads are given in writes per interval. */
+const WRITE_INTERVAL_MS = 100;
+const LIGHT_LOAD = 0.1;
+const HEAVY_LOAD = 50;
+
+const INITIAL_PODS = 3;
+const MAX_PODS = 5;
+const RESTARTS_DURING_BOOTSTRAP = 8;
 
 class DeploymentRun {
   readonly #plan: Plan;
   readonly #world: World;
-  readonly #own: Deployment;
+  /** The deployment that the episodes work on. */
+  readonly #main: Deployment;
   readonly #neighbor: Deployment;
   readonly #grown: Deployment;
   readonly #faults = emptyFaultCounts();
-  /** The number of writes per 100 ms. */
-  #load = 0.1;
+  #load = LIGHT_LOAD;
 
   constructor(plan: Plan) {
     this.#plan = plan;
@@ -51,20 +73,12 @@ class DeploymentRun {
       slowLookupMs: 5_000,
       hasReports: true,
     });
-    const style = [
-      { isShared: false, advertises: true },
-      { isShared: true, advertises: true },
-      { isShared: false, advertises: true, expect: 1 },
-      { isShared: true, advertises: false },
-      { isShared: false, advertises: false },
-    ][plan.seed % 5];
+    const style = DISCOVERY_STYLES[plan.seed % DISCOVERY_STYLES.length];
     // The neighbor often has the same names in another namespace.
     const service = this.#world.pick(["kv", "other"]);
-    this.#own = this.#deploy({ ...style, namespace: "own", service: "kv" });
+    this.#main = this.#deploy({ ...style, namespace: "own", service: "kv" });
     this.#neighbor = this.#deploy({ ...style, namespace: "neighbor", service, expect: undefined });
-    const growth = [{ isShared: false, isNumbered: true }, { isShared: false }, { isShared: false, isNumbered: true }, {
-      isShared: true,
-    }][plan.seed % 4];
+    const growth = GROWTH_STYLES[plan.seed % GROWTH_STYLES.length];
     this.#grown = this.#deploy({ ...growth, advertises: true, namespace: "grown", service: "app" });
     this.#world.trace.tell(`The deployment is ${JSON.stringify(style)}.`);
   }
@@ -74,46 +88,46 @@ class DeploymentRun {
     this.#world.spawn(this.#useCluster());
     const failure = await this.#world.run(() => this.#operate(), 100 * RECOVERY_MS);
     const { hash } = trace;
-    const { requests } = this.#own;
+    const { requests } = this.#main;
     const tally = { ...emptyTally(), runs: 1, simulatedMs: clock.now(), requests, faults: this.#faults };
-    return { plan: this.#plan, failure, hash, tally: { ...tally, commits: this.#own.acknowledged.length } };
+    return { plan: this.#plan, failure, hash, tally: { ...tally, commits: this.#main.acknowledged.length } };
   }
 
   /** Writes through random pods, and checks both deployments all the while. */
   async #useCluster(): Promise<void> {
-    for (;;) {
-      await this.#world.sleep(100);
-      for (const deployment of [this.#own, this.#neighbor, this.#grown]) deployment.check();
+    while (true) {
+      await this.#world.sleep(WRITE_INTERVAL_MS);
+      for (const deployment of [this.#main, this.#neighbor, this.#grown]) deployment.check();
       for (let due = this.#load - this.#world.random.next(); due > 0; due--) {
-        void this.#own.write(this.#world.pick(this.#own.pods));
+        void this.#main.write(this.#world.pick(this.#main.pods));
       }
     }
   }
 
   async #operate(): Promise<void> {
-    const own = this.#own;
-    for (const deployment of [own, this.#neighbor]) for (let i = 0; i < 3; i++) deployment.add();
+    const main = this.#main;
+    for (const deployment of [main, this.#neighbor]) for (let i = 0; i < INITIAL_PODS; i++) deployment.add();
     // Under stale DNS, a sole founder that has lost its volume cannot tell that from a first start.
-    const firstVolume = own.pods[0].machine;
-    own.mayFork = () => own.configuration.expect === 1 && own.pods[0].machine !== firstVolume;
+    const firstVolume = main.pods[0].machine;
+    main.mayFork = () => main.configuration.expect === 1 && main.pods[0].machine !== firstVolume;
     // Pods restart while they bootstrap, so that their addresses pass from one to another.
-    for (let i = 0; i < 8; i++) {
-      const deployment = this.#world.pick([own, own, this.#neighbor]);
-      await this.#restart(deployment, this.#world.pick(deployment.pods), 2_000);
+    for (let i = 0; i < RESTARTS_DURING_BOOTSTRAP; i++) {
+      const deployment = this.#world.pick([main, main, this.#neighbor]);
+      await this.#restart(deployment, this.#world.pick(deployment.pods), { maxDownMs: 2_000 });
     }
-    for (const deployment of [own, this.#neighbor]) for (const pod of deployment.pods) deployment.start(pod);
-    await this.#recover(this.#neighbor);
-    await this.#recover(own);
+    for (const deployment of [main, this.#neighbor]) for (const pod of deployment.pods) deployment.start(pod);
+    await waitForRecovery(this.#world, this.#neighbor);
+    await waitForRecovery(this.#world, main);
     const episodes = [this.#rollOut, this.#reuseAddress, this.#replace, this.#replaceUnderLoad, this.#blackOut];
     for (const episode of this.#world.shuffled(episodes)) {
       await episode.call(this);
-      await this.#recover(own);
+      await waitForRecovery(this.#world, main);
     }
     await this.#copyData();
-    await this.#recover(own);
-    await this.#recover(this.#neighbor);
-    await own.checkWrites();
-    for (const deployment of [own, this.#neighbor]) for (const pod of deployment.pods) deployment.crash(pod);
+    await waitForRecovery(this.#world, main);
+    await waitForRecovery(this.#world, this.#neighbor);
+    await main.checkWrites();
+    for (const deployment of [main, this.#neighbor]) for (const pod of deployment.pods) deployment.crash(pod);
     await this.#growInOneDeploy();
     await this.#grown.checkWrites();
   }
@@ -161,10 +175,10 @@ class DeploymentRun {
       await this.#world.sleep(this.#world.pick([0, 1_000, MAX_DNS_LAG_MS]) * this.#world.random.next());
     }
     // No operator helps.
-    for (const began = this.#world.clock.now();; await this.#world.sleep(1_000)) {
+    for (const startedAt = this.#world.clock.now();; await this.#world.sleep(1_000)) {
       const ready = await Promise.all(grown.pods.map((pod) => grown.isReady(pod)));
       if (ready.every(Boolean)) return;
-      if (this.#world.clock.now() - began > RECOVERY_MS) {
+      if (this.#world.clock.now() - startedAt > RECOVERY_MS) {
         this.#world.fail(
           "A grown deployment forms one cluster",
           `${grown.pods[ready.indexOf(false)].name} is not a voter`,
@@ -175,42 +189,44 @@ class DeploymentRun {
 
   /** Restarts each pod once the previous one is ready. One may come back without its volume. */
   async #rollOut(): Promise<void> {
-    const own = this.#own;
-    const unlucky = this.#world.pick([...own.pods, null, null]);
+    const main = this.#main;
+    const unlucky = this.#world.pick([...main.pods, null, null]);
     this.#world.trace.tell("A rollout begins.");
-    for (const pod of own.pods.toReversed()) {
-      await this.#restart(own, pod, 2_000, pod === unlucky);
-      await this.#recover(own);
+    for (const pod of main.pods.toReversed()) {
+      await this.#restart(main, pod, { maxDownMs: 2_000, wipe: pod === unlucky });
+      await waitForRecovery(this.#world, main);
     }
   }
 
   /** A member is rescheduled with its data, and meanwhile an empty pod gets its address, or the reverse. */
   async #reuseAddress(): Promise<void> {
-    const own = this.#own;
+    const main = this.#main;
     const neighbor = this.#neighbor;
-    const moved = this.#world.pick(own.pods);
+    const moved = this.#world.pick(main.pods);
     const stranger = this.#world.pick(neighbor.pods);
-    const canGrow = own.pods.length < 5 && (own.configuration.advertises || own.configuration.isShared);
-    own.crash(moved);
+    const canGrow = main.pods.length < MAX_PODS && (main.configuration.advertises || main.configuration.isShared);
+    main.crash(moved);
     this.#faults.crashes++;
-    if (this.#world.random.next() < 0.5) await this.#restart(neighbor, stranger, 0, this.#world.random.next() < 0.5);
-    if (canGrow) own.start(own.add());
+    if (this.#world.random.next() < 0.5) {
+      await this.#restart(neighbor, stranger, { maxDownMs: 0, wipe: this.#world.random.next() < 0.5 });
+    }
+    if (canGrow) main.start(main.add());
     await this.#world.sleep(this.#world.random.next() * MAX_DNS_LAG_MS);
-    own.start(moved);
-    await this.#recover(neighbor);
+    main.start(moved);
+    await waitForRecovery(this.#world, neighbor);
   }
 
   /** A volume is lost, and something else fails before the replacement is ready. */
   async #replace(): Promise<void> {
-    const own = this.#own;
-    const pod = this.#world.pick(own.pods);
-    const other = own.pods.find((one) => one !== pod && one.node?.status().role === "leader") ??
-      this.#world.pick(own.pods.filter((one) => one !== pod));
-    await this.#restart(own, pod, 2_000, true);
+    const main = this.#main;
+    const pod = this.#world.pick(main.pods);
+    const other = main.pods.find((candidate) => candidate !== pod && candidate.node?.status().role === "leader") ??
+      this.#world.pick(main.pods.filter((candidate) => candidate !== pod));
+    await this.#restart(main, pod, { maxDownMs: 2_000, wipe: true });
     const secondFault = this.#world.pick([
-      () => this.#restart(own, other, 3_000),
-      () => this.#restart(own, pod, 1_000),
-      () => this.#restart(own, pod, 1_000, true),
+      () => this.#restart(main, other, { maxDownMs: 3_000 }),
+      () => this.#restart(main, pod, { maxDownMs: 1_000 }),
+      () => this.#restart(main, pod, { maxDownMs: 1_000, wipe: true }),
       () => {
         this.#world.network.outageUntil = this.#world.clock.now() + 10_000;
       },
@@ -221,51 +237,51 @@ class DeploymentRun {
 
   /** The new member is far away, so under load it always lacks the entries of a round trip. */
   async #replaceUnderLoad(): Promise<void> {
-    const own = this.#own;
-    if (!own.configuration.advertises) return;
-    const learners = () => own.pods.flatMap(({ node }) => node?.status().configuration.learners ?? []);
-    const highest = Math.max(...own.pods.flatMap(({ node }) => node?.status().members.map(({ id }) => id) ?? []));
+    const main = this.#main;
+    if (!main.configuration.advertises) return;
+    const learners = () => main.pods.flatMap(({ node }) => node?.status().configuration.learners ?? []);
+    const newId = 1 + Math.max(...main.pods.flatMap(({ node }) => node?.status().members.map(({ id }) => id) ?? []));
     const setDelay = (ms: number): void => {
-      for (const where of [{ from: highest + 1 }, { to: highest + 1 }]) {
+      for (const where of [{ from: newId }, { to: newId }]) {
         this.#world.network.conditions.set({ minDelayMs: ms, maxDelayMs: ms }, where);
       }
     };
     setDelay(150);
     this.#faults.slowLinks++;
-    await this.#restart(own, this.#world.pick(own.pods.slice(1)), 0, true);
-    for (let i = 0; i < 400 && !learners().includes(highest + 1); i++) await this.#world.sleep(100);
-    this.#load = 50;
-    const learner = () => own.pods.find(({ node }) => node?.id === highest + 1)?.node;
-    for (let served = 0, tries = 0; tries < 8 && learners().includes(highest + 1); tries++) {
+    await this.#restart(main, this.#world.pick(main.pods.slice(1)), { maxDownMs: 0, wipe: true });
+    for (let i = 0; i < 400 && !learners().includes(newId); i++) await this.#world.sleep(100);
+    this.#load = HEAVY_LOAD;
+    const learner = () => main.pods.find(({ node }) => node?.id === newId)?.node;
+    for (let served = 0, tries = 0; tries < 8 && learners().includes(newId); tries++) {
       const barrier = await learner()?.barrier({ timeoutMs: 800 });
       if (barrier !== undefined && E.isRight(barrier) && ++served === 5) {
-        this.#world.fail("A learner that keeps up is promoted", `node ${highest + 1} serves reads but does not vote`);
+        this.#world.fail("A learner that keeps up is promoted", `node ${newId} serves reads but does not vote`);
       }
       await this.#world.sleep(700);
     }
-    this.#load = 0.1;
+    this.#load = LIGHT_LOAD;
     setDelay(1);
   }
 
   /** Every pod stops, and the neighbor takes their addresses. The first loses its volume and starts before the others. */
   async #blackOut(): Promise<void> {
-    const own = this.#own;
+    const main = this.#main;
     this.#faults.blackouts++;
     await this.#world.sleep(100); // until its last membership change is synced, the cluster may need the first pod's vote
     // Without writes, a second cluster must give way. With them, it must keep running.
-    this.#load = this.#world.pick([0, 0.1]);
-    for (const pod of own.pods) own.crash(pod, { wipe: pod === own.pods[0] });
+    this.#load = this.#world.pick([0, LIGHT_LOAD]);
+    for (const pod of main.pods) main.crash(pod, { wipe: pod === main.pods[0] });
     const strangers = this.#neighbor.pods.slice(1);
     for (const pod of strangers) this.#neighbor.crash(pod);
     this.#world.network.reverseReleased();
     for (const pod of strangers) this.#neighbor.start(pod);
-    for (const pod of own.pods) {
-      own.start(pod);
-      await this.#world.sleep(this.#world.random.next() * (pod === own.pods[0] ? MAX_DNS_LAG_MS : 2_000));
+    for (const pod of main.pods) {
+      main.start(pod);
+      await this.#world.sleep(this.#world.random.next() * (pod === main.pods[0] ? MAX_DNS_LAG_MS : 2_000));
     }
-    await this.#recover(this.#neighbor);
-    await this.#recover(own);
-    this.#load = 0.1;
+    await waitForRecovery(this.#world, this.#neighbor);
+    await waitForRecovery(this.#world, main);
+    this.#load = LIGHT_LOAD;
   }
 
   /**
@@ -273,99 +289,69 @@ class DeploymentRun {
    * other pods then return with their old data.
    */
   async #copyData(): Promise<void> {
-    const own = this.#own;
+    const main = this.#main;
     const clock = this.#world.clock;
     const random = this.#world.random;
     const isDrill = random.next() < 0.5;
     const isRestore = random.next() < 0.5;
-    const { machine, node } = own.pods[0];
+    const { machine, node } = main.pods[0];
     this.#world.trace.tell(
       `The operator ${isRestore ? "restores a backup" : "recovers a copy"}${isDrill ? " as a drill" : ""}.`,
     );
     this.#faults.recoveries++;
-    const copied = own.acknowledged.length;
+    const copiedWrites = main.acknowledged.length;
     const file = orThrow(await node?.backup({ timeoutMs: 20_000 }) ?? E.left("the first pod is down"));
-    const pod = isDrill ? own.add() : own.pods[0];
-    let disk = memoryDisk();
-    if (isRestore || machine.node === null) {
-      const bytes = new Uint8Array(file.size);
-      const store = memoryDisk();
-      file.read(bytes, 0);
-      store.open("backup", { create: true }).write(bytes, 0);
-      const options = { id: 1, members: new Map([[1, pod.name]]), random };
-      const backup = orThrow(openBackup(store, "backup", clock));
-      const restored = await restoreBackup(backup, storageOn(disk, clock), options)();
-      if (E.isLeft(restored)) throw restored.left;
-    } else {
-      const { applied: index, configuration } = machine.node;
-      disk = await recoveredCopy(machine.disk, clock, random, { index, configuration });
-    }
+    const pod = isDrill ? main.add() : main.pods[0];
+    const disk = isRestore || machine.node === null
+      ? await this.#restoredDisk(file, pod)
+      : await recoveredCopy(machine.disk, clock, random, {
+        index: machine.node.applied,
+        configuration: machine.node.configuration,
+      });
     file.close();
-    own.mayFork = () => true;
+    main.mayFork = () => true;
     if (!isDrill) {
-      for (const old of own.pods) own.crash(old, { wipe: old === pod });
-      own.original = null;
-      own.acknowledged.length = copied;
+      for (const old of main.pods) main.crash(old, { wipe: old === pod });
+      main.original = null;
+      main.acknowledged.length = copiedWrites;
     }
     pod.machine.replaceDisk(disk);
-    own.start(pod);
+    main.start(pod);
     while (pod.member === null) await this.#world.sleep(100);
-    for (const old of own.pods) own.start(old);
+    for (const old of main.pods) main.start(old);
     if (!isDrill) return;
     await this.#world.sleep(MEETING_MS);
-    own.checkSecondCluster();
-    own.crash(pod);
-    own.pods.pop();
+    main.checkSecondCluster();
+    main.crash(pod);
+    main.pods.pop();
   }
 
-  async #restart(deployment: Deployment, pod: Pod, maxDownMs: number, wipe = false): Promise<void> {
+  /** A new volume for `pod`, on which the backup in `file` is restored as a cluster of one. */
+  async #restoredDisk(
+    file: SnapshotFile,
+    pod: Pod,
+  ): Promise<MemoryDisk> {
+    const { clock, random } = this.#world;
+    const bytes = new Uint8Array(file.size);
+    file.read(bytes, 0);
+    const backupDisk = memoryDisk();
+    backupDisk.open("backup", { create: true }).write(bytes, 0);
+    const backup = orThrow(openBackup(backupDisk, "backup", clock));
+    const disk = memoryDisk();
+    const options = { id: 1, members: new Map([[1, pod.name]]), random };
+    const restored = await restoreBackup(backup, storageOn(disk, clock), options)();
+    if (E.isLeft(restored)) throw restored.left;
+    return disk;
+  }
+
+  async #restart(
+    deployment: Deployment,
+    pod: Pod,
+    { maxDownMs, wipe = false }: { readonly maxDownMs: number; readonly wipe?: boolean },
+  ): Promise<void> {
     this.#faults[wipe ? "wipedDisks" : "crashes"]++;
     deployment.crash(pod, { wipe });
     await this.#world.sleep(this.#world.random.next() * maxDownMs);
     deployment.start(pod);
-  }
-
-  /** Waits until the pods are exactly the voters, and meanwhile does what the nodes' messages ask for. */
-  async #recover(deployment: Deployment): Promise<void> {
-    const { configuration: { advertises, namespace }, pods } = deployment;
-    const goneSince = new Map<number, number>();
-    for (let began = this.#world.clock.now();; await this.#world.sleep(1_000)) {
-      const elapsedMs = this.#world.clock.now() - began;
-      const ready = await Promise.all(pods.map((pod) => deployment.isReady(pod)));
-      const member = pods[ready.indexOf(true)]?.node;
-      const gone = member?.status().members.map(({ id }) => id).filter((id) =>
-        !pods.some(({ node }) => node?.id === id)
-      );
-      if (ready.every(Boolean) && gone?.length === 0) return;
-      const second = elapsedMs > MEETING_MS ? deployment.checkSecondCluster() : [];
-      for (const pod of [...second, ...pods.filter(({ hasGivenWay }) => hasGivenWay)]) {
-        deployment.crash(pod, { wipe: true });
-        deployment.start(pod);
-        began = this.#world.clock.now();
-      }
-      // A new deployment that has met its namesake cannot tell it from a cluster of its own that has gone dark.
-      if (deployment.original === null && elapsedMs > MEETING_MS && pods.every(({ hasMetCluster }) => hasMetCluster)) {
-        this.#world.trace.tell(`The operator empties every volume in ${namespace}.`);
-        for (const pod of pods) deployment.crash(pod, { wipe: true });
-        await this.#world.sleep(MAX_DNS_LAG_MS);
-        for (const pod of pods) deployment.start(pod);
-        began = this.#world.clock.now();
-        continue;
-      }
-      // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
-      for (const id of advertises ? [] : gone ?? []) {
-        const since = goneSince.get(id) ?? this.#world.clock.now();
-        goneSince.set(id, since);
-        if (this.#world.clock.now() - since < 2 * MAX_DNS_LAG_MS) continue;
-        this.#world.trace.tell(`The operator removes node ${id} in ${namespace}.`);
-        await member?.changeMembers({ remove: [id] });
-      }
-      if (elapsedMs > RECOVERY_MS) {
-        const states = pods.map(({ name, node }, i) =>
-          `${name} (${ready[i] ? "ready" : `id ${node?.id ?? "unknown"}`})`
-        );
-        this.#world.fail("The cluster recovers", `in ${namespace}: ${states.join(", ")}`);
-      }
-    }
   }
 }

@@ -1,5 +1,5 @@
-// One run of the simulation of whole processes: its time, randomness and network, and its first failure. A scenario
-// plays the operator and the faults, on the deployments of a world.
+// The shared state of a simulation of whole processes: its clock, random source and network, and its first failure. A
+// scenario, such as `run_deployment.ts`, creates deployments in a world and plays the operator and the faults.
 import { wait } from "../../../base/clock/clock.ts";
 import { SimulatedClock } from "../../../base/clock/simulated_clock.ts";
 import { reasonOf } from "../../../base/problem.ts";
@@ -77,6 +77,7 @@ export class World {
 
   /** Yields `items` in a random order. */
   *shuffled<A>(items: readonly A[]): Iterable<A> {
-    for (const rest = [...items]; rest.length > 0;) yield rest.splice(this.below(rest.length), 1)[0];
+    const rest = [...items];
+    while (rest.length > 0) yield rest.splice(this.below(rest.length), 1)[0];
   }
 }

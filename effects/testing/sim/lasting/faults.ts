@@ -1,11 +1,13 @@
-// Injects the faults of the lasting phase, and keeps them in place until they are healed.
+// Injects the faults of the lasting phase (`phase.ts`). Unlike a plan's events, they have no duration: they stay in place
+// until `heal` is called.
 import type { NodeId } from "../../../../core/entry.ts";
 import { withReserve } from "../../../../core/disk/reserve.ts";
 import { GOOD_CONDITIONS, type LinkConditions } from "../../../runtime/transport/memory/network_conditions.ts";
 import { VOLUME_BYTES } from "../simulated_host/inspect.ts";
 import { HEALED_NETWORK } from "../nemesis/conditions.ts";
 import type { FaultyWorld, SimulatedHost } from "../nemesis/faulty_world.ts";
-import { describeFault, type LastingFault, type LinkChoice, type Outage } from "./scenario.ts";
+import type { LastingFault, LinkChoice, Outage } from "./scenario.ts";
+import { describeFault } from "./describe_scenario.ts";
 
 /** A fault as it was injected. */
 export interface InjectedFault {
@@ -39,7 +41,7 @@ export class LastingFaults {
       case "down":
       case "paused":
       case "cut":
-        this.#begin(host, fault, peers);
+        this.#beginOutage(host, fault, peers);
         return;
       case "flapping":
         return world.watch(this.#flap(host, fault));
@@ -77,7 +79,7 @@ export class LastingFaults {
   async #flap(host: SimulatedHost, fault: LastingFault & { readonly type: "flapping" }): Promise<void> {
     const world = this.#world;
     while (!this.#isHealed && !world.failed && !host.gone) {
-      const end = this.#begin(host, fault.outage, null);
+      const end = this.#beginOutage(host, fault.outage, null);
       await world.sleep(fault.downMs);
       end();
       await world.sleep(fault.upMs);
@@ -85,8 +87,8 @@ export class LastingFaults {
   }
 
   /** Begins an outage and returns the function that ends it. */
-  #begin(host: SimulatedHost, outage: Outage, peers: InjectedFault["peers"]): () => void {
-    const undo = this.#takeOut(host, outage, peers);
+  #beginOutage(host: SimulatedHost, outage: Outage, peers: InjectedFault["peers"]): () => void {
+    const undo = this.#takeOutOfService(host, outage, peers);
     const end = (): void => {
       if (this.#outages.delete(end)) undo();
     };
@@ -94,14 +96,17 @@ export class LastingFaults {
     return end;
   }
 
-  #takeOut(host: SimulatedHost, outage: Outage, peers: InjectedFault["peers"]): () => void {
+  /** Returns the function that puts the host back into service. */
+  #takeOutOfService(host: SimulatedHost, outage: Outage, peers: InjectedFault["peers"]): () => void {
     const { links, watch } = this.#world;
     if (outage.type === "cut") {
-      const isCut = (near: NodeId, far: NodeId): boolean => near === host.id && (peers?.includes(far) ?? true);
       const { direction } = outage;
-      return links.begin((from, to) =>
-        (direction !== "in" && isCut(from, to)) || (direction !== "out" && isCut(to, from)) ? { isCut: true } : {}
-      );
+      const isAffected = (node: NodeId, peer: NodeId): boolean => node === host.id && (peers?.includes(peer) ?? true);
+      return links.begin((from, to) => {
+        const cutsOutbound = direction !== "in" && isAffected(from, to);
+        const cutsInbound = direction !== "out" && isAffected(to, from);
+        return cutsOutbound || cutsInbound ? { isCut: true } : {};
+      });
     }
     if (outage.type === "down") {
       const restart = host.holdDown();

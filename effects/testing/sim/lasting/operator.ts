@@ -1,4 +1,5 @@
-// The operator of the lasting phase adds and removes members through a healthy node. Each change must complete in time.
+// The simulated operator of the lasting phase (`phase.ts`). While some nodes keep their faults, it adds and removes members
+// through a healthy node, and fails the run if a change does not complete in time.
 import * as E from "fp-ts/lib/Either.js";
 import type { Configuration } from "../../../../core/configuration.ts";
 import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
@@ -37,8 +38,8 @@ export class LastingOperator<C, R, Q, A> {
     const random = world.chance("lasting operator");
     await world.sleep(random.next() * boundMs(this.#electionMs));
     // A leader learns that its snapshots are too slow only by making one, and another may be in progress before that.
-    const ofLeader = faults.find(({ node }) => node === world.leader?.id)?.fault;
-    const makingMs = ofLeader?.type === "slowSnapshots" ? 2 * ofLeader.ms : 0;
+    const leaderFault = faults.find(({ node }) => node === world.leader?.id)?.fault;
+    const makingMs = leaderFault?.type === "slowSnapshots" ? 2 * leaderFault.ms : 0;
     if (operation.type === "join") return await this.#join(operation, makingMs);
     for (const host of faulty) {
       if (operation.type === "replaceFaulty") await this.#add(world.newHost(), makingMs);
@@ -47,7 +48,8 @@ export class LastingOperator<C, R, Q, A> {
     while (operation.type === "shrinkToOne" && this.#service.healthy.length > 1 && !world.failed) {
       const voters = world.configuration?.voters ?? [];
       const removable = this.#service.healthy.filter(({ id }) => voters.length > 1 || !voters.includes(id));
-      await this.#remove(world.hosts[removable[Math.floor(random.next() * removable.length)].id - 1]);
+      const { id } = removable[Math.floor(random.next() * removable.length)];
+      await this.#remove(world.hosts[id - 1]);
     }
   }
 
@@ -56,13 +58,22 @@ export class LastingOperator<C, R, Q, A> {
     const { clock, network, up } = this.#world;
     await Promise.all(this.#service.healthy.map(({ raft }) => raft?.compact()));
     const host = this.#world.newHost();
-    if (stage === "making") { for (const { faults } of up) faults.making.slow(ms, clock); }
-    if (stage === "sending") network.set({ snapshotBytesPerMs: SNAPSHOT_BYTES / ms }, { to: host.id });
-    if (stage === "loading") host.faults.loading.slow(ms, clock);
+    switch (stage) {
+      case "making":
+        for (const { faults } of up) faults.making.slow(ms, clock);
+        break;
+      case "sending":
+        network.set({ snapshotBytesPerMs: SNAPSHOT_BYTES / ms }, { to: host.id });
+        break;
+      case "loading":
+        host.faults.loading.slow(ms, clock);
+        break;
+    }
     // A snapshot that is in progress does not list the new member, and a new leader has to start again.
     await this.#add(host, 3 * ms + makingMs);
   }
 
+  /** Makes `host` a voter. The change may take `snapshotMs` longer than others. */
   async #add(host: AppHost<C, R, Q, A>, snapshotMs: number): Promise<void> {
     const { id } = host;
     await host.start();
@@ -82,7 +93,7 @@ export class LastingOperator<C, R, Q, A> {
     const { id } = host;
     this.#service.remove(host);
     this.removed.push(host);
-    const removal = this.#change(`remove node ${id}`, { remove: [id] }, ({ members }) => !members.includes(id), 0);
+    const removal = this.#change(`remove node ${id}`, { remove: [id] }, ({ members }) => !members.includes(id));
     await Promise.all([removal, this.#readDuring(removal)]);
   }
 
@@ -104,7 +115,7 @@ export class LastingOperator<C, R, Q, A> {
     name: string,
     changes: MemberChanges,
     isDone: (configuration: Configuration) => boolean,
-    extraMs: number,
+    extraMs = 0,
   ): Promise<void> {
     const world = this.#world;
     const timeoutMs = 2 * this.#electionMs;
@@ -112,7 +123,9 @@ export class LastingOperator<C, R, Q, A> {
     const allowedMs = 2 * boundMs(this.#electionMs) + extraMs;
     const deadline = world.clock.now() + allowedMs;
     world.fault("memberChanges", `Operator: ${name}.`);
-    while (!world.failed && !this.#service.healthy.every(({ node }) => node !== null && isDone(node.configuration))) {
+    const isDoneEverywhere = (): boolean =>
+      this.#service.healthy.every(({ node }) => node !== null && isDone(node.configuration));
+    while (!world.failed && !isDoneEverywhere()) {
       if (world.clock.now() > deadline) return world.fail(CHANGES_COMPLETE, `could not ${name} in ${allowedMs} ms`);
       await world.changeMembers(world.hosts[this.#service.healthy[0].id - 1], changes, timeoutMs);
       await world.sleep(world.plan.heartbeatMs);

@@ -1,5 +1,6 @@
-// The phase in which faults stay. It picks a healthy majority, gives the other voters faults that do not end, and
-// requires the healthy nodes to serve (`service.ts`).
+// The lasting phase of a simulation, which follows the fault phase if the plan asks for it. Ordinary faults end soon, so
+// they cannot show that a cluster works around a bad node. This phase picks a healthy majority, gives the other voters
+// faults that do not end, and requires the healthy nodes to serve meanwhile (`service.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Random } from "../../../base/random/random.ts";
 import type { ClientContext } from "../clients/simulated_nodes.ts";
@@ -17,12 +18,18 @@ export const REQUEST_TIMEOUTS = 2;
 /** The writes of the steady client in each election timeout. */
 const STEADY_WRITES = 5;
 
+/** Each write with an unknown outcome doubles the work of a linearizability check, so few may be pending. */
+const MAX_PENDING_WRITES = 3;
 /** The size of the steady client's commands while a node joins. */
 const JOIN_COMMAND_BYTES = 64 * 1024;
 
 /** Large commands stop at this total, which bounds the CPU time of a run. */
 const MAX_LARGE_TOTAL_BYTES = 12 * 1024 * 1024;
 
+const MAX_LARGE_COMMANDS_PER_BURST = 20;
+
+/** If every node is slow, a request gets the time of this many slow operations. */
+const SLOW_OPERATIONS_PER_REQUEST = 6;
 /** The client numbers of the steady and the large writes. */
 const STEADY_CLIENT = 998;
 const LARGE_CLIENT = 999;
@@ -54,8 +61,8 @@ export class LastingPhase<C, R, Q, A> {
     const { context } = this.#clients;
     if (clients === "idle") this.#clients.stop();
     const { faulty, healthy } = await this.#chooseMajority();
-    const others = healthy.map(({ id }) => id);
-    faulty.forEach((host, i) => this.#faults.inject(host, this.#scenario.faults[i], others));
+    const healthyIds = healthy.map(({ id }) => id);
+    faulty.forEach((host, i) => this.#faults.inject(host, this.#scenario.faults[i], healthyIds));
     if (everywhere !== undefined) { for (const host of healthy) this.#faults.inject(host, everywhere); }
     world.hasLastingFaults = faulty.length > 0 || everywhere !== undefined;
 
@@ -97,7 +104,8 @@ export class LastingPhase<C, R, Q, A> {
     }
     const followers = hosts.filter((host) => host !== leader && voters.includes(host.id));
     const candidates = hitsLeader && leader !== null ? [leader, ...followers] : followers;
-    const faulty = candidates.slice(0, Math.min(faults.length, Math.floor((voters.length - 1) / 2)));
+    const largestMinority = Math.floor((voters.length - 1) / 2);
+    const faulty = candidates.slice(0, Math.min(faults.length, largestMinority));
     const lagging = followers.findLast((host) => !faulty.includes(host));
     if (laggingMs > 0 && lagging !== undefined && faulty.length > 0) {
       world.fault("crashes", `Node ${lagging.id} loses power for ${laggingMs} ms.`);
@@ -113,17 +121,16 @@ export class LastingPhase<C, R, Q, A> {
     const electionMs = this.#electionMs;
     const { everywhere, faults, largeBytes, operation } = this.#scenario;
     // A request waits for the operation in progress, and then needs its own on the leader and on a follower.
-    const slowMs = everywhere === undefined || everywhere.type === "slowSnapshots"
-      ? 0
-      : 6 * (everywhere.type === "bandwidth" ? largeBytes / everywhere.bytesPerMs : everywhere.ms);
+    const slowMs = SLOW_OPERATIONS_PER_REQUEST * slowOperationMs(this.#scenario);
     // Everything on a link waits behind a large command, also the heartbeats that renew a lease.
-    const isLarge = largeBytes > 0 || (operation.type === "join" && faults.some(({ type }) => type === "bandwidth"));
-    const requestMs = (isLarge ? boundMs(electionMs) : REQUEST_TIMEOUTS * electionMs) + slowMs;
+    const hasLargeCommands = largeBytes > 0 ||
+      (operation.type === "join" && faults.some(({ type }) => type === "bandwidth"));
+    const requestMs = (hasLargeCommands ? boundMs(electionMs) : REQUEST_TIMEOUTS * electionMs) + slowMs;
     return {
       electionMs,
       requestMs,
       // A lease ends when the wall clock steps forward, which the simulated clocks do every few seconds.
-      workPauseMs: isLarge ? requestMs : electionMs + slowMs,
+      workPauseMs: hasLargeCommands ? requestMs : electionMs + slowMs,
       faulty: everywhere === undefined ? this.#faults.injected : [],
     };
   }
@@ -133,10 +140,9 @@ export class LastingPhase<C, R, Q, A> {
     const world = this.#world;
     const random = world.chance("steady client");
     const bytes = this.#scenario.operation.type === "join" ? JOIN_COMMAND_BYTES : 0;
-    // Each write with an unknown outcome doubles the work of a linearizability check, so few may be pending.
     let pending = 0;
     while (!this.#isOver && !world.failed) {
-      if (pending < 3) {
+      if (pending < MAX_PENDING_WRITES) {
         pending++;
         world.watch(this.#write(context, service, { client: STEADY_CLIENT, bytes, random }).then(() => pending--));
       }
@@ -150,9 +156,10 @@ export class LastingPhase<C, R, Q, A> {
     const bytes = this.#scenario.largeBytes;
     const random = world.chance("large client");
     const dueAt = world.clock.now() + boundMs(this.#electionMs);
+    const burstBytes = Math.min(MAX_LARGE_TOTAL_BYTES / 2, MAX_LARGE_COMMANDS_PER_BURST * bytes);
     for (const startAt of [0, dueAt]) {
       await world.sleep(startAt - world.clock.now());
-      for (let sent = 0; sent < Math.min(MAX_LARGE_TOTAL_BYTES / 2, 20 * bytes) && !this.#isOver; sent += bytes) {
+      for (let sent = 0; sent < burstBytes && !this.#isOver; sent += bytes) {
         if (!await this.#write(context, service, { client: LARGE_CLIENT, bytes, random })) break;
       }
     }
@@ -164,13 +171,20 @@ export class LastingPhase<C, R, Q, A> {
     { healthy }: ServiceCheck<C, R, Q, A>,
     { bytes, client, random }: { readonly bytes: number; readonly client: number; readonly random: Random },
   ): Promise<boolean> {
-    const { faults, raft } = this.#world.hosts[healthy[Math.floor(random.next() * healthy.length)].id - 1];
+    const { id } = healthy[Math.floor(random.next() * healthy.length)];
+    const { faults, raft } = this.#world.hosts[id - 1];
     if (raft === null) return false;
     faults.paddingBytes = bytes;
     const written = requests.write(client, raft, this.#world.app.command(random), this.#terms().requestMs);
     faults.paddingBytes = 0; // the node has encoded the command
     return E.isRight(await written);
   }
+}
+
+/** How long one operation on a request's path takes, if the scenario slows every node. */
+function slowOperationMs({ everywhere, largeBytes }: Scenario): number {
+  if (everywhere === undefined || everywhere.type === "slowSnapshots") return 0;
+  return everywhere.type === "bandwidth" ? largeBytes / everywhere.bytesPerMs : everywhere.ms;
 }
 
 function shuffled<A>(items: readonly A[], random: Random): readonly A[] {

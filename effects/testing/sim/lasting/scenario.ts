@@ -1,5 +1,6 @@
-// What happens in the lasting phase: which faults stay, and what clients and operators do meanwhile. Sizes are drawn on
-// a logarithmic scale from harmless to hopeless, so that some seed falls into any gap between two of a node's limits.
+// Draws the scenario of a plan's lasting phase (`phase.ts`) from its seed: which faults stay, and what clients and the
+// operator do meanwhile. Sizes are drawn on a logarithmic scale from harmless to hopeless, so that some seed falls into
+// any gap between two of a node's limits. Repeating a value in `draw.pick` makes it more likely.
 import type { Random } from "../../../base/random/random.ts";
 import { randomStream } from "../../trials/random_stream.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -69,9 +70,9 @@ export function scenarioOf(plan: Plan | ScriptedPlan): Scenario | null {
     return { ...quiet, clients: "steady", largeBytes, everywhere: drawSharedSlowness(draw, largeBytes) };
   }
   const operation = largeBytes > 0 ? quiet.operation : drawOperation(draw);
-  const first = drawFault(new Draw(plan, "first fault"), largeBytes, true);
+  const first = drawFault(new Draw(plan, "first fault"), largeBytes, { mayChooseLinks: true });
   // With chosen links of two nodes, several majorities could be healthy, and no leader might reach all of their nodes.
-  const others = [2, 3, 4].map((n) => drawFault(new Draw(plan, `fault ${n}`), largeBytes, false));
+  const others = [2, 3, 4].map((n) => drawFault(new Draw(plan, `fault ${n}`), largeBytes, { mayChooseLinks: false }));
   return {
     faults: [first, ...others].slice(0, draw.pick(0, 1, 1, 1, 4, 4, 4, 4, 4, 4)),
     hitsLeader: draw.chance(0.7),
@@ -82,7 +83,11 @@ export function scenarioOf(plan: Plan | ScriptedPlan): Scenario | null {
   };
 }
 
-function drawFault(draw: Draw, largeBytes: number, mayChooseLinks: boolean): LastingFault {
+function drawFault(
+  draw: Draw,
+  largeBytes: number,
+  { mayChooseLinks }: { readonly mayChooseLinks: boolean },
+): LastingFault {
   const direction = draw.pick<LinkChoice["direction"]>("in", "out", "both");
   const links = mayChooseLinks && draw.chance(0.35) ? { direction, peers: draw.pick(1, 1, 2) } : { direction };
   const outage = (choice: LinkChoice): Outage =>
@@ -132,6 +137,7 @@ function drawOperation(draw: Draw): Operation {
   return { type: "join", stage: draw.pick("making", "sending", "loading"), ms: draw.timeouts(1, 18) };
 }
 
+/** A named stream of random choices, derived from a plan's seed. */
 export class Draw {
   readonly electionMs: number;
   readonly #random: Random;
@@ -158,63 +164,4 @@ export class Draw {
   timeouts(min: number, max: number): number {
     return Math.max(1, Math.round(this.between(min, max) * this.electionMs));
   }
-}
-
-// ---- Descriptions ----
-
-/** One line for each part of a scenario. */
-export function describeScenario(scenario: Scenario): readonly string[] {
-  const { clients, everywhere, faults, hitsLeader, laggingMs, largeBytes, operation } = scenario;
-  return [
-    ...laggingMs > 0 ? [`a follower is down for ${laggingMs} ms beforehand`] : [],
-    ...everywhere === undefined ? [] : [`every node ${describeFault(everywhere)}`],
-    ...faults.map((fault, i) =>
-      `${i === 0 && hitsLeader ? "the leader" : "a follower"}, if a majority remains, ${describeFault(fault)}`
-    ),
-    `clients are ${clients}${largeBytes > 0 ? `, and one sends commands of ${largeBytes} bytes` : ""}`,
-    ...operation.type === "none" ? [] : [`the operator ${describeOperation(operation)}`],
-  ];
-}
-
-/** Completes a sentence whose subject is a node. */
-export function describeFault(fault: LastingFault): string {
-  switch (fault.type) {
-    case "down":
-    case "paused":
-      return `is ${fault.type}`;
-    case "cut":
-      return `loses every message ${describeLinks(fault)}`;
-    case "loss":
-      return `loses ${(100 * fault.probability).toFixed(1)} % of the messages ${describeLinks(fault)}`;
-    case "flapping":
-      return `${describeFault(fault.outage)} for ${fault.downMs} ms after every ${fault.upMs} ms`;
-    case "fullDisk":
-      return `has a full disk, with ${Math.round(100 * fault.reserveShare)} % of its reserve free`;
-    case "slowDisk":
-      return `takes ${fault.ms} ms for an fsync`;
-    case "slowApply":
-      return `takes ${fault.ms} ms to apply a command`;
-    case "slowSnapshots":
-      return `takes ${fault.ms} ms to make or load a snapshot`;
-    case "slowProcess":
-      return `handles every event up to ${fault.ms} ms late`;
-    case "latency":
-      return `has ${fault.ms} ms of latency ${describeLinks(fault)}`;
-    case "bandwidth":
-      return `has a bandwidth of ${Math.round(1_000 * fault.bytesPerMs)} bytes per second ${describeLinks(fault)}`;
-  }
-}
-
-function describeLinks({ direction, peers }: LinkChoice): string {
-  return `${{ in: "from", out: "to", both: "to and from" }[direction]} ${peers ?? "all"} of its peers`;
-}
-
-function describeOperation(operation: Operation): string {
-  if (operation.type === "join") return `adds a node, and ${operation.stage} its snapshot takes ${operation.ms} ms`;
-  return {
-    none: "does nothing",
-    removeFaulty: "removes the faulty nodes",
-    replaceFaulty: "replaces the faulty nodes",
-    shrinkToOne: "removes all nodes but one",
-  }[operation.type];
 }

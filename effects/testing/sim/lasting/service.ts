@@ -1,20 +1,13 @@
-// The service that the healthy nodes owe while the other nodes keep their faults. It is due `BOUND_TIMEOUTS` after the
-// faults begin. From then on every request must succeed in time, leader work must run, and the leader must stay.
+// Checks that the healthy nodes serve during the lasting phase (`phase.ts`), while the other nodes keep their faults.
 //
-// A faulty leader is the exception, because no node can predict how a fault will develop. If such a leader has served so far,
-// it may still be replaced later, and the bound then starts again. If its fault comes and goes, requests may fail while
-// it leads, but never for longer than the bound. raftfold's own tests override the protected members with stricter rules.
+// The cluster gets a grace period, the "bound" of `BOUND_TIMEOUTS`, to work around the faults. After it, service is "due":
+// every request must succeed in time, leader work must run, and the leader must stay. The check then watches for
+// `OBSERVED_TIMEOUTS`. `phase.ts` computes the time limits (`ServiceTerms`), and `operator.ts` those of membership changes.
 //
-// The time limits are:
-// - A request may take two election timeouts. While links carry large commands, or a member joins beside a narrow link,
-//   it may take as long as the bound. If all nodes are slow, it also gets the time of six of their slow operations.
-// - Leader work may pause for one election timeout, because a step of the wall clock ends a lease. It gets the same
-//   extensions as a request.
-// - A membership change may take twice the bound, plus three times any slow stage of making, sending or loading a
-//   snapshot. The new member then has the bound once more to catch up.
-//
-// After the bound, the simulator watches for six election timeouts, in which the membership must also be changeable. In
-// this phase, all priorities are 0, only one node has faulty links, and there are no Redis clients.
+// A faulty leader is the exception, because no node can predict how a fault will develop. If such a leader has served so
+// far, it may still be replaced later, and the bound then starts again. If its fault comes and goes, requests may fail
+// while it leads, but never for longer than the bound. raftfold's own tests override the protected members with stricter
+// rules.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
@@ -58,6 +51,7 @@ export interface Miss {
   readonly servedAt: number;
 }
 
+/** What follows from a miss after the bound: nothing, that the leader must be replaced, or that the run fails. */
 export type MissVerdict = "permit" | "replace" | "fail";
 
 /** The bound in milliseconds. */
@@ -70,11 +64,11 @@ export class ServiceCheck<C, R, Q, A> {
   readonly #terms: ServiceTerms;
   readonly #healthy = new Set<SimHost<C, R, Q, A>>();
   /** When each node's last complete round of requests began. */
-  readonly #roundAt = new Map<SimHost<C, R, Q, A>, number>();
+  readonly #lastRoundAt = new Map<SimHost<C, R, Q, A>, number>();
   readonly #stopping = new AbortController();
   /** Requests that start at this time or later must succeed. */
   protected dueAt: number;
-  #failedAt = -Infinity;
+  #lastMissAt = -Infinity;
   /** The leader and its term when service became due. */
   #settled: { readonly leader: NodeId | null; readonly term: number } = { leader: null, term: 0 };
   /** The faulty leaders for which the bound has started again. */
@@ -83,7 +77,9 @@ export class ServiceCheck<C, R, Q, A> {
   #leaving: NodeId | null = null;
   readonly #enrolled = new WeakSet<RaftNode<C, R, Q, A>>();
   readonly #working = new Set<RaftNode<C, R, Q, A>>();
-  #workedAt = 0;
+  /** When leader work was last seen running, or 0 before the first node is enrolled. */
+  #lastWorkAt = 0;
+  /** Whether requests are being sent. Idle clients start only when service is due. */
   #isStarted = false;
 
   /** Call when the faults begin. */
@@ -96,7 +92,7 @@ export class ServiceCheck<C, R, Q, A> {
   /** Whether the service has lasted long enough, and every node has ended a request of each kind since it was due. */
   get isProven(): boolean {
     return this.#now >= this.dueAt + OBSERVED_TIMEOUTS * this.#terms.electionMs &&
-      this.healthy.every((host) => (this.#roundAt.get(host) ?? 0) >= this.dueAt);
+      this.healthy.every((host) => (this.#lastRoundAt.get(host) ?? 0) >= this.dueAt);
   }
 
   get healthy(): readonly SimHost<C, R, Q, A>[] {
@@ -106,7 +102,7 @@ export class ServiceCheck<C, R, Q, A> {
   /** Requires service from `host`. */
   add(host: SimHost<C, R, Q, A>): void {
     this.#healthy.add(host);
-    if (this.#isStarted) this.#context.world.watch(this.#use(host));
+    if (this.#isStarted) this.#context.world.watch(this.#sendRequests(host));
   }
 
   /** Call before a node is removed. */
@@ -126,7 +122,7 @@ export class ServiceCheck<C, R, Q, A> {
     while (!this.#isOver) {
       if (!this.#isStarted && (!isIdle || this.#now >= this.dueAt)) {
         this.#isStarted = true;
-        for (const host of this.#healthy) world.watch(this.#use(host));
+        for (const host of this.#healthy) world.watch(this.#sendRequests(host));
       }
       this.#checkLeader();
       this.checkWork();
@@ -146,8 +142,8 @@ export class ServiceCheck<C, R, Q, A> {
     return this.#stopping.signal.aborted || this.#context.world.failed;
   }
 
-  /** Reads come first, because a write could hide that an idle cluster is stuck. */
-  async #use(host: SimHost<C, R, Q, A>): Promise<void> {
+  /** Sends rounds of requests to one node. Reads come first, because a write could hide that an idle cluster is stuck. */
+  async #sendRequests(host: SimHost<C, R, Q, A>): Promise<void> {
     const { requests, world } = this.#context;
     const { electionMs, requestMs: timeoutMs } = this.#terms;
     const client = FIRST_CLIENT + host.id;
@@ -157,22 +153,23 @@ export class ServiceCheck<C, R, Q, A> {
     const read = async (): Promise<boolean> => {
       if (world.app.query === undefined) return true;
       const query = world.app.query(random);
-      return requests.isAsked(node, query) || E.isRight(await requests.read(client, node, query, timeoutMs));
+      return requests.isReadPending(node, query) || E.isRight(await requests.read(client, node, query, timeoutMs));
     };
     const write = async (): Promise<boolean> => {
       const command = world.app.command(random);
       return E.isRight(await requests.write(client, node, command, timeoutMs));
     };
     const ready = async (): Promise<boolean> => E.isRight(await node.barrier({ timeoutMs }));
-    const asks = Object.entries({ "a read": read, "a readiness check": ready, "a write": write });
-    const servedAt = asks.map(() => this.#now);
-    for (let roundAt = this.#now;; roundAt = this.#now) {
-      for (const [i, [what, ask]] of asks.entries()) {
+    const probes = Object.entries({ "a read": read, "a readiness check": ready, "a write": write });
+    const servedAt = probes.map(() => this.#now);
+    while (true) {
+      const roundAt = this.#now;
+      for (const [i, [what, send]] of probes.entries()) {
         if (this.#isOver || !this.#healthy.has(host)) return;
         const began = this.#now;
-        if (await ask()) servedAt[i] = this.#now;
+        if (await send()) servedAt[i] = this.#now;
         else if (this.#healthy.has(host)) {
-          this.#missed({
+          this.#judgeMiss({
             what: `node ${host.id} did not serve ${what}`,
             isRequest: true,
             node: host.id,
@@ -182,28 +179,30 @@ export class ServiceCheck<C, R, Q, A> {
         }
         await world.sleep(random.next() * electionMs * 2 / 3);
       }
-      this.#roundAt.set(host, roundAt);
+      this.#lastRoundAt.set(host, roundAt);
     }
   }
 
+  /** Requests leader work on every running node, and checks that it has not paused for too long. */
   protected checkWork(): void {
+    if (!this.#isStarted) return;
     const { hosts, watch } = this.#context.world;
-    for (const { raft } of this.#isStarted ? hosts : []) {
+    for (const { raft } of hosts) {
       if (raft === null || this.#enrolled.has(raft)) continue;
       this.#enrolled.add(raft);
-      watch(this.#work(raft));
-      this.#workedAt ||= this.#now;
+      watch(this.#runLeaderWork(raft));
+      this.#lastWorkAt ||= this.#now;
     }
     if (hosts.some(({ frozen, raft }) => raft !== null && !frozen && this.#working.has(raft))) {
-      this.#workedAt = this.#now;
+      this.#lastWorkAt = this.#now;
     }
     const since = this.#now - this.#terms.workPauseMs;
-    if (this.#isStarted && this.#workedAt < since) {
-      this.#missed({ what: "no node ran leader work", isRequest: false, began: since, servedAt: this.#workedAt });
+    if (this.#lastWorkAt < since) {
+      this.#judgeMiss({ what: "no node ran leader work", isRequest: false, began: since, servedAt: this.#lastWorkAt });
     }
   }
 
-  async #work(node: RaftNode<C, R, Q, A>): Promise<void> {
+  async #runLeaderWork(node: RaftNode<C, R, Q, A>): Promise<void> {
     const work = async (signal: AbortSignal): Promise<void> => {
       this.#working.add(node);
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
@@ -223,7 +222,7 @@ export class ServiceCheck<C, R, Q, A> {
       world.fail(SERVES, `the faulty node ${leader} interrupted the service and was not replaced`);
     } else if (term > settledTerm && this.isMovePlanned()) {
       this.#settled = { leader: world.leader?.id ?? null, term };
-    } else if (term > settledTerm && !this.#excuse(leader)) {
+    } else if (term > settledTerm && !this.#tryToExcuse(leader)) {
       world.fail(
         LEADER_STAYS,
         `node ${leader} led in term ${settledTerm} when service was due, but term ${term} began`,
@@ -231,17 +230,17 @@ export class ServiceCheck<C, R, Q, A> {
     }
   }
 
-  #missed(miss: Miss): void {
+  #judgeMiss(miss: Miss): void {
     const { began, what } = miss;
     const { world } = this.#context;
     const { electionMs, requestMs } = this.#terms;
-    const hadServed = this.#failedAt < began - electionMs;
-    this.#failedAt = this.#now;
+    const hadServed = this.#lastMissAt < began - electionMs;
+    this.#lastMissAt = this.#now;
     if (began < this.dueAt || this.#isOver) return;
     const { leader } = this.#settled;
     const verdict = this.classify(miss, leader);
     if (verdict === "permit") return;
-    if (verdict === "replace" && hadServed && leader !== null && this.#excuse(leader)) {
+    if (verdict === "replace" && hadServed && leader !== null && this.#tryToExcuse(leader)) {
       this.#leaving = leader;
       return;
     }
@@ -270,7 +269,7 @@ export class ServiceCheck<C, R, Q, A> {
   }
 
   /** Starts the bound again if `leader` may be replaced, and has not had that chance yet. */
-  #excuse(leader: NodeId): boolean {
+  #tryToExcuse(leader: NodeId): boolean {
     if (this.#excused.has(leader) || !this.mayBeReplaced(leader)) return false;
     this.#excused.add(leader);
     this.#restartBound();

@@ -1,4 +1,5 @@
-// Runs `recover` on one node while the rest of the old cluster comes back.
+// A fault that plays an operator's disaster recovery: `recover --force-new-cluster` makes one node the only member of a new
+// cluster, while the rest of the old cluster comes back.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type KnownConfiguration, planRecovery, runRecovery } from "../../../kv/operations/recover.ts";
@@ -26,7 +27,9 @@ export async function recoverOneNode(
   world.note(event);
   const restarts = members.map(({ host }) => host.holdDown());
   await world.sleep(world.plan.heartbeatMs); // after a crash, `log` returns the log on disk
-  const { host, node } = members.reduce((a, b) => a.host.log().isUpToDate(b.host.log().last) ? b : a);
+  const { host, node } = members.reduce((best, other) =>
+    best.host.log().isUpToDate(other.host.log().last) ? other : best
+  );
 
   const applied = { index: node.applied, configuration: node.configuration };
   host.replaceDisk(await recoveredCopy(host.disk, clock, world.chance(`recover ${event.at}`), applied));

@@ -1,4 +1,5 @@
-// The application-independent view of a simulated cluster that the nemesis uses.
+// What the nemesis, which injects a simulation's faults, may do to a cluster and its hosts. These interfaces hide the
+// application's types, so that the faults need no type parameters.
 import type { Configuration } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { HostView } from "../../../checks/invariants/mod.ts";

@@ -4,10 +4,9 @@
 import { type Configuration, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
-import type { MemberChanges } from "../../../runtime/node/contract/raft_node.ts";
-import type { Random } from "../../../base/random/random.ts";
 import { addressOf } from "../simulated_host/environment.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
+import { type MembershipJob, Operator } from "./operator.ts";
 
 export class MembershipFaults {
   readonly #cluster: FaultyWorld;
@@ -45,24 +44,24 @@ export class MembershipFaults {
   /** Removes members in one change and resolves with an index at which the change is applied. */
   async removeAll(remove: readonly NodeId[]): Promise<number> {
     const changes = ({ members }: Configuration) => members.includes(remove[0]) ? { remove } : null;
-    await new Promise<void>((done) => this.#begin(`nodes ${remove.join(", ")} are removed`, changes, done));
+    await new Promise<void>((done) => this.#begin({ name: `nodes ${remove.join(", ")} are removed`, changes, done }));
     return this.#operator.changedAt;
   }
 
   /** Starts new nodes and adds them as voters in one change. */
   addVoters(count: number): Promise<void> {
-    const ids = Array.from({ length: count }, () => this.#newcomer().id);
+    const ids = Array.from({ length: count }, () => this.#startNewHost().id);
     const changes = ({ voters }: Configuration) => {
       const add = new Map(ids.filter((id) => !voters.includes(id)).map((id) => [id, addressOf(id)]));
       return add.size === 0 ? null : { add };
     };
-    return new Promise((done) => this.#begin(`node ${ids.join(", ")} is added`, changes, done));
+    return new Promise((done) => this.#begin({ name: `node ${ids.join(", ")} is added`, changes, done }));
   }
 
   /** Whether the cluster can survive losing this host's disk, and would refuse the node if it returned empty. */
   async canLose(host: SimulatedHost): Promise<boolean> {
-    return this.#canSpare(host) && await this.isDurable(host) &&
-      this.#canSpare(host);
+    if (!this.#canSpare(host) || !await this.isDurable(host)) return false;
+    return this.#canSpare(host); // another fault may have begun while the disks were read
   }
 
   /** Whether all other members have stored this host's identity and the last membership change. */
@@ -102,14 +101,14 @@ export class MembershipFaults {
   change(host: SimulatedHost, change: "remove" | "demote" | "add" | "swap"): void {
     const { configuration } = this.#cluster;
     if (configuration === null || isJoint(configuration) || !this.idle) return;
-    const enough = configuration.voters.length > Math.max(2, Math.ceil(this.#cluster.plan.nodes / 2));
+    const hasVoterToSpare = configuration.voters.length > Math.max(2, Math.ceil(this.#cluster.plan.nodes / 2));
     const isVoter = configuration.voters.includes(host.id);
     switch (change) {
       case "remove":
-        if (enough && isVoter) this.#remove(host.id);
+        if (hasVoterToSpare && isVoter) this.#remove(host.id);
         return;
       case "demote":
-        if (enough && isVoter) this.#demote(host.id);
+        if (hasVoterToSpare && isVoter) this.#demote(host.id);
         return;
       case "swap":
         if (isVoter) this.#swap(host.id);
@@ -120,14 +119,17 @@ export class MembershipFaults {
   }
 
   #remove(id: NodeId): void {
-    this.#begin(`node ${id} is removed`, ({ members }) => members.includes(id) ? { remove: [id] } : null, () => {
-      this.#cluster.retire(id);
+    this.#begin({
+      name: `node ${id} is removed`,
+      changes: ({ members }) => members.includes(id) ? { remove: [id] } : null,
+      done: () => this.#cluster.retire(id),
     });
   }
 
   #demote(id: NodeId): void {
-    this.#begin(`node ${id} becomes a learner`, ({ voters }) => {
-      return voters.includes(id) ? { learners: new Map([[id, addressOf(id)]]) } : null;
+    this.#begin({
+      name: `node ${id} becomes a learner`,
+      changes: ({ voters }) => voters.includes(id) ? { learners: new Map([[id, addressOf(id)]]) } : null,
     });
   }
 
@@ -135,13 +137,13 @@ export class MembershipFaults {
     const [learner] = learners;
     if (learner !== undefined) {
       const changes = (now: Configuration) => now.voters.includes(learner) ? null : { promote: [learner] };
-      return this.#begin(`node ${learner} becomes a voter`, changes);
+      return this.#begin({ name: `node ${learner} becomes a voter`, changes });
     }
     if (voters.length < this.#cluster.plan.nodes) void this.addVoters(1);
   }
 
   #swap(id: NodeId): void {
-    this.#begin(...this.#exchange(id), () => this.#cluster.retire(id));
+    this.#begin({ ...this.#replacementJob(id), done: () => this.#cluster.retire(id) });
   }
 
   async #replace(id: NodeId, forMs: number, disk?: MemoryDisk): Promise<void> {
@@ -150,109 +152,32 @@ export class MembershipFaults {
     await this.#cluster.lose(id, forMs, 4 * electionMs, disk);
     this.#withoutData.delete(id);
     while (this.#withoutData.size > 0 && !this.#cluster.failed) await this.#cluster.sleep(electionMs / 4);
-    const [name, changes] = this.#exchange(id);
-    this.#operator.take({ name, changes, done: () => void this.#losses.delete(id) });
+    this.#operator.enqueue({ ...this.#replacementJob(id), done: () => void this.#losses.delete(id) });
   }
 
-  /** Starts a new node and returns the change that swaps it for node `id`. */
-  #exchange(id: NodeId): [string, (now: Configuration) => { add?: Map<NodeId, string>; remove?: NodeId[] } | null] {
-    const newcomer = this.#newcomer().id;
-    return [`node ${newcomer} takes the place of node ${id}`, ({ members, voters }) => {
-      if (members.includes(id)) return { add: new Map([[newcomer, addressOf(newcomer)]]), remove: [id] };
-      return voters.includes(newcomer) ? null : { add: new Map([[newcomer, addressOf(newcomer)]]) };
-    }];
+  /** Starts a new node and returns the job that swaps it for node `id`. */
+  #replacementJob(id: NodeId): MembershipJob {
+    const newcomer = this.#startNewHost().id;
+    return {
+      name: `node ${newcomer} takes the place of node ${id}`,
+      changes: ({ members, voters }) => {
+        const add = new Map([[newcomer, addressOf(newcomer)]]);
+        if (members.includes(id)) return { add, remove: [id] };
+        return voters.includes(newcomer) ? null : { add };
+      },
+    };
   }
 
-  #newcomer(): SimulatedHost {
+  #startNewHost(): SimulatedHost {
     const host = this.#cluster.newHost();
     this.#cluster.watch(host.start());
     return host;
   }
 
   #begin(
-    name: string,
-    changes: (now: Configuration) => Parameters<NonNullable<SimulatedHost["raft"]>["changeMembers"]>[0] | null,
-    done?: () => void,
+    job: MembershipJob,
   ): void {
-    this.#cluster.fault("memberChanges", `Operator: ${name}.`);
-    this.#operator.take({ name, changes, done });
-  }
-}
-
-// ---- Operator ----
-// A simulated operator that makes one membership change at a time and retries until it succeeds.
-
-/** A requested membership change. */
-interface MembershipJob {
-  /** A description for the trace. */
-  readonly name: string;
-  /** The changes still needed in this configuration, or null if the job is done. */
-  readonly changes: (configuration: Configuration) => MemberChanges | null;
-  readonly done?: () => void;
-}
-
-class Operator {
-  readonly #cluster: FaultyWorld;
-  readonly #random: Random;
-  readonly #electionMs: number;
-  readonly #jobs: MembershipJob[] = [];
-  #working = false;
-  /**
-   * The leader's applied index when the last change finished. A node whose durable commit index is lower would restart
-   * with the previous configuration.
-   */
-  changedAt = 0;
-
-  constructor(cluster: FaultyWorld, random: Random, electionMs: number) {
-    this.#cluster = cluster;
-    this.#random = random;
-    this.#electionMs = electionMs;
-  }
-
-  get idle(): boolean {
-    return this.#jobs.length === 0;
-  }
-
-  /** Enqueues a job. */
-  take(job: MembershipJob): void {
-    this.#jobs.push(job);
-    if (!this.#working) this.#cluster.watch(this.#work());
-  }
-
-  async #work(): Promise<void> {
-    this.#working = true;
-    for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
-      await this.#complete(job);
-      this.#jobs.shift();
-      if (this.#cluster.failed) return;
-    }
-    this.#working = false;
-  }
-
-  async #complete(job: MembershipJob): Promise<void> {
-    while (!this.#cluster.failed) {
-      const { leader } = this.#cluster;
-      const configuration = leader?.node?.configuration;
-      if (configuration !== undefined && !isJoint(configuration)) {
-        const changes = job.changes(configuration);
-        if (changes === null) {
-          this.#cluster.tell(`Done: ${job.name}; the voters are ${configuration.voters.join(", ")}.`);
-          this.changedAt = leader?.node?.applied ?? this.changedAt;
-          return job.done?.();
-        }
-        await this.#ask(changes);
-      }
-      await this.#cluster.sleep(this.#electionMs / 4);
-    }
-  }
-
-  // Usually asks the leader, and sometimes another node to exercise forwarding.
-  async #ask(changes: MemberChanges): Promise<void> {
-    const { leader, up } = this.#cluster;
-    const any = up[Math.floor(this.#random.next() * up.length)];
-    const asked = this.#random.next() < 0.3 ? any : leader;
-    const timeoutMs = 4 * this.#electionMs;
-    const answer = asked && this.#cluster.changeMembers(asked, changes, timeoutMs);
-    await Promise.race([answer, this.#cluster.sleep(2 * timeoutMs)]); // a crashed node never answers
+    this.#cluster.fault("memberChanges", `Operator: ${job.name}.`);
+    this.#operator.enqueue(job);
   }
 }

@@ -1,9 +1,11 @@
-// Injects a plan's events, including simulation-only faults, and heals the cluster afterwards.
+// The nemesis of a simulation (Jepsen's name for the part that injects faults). It schedules a plan's events, and heals
+// the cluster afterwards. The faults that a real cluster can suffer too are left to the shared `Nemesis` of `trials/`.
 import { CompactionAborted } from "../../../runtime/node/replica/compaction.ts";
 import type { EventName, EventOf, PlannedEvent, Target } from "../../trials/events.ts";
 import type { ClusterFault } from "../../trials/faults.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
-import { corruptEveryLog, corruptState, divergeState, flipBit, shrinkDisk } from "./repair_faults.ts";
+import { corruptEveryLog, divergeState, shrinkDisk } from "./repair_faults.ts";
+import { corruptState, flipBit } from "./bit_rot.ts";
 import { continuousFaults, HEALED_NETWORK } from "./conditions.ts";
 import { recoverOneNode } from "./disaster_recovery.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
@@ -26,6 +28,7 @@ const NETWORK_FAULTS: ReadonlySet<PlannedEvent["type"]> = new Set([
   "bridges",
 ]);
 
+const MAX_FREE_BYTES_OF_FULL_DISK = 64;
 /** A slowdown, which ends early if the process exits. */
 interface Slowdown {
   readonly host: SimulatedHost;
@@ -39,7 +42,7 @@ export class SimulatedNemesis {
   readonly #nemesis: Nemesis<SimulatedHost>;
   /** The active slowdowns, newest last. */
   readonly #slowdowns = new Set<Slowdown>();
-  #over = false;
+  #isHealed = false;
 
   readonly #injectors: { readonly [Name in SimulatedFault]: Injector<Name> } = {
     slowNodes: this.#onNode((host, event) => this.#slow(host, event)),
@@ -84,20 +87,24 @@ export class SimulatedNemesis {
   start(): void {
     const { clock, network, plan, watch } = this.#cluster;
     network.set(continuousFaults(plan));
-    for (const event of plan.events) clock.after(event.at, () => this.#over || watch(this.#inject(event)));
+    for (const event of plan.events) {
+      clock.after(event.at, () => {
+        if (!this.#isHealed) watch(this.#inject(event));
+      });
+    }
   }
 
   /** Ends all faults and keeps restarting stopped nodes, including those that an earlier fault stops later. */
   heal(): void {
-    this.#over = true;
+    this.#isHealed = true;
     const { hosts, links, network, watch } = this.#cluster;
     links.heal();
     network.set(HEALED_NETWORK);
     for (const host of hosts) host.heal();
-    watch(this.#keepUp());
+    watch(this.#keepRestarting());
   }
 
-  async #keepUp(): Promise<void> {
+  async #keepRestarting(): Promise<void> {
     const { electionMs } = this.#cluster.plan;
     while (!this.#cluster.failed) {
       for (const host of this.#cluster.hosts) {
@@ -157,14 +164,16 @@ export class SimulatedNemesis {
     const { delayMs, forMs } = event;
     this.#nemesis.note({ ...event, node: host.id });
     const { incarnation } = host;
-    const slowness = { host, incarnation, delayMs };
-    this.#slowdowns.add(slowness);
+    const slowdown = { host, incarnation, delayMs };
+    this.#slowdowns.add(slowdown);
     host.slow(delayMs);
     await this.#cluster.sleep(forMs);
-    this.#slowdowns.delete(slowness);
-    if (this.#over || host.incarnation !== incarnation) return; // the slowdown ended with its process
-    const left = [...this.#slowdowns].findLast((other) => other.host === host && other.incarnation === incarnation);
-    host.slow(left?.delayMs ?? 0);
+    this.#slowdowns.delete(slowdown);
+    if (this.#isHealed || host.incarnation !== incarnation) return; // the slowdown ended with its process
+    const remaining = [...this.#slowdowns].findLast((other) =>
+      other.host === host && other.incarnation === incarnation
+    );
+    host.slow(remaining?.delayMs ?? 0);
   }
 
   async #failSync(host: SimulatedHost, forMs: number): Promise<void> {
@@ -179,7 +188,7 @@ export class SimulatedNemesis {
   async #fill(host: SimulatedHost, event: TimedEvent): Promise<void> {
     if (!host.up || host.diskFaults.size > 0) return;
     this.#cluster.fault("fullDisks", `The disk of node ${host.id} becomes full.`);
-    host.fill(Math.floor(this.#nemesis.chance(event).next() * 64));
+    host.fill(Math.floor(this.#nemesis.chance(event).next() * MAX_FREE_BYTES_OF_FULL_DISK));
     this.#forceSnapshot(host);
     const { clock, plan: { electionMs } } = this.#cluster;
     while (host.diskFaults.has("fullDisks") && clock.now() < event.at + event.forMs) {
@@ -219,15 +228,15 @@ export class SimulatedNemesis {
   #forceSnapshot(host: SimulatedHost): void {
     const { raft } = host;
     if (raft === null) return;
-    let stopped = false;
-    void raft.stopped.then(() => stopped = true);
+    let hasStopped = false;
+    void raft.stopped.then(() => hasStopped = true);
     this.#cluster.watch(
       raft.compact().catch(async (error) => {
         if (error instanceof CompactionAborted) return;
         await this.#cluster.sleep(0); // `stopped` resolves after pending requests are rejected
-        if (!stopped && host.raft === raft && host.diskFaults.size === 0 && host.faults.corruption === "none") {
-          throw error;
-        }
+        const isRunning = !hasStopped && host.raft === raft;
+        const hasFault = host.diskFaults.size > 0 || host.faults.corruption !== "none";
+        if (isRunning && !hasFault) throw error;
       }),
     );
   }

@@ -6,6 +6,11 @@ import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 /** The longest that a hung node may keep leading a healthy quorum, in its own election timeouts (at least a second each). */
 const STEP_DOWN_TIMEOUTS = 12;
 
+/** Nodes probe each other at most once a second, however short their election timeout is. */
+const MIN_PROBE_INTERVAL_MS = 1_000;
+
+/** For how many probe intervals peers remember a clock reading. */
+const CLOCK_MEMORY_PROBES = 5;
 /** Hangs a node's disk or state machine, and checks that the node does not keep leading. */
 export async function hang(
   world: FaultyWorld,
@@ -19,13 +24,17 @@ export async function hang(
   component.begin();
   const { incarnation } = host;
   const end = clock.now() + event.forMs;
-  for (let since = clock.now(); component.active && clock.now() < end;) {
+  let shouldStepDownSince = clock.now();
+  while (component.active && clock.now() < end) {
     await world.sleep(plan.heartbeatMs);
     if (host.incarnation !== incarnation) return;
-    if (!component.isBlocking || world.leader !== host || host.delayed || !hasHealthyQuorumWithout(world, host)) {
-      since = clock.now();
-    } else if (clock.now() - since > STEP_DOWN_TIMEOUTS * Math.max(1_000, host.timeScale * plan.electionMs)) {
-      world.fail("A hung leader steps down", `node ${host.id} still leads after ${clock.now() - since} ms`);
+    const shouldStepDown = component.isBlocking && world.leader === host && !host.delayed &&
+      hasHealthyQuorumWithout(world, host);
+    const elapsedMs = clock.now() - shouldStepDownSince;
+    if (!shouldStepDown) {
+      shouldStepDownSince = clock.now();
+    } else if (elapsedMs > STEP_DOWN_TIMEOUTS * Math.max(MIN_PROBE_INTERVAL_MS, host.timeScale * plan.electionMs)) {
+      world.fail("A hung leader steps down", `node ${host.id} still leads after ${elapsedMs} ms`);
     }
   }
   component.end();
@@ -50,8 +59,8 @@ export async function setWrongClock(
   host.clockErrorMs = event.offsetMs;
   await world.sleep(event.forMs);
   host.clockErrorMs = 0;
-  // Peers remember a clock reading for five probe intervals, so an immediate second fault could form a wrong majority.
-  await world.sleep(5 * Math.max(1_000, 2 * world.plan.electionMs));
+  // While peers remember the wrong reading, a second wrong clock could form a majority with it.
+  await world.sleep(CLOCK_MEMORY_PROBES * Math.max(MIN_PROBE_INTERVAL_MS, 2 * world.plan.electionMs));
 }
 
 /** Transfers leadership to a node that answers the leader's poll, and then receives no more of its messages. */

@@ -1,4 +1,5 @@
-// Operator mistakes that the cluster must refuse or survive.
+// Faults that play an operator's mistakes, which the cluster must refuse or survive: removing too many voters, starting a
+// node from an old copy of its disk, and bringing removed nodes back empty. Each does nothing if its precondition fails.
 import * as E from "fp-ts/lib/Either.js";
 import { loadMetadata } from "../../../runtime/node/state/metadata.ts";
 import type { EventOf } from "../../trials/events.ts";
@@ -42,15 +43,15 @@ export async function startFromOldCopy(
 ): Promise<void> {
   const restart = host.holdDown();
   const copy = host.disk.crash(world.chance("copy"));
-  const found = await inspectDisk(copy, world.clock);
+  const copied = await inspectDisk(copy, world.clock);
   await restart();
   await world.sleep(DETECTION_TIMEOUTS * world.plan.electionMs);
-  if (E.isLeft(found)) return;
+  if (E.isLeft(copied)) return;
   // Only a peer that has recorded a later start can detect the rollback.
   for (const { disk } of world.hosts.filter((peer) => peer !== host && !peer.gone)) {
     const peer = await inspectDisk(disk, world.clock);
-    const starts = E.isRight(peer) ? loadMetadata(peer.right).peers.get(host.id)?.starts ?? 0 : 0;
-    if (starts <= loadMetadata(found.right).starts) return;
+    const startsSeenByPeer = E.isRight(peer) ? loadMetadata(peer.right).peers.get(host.id)?.starts ?? 0 : 0;
+    if (startsSeenByPeer <= loadMetadata(copied.right).starts) return;
   }
   if (!await membership.isDurable(host)) return;
   world.note({ ...event, node: host.id });
@@ -79,8 +80,8 @@ export async function scaleInAndReturnEmpty(
 }
 
 async function storesCommit({ clock }: FaultyWorld, host: SimulatedHost, index: number): Promise<boolean> {
-  const found = await inspectDisk(host.disk, clock);
-  if (E.isRight(found) && commitOf(found.right) >= index) return true;
+  const copied = await inspectDisk(host.disk, clock);
+  if (E.isRight(copied) && commitOf(copied.right) >= index) return true;
   // The commit index is not synced by itself, but a new session's entry forces an fsync.
   await host.raft?.openSession();
   return false;

@@ -5,27 +5,21 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Random } from "../../../base/random/random.ts";
 import type { EventOf } from "../../trials/events.ts";
 import { eventually } from "../checks/eventually.ts";
-import {
-  crashKeepingMark,
-  entryRecords,
-  firstAlteredIndex,
-  pickByte,
-  pickLogTailByte,
-  pickSnapshotByte,
-} from "../simulated_host/corruption.ts";
+import { crashKeepingMark, entryRecords, pickByte } from "../simulated_host/corruption.ts";
 import { commitOf, inspectDisk, VOLUME_BYTES } from "../simulated_host/inspect.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
-import type { MembershipFaults } from "./membership_faults.ts";
 
 /** Long enough for two replica checks, in election timeouts. */
 const DIVERGENCE_TIMEOUTS = 45;
 
+/** A low disk has between one and two times this share of its volume free. */
+const LOW_DISK_SHARE = 0.06;
 /** Leaves a disk about as much room as its reserve. Unlike a full disk, that is no excuse for the node to stop. */
 export async function shrinkDisk(world: FaultyWorld, host: SimulatedHost, event: EventOf<"lowDisks">): Promise<void> {
   if (host.raft === null || host.diskFaults.size > 0) return;
   const random = world.chance(`lowDisks ${event.at}`);
   world.note({ ...event, node: host.id });
-  host.limitDisk(Math.floor((0.06 + 0.06 * random.next()) * VOLUME_BYTES));
+  host.limitDisk(Math.floor((LOW_DISK_SHARE + LOW_DISK_SHARE * random.next()) * VOLUME_BYTES));
   await world.sleep(random.next() * event.forMs / 2);
   // The node must also be able to restart and catch up there.
   if (random.next() < 0.5) await restartAfter(world, host, random.next() * event.forMs / 2);
@@ -78,17 +72,17 @@ async function flipDistinctRecords(
     compacted = Math.max(compacted, found.right.log.snapshot.index);
     committed = Math.min(committed, commitOf(found.right));
   }
-  const hit: { readonly first: number; readonly last: number }[] = [];
+  const corrupted: { readonly first: number; readonly last: number }[] = [];
   const victims: SimulatedHost[] = [];
   for (const host of hosts) {
     const records = entryRecords(host.disk).filter(({ first, last }) =>
-      first > compacted && last <= committed && hit.every((other) => last < other.first || first > other.last)
+      first > compacted && last <= committed && corrupted.every((other) => last < other.first || first > other.last)
     );
     if (records.length === 0) continue;
     const record = pick(random, records);
     world.tell(`The record with entries ${record.first} to ${record.last} of node ${host.id} is corrupted.`);
     await host.flip(record);
-    hit.push(record);
+    corrupted.push(record);
     victims.push(host);
   }
   return victims;
@@ -109,7 +103,8 @@ export async function divergeState(
   const random = world.chance(`divergedStates ${event.at}`);
   world.note({ ...event, node: host.id });
   const others = membersOf(world).filter((other) => other !== host);
-  const down = random.next() < 0.25 ? [] : others.slice(0, (configuration.voters.length - 1) >> 1);
+  const largestMinority = Math.floor((configuration.voters.length - 1) / 2);
+  const down = random.next() < 0.25 ? [] : others.slice(0, largestMinority);
   const restarts = down.map((other) => other.holdDown());
   const label = Math.floor(event.at) + 1;
   for (const { faults } of world.hosts) faults.activeDivergence = label;
@@ -119,7 +114,7 @@ export async function divergeState(
   await world.sleep(plan.electionMs);
   await Promise.all(restarts.map((restart) => restart()));
   await world.sleep(3 * plan.electionMs);
-  // A copy must not forget what it is.
+  // A node that has copied the diverged state must still know that after a restart.
   if (random.next() < 0.5) await Promise.all(down.map((other) => restartAfter(world, other, plan.heartbeatMs)));
   await world.sleep(Math.min(DIVERGENCE_TIMEOUTS * plan.electionMs, plan.ms - clock.now()));
   for (const { faults } of world.hosts) faults.activeDivergence = null;
@@ -137,70 +132,4 @@ function membersOf({ configuration, hosts }: FaultyWorld): readonly SimulatedHos
 
 function pick<A>(random: Random, values: readonly A[]): A {
   return values[Math.floor(random.next() * values.length)];
-}
-
-// ---- Bit rot ----
-// Corrupts one node's files or state. The node must repair itself or stop, and must never use the corrupt data.
-
-/** The fraction of flips aimed at the last log record, and the fraction aimed at a running node's snapshot. */
-const TARGETED_FLIP_FRACTION = 0.3;
-
-/** Flips one bit. The host counts as lost until it is repaired, and is replaced if it refuses to run. */
-export async function flipBit(
-  world: FaultyWorld,
-  membership: MembershipFaults,
-  host: SimulatedHost,
-  event: EventOf<"flippedBits">,
-): Promise<void> {
-  if (!await membership.canLose(host)) return;
-  const { clock, plan } = world;
-  membership.risk(host);
-  const inSnapshot = event.where > 1 - TARGETED_FLIP_FRACTION
-    ? pickSnapshotByte(host.disk, (1 - event.where) / TARGETED_FLIP_FRACTION)
-    : null;
-  const restart = inSnapshot === null ? host.holdDown() : null;
-  const before = restart === null ? E.left(null) : await inspectDisk(host.disk, clock);
-  const place = inSnapshot ??
-    (event.where < TARGETED_FLIP_FRACTION
-      ? pickLogTailByte(host.disk, event.where / TARGETED_FLIP_FRACTION)
-      : pickByte(host.disk, (10 * event.where) % 1));
-  if (place !== null) {
-    world.note({ ...event, node: host.id });
-    world.tell(`The bit is in byte ${place.offset} of ${place.path}.`);
-    await host.flip(place);
-  }
-  if (restart !== null) {
-    const after = await inspectDisk(host.disk, clock);
-    const index = E.isRight(before) && E.isRight(after) ? firstAlteredIndex(before.right.log, after.right.log) : null;
-    if (index !== null) world.fail("Damage is noticed", `node ${host.id} recovers a corrupt entry ${index}`);
-    await world.sleep(event.forMs);
-    await restart();
-  }
-  // Corruption that the node never reads may outlast the fault phase. The final checks require it to catch up regardless.
-  while (!host.lost && clock.now() < plan.ms && !await isRepaired(world, host)) await world.sleep(plan.electionMs);
-  if (host.lost) membership.replace(host, plan.electionMs);
-  else membership.keep(host);
-}
-
-async function isRepaired({ clock }: FaultyWorld, host: SimulatedHost): Promise<boolean> {
-  const found = await inspectDisk(host.disk, clock);
-  return E.isRight(found) && found.right.lost === undefined;
-}
-
-/** Makes the node's next `apply` report corrupt state, as after a checksum error in a database. */
-export async function corruptState(
-  world: FaultyWorld,
-  host: SimulatedHost,
-  event: EventOf<"corruptStates">,
-): Promise<void> {
-  if (host.raft === null) return;
-  const { clock, plan } = world;
-  const { faults } = host;
-  world.note({ ...event, node: host.id });
-  faults.corruption = "latent";
-  const isRepaired = () => faults.corruption === "none" || (faults.corruption === "latent" && clock.now() > plan.ms);
-  if (!await eventually(world, isRepaired, plan.ms - clock.now())) {
-    world.fail("Corrupt state is repaired", `node ${host.id} has not restored a snapshot after healing`);
-  }
-  faults.corruption = "none";
 }

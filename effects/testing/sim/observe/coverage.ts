@@ -1,4 +1,5 @@
-// Coverage of (message type, role) pairs, and the pairs that are exempt from it.
+// Coverage of the reducer by a batch of simulations: which message types were handled in which roles. Every such pair
+// should occur, unless it is listed here as rare or unreachable. An unreachable pair that does occur is reported too.
 import type { MessageType } from "../../../../core/message.ts";
 import type { RoleName } from "../../../../core/outbox.ts";
 import { MESSAGE_TYPES as TAGS } from "../../../wire/message_table.ts";
@@ -9,7 +10,7 @@ export const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidat
 /** Why a pair is exempt from required coverage. */
 interface Exemption {
   /** True if the pair is unreachable, false if it is only rare. */
-  readonly never: boolean;
+  readonly isUnreachable: boolean;
   readonly reason: string;
 }
 
@@ -18,16 +19,15 @@ type ExemptRoles = Readonly<Partial<Record<RoleName, Exemption>>>;
 
 /** Marks a message as unreachable in every role. */
 function unreachable(reason: string): ExemptRoles {
-  const unusual = { never: true, reason };
-  return { follower: unusual, preCandidate: unusual, candidate: unusual, leader: unusual };
+  const exemption = { isUnreachable: true, reason };
+  return { follower: exemption, preCandidate: exemption, candidate: exemption, leader: exemption };
 }
 
 /** Marks a message as rare in these roles. */
 function rare(reason: string, ...roles: readonly RoleName[]): ExemptRoles {
-  return Object.fromEntries(roles.map((role) => [role, { never: false, reason }]));
+  return Object.fromEntries(roles.map((role) => [role, { isUnreachable: false, reason }]));
 }
 
-const ALL_ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 const AT_STARTUP = "only some starts report this, before the node has left the follower role";
 const NO_FORWARDING = "the runtime forwards client requests itself, outside the reducer";
 const REPLACED_BY_TICKS = "only tests send this message; running nodes use ticks";
@@ -45,7 +45,7 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
   HeartbeatResponse: rare(LATE_RESPONSE, "candidate"),
   InstallSnapshot: rare(LATE_SNAPSHOT, "preCandidate", "candidate", "leader"),
   TimeoutNow: rare("the transfer target is already campaigning", "preCandidate", "candidate", "leader"),
-  CommitNotice: rare("a vote is refused during a membership change", ...ALL_ROLES),
+  CommitNotice: rare("a vote is refused during a membership change", ...ROLES),
   ForwardedPropose: unreachable(NO_FORWARDING),
   ForwardedReadIndex: unreachable(NO_FORWARDING),
   ReadIndexResponse: unreachable(NO_FORWARDING),
@@ -57,7 +57,7 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
   ReadIndex: {
     ...rare("a leader steps down just as it requests a read index", "follower", "preCandidate"),
     candidate: {
-      never: true,
+      isUnreachable: true,
       reason: "only a leader requests a read index, and it cannot become a candidate at the same instant",
     },
   },
@@ -68,17 +68,17 @@ const EXEMPT_PAIRS: Readonly<Partial<Record<MessageType, ExemptRoles>>> = {
     "candidate",
   ),
   Resign: rare("the request reaches a node that is no longer the leader", "follower", "preCandidate", "candidate"),
-  PromiseInherited: rare(AT_STARTUP, ...ALL_ROLES),
-  EntriesLost: rare(AT_STARTUP, ...ALL_ROLES),
-  EntriesRecovered: rare("a damaged log is repaired from a peer", ...ALL_ROLES),
-  ClusterFound: rare("an empty node meets a running cluster", ...ALL_ROLES),
-  TermAnnounced: rare("a peer was restored from a backup", ...ALL_ROLES),
-  OwnStatus: rare("the node's condition changes", ...ALL_ROLES),
-  PeerStatus: rare("a peer's condition changes", ...ALL_ROLES),
-  LeaseRead: rare("only a leader with `leaseReads` asks", ...ALL_ROLES),
-  WitnessedRead: rare("only a leader asks", ...ALL_ROLES),
-  MessageIgnored: rare("the inbound gate keeps a message from the reducer", ...ALL_ROLES),
-  ForgetLeader: rare("a follower begins to ignore a slow leader", ...ALL_ROLES),
+  PromiseInherited: rare(AT_STARTUP, ...ROLES),
+  EntriesLost: rare(AT_STARTUP, ...ROLES),
+  EntriesRecovered: rare("a damaged log is repaired from a peer", ...ROLES),
+  ClusterFound: rare("an empty node meets a running cluster", ...ROLES),
+  TermAnnounced: rare("a peer was restored from a backup", ...ROLES),
+  OwnStatus: rare("the node's condition changes", ...ROLES),
+  PeerStatus: rare("a peer's condition changes", ...ROLES),
+  LeaseRead: rare("only a leader with `leaseReads` asks", ...ROLES),
+  WitnessedRead: rare("only a leader asks", ...ROLES),
+  MessageIgnored: rare("the inbound gate keeps a message from the reducer", ...ROLES),
+  ForgetLeader: rare("a follower begins to ignore a slow leader", ...ROLES),
   SnapshotStatus: rare(LATE_WORK, "follower", "preCandidate", "candidate"),
   ApplyConfChange: rare(LATE_WORK, "preCandidate", "candidate"),
   Persisted: rare(LATE_WORK, "preCandidate", "candidate"),
@@ -93,14 +93,14 @@ export const MESSAGE_TYPES: readonly MessageType[] = TAGS.names;
 
 /** Why a node in `role` never handles a message of `type`, or null if it can. */
 export function whyUnreachable(type: MessageType, role: RoleName): string | null {
-  const unusual = EXEMPT_PAIRS[type]?.[role];
-  return unusual?.never ? unusual.reason : null;
+  const exemption = EXEMPT_PAIRS[type]?.[role];
+  return exemption?.isUnreachable ? exemption.reason : null;
 }
 
 /** Why a node in `role` rarely handles a message of `type`, or null if the pair is common or unreachable. */
 export function whyRare(type: MessageType, role: RoleName): string | null {
-  const unusual = EXEMPT_PAIRS[type]?.[role];
-  return unusual === undefined || unusual.never ? null : unusual.reason;
+  const exemption = EXEMPT_PAIRS[type]?.[role];
+  return exemption === undefined || exemption.isUnreachable ? null : exemption.reason;
 }
 
 /** The pairs that occurred although they are listed as unreachable. */

@@ -1,6 +1,7 @@
-// Formats plans and failures.
+// Formats the report of a failed simulation: the violated check, how to repeat the run, and its smallest failing plan.
 import { describeEvent, formatSeconds } from "../../trials/scheduled_faults.ts";
-import { describeScenario, scenarioOf } from "../lasting/scenario.ts";
+import { scenarioOf } from "../lasting/scenario.ts";
+import { describeScenario } from "../lasting/describe_scenario.ts";
 import type { Failure } from "./outcome.ts";
 import type { Plan } from "../plan/plan.ts";
 import { suggestedCommand } from "../../../base/platform/suggested_command.ts";
@@ -45,22 +46,30 @@ const NOT_REPRODUCIBLE =
 export function tellFailure(
   { seed, failure, repeat, recording, unrecorded, smallest, unrepeatable }: FailedRun,
 ): readonly string[] {
-  const last = smallest?.failure ?? failure;
-  return [
+  const lines = [
     `Seed ${seed}: ${describeFailure(failure)}`,
     unrepeatable ? NOT_REPRODUCIBLE : `To repeat it: ${repeat}`,
-    ...(typeof recording === "string"
-      ? [`The recording: ${suggestedCommand("deno task replay")} ${recording} --unfinished`]
-      : []),
-    ...(typeof unrecorded === "string" ? [`There is no recording: ${unrecorded}`] : []),
-    ...(smallest === null ? [] : [
-      `The smallest failing schedule found in ${smallest.runs} runs:`,
-      ...describePlan(smallest.plan).map((line) => `  ${line}`),
-      ...(last.sentence === failure.sentence ? [] : [`How it fails: ${describeFailure(last)}`]),
-    ]),
-    ...(last.story.length === 0 ? [] : [smallest === null ? "The last events:" : "The last events of that schedule:"]),
-    ...last.story.slice(-TRACE_LINES_SHOWN).map((line) => `  ${line}`),
   ];
+  if (typeof recording === "string") {
+    lines.push(`The recording: ${suggestedCommand("deno task replay")} ${recording} --unfinished`);
+  }
+  if (typeof unrecorded === "string") lines.push(`There is no recording: ${unrecorded}`);
+  if (smallest !== null) {
+    lines.push(`The smallest failing schedule found in ${smallest.runs} runs:`, ...indent(describePlan(smallest.plan)));
+    if (smallest.failure.sentence !== failure.sentence) {
+      lines.push(`How it fails: ${describeFailure(smallest.failure)}`);
+    }
+  }
+  const { story } = smallest?.failure ?? failure;
+  if (story.length > 0) {
+    lines.push(smallest === null ? "The last events:" : "The last events of that schedule:");
+    lines.push(...indent(story.slice(-TRACE_LINES_SHOWN)));
+  }
+  return lines;
+}
+
+function indent(lines: readonly string[]): readonly string[] {
+  return lines.map((line) => `  ${line}`);
 }
 
 function describeFailure({ check, sentence, at }: Failure): string {
@@ -99,6 +108,6 @@ function formatRange([min, max]: readonly [number, number]): string {
   return min === max ? `${min} ms` : `${min} to ${max} ms`;
 }
 
-function pluralize(count: number, one: string): string {
-  return `${count} ${one}${count === 1 ? "" : "s"}`;
+function pluralize(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }

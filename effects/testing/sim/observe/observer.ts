@@ -1,4 +1,5 @@
-// Passes every reducer step to the invariant checks, the counters and the trace.
+// Hosts report each reducer step, start, crash and sent message to the run's observer. It passes them on to the invariant
+// checks, the counters and the trace.
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -28,16 +29,16 @@ export class Observer {
   readonly #parts: ObserverParts;
   readonly #pairs = new Map<Message["type"], Map<RoleName, number>>();
   // Checks are pre-filtered by hook, because this is the simulation's hot path.
-  readonly #started: readonly Check[];
-  readonly #stepped: readonly Check[];
-  readonly #released: readonly Check[];
+  readonly #checksOfStarts: readonly Check[];
+  readonly #checksOfSteps: readonly Check[];
+  readonly #checksOfMessages: readonly Check[];
 
   constructor(parts: ObserverParts) {
     const { checks } = parts;
     this.#parts = parts;
-    this.#started = checks.filter(({ started }) => started !== undefined);
-    this.#stepped = checks.filter(({ stepped }) => stepped !== undefined);
-    this.#released = checks.filter(({ released }) => released !== undefined);
+    this.#checksOfStarts = checks.filter(({ started }) => started !== undefined);
+    this.#checksOfSteps = checks.filter(({ stepped }) => stepped !== undefined);
+    this.#checksOfMessages = checks.filter(({ released }) => released !== undefined);
   }
 
   /** The number of messages handled, by type and role. */
@@ -54,42 +55,42 @@ export class Observer {
 
   started(host: HostView, node: Node, outbox: Outbox): void {
     this.counted.commits = Math.max(this.counted.commits, node.commit);
-    this.#ask(this.#started, (check) => check.started?.(host, node, outbox, this.#parts.cluster));
+    this.#runChecks(this.#checksOfStarts, (check) => check.started?.(host, node, outbox, this.#parts.cluster));
   }
 
   stepped(host: HostView, before: Node, message: Message, after: Node, outbox: Outbox): void {
     const { trace, cluster } = this.#parts;
     this.counted.steps++;
     this.counted.commits = Math.max(this.counted.commits, after.commit);
-    this.#cover(message.type, before.role);
+    this.#countCoverage(message.type, before.role);
     trace?.stepped(host.id, message, after, outbox);
     for (const effect of outbox) {
       if (effect.type === "RoleChanged") this.#roleChanged(host, effect);
       else if (effect.type === "RestoreSnapshot") this.counted.snapshotsRestored++;
     }
     const step = { host, before, message, after, outbox };
-    this.#ask(this.#stepped, (check) => check.stepped?.(step, cluster));
+    this.#runChecks(this.#checksOfSteps, (check) => check.stepped?.(step, cluster));
   }
 
   /** Called when a node sends a message. */
   released(message: PeerMessage, host: HostView): void {
-    this.#ask(this.#released, (check) => check.released?.(message, host, this.#parts.cluster));
+    this.#runChecks(this.#checksOfMessages, (check) => check.released?.(message, host, this.#parts.cluster));
   }
 
   crashed(host: HostView): void {
-    this.#ask(this.#parts.checks, (check) => check.crashed?.(host, this.#parts.cluster));
+    this.#runChecks(this.#parts.checks, (check) => check.crashed?.(host, this.#parts.cluster));
   }
 
   wiped(host: HostView): void {
-    this.#ask(this.#parts.checks, (check) => check.wiped?.(host, this.#parts.cluster));
+    this.#runChecks(this.#parts.checks, (check) => check.wiped?.(host, this.#parts.cluster));
   }
 
   /** Called with the state that a node would recover from its disk. */
   audited(found: Recovered, host: HostView): void {
-    this.#ask(this.#parts.checks, (check) => check.audited?.(found, host, this.#parts.cluster));
+    this.#runChecks(this.#parts.checks, (check) => check.audited?.(found, host, this.#parts.cluster));
   }
 
-  #cover(type: Message["type"], role: RoleName): void {
+  #countCoverage(type: Message["type"], role: RoleName): void {
     const roles = entryOf(this.#pairs, type, () => new Map());
     roles.set(role, (roles.get(role) ?? 0) + 1);
   }
@@ -97,20 +98,18 @@ export class Observer {
   #roleChanged({ id }: HostView, { from, to, term, lead, reason }: RoleChanged): void {
     if (to === "leader" && from !== "leader") this.counted.elections++;
     const leader = O.isSome(lead) ? `, led by ${lead.value}` : "";
-    const what = from === to ? `is ${to}` : `was ${from}, is ${to}`;
-    this.#parts.trace?.tell(`Node ${id} ${what} in term ${term}${leader} (${reason.type}).`);
+    const transition = from === to ? `is ${to}` : `was ${from}, is ${to}`;
+    this.#parts.trace?.tell(`Node ${id} ${transition} in term ${term}${leader} (${reason.type}).`);
   }
 
   // An exception in a check must not propagate into the node under test.
-  #ask(checks: readonly Check[], ask: (check: Check) => void): void {
+  #runChecks(checks: readonly Check[], callHook: (check: Check) => void): void {
     for (const check of checks) {
       try {
-        ask(check);
+        callHook(check);
       } catch (error) {
-        const [name, sentence] = error instanceof Violation
-          ? [error.check, error.sentence]
-          : [check.name, isInstance(error, Error) ? error.stack ?? error.message : String(error)];
-        this.#parts.fail(name, sentence);
+        if (error instanceof Violation) this.#parts.fail(error.check, error.sentence);
+        else this.#parts.fail(check.name, isInstance(error, Error) ? error.stack ?? error.message : String(error));
       }
     }
   }

@@ -1,4 +1,5 @@
-// Checks that the queues and logs of simulated nodes stay bounded.
+// Checks that the queues and logs of simulated nodes stay bounded, which catches leaks that no safety check would see. The
+// bounds are generous multiples of what the plan's clients and compaction settings can explain.
 import type { Bounds } from "../../invariants/mod.ts";
 import { judgeStatus } from "../../../checks/invariants/mod.ts";
 import type { Status } from "../../../runtime/node/contract/raft_node.ts";

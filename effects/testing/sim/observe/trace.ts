@@ -1,4 +1,4 @@
-// The trace of a run: its last lines and a hash of all its events.
+// The trace of a run. Its last lines explain a failure, and a hash of all its events shows whether two runs were the same.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
@@ -35,6 +35,7 @@ export class Trace {
     return hexadecimal(this.#hasher.hash());
   }
 
+  /** Adds a line, with the simulated time. */
   tell(sentence: string): void {
     const line = `${(this.#clock.now() / 1_000).toFixed(3)} s  ${sentence}`;
     this.#hasher.bytes(this.#encoder.encode(line));
@@ -50,14 +51,19 @@ export class Trace {
     this.#writer.reset();
     writeMessage(this.#writer, message);
     hasher.bytes(this.#writer.view());
-    hasher.word(after.role.charCodeAt(0) * 1_000 + after.role.length);
+    hasher.word(fingerprintOf(after.role));
     hasher.number(after.term);
     hasher.number(after.commit);
     hasher.number(after.log.last.index);
-    for (const effect of outbox) hasher.word(effect.type.charCodeAt(0) * 1_000 + effect.type.length);
+    for (const effect of outbox) hasher.word(fingerprintOf(effect.type));
     if (!this.#fullTrace) return;
     const { high, low } = stateHash(after);
     hasher.word(high);
     hasher.word(low);
   }
+}
+
+/** A name's first letter and its length. Hashing whole names on every step would be slow. */
+function fingerprintOf(name: string): number {
+  return name.charCodeAt(0) * 1_000 + name.length;
 }

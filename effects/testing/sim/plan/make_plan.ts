@@ -1,4 +1,5 @@
-// Derives a run's size, settings and fault schedule from its seed.
+// Derives a run's size, settings and fault schedule from its seed. Every setting is drawn even if an option overrides it,
+// so that an option does not change the seed's other choices. Repeating a value in `pick` makes it more likely.
 import { randomStream } from "../../trials/random_stream.ts";
 import { generateEvents } from "../../trials/schedule.ts";
 import type { Plan } from "./plan.ts";
@@ -9,6 +10,7 @@ export type { PlanOptions } from "./plan_options.ts";
 /** The maximum clock drift with lease reads, which assume that two clocks' rates differ by at most a tenth. */
 export const MAX_LEASE_DRIFT = 0.05;
 
+const DEFAULT_SECONDS = 60;
 /** The plan of the run with this seed. */
 export function makePlan(seed: number, options: PlanOptions): Plan {
   const random = randomStream(seed, "plan");
@@ -24,7 +26,7 @@ export function makePlan(seed: number, options: PlanOptions): Plan {
   const clockDrift = sizes.leaseReads
     ? Math.min(faults.clockDrift, MAX_LEASE_DRIFT)
     : faults.clockDrift * pick(1, 1, 4);
-  const ms = (options.seconds ?? 60) * 1_000;
+  const ms = (options.seconds ?? DEFAULT_SECONDS) * 1_000;
   return {
     seed,
     ...sizes,

@@ -16,10 +16,9 @@ export const MAX_SEED = 0xffff_ffff;
 /** Converts seeds to ranges. Throws a `RangeError` if there are none or one is invalid. `extra` has more valid seeds. */
 export function seedRanges(seeds: Seeds, extra: readonly SeedRange[] = []): readonly SeedRange[] {
   const ranges = rangesOf(seeds);
-  const wrong = ranges.find((range) =>
-    ![{ from: 0, to: MAX_SEED }, ...extra].some((limits) => isWithin(range, limits))
-  );
-  if (ranges.length > 0 && wrong === undefined) return ranges;
+  const allowed = [{ from: 0, to: MAX_SEED }, ...extra];
+  const isValid = (range: SeedRange): boolean => allowed.some((limits) => isWithin(range, limits));
+  if (ranges.length > 0 && ranges.every(isValid)) return ranges;
   throw new RangeError(
     `seeds must be a count, a list or a range of integers from 0 to ${MAX_SEED}, got ${JSON.stringify(seeds)}.`,
   );

@@ -37,59 +37,65 @@ const EXTRA_SEEDS = 3;
 
 /** Shrinks a failing plan to the smallest one found for which `fails` is still true. */
 export async function shrinkPlan(plan: Plan, fails: Fails, budget: ShrinkBudget): Promise<Shrunk> {
-  const search = new PlanShrinker(plan, fails, budget.runs);
+  const shrinker = new PlanShrinker(plan, fails, budget.runs);
   if (budget.failedAt !== undefined && budget.failedAt < plan.ms) {
-    await search.take(truncatePlan(plan, Math.ceil((budget.failedAt + 1) / GRANULARITY_MS) * GRANULARITY_MS));
+    await shrinker.tryCandidate(truncatePlan(plan, Math.ceil((budget.failedAt + 1) / GRANULARITY_MS) * GRANULARITY_MS));
   }
-  for (let before: Plan | null = null; before !== search.plan && !search.spent;) {
-    const isFirst = before === null;
-    before = search.plan;
-    await search.repeat(withoutContinuousFaults, EXTRA_SEEDS); // try this first, while the remaining events make a failure likely
-    await dropEvents(search, isFirst ? 0 : EXTRA_SEEDS);
-    await shorten(search);
-    for (const simpler of SIMPLIFICATIONS) await search.repeat(simpler, EXTRA_SEEDS);
-    for (let i = 0; i < search.plan.events.length; i++) {
-      await search.repeat((plan) => clampDuration(plan, i));
-      await search.repeat((plan) => halveDuration(plan, i));
+  // Repeat all simplifications until a round changes nothing.
+  let before: Plan | null = null;
+  while (before !== shrinker.plan && !shrinker.isOutOfRuns) {
+    const isFirstRound = before === null;
+    before = shrinker.plan;
+    // This comes first, while the remaining events make a failure likely.
+    await shrinker.repeat(withoutContinuousFaults, EXTRA_SEEDS);
+    await dropEvents(shrinker, isFirstRound ? 0 : EXTRA_SEEDS);
+    await shorten(shrinker);
+    for (const simplify of SIMPLIFICATIONS) await shrinker.repeat(simplify, EXTRA_SEEDS);
+    for (let i = 0; i < shrinker.plan.events.length; i++) {
+      await shrinker.repeat((plan) => clampDuration(plan, i));
+      await shrinker.repeat((plan) => halveDuration(plan, i));
     }
   }
-  return { plan: search.plan, runs: search.runs, minimal: !search.spent };
+  return { plan: shrinker.plan, runs: shrinker.runs, minimal: !shrinker.isOutOfRuns };
 }
 
 class PlanShrinker {
   plan: Plan;
   runs = 0;
   /** Whether the budget ran out before all candidates were tried. */
-  spent = false;
+  isOutOfRuns = false;
   readonly #fails: Fails;
   readonly #maxRuns: number;
   /** Serialized plans that passed, which later rounds need not rerun. */
   readonly #passed = new Set<string>();
 
-  constructor(plan: Plan, fails: Fails, max: number) {
+  constructor(plan: Plan, fails: Fails, maxRuns: number) {
     this.plan = plan;
     this.#fails = fails;
-    this.#maxRuns = max;
+    this.#maxRuns = maxRuns;
   }
 
   /** Adopts `candidate` if it fails with its own seed or one of `extraSeeds` others. Returns whether it was adopted. */
-  async take(candidate: Plan, extraSeeds = 0): Promise<boolean> {
-    for (let more = 0; more <= extraSeeds; more++) {
-      if (await this.#take({ ...candidate, seed: (candidate.seed + more) >>> 0 })) return true;
+  async tryCandidate(candidate: Plan, extraSeeds = 0): Promise<boolean> {
+    for (let offset = 0; offset <= extraSeeds; offset++) {
+      if (await this.#runAndAdopt({ ...candidate, seed: (candidate.seed + offset) >>> 0 })) return true;
     }
     return false;
   }
 
   /** Applies one simplification for as long as the plan still fails. */
-  async repeat(simpler: Simplification, extraSeeds = 0): Promise<void> {
-    for (let next = simpler(this.plan); next !== null && await this.take(next, extraSeeds);) next = simpler(this.plan);
+  async repeat(simplify: Simplification, extraSeeds = 0): Promise<void> {
+    while (true) {
+      const candidate = simplify(this.plan);
+      if (candidate === null || !await this.tryCandidate(candidate, extraSeeds)) return;
+    }
   }
 
-  async #take(candidate: Plan): Promise<boolean> {
+  async #runAndAdopt(candidate: Plan): Promise<boolean> {
     const text = JSON.stringify(candidate);
     if (this.#passed.has(text)) return false;
-    this.spent ||= this.runs >= this.#maxRuns;
-    if (this.spent) return false;
+    this.isOutOfRuns ||= this.runs >= this.#maxRuns;
+    if (this.isOutOfRuns) return false;
     this.runs++;
     const failed = await this.#fails(candidate);
     if (failed) this.plan = candidate;
@@ -99,19 +105,21 @@ class PlanShrinker {
 }
 
 /** Removes events until every remaining one is needed. */
-async function dropEvents(search: PlanShrinker, extraSeeds: number): Promise<void> {
-  const parts = partsOf(search.plan.events);
-  for (let next = parts.next(); !next.done;) {
+async function dropEvents(shrinker: PlanShrinker, extraSeeds: number): Promise<void> {
+  const parts = partsOf(shrinker.plan.events);
+  let next = parts.next();
+  while (!next.done) {
     const events = next.value;
-    next = parts.next(await search.take({ ...search.plan, events }, extraSeeds) ? events : null);
+    const stillFails = await shrinker.tryCandidate({ ...shrinker.plan, events }, extraSeeds);
+    next = parts.next(stillFails ? events : null);
   }
 }
 
 /** Shortens the run in halving steps. */
-async function shorten(search: PlanShrinker): Promise<void> {
-  for (let ms = search.plan.ms / 2; ms >= GRANULARITY_MS; ms /= 2) {
-    const end = Math.floor((search.plan.ms - ms) / GRANULARITY_MS) * GRANULARITY_MS;
-    if (end > 0) await search.take(truncatePlan(search.plan, end));
+async function shorten(shrinker: PlanShrinker): Promise<void> {
+  for (let ms = shrinker.plan.ms / 2; ms >= GRANULARITY_MS; ms /= 2) {
+    const end = Math.floor((shrinker.plan.ms - ms) / GRANULARITY_MS) * GRANULARITY_MS;
+    if (end > 0) await shrinker.tryCandidate(truncatePlan(shrinker.plan, end));
   }
 }
 

@@ -3,7 +3,9 @@
 // Values are single digits, so they repeat constantly. A list is modeled as the string of its elements.
 import type { Random } from "../../../base/random/random.ts";
 import type { OperationName, OperationOutcome, OperationRequest } from "../../history/operation.ts";
-import { outcomeOf, type Reply, ReplyError, type RespClient } from "../../processes/resp_client.ts";
+import type { RespClient } from "../../processes/resp_client.ts";
+import { outcomeOf } from "../../processes/resp_operations.ts";
+import { type Reply, ReplyError } from "../../processes/resp_reply.ts";
 import { BLOCKING, COUNTER_KEY, LIST_KEY, QUEUE_KEY, type RedisHistory, STRING_KEYS } from "./history.ts";
 
 type RedisCommand = readonly string[];
@@ -26,8 +28,8 @@ export class RedisClient {
   /** Performs one random action. */
   act(pause: () => Promise<void>): Promise<unknown> {
     const key = this.#pick(STRING_KEYS);
-    const value = this.#digit();
-    const expect = this.#digit();
+    const value = this.#randomDigit();
+    const expect = this.#randomDigit();
     return this.#pick<() => Promise<unknown>>([
       () => this.read(this.#pick([key, key, LIST_KEY, COUNTER_KEY])),
       () => this.read(this.#pick([key, LIST_KEY])),
@@ -37,10 +39,10 @@ export class RedisClient {
       () => this.#send(request("incr", COUNTER_KEY), [this.#eval(SCRIPTS.incr, COUNTER_KEY, [COUNTER_KEY])]),
       () => this.#send(request("append", LIST_KEY, value), this.#anyForm(["RPUSH", LIST_KEY, value])),
       () => this.#delete(this.#pick([key, LIST_KEY])),
-      () => this.#watched(key, pause, () => [value, ["SET", key, value]]),
-      () => this.#watched(LIST_KEY, pause, (list) => [list?.slice(1) || null, ["LPOP", LIST_KEY]]),
+      () => this.#updateWithWatch(key, pause, () => [value, ["SET", key, value]]),
+      () => this.#updateWithWatch(LIST_KEY, pause, (list) => [list?.slice(1) || null, ["LPOP", LIST_KEY]]),
       () => this.#push(`job${this.shared.history.size}`),
-      () => this.pop(this.#pick([true, false])),
+      () => this.pop({ blocks: this.#pick([true, false]) }),
     ])();
   }
 
@@ -49,7 +51,7 @@ export class RedisClient {
   }
 
   /** Takes a job from the queue. The history records pops as `get` and pushes as `append`. */
-  pop(blocks: boolean): Promise<OperationOutcome> {
+  pop({ blocks }: { readonly blocks: boolean }): Promise<OperationOutcome> {
     const commands = blocks ? [["BLPOP", QUEUE_KEY, "0.5"]] : this.#anyForm(["LPOP", QUEUE_KEY]);
     return this.#send(
       request("get", QUEUE_KEY, null, blocks ? BLOCKING : null),
@@ -67,7 +69,7 @@ export class RedisClient {
   }
 
   /** WATCH, read, MULTI, write, EXEC. If it commits, it is a compare-and-set from the value that was read. */
-  async #watched(
+  async #updateWithWatch(
     key: string,
     pause: () => Promise<void>,
     update: (old: string | null) => readonly [value: string | null, command: RedisCommand],
@@ -80,8 +82,13 @@ export class RedisClient {
     await pause();
     const [value, command] = update(old.output);
     const to = history.now();
-    const swapped = () => old.output === null ? "OK" : 1;
-    const { ok } = await this.#send(request("cas", key, value, old.output), [["MULTI"], command, ["EXEC"]], swapped);
+    // `outcomeOf` expects the reply of a successful SET NX or CAS.
+    const replyOfSuccess = () => old.output === null ? "OK" : 1;
+    const { ok } = await this.#send(
+      request("cas", key, value, old.output),
+      [["MULTI"], command, ["EXEC"]],
+      replyOfSuccess,
+    );
     if (ok === true) history.committedWatches.push({ key, from, to });
   }
 
@@ -104,6 +111,7 @@ export class RedisClient {
     return outcome;
   }
 
+  /** The command as it is, in a transaction, or in a script. */
   #anyForm(command: RedisCommand): readonly RedisCommand[] {
     return this.#pick([[command], [["MULTI"], command, ["EXEC"]], [this.#eval(SCRIPTS.call, command[1], command)]]);
   }
@@ -113,7 +121,7 @@ export class RedisClient {
     return ["EVAL", script, ...this.#pick([["0"], ["1", key]]), ...args];
   }
 
-  #digit(): string {
+  #randomDigit(): string {
     return this.#pick(["0", "1", "2"]);
   }
 
@@ -135,6 +143,7 @@ function readCommand(key: string): RedisCommand {
   return key === LIST_KEY ? ["LRANGE", key, "0", "-1"] : ["GET", key];
 }
 
+/** A list as the string of its elements. An empty list is a missing key. */
 function flatten(reply: Reply): Reply {
   return Array.isArray(reply) ? reply.join("") || null : reply;
 }

@@ -1,4 +1,5 @@
-// Finds the jobs that a process may take with it when it stops, as docs/reference/redis.md allows.
+// Decides whether the loss of a queued job is excused. A job is an element of a Redis list, and a server that has popped one
+// for a client may take it with it when it stops, as docs/reference/redis.md allows.
 //
 // A server proposes its pops through one session, an entry at a time, and what it puts back goes first. So a job is
 // delivered or back in the queue by the second entry after its pop. A later stop does not excuse its loss.
@@ -13,6 +14,9 @@ export type KvNode = RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>;
 
 export const JOBS_KEY = "jobs";
 
+const ENTRIES_UNTIL_PUT_BACK = 2;
+
+/** Follows the pops of one server process. */
 export class HeldJobs {
   /** The number of pops since the last completed entry whose result this process has not learned. */
   unknownPops = 0;
@@ -26,7 +30,8 @@ export class HeldJobs {
 
   /** Whether the process has had no chance yet to put the job back. */
   holds(job: string): boolean {
-    return this.#completedEntries - (this.#popped.get(job) ?? -Infinity) < 2;
+    const poppedAt = this.#popped.get(job);
+    return poppedAt !== undefined && this.#completedEntries - poppedAt < ENTRIES_UNTIL_PUT_BACK;
   }
 
   /** Returns the node for the server. It returns the original promises, so observing it does not change the run. */
@@ -71,10 +76,11 @@ export function unexcusedLosses(
   all: readonly HeldJobs[],
   stopped: readonly HeldJobs[],
 ): readonly string[] {
-  const rest = lost.filter((job) => !stopped.some((one) => one.holds(job)));
-  const dropped = rest.filter((job) => all.some((one) => one.hasPopped(job)));
-  const unknownPops = stopped.reduce((sum, one) => sum + one.unknownPops, 0);
-  return rest.length - dropped.length <= unknownPops ? dropped : rest;
+  const notHeld = lost.filter((job) => !stopped.some((process) => process.holds(job)));
+  const knownPopped = notHeld.filter((job) => all.some((process) => process.hasPopped(job)));
+  // Each pop whose result a stopped process never learned may have taken one of the other jobs.
+  const unknownPops = stopped.reduce((sum, process) => sum + process.unknownPops, 0);
+  return notHeld.length - knownPopped.length <= unknownPops ? knownPopped : notHeld;
 }
 
 function wordsIn(reply: RespReply): readonly string[] {

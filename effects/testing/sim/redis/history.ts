@@ -45,17 +45,20 @@ export class RedisHistory {
 
   /** Describes the first violation, or returns null. */
   failure(): string | null {
-    return linearizabilityFailure(this.operations.filter(({ key }) => key !== QUEUE_KEY)) ?? this.#missedWrite() ??
-      queueFailure(this.operations.filter(({ key }) => key === QUEUE_KEY));
+    const ofQueue = this.operations.filter(({ key }) => key === QUEUE_KEY);
+    const ofOtherKeys = this.operations.filter(({ key }) => key !== QUEUE_KEY);
+    return linearizabilityFailure(ofOtherKeys) ?? this.#watchFailure() ?? queueFailure(ofQueue);
   }
 
-  // Linearizability alone cannot see a write that restores the watched value.
-  #missedWrite(): string | null {
-    const writes = this.operations.filter((one) =>
-      isDone(one) && !isReadOnly(one) && (one.op !== "cas" || one.value !== null || one.expect !== null)
+  /** A transaction must abort if its watched key was written. Linearizability cannot see a write that restores the value. */
+  #watchFailure(): string | null {
+    const writes = this.operations.filter((operation) =>
+      isDone(operation) && !isReadOnly(operation) && !isPopOfEmptyList(operation)
     );
     for (const { from, key, to } of this.committedWatches) {
-      const write = writes.find((one) => one.key === key && one.call > from && returnTimeOf(one) < to);
+      const write = writes.find((operation) =>
+        operation.key === key && operation.call > from && returnTimeOf(operation) < to
+      );
       if (write !== undefined) {
         return `a transaction committed although client ${write.client} wrote its watched key ${key}`;
       }
@@ -80,12 +83,19 @@ function queueFailure(operations: readonly Operation[]): string | null {
     const popped = new Set(earlierPops.map(({ output }) => output));
     const skipped = pushes.filter((push) => returnTimeOf(push) < (source ?? pop).call && !popped.has(push.value));
     const poppedLater = skipped.filter(({ value }) => pops.some(({ output }) => output === value));
-    const open = earlierPops.filter(isOpen);
-    if (poppedLater.length > open.filter(({ expect }) => expect === BLOCKING).length || skipped.length > open.length) {
+    const openPops = earlierPops.filter(isOpen);
+    // Only a blocking pop puts its job back, so that a later pop can get it.
+    const openBlockingPops = openPops.filter(({ expect }) => expect === BLOCKING);
+    if (poppedLater.length > openBlockingPops.length || skipped.length > openPops.length) {
       return `a pop returned ${job} although ${skipped.map(({ value }) => value).join(", ")} came first`;
     }
   }
   return null;
+}
+
+/** A watched LPOP of a missing list is recorded as a `cas` from nothing to nothing. */
+function isPopOfEmptyList({ op, value, expect }: Operation): boolean {
+  return op === "cas" && value === null && expect === null;
 }
 
 function returnTimeOf(operation: Operation): number {

@@ -1,14 +1,16 @@
-// Producers and impatient workers of one job queue. Workers block, and often disconnect before their reply.
+// Producers and workers of one job queue, a Redis list. Workers block on a pop, and often disconnect before its reply.
 //
 // Every acknowledged job must be delivered exactly once or still be queued. Only the failure of a worker's own node
-// excuses a loss. In raftfold's own runs, that node must also have held the job when it stopped.
+// excuses a loss. In raftfold's own ("strict") runs, that node must also have held the job when it stopped.
 import type { Random } from "../../../base/random/random.ts";
-import { ReplyError, type RespClient } from "../../processes/resp_client.ts";
+import type { RespClient } from "../../processes/resp_client.ts";
+import { ReplyError } from "../../processes/resp_reply.ts";
 import { HeldJobs, JOBS_KEY, type KvNode, unexcusedLosses } from "./held_jobs.ts";
 
 const POPS = [["BLPOP", JOBS_KEY, "0"], ["BRPOP", JOBS_KEY, "0.3"], ["BLMPOP", "1", "1", JOBS_KEY, "LEFT"]];
-const MAX_PATIENCE_MS = 2_000;
+const MAX_WORKER_WAIT_MS = 2_000;
 
+const MAX_JOBS_PER_PUSH = 3;
 export class Jobs {
   counted: { readonly acknowledged: number; readonly lost: number } = { acknowledged: 0, lost: 0 };
   readonly #acknowledged: string[] = [];
@@ -17,7 +19,7 @@ export class Jobs {
   readonly #unanswered: KvNode[] = [];
   readonly #held = new Map<KvNode, HeldJobs>();
   readonly #isStrict: boolean;
-  #count = 0;
+  #lastJobNumber = 0;
 
   constructor(isStrict: boolean) {
     this.#isStrict = isStrict;
@@ -32,14 +34,18 @@ export class Jobs {
   }
 
   async push(connection: RespClient, random: Random, timeoutMs: number): Promise<void> {
-    const jobs = Array.from({ length: 1 + Math.floor(3 * random.next()) }, () => `task-${++this.#count}`);
+    const jobs = Array.from(
+      { length: 1 + Math.floor(MAX_JOBS_PER_PUSH * random.next()) },
+      () => `task-${++this.#lastJobNumber}`,
+    );
     const outcome = await connection.ask(["RPUSH", JOBS_KEY, ...jobs], timeoutMs);
     if (outcome.type === "Reply" && typeof outcome.reply === "number") this.#acknowledged.push(...jobs);
   }
 
+  /** Pops once. Cubing makes most timeouts short, so that the worker often leaves just as a job arrives. */
   async work(connection: RespClient, node: KvNode, random: Random): Promise<void> {
     const pop = POPS[Math.floor(POPS.length * random.next())];
-    const outcome = await connection.ask(pop, 1 + random.next() ** 3 * MAX_PATIENCE_MS);
+    const outcome = await connection.ask(pop, 1 + random.next() ** 3 * MAX_WORKER_WAIT_MS);
     if (outcome.type !== "Reply" || outcome.reply instanceof ReplyError) this.#unanswered.push(node);
   }
 

@@ -1,4 +1,4 @@
-// RaftKV's production Redis server on in-memory sockets.
+// Runs RaftKV's production Redis server on in-memory sockets, so that a simulation covers it without real I/O.
 import { type AcceptedSocket, Acceptor } from "../../../kv/redis/server.ts";
 import type { RespServerOptions } from "../../../kv/redis/options.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
@@ -39,6 +39,7 @@ export class MemoryServer {
   }
 }
 
+/** One end of a connection, which reads from `input` and writes to `output`. */
 function socketOf(
   input: Channel<Uint8Array>,
   output: Channel<Uint8Array>,
@@ -58,9 +59,12 @@ function socketOf(
       return Math.min(chunk.length, into.length);
     },
     write(bytes) {
-      if (isUp()) onSent?.(bytes);
-      if (isUp()) output.put(bytes.slice());
-      else output.close();
+      if (isUp()) {
+        onSent?.(bytes);
+        output.put(bytes.slice());
+      } else {
+        output.close();
+      }
       return Promise.resolve(bytes.length);
     },
     closeWrite: () => Promise.resolve(output.close()),

@@ -1,4 +1,5 @@
-// Redis clients that use scripts, WATCH and lists on all nodes, through the production RESP server.
+// A workload of Redis clients, which reach all nodes through the production RESP server. Most clients use keys, scripts and
+// WATCH (`client.ts`), and a few work on a job queue (`jobs.ts`).
 import { asLatin1 } from "../../../kv/engine/words.ts";
 import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
 import type { Random } from "../../../base/random/random.ts";
@@ -21,6 +22,8 @@ const ACTIONS_PER_CONNECTION = 10;
 /** A client's timeout in election timeouts. It exceeds the nodes' own, so that clients see their errors. */
 const CLIENT_TIMEOUTS = 10;
 const JOB_ROLES = ["producer", "worker", "worker", "worker"] as const;
+/** The producer pauses this many times longer than a worker, so that the workers usually find the queue empty. */
+const PRODUCER_SLOWDOWN = 3;
 
 /** Call `loadLua` before the run: an import during it would take real time. */
 export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAnswer> {
@@ -62,8 +65,8 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
         if (host.raft === null) return host.gone;
         const client = this.#connect(0, host.raft, random);
         for (const key of [...STRING_KEYS, COUNTER_KEY, LIST_KEY]) if (!(await client.read(key)).ok) return false;
-        let popped = await client.pop(false);
-        while (popped.output !== null) popped = await client.pop(false);
+        let popped = await client.pop({ blocks: false });
+        while (popped.output !== null) popped = await client.pop({ blocks: false });
         return popped.ok === true;
       });
       if (!isServed) world.fail("Recovery", `node ${host.id} does not serve Redis clients after healing`);
@@ -113,7 +116,7 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     const world = this.#world;
     const random = world.chance(`job client ${id}`);
     while (!this.#isOver && !world.failed) {
-      await world.sleep(1 + random.next() * MAX_PAUSE_MS * (role === "producer" ? 3 : 1));
+      await world.sleep(1 + random.next() * MAX_PAUSE_MS * (role === "producer" ? PRODUCER_SLOWDOWN : 1));
       const node = world.running.at(Math.floor(random.next() * world.running.length));
       if (node === undefined) continue;
       const connection = this.#serverOf(node).connect((bytes) => this.#jobs.sent(asLatin1(bytes)));

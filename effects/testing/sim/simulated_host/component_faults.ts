@@ -41,7 +41,9 @@ class Hang {
     if (blocked === null) return complete();
     blocked.push(complete);
     this.#slowness?.clock.after(count * this.#slowness.ms, () => {
-      if (blocked === this.#blocked) blocked.splice(blocked.indexOf(complete), 1)[0]();
+      if (blocked !== this.#blocked) return; // the hang has ended meanwhile, which completed the operation
+      blocked.splice(blocked.indexOf(complete), 1);
+      complete();
     });
   }
 }
@@ -89,10 +91,12 @@ export function faultyMachine<C, R, Q, A>(
   { fail, isPadded, resumed }: MachineHost,
 ): StateMachine<C, R, Q, A> {
   const hang = faults.hungMachines;
-  const passed = (component: Hang, count?: number): Promise<void> =>
+  const waitFor = (component: Hang, count?: number): Promise<void> =>
     new Promise<void>((resolve) => component.pass(resolve, count)).then(resumed);
   const overrides: Pick<StateMachine<C, R, Q, A>, "codec" | "apply" | "query" | "snapshot" | "restore" | "digest"> = {
-    codec: isPadded ? { command: padded(machine.codec.command, faults), reply: machine.codec.reply } : machine.codec,
+    codec: isPadded
+      ? { command: paddingCodec(machine.codec.command, faults), reply: machine.codec.reply }
+      : machine.codec,
     apply(batch) {
       if (faults.corruption !== "none") {
         faults.corruption = "reported";
@@ -100,7 +104,7 @@ export function faultyMachine<C, R, Q, A>(
       }
       const replies = machine.apply(batch);
       if (!hang.active) return replies;
-      return Promise.all([replies, passed(hang, batch.commands.length)]).then(([applied]) => applied);
+      return Promise.all([replies, waitFor(hang, batch.commands.length)]).then(([applied]) => applied);
     },
     query(query, at) {
       if (hang.isBlocking) fail("Queries do not overlap apply", "runs both at once");
@@ -111,7 +115,7 @@ export function faultyMachine<C, R, Q, A>(
     },
     snapshot() {
       const chunks = faults.divergence === null ? machine.snapshot() : withLabel(machine.snapshot(), faults.divergence);
-      return faults.making.active ? endingAfter(chunks, () => passed(faults.making)) : chunks;
+      return faults.making.active ? endingAfter(chunks, () => waitFor(faults.making)) : chunks;
     },
     async restore(chunks, at) {
       if (at.isRepair && faults.corruption === "none" && !faults.hasDiverged) {
@@ -119,7 +123,7 @@ export function faultyMachine<C, R, Q, A>(
       }
       const found: { label: number | null } = { label: null };
       await machine.restore(withoutLabel(chunks, found), at);
-      if (faults.loading.active) await passed(faults.loading);
+      if (faults.loading.active) await waitFor(faults.loading);
       faults.corruption = "none";
       faults.diverge(found.label);
     },
@@ -133,7 +137,7 @@ export function faultyMachine<C, R, Q, A>(
 }
 
 /** Puts `paddingBytes` zeros and a 1 in front of each command. */
-function padded<C>(codec: Codec<C>, faults: ComponentFaults): Codec<C> {
+function paddingCodec<C>(codec: Codec<C>, faults: ComponentFaults): Codec<C> {
   return {
     encode(command) {
       const bytes = codec.encode(command);

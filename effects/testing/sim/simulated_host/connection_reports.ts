@@ -13,6 +13,7 @@ import type { Transport } from "../../../runtime/transport/transport.ts";
 
 /** The delay of a late report reaches past the next election and the restart of the process. */
 const MAX_LATE_MS = 3_000;
+const MAX_PROMPT_MS = 10;
 
 export class ConnectionReports {
   readonly #clock: Clock;
@@ -46,9 +47,10 @@ export class ConnectionReports {
   /** Tells the other nodes that node `id` has closed its connections: all at once, or each at any time or never. */
   report(id: NodeId): void {
     const isPrompt = this.#random.next() < 0.5;
-    for (const [watcher, observer] of this.#watchers) {
-      if (observer === id || (!isPrompt && this.#random.next() < 0.5)) continue;
-      const delayMs = (isPrompt ? 10 : MAX_LATE_MS) ** this.#random.next();
+    for (const [watcher, watcherId] of this.#watchers) {
+      if (watcherId === id || (!isPrompt && this.#random.next() < 0.5)) continue;
+      const maxDelayMs = isPrompt ? MAX_PROMPT_MS : MAX_LATE_MS;
+      const delayMs = maxDelayMs ** this.#random.next(); // uniform on a logarithmic scale
       this.#clock.after(delayMs, () => {
         if (!this.#watchers.has(watcher)) return;
         watcher.closed(id);

@@ -1,4 +1,5 @@
-// Helpers for injecting bit flips and comparing what a node recovers afterwards.
+// Chooses where on a simulated disk to flip a bit, and compares what a node recovers afterwards. A choice is made by
+// `where`, a fraction from 0 to 1, so that a plan can fix it before the files exist.
 import { contentOf } from "../../../base/disk/content_of.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { Disk } from "../../../base/disk/disk.ts";
@@ -19,6 +20,7 @@ export interface ByteLocation {
   readonly offset: number;
 }
 
+const SEGMENT_FILES = /\.seg$/;
 /** The number of bytes at the end of the log that count as its tail: roughly one record. */
 const TAIL_BYTES = 40;
 
@@ -39,7 +41,7 @@ export function pickSnapshotByte(disk: MemoryDisk, where: number): ByteLocation 
 
 /** A byte near the end of the log, where corruption most resembles a torn write. */
 export function pickLogTailByte(disk: MemoryDisk, where: number): ByteLocation | null {
-  const last = writtenFiles(disk, /\.seg$/).findLast(({ size }) => size > TAIL_BYTES);
+  const last = writtenFiles(disk, SEGMENT_FILES).findLast(({ size }) => size > TAIL_BYTES);
   return last === undefined ? null : { path: last.path, offset: last.size - 1 - Math.floor(where * TAIL_BYTES) };
 }
 
@@ -54,26 +56,30 @@ export interface EntryRecord extends ByteLocation {
  * term, and later records hold a vote and show that they were synced.
  */
 export function entryRecords(disk: MemoryDisk): readonly EntryRecord[] {
-  const records = writtenFiles(disk, /\.seg$/).flatMap(({ path }) => {
-    const bytes = contentOf(disk.open(path));
-    return [...intactRecords(bytes, 0, { start: null, min: 0 })].map((record) => {
-      const entries: EntryId[] = [];
-      const parts = Object.assign(new LogMetadata(), { entry: (entry: EntryId) => void entries.push(entry) });
-      readParts(new Reader(record.parts), parts);
-      const isPlain = parts.peers.size === 0 && parts.position.compacted.index === 0;
-      return { ...record, path, entries, isPlain, hasVote: O.isSome(parts.hard) };
-    });
-  });
+  const records = writtenFiles(disk, SEGMENT_FILES).flatMap(({ path }) => recordsIn(disk, path));
   const withEntries = records.filter(({ entries }) => entries.length > 0);
   const lastVote = records.findLast(({ hasVote }) => hasVote)?.position ?? 0;
   const synced = Math.max(0, ...records.map((record) => record.synced));
   return withEntries.flatMap(({ entries, isPlain, next, path, position, size }, i) => {
     const before = withEntries[i - 1]?.entries.at(-1);
     const after = withEntries[i + 1]?.entries[0];
-    const isCertain = before !== undefined && before.term === after?.term && position < lastVote &&
-      position + size <= synced;
-    if (!isPlain || !isCertain) return [];
-    return [{ path, offset: next - (size >> 1), first: entries[0].index, last: entries[entries.length - 1].index }];
+    const isWithinTerm = before !== undefined && before.term === after?.term;
+    const isKnownSynced = position < lastVote && position + size <= synced;
+    if (!isPlain || !isWithinTerm || !isKnownSynced) return [];
+    const middle = next - (size >> 1);
+    return [{ path, offset: middle, first: entries[0].index, last: entries[entries.length - 1].index }];
+  });
+}
+
+/** The intact records of a log segment, with a summary of what each holds. A plain one has no peers and no compaction. */
+function recordsIn(disk: MemoryDisk, path: string) {
+  const bytes = contentOf(disk.open(path));
+  return [...intactRecords(bytes, 0, { start: null, min: 0 })].map((record) => {
+    const entries: EntryId[] = [];
+    const parts = Object.assign(new LogMetadata(), { entry: (entry: EntryId) => void entries.push(entry) });
+    readParts(new Reader(record.parts), parts);
+    const isPlain = parts.peers.size === 0 && parts.position.compacted.index === 0;
+    return { ...record, path, entries, isPlain, hasVote: O.isSome(parts.hard) };
   });
 }
 

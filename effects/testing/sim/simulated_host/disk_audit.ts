@@ -1,4 +1,5 @@
-// Checks what a node would recover from its disk.
+// After each crash of a simulated host, opens a copy of its disk and checks what the node would recover: everything that
+// it has promised to be durable, and the identities of its peers.
 import * as E from "fp-ts/lib/Either.js";
 import { Log, type Node, type NodeId } from "../../../../core/mod.ts";
 import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
@@ -71,10 +72,6 @@ export class DiskAudit {
   }
 }
 
-// ---- Known members ----
-// Checks that a node remembers its peers' data directory IDs after a crash. Otherwise a member could return with an
-// empty disk and vote twice.
-
 /** The last state of a node before its process ended. */
 interface FinalState {
   /** The last entry that was applied. */
@@ -83,7 +80,10 @@ interface FinalState {
   readonly configuration: { readonly members: readonly NodeId[] };
 }
 
-/** Compares the peers that a node has recorded before and after a crash. */
+/**
+ * Compares the peers' data directory IDs that a node has recorded before and after a crash. If it forgot one, that member
+ * could return with an empty disk and vote twice.
+ */
 export class KnownMembers {
   #known: readonly NodeId[] = [];
   #applied = -1;

@@ -1,10 +1,11 @@
-// Lets a simulated node run an earlier release of a machine with versions, or a faulty one. The application provides only its newest release.
+// Simulates rolling upgrades of a state machine with versions (`defineMachine`). The application provides only its newest
+// release, so these wrappers derive the others from it: an earlier release, and a build whose migration fails.
 import { MachineMisuse } from "../../../machine/machine_misuse.ts";
 import { type MachineVersions, MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import { describeMissingVersion } from "../../../machine/versions/chain.ts";
 import { overriding } from "../overriding.ts";
 
-/** Returns a machine without versions as it is. */
+/** The machine as it was when `release` was its newest version. A machine without versions is returned as it is. */
 export function asOfRelease<Machine extends { readonly [MANAGED]?: ManagedMachine }>(
   machine: Machine,
   release: number,
@@ -13,7 +14,7 @@ export function asOfRelease<Machine extends { readonly [MANAGED]?: ManagedMachin
   if (managed === null || managed.versions === null) return machine;
   return overriding(
     machine,
-    { [MANAGED]: hidingLater(machine, managed, managed.versions, release) } as Partial<Machine>,
+    { [MANAGED]: withoutLaterVersions(machine, managed, managed.versions, release) } as Partial<Machine>,
   );
 }
 
@@ -32,26 +33,26 @@ export function withFaultyMigrate<Machine extends { readonly [MANAGED]?: Managed
 }
 
 /** Hides the versions after `release`. */
-function hidingLater(
+function withoutLaterVersions(
   machine: object,
   managed: ManagedMachine,
   versions: MachineVersions,
   release: number,
 ): ManagedMachine {
   const all = versions.all.filter((version) => version <= release);
-  const require = (version: number): void => {
+  const requireKnown = (version: number): void => {
     if (version > release) throw new MachineMisuse(describeMissingVersion(version, all));
   };
   return overriding(managed, {
     whyUnusable: () => managed.whyUnusable(machine),
     begin(origin) {
-      require(origin.machineVersion ?? 0);
+      requireKnown(origin.machineVersion ?? 0);
       managed.begin(origin);
     },
     versions: overriding(versions, {
       all,
       async switchTo(change, entry) {
-        require(change.to);
+        requireKnown(change.to);
         await versions.switchTo(change, entry);
       },
     }),

@@ -1,4 +1,5 @@
-// The environment shared by all simulated hosts.
+// What a simulated host gets from its run. `World` provides it, and passes an altered copy to a host that is expected to
+// be refused.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";

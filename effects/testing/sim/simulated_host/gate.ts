@@ -1,5 +1,5 @@
-// Delays everything that reaches a simulated process: timers, messages and requests wait while it is frozen, and come late while
-// it is slow.
+// The event loop of a simulated process. Everything that reaches the process passes its gate: timers, messages and
+// requests wait while the process is paused, and come late while it is slow.
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { Random } from "../../../base/random/random.ts";
 
@@ -12,10 +12,10 @@ export class Gate {
   readonly #clock: Clock;
   readonly #random: Random;
   #waiting: QueuedTask[] = [];
-  #last = 0;
-  #slowMs = 0;
-  #frozen = false;
-  #pumping = false;
+  #lastTaskAt = 0;
+  #maxDelayMs = 0;
+  #isFrozen = false;
+  #isScheduled = false;
 
   constructor(clock: Clock, random: Random) {
     this.#clock = clock;
@@ -23,21 +23,21 @@ export class Gate {
   }
 
   get frozen(): boolean {
-    return this.#frozen;
+    return this.#isFrozen;
   }
 
   /** Whether work would be queued. */
   get delayed(): boolean {
-    return this.#frozen || this.#slowMs > 0 || this.#waiting.length > 0;
+    return this.#isFrozen || this.#maxDelayMs > 0 || this.#waiting.length > 0;
   }
 
   /** Runs `work` now, or later if the process is paused or slow. Preserves call order. */
   pass(work: () => void): void {
     if (!this.delayed) return work();
-    const late = this.#slowMs > 0 ? this.#random.next() * this.#slowMs : 0;
-    this.#last = Math.max(this.#last, this.#clock.now() + late);
-    this.#waiting.push({ at: this.#last, work });
-    this.#pump();
+    const delayMs = this.#maxDelayMs > 0 ? this.#random.next() * this.#maxDelayMs : 0;
+    this.#lastTaskAt = Math.max(this.#lastTaskAt, this.#clock.now() + delayMs);
+    this.#waiting.push({ at: this.#lastTaskAt, work });
+    this.#scheduleNext();
   }
 
   /** Resolves when the process next gets to run. */
@@ -47,31 +47,31 @@ export class Gate {
 
   /** Pauses the process. */
   freeze(): void {
-    this.#frozen = true;
+    this.#isFrozen = true;
   }
 
   /** Resumes the process and runs the queued work in order. */
   thaw(): void {
-    this.#frozen = false;
-    this.#pump();
+    this.#isFrozen = false;
+    this.#scheduleNext();
   }
 
   /** Delays all later work by up to `ms` milliseconds. */
   slow(ms: number): void {
-    this.#slowMs = ms;
+    this.#maxDelayMs = ms;
   }
 
   // Runs one task per turn, as an event loop does.
-  #pump(): void {
+  #scheduleNext(): void {
     const next = this.#waiting[0];
-    if (this.#pumping || this.#frozen || next === undefined) return;
-    this.#pumping = true;
+    if (this.#isScheduled || this.#isFrozen || next === undefined) return;
+    this.#isScheduled = true;
     this.#clock.after(next.at - this.#clock.now(), () => {
-      this.#pumping = false;
-      if (this.#frozen) return;
+      this.#isScheduled = false;
+      if (this.#isFrozen) return;
       this.#waiting.shift();
       next.work();
-      this.#pump();
+      this.#scheduleNext();
     });
   }
 }

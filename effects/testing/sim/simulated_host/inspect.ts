@@ -1,4 +1,5 @@
-// Recovers a node's state from a copy of its disk.
+// The storage of simulated nodes, and a way for checks to see what a node would recover from it without disturbing the
+// node: they open a copy of its disk.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -37,7 +38,9 @@ export async function inspectDisk(
   const { found } = opened.right;
   const file = O.isSome(found.snapshot) ? O.toNullable(opened.right.openSnapshot(found.snapshot.value)) : null;
   try {
-    for await (const _ of file?.chunks() ?? []); // reading verifies the checksums
+    for await (const _chunk of file?.chunks() ?? []) {
+      // Reading a chunk verifies its checksum.
+    }
     return E.right(found);
   } catch (error) {
     if (isCorruption(error)) return E.left(error);

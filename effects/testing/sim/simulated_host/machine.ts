@@ -1,5 +1,6 @@
-// The one simulated machine, under the simulations of nodes and of whole processes. Its process can be paused and
-// crashed, its disk loses unsynced writes, and an observer checks every step and every message.
+// A simulated computer, not to be confused with a state machine. Its process can be paused and crashed, its disk loses
+// unsynced writes, and an observer checks every step and every message. `AppHost` runs a bare node on it, and `Deployment`
+// a whole program.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { Log } from "../../../../core/log.ts";
@@ -139,17 +140,22 @@ export class Machine implements HostView {
   #diskOptions(): MemoryDiskOptions {
     const { clock, random } = this.#options;
     const { gate } = this;
+    // A crash replaces the gate. The dead process may still use its old disk, without any effect on the machine.
+    const isCurrent = (): boolean => gate === this.gate;
     return {
       capacity: this.capacity,
       onSync: () =>
         new Promise((resolve) => {
-          const [min, max] = this.syncMs;
-          const done = () => gate === this.gate ? this.faults.hungDisks.pass(() => gate.pass(resolve)) : resolve();
-          clock.after(min + random.next() * (max - min), done);
+          const [minMs, maxMs] = this.syncMs;
+          clock.after(minMs + random.next() * (maxMs - minMs), () => {
+            if (isCurrent()) this.faults.hungDisks.pass(() => gate.pass(resolve));
+            else resolve();
+          });
         }),
       onOperation: (operation) => {
-        if (gate === this.gate) this.#options.onOperation?.(operation);
-        if (gate === this.gate && this.operationsLeft >= 0 && this.operationsLeft-- === 0) this.crash();
+        if (isCurrent()) this.#options.onOperation?.(operation); // which may crash the machine
+        if (!isCurrent() || this.operationsLeft < 0) return;
+        if (this.operationsLeft-- === 0) this.crash();
       },
     };
   }
@@ -207,14 +213,17 @@ function gatedHandler(
   isDead: () => boolean,
   { accused, arrived }: ProcessHooks,
 ): WatchingHandler {
-  const alive = (work: () => void): void => gate.pass(() => isDead() || work());
+  const whileAlive = (work: () => void): void =>
+    gate.pass(() => {
+      if (!isDead()) work();
+    });
   return {
     [WATCH_CONNECTIONS]: () => {
       const watcher = handler[WATCH_CONNECTIONS]?.();
       return watcher && {
-        closed: (peer) => alive(() => watcher.closed(peer)),
-        exited: (peer) => alive(() => watcher.exited(peer)),
-        outboundClosed: (peer) => alive(() => watcher.outboundClosed(peer)),
+        closed: (peer) => whileAlive(() => watcher.closed(peer)),
+        exited: (peer) => whileAlive(() => watcher.exited(peer)),
+        outboundClosed: (peer) => whileAlive(() => watcher.outboundClosed(peer)),
       };
     },
     [MAX_REDIAL_MS]: (peer) => redialMs(handler, peer, Infinity),
@@ -227,7 +236,7 @@ function gatedHandler(
       return admitted;
     },
     receive: (from, messages, violation) =>
-      alive(() => {
+      whileAlive(() => {
         arrived?.(from);
         handler.receive(from, messages, (reason) => {
           accused?.(from, reason);
@@ -240,7 +249,7 @@ function gatedHandler(
     },
     offerSnapshot: (from, message, size) =>
       gate.frozen || isDead() ? E.left("The node is not responding.") : handler.offerSnapshot(from, message, size),
-    snapshotReceived: (from, message) => alive(() => handler.snapshotReceived(from, message)),
-    unreachable: (peer) => alive(() => handler.unreachable(peer)),
+    snapshotReceived: (from, message) => whileAlive(() => handler.snapshotReceived(from, message)),
+    unreachable: (peer) => whileAlive(() => handler.unreachable(peer)),
   };
 }

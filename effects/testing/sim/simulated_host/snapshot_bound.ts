@@ -1,4 +1,7 @@
-// Bounds the snapshots of one process in raftfold's own runs. Needless snapshots change no result, so no other check sees them.
+// Checks that a process does not take more snapshots than it has reasons for. Needless snapshots change no result, so no
+// other check sees them. Only raftfold's own runs have this check.
+//
+// The log is divided into spans of as many entries as one compaction removes, and each span has an allowance.
 import type { NodeEvent } from "../../../runtime/node/contract/raft_node.ts";
 import type { Plan } from "../plan/plan.ts";
 
@@ -14,18 +17,20 @@ interface SnapshotBoundParts {
   readonly fail: (what: string) => void;
 }
 
-/** Checks each span of as many entries as a compaction removes. Resolves when the node has stopped. */
+/** Resolves when the node has stopped. */
 export async function boundSnapshots(events: AsyncIterable<NodeEvent>, parts: SnapshotBoundParts): Promise<void> {
   const spanEntries = parts.compaction.entries - parts.compaction.keep;
   let span = { from: -Infinity, made: 0, forPeers: 0 };
-  let excused = 0;
+  let beyondAllowance = 0;
   for await (const event of events) {
     // A new member needs a snapshot that lists it.
     if (event.type === "SnapshotSent" || event.type === "MembershipChanged") span.forPeers++;
     if (event.type !== "SnapshotMade" || parts.isDiskTight()) continue;
     if (event.index >= span.from + spanEntries) span = { from: event.index, made: 0, forPeers: 0 };
-    if (++span.made <= SNAPSHOTS_PER_SPAN + span.forPeers) continue;
-    if (++excused > parts.causes()) {
+    span.made++;
+    if (span.made <= SNAPSHOTS_PER_SPAN + span.forPeers) continue;
+    beyondAllowance++;
+    if (beyondAllowance > parts.causes()) {
       parts.fail(`has made ${span.made} snapshots from index ${span.from} to ${event.index}`);
     }
   }

@@ -55,12 +55,12 @@ Deno.test("a read records its answer and the number of commands applied", async 
   const { replicas } = watching();
   const machine = replicas.watch(1, counter());
   const pending = replicas.expect(1, null);
-  assertEquals([replicas.isAsked(1, null), replicas.isAsked(2, null)], [true, false]);
+  assertEquals([replicas.isReadPending(1, null), replicas.isReadPending(2, null)], [true, false]);
   await apply(machine, 1, machine.codec.command.encode(5));
   assertEquals(await machine.query(null), 5);
   assertEquals(pending.seen, { answer: 5, from: 1, to: 1 });
   replicas.finish(pending);
-  assert(!replicas.isAsked(1, null), "it has been answered");
+  assert(!replicas.isReadPending(1, null), "it has been answered");
 });
 
 Deno.test("a read during an apply records a range of command counts", async () => {

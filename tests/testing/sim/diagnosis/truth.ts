@@ -6,7 +6,8 @@ import { describeFault as describeClaim } from "../../../../effects/runtime/find
 import type { Cause, Finding, Ways } from "../../../../effects/runtime/findings/finding.ts";
 import type { ClusterStatus } from "../../../../effects/runtime/status/cluster_status.ts";
 import type { InjectedFault } from "../../../../effects/testing/sim/lasting/faults.ts";
-import { describeFault, type LastingFault } from "../../../../effects/testing/sim/lasting/scenario.ts";
+import type { LastingFault } from "../../../../effects/testing/sim/lasting/scenario.ts";
+import { describeFault } from "../../../../effects/testing/sim/lasting/describe_scenario.ts";
 
 /** What has really happened. Times are simulated milliseconds. */
 export interface Truth {

@@ -1,11 +1,11 @@
 // The scenarios of the strict check: those of the lasting phase, and the conditions that it leaves out.
 import {
-  describeScenario,
   Draw,
   type LastingFault,
   type Scenario,
   scenarioOf,
 } from "../../../../effects/testing/sim/lasting/scenario.ts";
+import { describeScenario } from "../../../../effects/testing/sim/lasting/describe_scenario.ts";
 import type { Plan } from "../../../../effects/testing/sim/plan/plan.ts";
 
 export interface StrictScenario extends Scenario {
