@@ -93,42 +93,48 @@ export function command<P extends Parameters>(settings: CommandSettings<P>): Cli
     name: settings.name,
     parse,
     run,
-    addTo: (program, output, done) => add(settings, program, async (given) => done(await run(given, output))),
+    addTo: (program, output, done) => register(settings, program, async (given) => done(await run(given, output))),
   };
 }
 
-function add<P extends Parameters>(
+/** Declares a command to commander, which parses the command line and prints the help. */
+function register<P extends Parameters>(
   { name, summary, description, environment, examples, parameters }: CommandSettings<P>,
   program: Program,
   run: (given: RawValuesOf<P>) => Promise<void>,
 ): void {
-  const added = program.command(name).summary(summary).description(description);
+  const subcommand = program.command(name).summary(summary).description(description);
   const names = Object.keys(parameters);
   for (const key of names) {
-    const { default: text, help, type, usage } = parameters[key];
+    const { default: defaultText, help, type, usage } = parameters[key];
     switch (type) {
       case "argument":
-        added.argument(usage(key), help);
+        subcommand.argument(usage(key), help);
         break;
       case "requiredOption":
-        added[environment ? "option" : "requiredOption"](usage(kebabCase(key)), help);
+        // Commander does not know that an environment variable can supply it.
+        if (environment) subcommand.option(usage(kebabCase(key)), help);
+        else subcommand.requiredOption(usage(kebabCase(key)), help);
         break;
       case "repeatedOption":
-        added.option(usage(kebabCase(key)), help, (one: string, others: readonly string[] = []) => [...others, one]);
+        subcommand.option(
+          usage(kebabCase(key)),
+          help,
+          (value: string, earlier: readonly string[] = []) => [...earlier, value],
+        );
         break;
       case "option":
-        added.option(usage(kebabCase(key)), help, text);
+        subcommand.option(usage(kebabCase(key)), help, defaultText);
     }
   }
   const title = examples.length === 1 ? "Example" : "Examples";
-  added.addHelpText("after", `\n${title}:\n${examples.map((line) => `  ${suggestedCommand(line)}`).join("\n")}`);
-  const places = names.filter((key) => parameters[key].type === "argument");
-  added.action(async () => {
-    const given = Object.fromEntries(places.map((key, i) => [key, added.processedArgs[i]]));
+  subcommand.addHelpText("after", `\n${title}:\n${examples.map((line) => `  ${suggestedCommand(line)}`).join("\n")}`);
+  const positionals = names.filter((key) => parameters[key].type === "argument");
+  subcommand.action(async () => {
+    const given = Object.fromEntries(positionals.map((key, i) => [key, subcommand.processedArgs[i]]));
     // Commander's defaults are dropped because they would mask environment variables. The parsers apply the same ones.
-    const defaults = names.filter((key) => added.getOptionValueSource(key) === "default").map((
-      key,
-    ) => [key, undefined]);
-    await run({ ...added.opts(), ...Object.fromEntries(defaults), ...given });
+    const omitted = names.filter((key) => subcommand.getOptionValueSource(key) === "default");
+    const defaults = omitted.map((key) => [key, undefined]);
+    await run({ ...subcommand.opts(), ...Object.fromEntries(defaults), ...given });
   });
 }

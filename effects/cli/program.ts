@@ -1,4 +1,5 @@
-// Parses a command line, and runs the command that it names.
+// Parses a command line with commander, and runs the command that it names. All text goes to an `Output` and the exit code
+// is returned, so that tests can run the program in their own process.
 import { Command, CommanderError } from "commander";
 import { VERSION } from "../base/version.ts";
 import type { AnyCommand } from "./command.ts";
@@ -12,6 +13,7 @@ export interface Program {
   readonly groups: Readonly<Record<string, readonly AnyCommand[]>>;
 }
 
+const HELP_WIDTH = 100;
 export async function runProgram(
   { description, groups, name }: Program,
   args: readonly string[],
@@ -35,8 +37,8 @@ export async function runProgram(
       // Fixed values keep commander from reading the environment, which most tasks have no permission for.
       getOutHasColors: () => false,
       getErrHasColors: () => false,
-      getOutHelpWidth: () => 100,
-      getErrHelpWidth: () => 100,
+      getOutHelpWidth: () => HELP_WIDTH,
+      getErrHelpWidth: () => HELP_WIDTH,
     });
   for (const [heading, commands] of Object.entries(groups)) {
     program.commandsGroup(heading);

@@ -1,10 +1,16 @@
-// Keeps the commands' loopback requests away from a proxy.
+// Keeps the commands' loopback requests away from a proxy. Deno's `fetch` sends even those to `HTTP_PROXY`, which would get
+// the client token but not reach the node.
 
-/** Deno's `fetch` sends even loopback requests to `HTTP_PROXY`, which would get the token but not reach the node. */
+const VARIABLES = ["NO_PROXY", "no_proxy"];
+const LOOPBACK_HOSTS = "localhost,127.0.0.0/8,::1";
+
+/** Adds the loopback hosts to this process's `NO_PROXY`. Does nothing without the permission for that. */
 export function bypassProxyForLoopback(): void {
-  const names = ["NO_PROXY", "no_proxy"];
-  if (names.some((variable) => Deno.permissions.querySync({ name: "env", variable }).state !== "granted")) return;
-  const hosts = names.map((name) => Deno.env.get(name)).find(Boolean);
-  if (hosts === "*") return;
-  for (const name of names) Deno.env.set(name, `localhost,127.0.0.0/8,::1${hosts === undefined ? "" : `,${hosts}`}`);
+  const isAllowed = (variable: string): boolean =>
+    Deno.permissions.querySync({ name: "env", variable }).state === "granted";
+  if (!VARIABLES.every(isAllowed)) return;
+  const configured = VARIABLES.map((variable) => Deno.env.get(variable)).find(Boolean);
+  if (configured === "*") return;
+  const hosts = configured === undefined ? LOOPBACK_HOSTS : `${LOOPBACK_HOSTS},${configured}`;
+  for (const variable of VARIABLES) Deno.env.set(variable, hosts);
 }

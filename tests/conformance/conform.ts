@@ -19,7 +19,8 @@ import {
 } from "./report.ts";
 import { attempt, type Problem } from "../../effects/base/problem.ts";
 import type { ExitCode } from "../../effects/cli/exit_code.ts";
-import { type Output, type Progress, withProgress } from "../../effects/cli/terminal/output.ts";
+import type { Output } from "../../effects/cli/terminal/output.ts";
+import { type Progress, withProgress } from "../../effects/cli/terminal/progress.ts";
 import type { ConformOptions } from "../tools/commands/options.ts";
 import { allRecordings, shippedRecordings } from "./find_recordings.ts";
 

@@ -9,7 +9,8 @@ import { attempt, orThrow, type Problem, reasonOf } from "../../base/problem.ts"
 import { PLAINTEXT_HEADER } from "../../runtime/http/access_policy.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
-import { type Output, Progress } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { Progress } from "../terminal/progress.ts";
 import { BackupDestination, type Download } from "./backup_download.ts";
 import {
   authorizationHeaders,
@@ -43,12 +44,12 @@ export function backup(
   const { clock, disk } = parts;
   const { file, json } = options;
   return attempt(async (): Promise<ExitCode> => {
-    const began = clock.now();
+    const startedAt = clock.now();
     const destination = new BackupDestination(file, disk, clock);
     const download = await requestBackup(options, parts);
     const snapshot = await receive(download, destination, output);
     const { size } = download;
-    output.out(json ? asJson(file, size, snapshot) : asText(file, { size, ms: clock.now() - began }, snapshot));
+    output.out(json ? asJson(file, size, snapshot) : asText(file, { size, ms: clock.now() - startedAt }, snapshot));
     return 0;
   });
 }
@@ -65,7 +66,7 @@ function defaultParts({ file, ...tls }: BackupOptions): BackupParts {
 async function requestBackup(options: BackupOptions, parts: BackupParts): Promise<Download> {
   const headers: Record<string, string> = { ...authorizationHeaders(orThrow(clientToken(options.tokenFile, parts))) };
   if (options.insecure) headers[PLAINTEXT_HEADER] = "true";
-  const response = await askWhileAlive(options, headers, parts);
+  const response = await fetchWhileAlive(options, headers, parts);
   const { body, status } = response;
   const size = Number(response.headers.get("content-length"));
   if (status === 200 && body !== null && size > 0) return { body, size };
@@ -73,7 +74,7 @@ async function requestBackup(options: BackupOptions, parts: BackupParts): Promis
 }
 
 /** Sends the request, and gives up if the node freezes or takes too long. */
-async function askWhileAlive(
+async function fetchWhileAlive(
   options: BackupOptions,
   headers: Readonly<Record<string, string>>,
   parts: BackupParts,
@@ -102,7 +103,7 @@ async function watchNode(options: BackupOptions, { ask, clock }: BackupParts, si
   const { http, waitSeconds } = options;
   const deadline = clock.now() + 1_000 * waitSeconds;
   let answeredAt = clock.now();
-  for (;;) {
+  while (true) {
     await wait(Math.min(HEALTH_CHECK_MS, deadline - clock.now()), clock, signal);
     if (signal.aborted || clock.now() >= deadline) {
       return `its snapshot is not ready after ${waitSeconds} seconds. Try another node, or raise --wait-seconds.`;
@@ -150,8 +151,8 @@ async function receive(download: Download, destination: BackupDestination, outpu
   }
 }
 
-function asJson(file: string, bytes: number, { index, term, configuration: { voters } }: Snapshot): string {
-  return JSON.stringify({ file, bytes, index, term, voters });
+function asJson(file: string, bytes: number, { index, term, configuration }: Snapshot): string {
+  return JSON.stringify({ file, bytes, index, term, voters: configuration.voters });
 }
 
 function asText(

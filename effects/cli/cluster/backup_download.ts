@@ -53,7 +53,7 @@ export class BackupDestination {
   /** Resolves with the backup's position once the file is durable. Throws `Failure`. */
   async receive(download: Download, progress: ReportProgress): Promise<Snapshot> {
     try {
-      const unlock = await writing(this.#partPath, () => this.#lock());
+      const unlock = await withWriteErrors(this.#partPath, () => this.#lock());
       return await this.#receiveLocked(download, progress).finally(unlock);
     } finally {
       await download.body.cancel().catch(() => {}); // a no-op if the stream has ended
@@ -62,9 +62,9 @@ export class BackupDestination {
 
   async #receiveLocked(download: Download, progress: ReportProgress): Promise<Snapshot> {
     try {
-      await writing(this.#partPath, () => this.#writePart(download, progress));
+      await withWriteErrors(this.#partPath, () => this.#writePart(download, progress));
       const snapshot = await this.#verifyPart();
-      await writing(this.#path, () => this.#publish());
+      await withWriteErrors(this.#path, () => this.#publish());
       return snapshot;
     } catch (error) {
       attemptNow(() => this.#disk.remove(this.#partPath)); // best effort: the original error is more useful
@@ -111,7 +111,7 @@ export class BackupDestination {
 }
 
 /** Runs `work`, and turns a problem of the disk into a `Failure` that names `path`. */
-async function writing<A>(path: string, work: () => A | Promise<A>): Promise<A> {
+async function withWriteErrors<A>(path: string, work: () => A | Promise<A>): Promise<A> {
   try {
     return await work();
   } catch (error) {
@@ -122,19 +122,23 @@ async function writing<A>(path: string, work: () => A | Promise<A>): Promise<A> 
 
 async function copy({ body, size }: Download, file: DiskFile, clock: Clock, progress: ReportProgress): Promise<void> {
   const reader = body.getReader();
-  let at = 0;
+  let received = 0;
   try {
-    for (let chunk = await nextChunk(reader, clock); chunk !== "End"; chunk = await nextChunk(reader, clock)) {
+    while (true) {
+      const chunk = await nextChunk(reader, clock);
+      if (chunk === "End") break;
       if (chunk === "Silence") {
-        throw new Failure(`No data arrived for ${IDLE_TIMEOUT_MS / 1_000} seconds, after ${at} of ${size} bytes.`);
+        throw new Failure(
+          `No data arrived for ${IDLE_TIMEOUT_MS / 1_000} seconds, after ${received} of ${size} bytes.`,
+        );
       }
-      if (chunk === "Broken") throw new Failure(`The connection broke after ${at} of ${size} bytes.`);
-      file.write(chunk, at);
-      at += chunk.length;
-      if (at > size) throw new Failure(`Received more than the announced ${size} bytes.`);
-      await progress(at);
+      if (chunk === "Broken") throw new Failure(`The connection broke after ${received} of ${size} bytes.`);
+      file.write(chunk, received);
+      received += chunk.length;
+      if (received > size) throw new Failure(`Received more than the announced ${size} bytes.`);
+      await progress(received);
     }
-    if (at < size) throw new Failure(`Received only ${at} of ${size} bytes.`);
+    if (received < size) throw new Failure(`Received only ${received} of ${size} bytes.`);
   } finally {
     reader.releaseLock();
   }

@@ -59,15 +59,15 @@ export async function fetchFromNode(choice: TlsChoice, url: string, init: Reques
     return await (isPlainLoopback(target) ? fetchDirectly(target, options) : fetchTrusting(ca.right, target, options));
   } catch (error) {
     const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
-    const advice = TLS_ADVICE.find(([symptom]) => symptom.test(why))?.[1];
+    const advice = TLS_ADVICE.find(({ symptom }) => symptom.test(why))?.advice;
     throw advice === undefined ? error : new Error(`${why}; ${advice}`);
   }
 }
 
-const TLS_ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/UnknownIssuer/i, "pass the CA with --tls-ca"],
-  [/invalid HTTP version/i, "use the node's HTTP port, with --tls or --tls-ca if it serves TLS"],
-  [/corrupt message/i, "the port does not serve TLS"],
+const TLS_ADVICE = [
+  { symptom: /UnknownIssuer/i, advice: "pass the CA with --tls-ca" },
+  { symptom: /invalid HTTP version/i, advice: "use the node's HTTP port, with --tls or --tls-ca if it serves TLS" },
+  { symptom: /corrupt message/i, advice: "the port does not serve TLS" },
 ];
 
 /** The authorization header for `token`, if any. */

@@ -131,7 +131,7 @@ export const statusCommand: CliCommand<typeof statusOptions> = command({
     "deno run -A effects/cli.ts status db1:8080 db2:8080 --token-file token --json",
   ],
   parameters: statusOptions,
-  load: async () => (await import("./doctor.ts")).status,
+  load: async () => (await import("./status.ts")).status,
 });
 
 export const doctorCommand: CliCommand<typeof doctorOptions> = command({

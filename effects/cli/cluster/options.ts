@@ -37,16 +37,18 @@ export const members: Parser<ReadonlyMap<NodeId, Address>> = (text) =>
     E.traverseArrayWithIndex(parseMember),
     E.flatMap((all) => {
       const ids = all.map(([id]) => id);
-      const twice = ids.find((id, i) => ids.indexOf(id) < i);
-      if (twice !== undefined) return E.left(`node ${twice} is listed twice`);
+      const duplicate = ids.find((id, i) => ids.indexOf(id) < i);
+      if (duplicate !== undefined) return E.left(`node ${duplicate} is listed twice`);
       return all.length > 0 ? E.right(new Map(all)) : E.left("expected a list such as 1=host:port,2=host:port");
     }),
   );
 
 function parseMember(position: number, text: string): E.Either<string, readonly [NodeId, Address]> {
-  const cut = text.indexOf("=");
-  const [number, at] = cut < 0 ? [`${position + 1}`, text] : [text.slice(0, cut), text.slice(cut + 1)];
-  return pipe(positive(number), E.flatMap((id) => pipe(address(at), E.map(() => [id, at] as const))));
+  const equals = text.indexOf("=");
+  const [idText, addressText] = equals < 0
+    ? [`${position + 1}`, text]
+    : [text.slice(0, equals), text.slice(equals + 1)];
+  return pipe(positive(idText), E.flatMap((id) => pipe(address(addressText), E.map(() => [id, addressText] as const))));
 }
 
 /** Formats members for `--cluster`. */

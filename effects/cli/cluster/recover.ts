@@ -1,4 +1,5 @@
-// `recover`: forces a single-node cluster after a lost majority, or skips a log entry.
+// `recover`: offline repairs of a stopped node's log. `--force-new-cluster` makes it the only member after a majority is
+// lost, and `--skip-entry` removes a command at which every node stops. Both show their plan and ask before they write.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -38,20 +39,25 @@ export interface RecoverParts {
   readonly storage: (folder: string) => Storage;
 }
 
+/** How a repair talks to the operator. */
+interface Dialog extends Pick<RecoverParts, "ask"> {
+  readonly output: Output;
+}
+
 /** Runs `recover`. Exits with 0 on success, 1 if declined or on a disk failure, and 2 if recovery is impossible. */
 export function recover(
   options: RecoverOptions,
   output: Output,
   { ask, storage }: RecoverParts = defaultParts(),
 ): TaskEither<Problem, ExitCode> {
+  const repair = options.skipEntry === undefined ? forceNewClusterIn : skipEntryIn;
   return pipe(
     TE.fromEither(checkOptions(options)),
     TE.flatMapEither(() => findLog(options.data)),
     TE.flatMap((log) =>
       TE.bracket(
         pipe(() => storage(log).open(), TE.mapLeft(cannotOpen)),
-        (opened) =>
-          (options.skipEntry === undefined ? forceNewClusterIn : skipEntryIn)(opened, options, { output, ask }),
+        (opened) => repair(opened, options, { output, ask }),
         (opened) => TE.fromTask(() => opened.close()),
       )
     ),
@@ -101,7 +107,7 @@ function cannotOpen({ message, type }: StorageError): Problem {
 function forceNewClusterIn(
   storage: OpenStorage,
   options: RecoverOptions,
-  { ask, output }: { readonly output: Output; readonly ask: RecoverParts["ask"] },
+  { ask, output }: Dialog,
 ): TaskEither<Problem, void> {
   const { found } = storage;
   return pipe(
@@ -129,18 +135,18 @@ function forceNewClusterIn(
 function skipEntryIn(
   storage: OpenStorage,
   options: RecoverOptions,
-  { ask, output }: { readonly output: Output; readonly ask: RecoverParts["ask"] },
+  { ask, output }: Dialog,
 ): TaskEither<Problem, void> {
   const { id, json, skipEntry = 0 } = options;
   const { identity } = storage.found;
   if (O.isNone(identity)) return TE.left(new BadInput("Cannot recover: the directory holds no node data."));
-  const what = [
+  const description = [
     `The command in entry ${skipEntry} will be removed from the log of node ${id}. Other entries are unchanged.`,
     "Do the same on every other node of the cluster before you start any of them: otherwise their data will differ.",
   ];
   return pipe(
     TE.fromEither(planSkip(storage, skipEntry)),
-    TE.tap(() => TE.fromEither(confirm(identity.value.id, what, options, { ask, output }))),
+    TE.tap(() => TE.fromEither(confirm(identity.value.id, description, options, { ask, output }))),
     TE.flatMap((entries) =>
       pipe(attempt(() => runSkip(storage, entries)), TE.mapLeft(({ message }) => new Failure(message)))
     ),
@@ -151,14 +157,15 @@ function skipEntryIn(
 /** Prints the planned changes and asks for confirmation. `owner` is the node that the directory belongs to. */
 function confirm(
   owner: NodeId,
-  what: readonly string[],
+  description: readonly string[],
   { data, id, json, yes }: RecoverOptions,
-  { ask, output }: { readonly output: Output; readonly ask: RecoverParts["ask"] },
+  { ask, output }: Dialog,
 ): Either<Problem, void> {
   if (owner !== id) {
     return E.left(new BadInput(`Cannot recover node ${id}: the directory ${data} belongs to node ${owner}.`));
   }
-  for (const line of what) (json ? output.err : output.out)(line);
+  const print = json ? output.err : output.out;
+  for (const line of description) print(line);
   if (yes) return E.right(undefined);
   if (O.isNone(ask)) return E.left(new BadInput("Nothing was changed: pass --yes, or confirm at a terminal."));
   const typed = ask.value(`Type the node's id, ${id}, to continue: `);
@@ -205,8 +212,8 @@ function nextSteps({ id, data, store }: RecoverOptions, identity: Option<Identit
       "certificates, start each with an unused `id` and `join`, and add it with `node.changeMembers`.",
     ];
   }
-  const first = O.isSome(identity) ? formatMembers(identity.value.members) : "";
-  const serve = `${suggestedCommand("deno run -A effects/cli.ts serve")} --cluster ${first}`;
+  const initialMembers = O.isSome(identity) ? formatMembers(identity.value.members) : "";
+  const serve = `${suggestedCommand("deno run -A effects/cli.ts serve")} --cluster ${initialMembers}`;
   return [
     `With --discover, start node ${id} with its usual options. Nodes with empty data directories then join by themselves.`,
     `Otherwise start node ${id} with the same initial members as before:`,

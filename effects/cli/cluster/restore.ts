@@ -13,7 +13,8 @@ import { restoreInto } from "../../runtime/backup/restore.ts";
 import { markRestored } from "../../runtime/backup/restored_directory.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
-import { type Output, Progress } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { Progress } from "../terminal/progress.ts";
 import { formatMembers, type RestoreOptions } from "./options.ts";
 import { withBackup } from "./restore_source.ts";
 
@@ -76,11 +77,11 @@ async function writeDirectory(backup: Backup, options: RestoreOptions, output: O
 }
 
 function reportingProgress(backup: Backup, bar: Progress): Backup {
-  let read = 0;
+  let bytesRead = 0;
   async function* chunks(): AsyncGenerator<Bytes, void, void> {
     for await (const chunk of backup.chunks()) {
-      read = Math.min(read + chunk.length, PASSES * backup.size);
-      await bar.update(read, read / PASSES);
+      bytesRead = Math.min(bytesRead + chunk.length, PASSES * backup.size);
+      await bar.update(bytesRead, bytesRead / PASSES);
       yield chunk;
     }
   }

@@ -1,5 +1,4 @@
 // `serve`: runs one RaftKV node until it receives a signal.
-import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
@@ -10,21 +9,19 @@ import type { RaftKvSettings } from "../../kv/serve/settings.ts";
 import { fileRecorder } from "../../recording/public.ts";
 import { systemClock } from "../../base/clock/clock.ts";
 import { systemDisk } from "../../base/disk/system_disk.ts";
-import { BadInput, refused } from "../../base/input/bad_input.ts";
+import { BadInput } from "../../base/input/bad_input.ts";
 import { createDataDir } from "../../base/input/data_dir.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { jsonLogger, textLogger } from "../../base/logging/writers.ts";
 import { describeStop } from "../../runtime/node/contract/failures.ts";
-import { containerMemory, memoryShares, MIN_MEMORY_BYTES } from "../../runtime/node/contract/memory_budget.ts";
 import type { Recorder } from "../../runtime/node/contract/settings.ts";
 import { attempt, type Problem, reasonOf } from "../../base/problem.ts";
-import type { Address } from "../../runtime/storage/storage.ts";
-import { isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { TOKEN_VARIABLE } from "./client_token.ts";
 import { readVariable, type ServeOptions } from "./options.ts";
+import { MIB, settingsOf } from "./serve_settings.ts";
 
 /** Runs `serve`. Exits with 0 after a graceful shutdown, 1 if the node fails, and 2 if it cannot start. */
 export function serve(options: ServeOptions, output: Output): TaskEither<Problem, ExitCode> {
@@ -36,6 +33,7 @@ export function serve(options: ServeOptions, output: Output): TaskEither<Problem
     log: (level, message, fields) => plain.log(level, message, { node: id ?? null, ...fields }),
   };
   const starting = new AbortController();
+  // Starts the node, and starts it again if it has stopped in order to rejoin its cluster.
   const run = (settings: RaftKvSettings, signal: Promise<Deno.Signal>): TaskEither<Problem, ExitCode> =>
     pipe(
       openRecorder(options, logger),
@@ -71,20 +69,23 @@ export function serve(options: ServeOptions, output: Output): TaskEither<Problem
 
 /** Adds the responsible option to a listen error. */
 function withAdvice(problem: Problem, { http, listen, resp }: RaftKvSettings): Problem {
-  const places = [["--resp", resp], ["--http", http], ["--listen", listen]];
-  const found = places.find(([, address]) => problem.message.startsWith(`Cannot listen on ${address}: `));
+  const listeners = [{ flag: "--resp", address: resp }, { flag: "--http", address: http }, {
+    flag: "--listen",
+    address: listen,
+  }];
+  const found = listeners.find(({ address }) => problem.message.startsWith(`Cannot listen on ${address}: `));
   if (found === undefined) return problem;
   const advice = /in use|EADDRINUSE|os error 10048/i.test(problem.message)
     ? "Stop the program that uses it"
     : "Check the host and port";
-  return new BadInput(`${problem.message} ${advice}, or specify another address with ${found[0]}.`);
+  return new BadInput(`${problem.message} ${advice}, or specify another address with ${found.flag}.`);
 }
 
 function untilStopped(started: RaftKvNode, signal: Promise<Deno.Signal>): TaskEither<Problem, ExitCode> {
   return async () => {
     const ended = await Promise.race([signal, started.node.stopped]);
-    const isGood = typeof ended === "string" || ended.type === "Closed";
-    const problems = isGood ? [] : [`The node has stopped: ${describeStop(ended)}`];
+    const isGraceful = typeof ended === "string" || ended.type === "Closed";
+    const problems = isGraceful ? [] : [`The node has stopped: ${describeStop(ended)}`];
     try {
       await started.close();
     } catch (error) { // the store cannot flush after a disk failure
@@ -111,19 +112,16 @@ function readyText({ node, resp, http }: RaftKvNode, { clientTls }: RaftKvSettin
   return lines.join("\n  ");
 }
 
-// ---- Recorder ----
-// Opens the recorder for `serve --record`.
-
 /** A size-limited recording has this many segments, so that the viewer can load just the newest ones. */
 const SEGMENTS = 64;
 
-/** Returns undefined if `--record` is not given. */
+/** Opens the recorder of `--record`. Returns undefined if that is not given. */
 function openRecorder(
   { record, recordMib, recordPayloads }: Pick<ServeOptions, "record" | "recordMib" | "recordPayloads">,
   logger: Logger,
 ): TaskEither<Problem, Recorder | undefined> {
   if (record === undefined) return TE.right(undefined);
-  const maxBytes = (recordMib ?? 0) * 2 ** 20;
+  const maxBytes = (recordMib ?? 0) * MIB;
   const open = (): Recorder =>
     fileRecorder({
       disk: systemDisk(record),
@@ -140,89 +138,4 @@ function openRecorder(
       problem instanceof BadInput ? problem : new BadInput(`Cannot use --record: ${record}: ${problem.message}.`)
     ),
   );
-}
-
-/** Converts the options to node settings, or returns the conflict on the left. */
-export function settingsOf(options: ServeOptions, token?: string): Either<Problem, RaftKvSettings> {
-  const { electionMs, heartbeatMs, tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
-  const placement = placementOf(options);
-  if (E.isLeft(placement)) return placement;
-  if (electionMs < 4 * heartbeatMs) {
-    return refused("Cannot use --election-ms: it must be at least four times --heartbeat-ms.");
-  }
-  const tls = ca !== undefined && cert !== undefined && key !== undefined ? { ca, cert, key } : undefined;
-  if (tls === undefined && [ca, cert, key].some((file) => file !== undefined)) {
-    return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
-  }
-  const clientTls = clientTlsOf(options);
-  if (E.isLeft(clientTls)) return clientTls;
-  if (options.readTokenFile !== undefined && options.tokenFile === undefined && token === undefined) {
-    return refused("--read-token-file requires --token-file, or clients without a token could still write.");
-  }
-  for (const [flag, address] of [["--resp", options.resp], ["--http", options.http]] as const) {
-    if (address === undefined || token !== undefined || !isExposed(address, options)) continue;
-    return refused(
-      `Cannot listen on ${address} (${flag}): anyone could read and write. Use --token-file, a loopback address, or --insecure.`,
-    );
-  }
-  const memoryBytes = options.memoryMib === undefined ? containerMemory() : options.memoryMib * 2 ** 20;
-  if (memoryBytes < MIN_MEMORY_BYTES) return refused(`--memory-mib must be at least 256, got ${options.memoryMib}.`);
-  return E.right({
-    ...options,
-    memoryBytes,
-    ...placement.right,
-    compactBytes: compactBytes(options, memoryBytes),
-    tls,
-    clientTls: clientTls.right,
-    token,
-  });
-}
-
-function clientTlsOf(
-  { clientTlsCa, clientTlsCert: cert, clientTlsKey: key, tlsCa }: ServeOptions,
-): Either<Problem, RaftKvSettings["clientTls"]> {
-  if (cert !== undefined && key !== undefined) return E.right({ ca: clientTlsCa ?? tlsCa ?? cert, cert, key });
-  return [clientTlsCa, cert, key].every((file) => file === undefined)
-    ? E.right(undefined)
-    : refused("Cannot use TLS for clients: --client-tls-cert and --client-tls-key must both be given.");
-}
-
-/** Checks that the node is placed either by `--id` and `--cluster` or by `--discover`, and picks its listen address. */
-function placementOf(
-  { advertise, cluster, discover, ephemeralMember, expect, id, join, listen }: ServeOptions,
-): Either<Problem, Pick<RaftKvSettings, "listen" | "placement">> {
-  if (discover !== undefined) {
-    if (id !== undefined || cluster !== undefined || join) {
-      return refused("Cannot use --discover with --id, --cluster or --join: discovery assigns the id and the cluster.");
-    }
-    const at = listen ?? advertise;
-    if (at === undefined) return refused("--discover requires --listen, such as --listen 0.0.0.0:7001.");
-    return E.right({ listen: at, placement: { peers: discover, expect, ...ephemeralMember && { ephemeralMember } } });
-  }
-  if (ephemeralMember) return refused("--ephemeral-member requires --discover.");
-  if (expect !== undefined) return refused("--expect requires --discover.");
-  if (id === undefined || cluster === undefined) {
-    return refused("Either --id and --cluster, or --discover, is required.");
-  }
-  const at = listen ?? cluster.get(id);
-  if (at !== undefined) return E.right({ listen: at, placement: { id, cluster } });
-  return refused(
-    `Cannot start node ${id}: it is not in --cluster. To join an existing cluster, pass --join and --listen.`,
-  );
-}
-
-/**
- * Each recording file starts with the whole log and at least two are kept, so the log may take an eighth of the limit.
- */
-function compactBytes({ compactMib, record, recordMib }: ServeOptions, memoryBytes: number): number | undefined {
-  if (record === undefined || recordMib === undefined) {
-    return compactMib === undefined ? undefined : compactMib * 2 ** 20;
-  }
-  return Math.min(compactMib ?? memoryShares(memoryBytes).log / 2 ** 20, recordMib / 8) * 2 ** 20;
-}
-
-/** Whether remote clients could connect without a token. */
-function isExposed(address: Address, { insecure, tokenFile }: ServeOptions): boolean {
-  const isLocal = pipe(parseAddress(address), E.exists(({ hostname }) => isLoopback(hostname)));
-  return !isLocal && tokenFile === undefined && !insecure;
 }

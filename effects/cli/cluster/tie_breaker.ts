@@ -33,20 +33,27 @@ export function tieBreaker(options: TieBreakerOptions, output: Output): TaskEith
     TE.flatMap((settings) =>
       TE.bracket(
         TE.fromIO(() => listenForSignals(() => Deno.exit(1))),
-        ({ first }) =>
-          pipe(
-            // The start may wait for the other members. The node has promised nothing by then, so a signal just ends it.
-            attempt(() => Promise.race([startTieBreaker({ ...settings, logger }), first.then(() => null)])),
-            TE.flatMap((member): TaskEither<Problem, ExitCode> => {
-              if (member === null) return TE.right(0);
-              output.out(describeReady(member, json));
-              void first.then(member.close);
-              return TE.tryCatch(() => member.stopped.then(() => 0), (error) => new Failure(reasonOf(error)));
-            }),
-          ),
+        ({ first }) => runUntil(first, { ...settings, logger }, (member) => output.out(describeReady(member, json))),
         ({ close }) => TE.fromIO(close),
       )
     ),
+  );
+}
+
+function runUntil(
+  signal: Promise<Deno.Signal>,
+  settings: MemberOptions | DiscoveringMemberOptions,
+  onReady: (member: ClusterMember) => void,
+): TaskEither<Problem, ExitCode> {
+  return pipe(
+    // The start may wait for the other members. The node has promised nothing by then, so a signal just ends it.
+    attempt(() => Promise.race([startTieBreaker(settings), signal.then(() => null)])),
+    TE.flatMap((member): TaskEither<Problem, ExitCode> => {
+      if (member === null) return TE.right(0);
+      onReady(member);
+      void signal.then(member.close);
+      return TE.tryCatch(() => member.stopped.then(() => 0), (error) => new Failure(reasonOf(error)));
+    }),
   );
 }
 
@@ -83,18 +90,20 @@ function memberOptionsOf(
   );
 }
 
-function monitorOf(options: TieBreakerOptions, variable?: string): Either<Problem, MonitorOptions | undefined> {
+function monitorOf(options: TieBreakerOptions, environmentToken?: string): Either<Problem, MonitorOptions | undefined> {
   const { insecure, monitor: listen, monitorAdvertise: advertise, readTokenFile, tlsCa, tokenFile } = options;
   const { monitorTlsCa: ca, monitorTlsCert: cert, monitorTlsKey: key } = options;
   if (listen === undefined) {
-    const isUnused = (advertise ?? tokenFile ?? readTokenFile ?? ca ?? cert ?? key) !== undefined;
-    return isUnused ? refused("The token files and the --monitor-* options require --monitor.") : E.right(undefined);
+    const hasMonitorOptions = (advertise ?? tokenFile ?? readTokenFile ?? ca ?? cert ?? key) !== undefined;
+    return hasMonitorOptions
+      ? refused("The token files and the --monitor-* options require --monitor.")
+      : E.right(undefined);
   }
   const tls = cert !== undefined && key !== undefined ? { ca: ca ?? tlsCa ?? cert, cert, key } : undefined;
   if (tls === undefined && (ca ?? cert ?? key) !== undefined) {
     return refused("Cannot use TLS for --monitor: --monitor-tls-cert and --monitor-tls-key must both be given.");
   }
-  const token = tokenFile === undefined ? variable : { file: tokenFile };
+  const token = tokenFile === undefined ? environmentToken : { file: tokenFile };
   const isLocal = pipe(parseAddress(listen), E.exists(({ hostname }) => isLoopback(hostname)));
   if (token === undefined && !isLocal && !insecure) {
     return refused(

@@ -3,7 +3,8 @@
 import { type HooksFor, type LogSource, type ReadLogOptions, type ReplayedLog, replayLogs } from "../../logs/mod.ts";
 import { sizeOf } from "../../debugger/open/mod.ts";
 import { readLines } from "../../base/input/reader.ts";
-import { type Output, type Progress, underProgressBar } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { type Progress, underProgressBar } from "../terminal/progress.ts";
 import { heapGuard, maxLineChars } from "./heap_limit.ts";
 
 export interface CheckedFiles {
@@ -25,57 +26,84 @@ export async function checkLogFiles(
   return await underProgressBar(output, 2 * bytes, (bar) => check(files, bar, options));
 }
 
-/** The number of checked lines between two updates of the progress bar. */
-const LINES_PER_UPDATE = 4_096;
-
-/** Each byte counts twice in `bar`: when it is read, and when its line is merged and checked. */
 async function check(
   files: readonly string[],
   bar: Progress,
   { hooksFor, ...options }: CheckOptions,
 ): Promise<CheckedFiles> {
-  const counts = files.map(() => ({ bytes: 0, lines: 0 }));
-  const total = { bytes: 0, lines: 0 };
-  let checkedLines = 0;
-  let latestLine = 0;
-  let mergedLines = 0;
-  const checkMemory = heapGuard();
-  const showProgress = (): void => {
-    checkMemory();
-    const share = (checkedLines + mergedLines) / (total.lines || 1) / (mergedLines > 0 ? 2 : 1);
-    bar.show(Math.round(total.bytes * (1 + Math.min(1, share))), total.lines);
-  };
-  const onProgress = (merged: number): void => {
-    mergedLines += merged;
-    showProgress();
-  };
+  const progress = new CheckProgress(bar);
   await bar.ready();
-  const sources = files.map((name, i): LogSource => ({
-    name,
-    maxLineChars: maxLineChars(),
-    async *open(options) {
-      const count = { bytes: 0, lines: 0 };
-      for await (const lines of readLines(name, count, options)) {
-        yield lines;
-        // A file is read several times, but only its longest pass counts.
-        count.lines += lines.length;
-        if (count.lines <= counts[i].lines) continue;
-        total.bytes += count.bytes - counts[i].bytes;
-        total.lines += count.lines - counts[i].lines;
-        counts[i] = { ...count };
-      }
-    },
-  }));
+  const sources = files.map((name) => progress.sourceFor(name));
   const logs = await replayLogs(sources, (lines) => {
     const hooks = hooksFor(lines);
     return {
       ...hooks,
       onEvent: (event, steps, isExact) => {
-        if (event.line !== latestLine && ++checkedLines % LINES_PER_UPDATE === 0) showProgress();
-        latestLine = event.line;
+        progress.checked(event.line);
         hooks.onEvent?.(event, steps, isExact);
       },
     };
-  }, { ...options, onProgress });
+  }, { ...options, onProgress: (lines) => progress.merged(lines) });
   return { logs, sources };
+}
+
+/** The number of checked lines between two updates of the progress bar. */
+const LINES_PER_UPDATE = 4_096;
+
+/**
+ * Updates the progress bar, and checks the heap at the same moments. Each byte counts twice: when it is read, and when its
+ * line is merged with the other files and checked.
+ */
+class CheckProgress {
+  readonly #bar: Progress;
+  readonly #checkMemory = heapGuard();
+  readonly #read = { bytes: 0, lines: 0 };
+  #mergedLines = 0;
+  #checkedLines = 0;
+  #latestLine = 0;
+
+  constructor(bar: Progress) {
+    this.#bar = bar;
+  }
+
+  /** A source that counts what is read from the file. A file is read several times, but only its longest pass counts. */
+  sourceFor(name: string): LogSource {
+    const read = this.#read;
+    let longest = { bytes: 0, lines: 0 };
+    return {
+      name,
+      maxLineChars: maxLineChars(),
+      async *open(options) {
+        const pass = { bytes: 0, lines: 0 };
+        for await (const lines of readLines(name, pass, options)) {
+          yield lines;
+          pass.lines += lines.length;
+          if (pass.lines <= longest.lines) continue;
+          read.bytes += pass.bytes - longest.bytes;
+          read.lines += pass.lines - longest.lines;
+          longest = { ...pass };
+        }
+      },
+    };
+  }
+
+  merged(lines: number): void {
+    this.#mergedLines += lines;
+    this.#update();
+  }
+
+  /** Call for each event. One line may have several. */
+  checked(line: number): void {
+    if (line === this.#latestLine) return;
+    this.#latestLine = line;
+    if (++this.#checkedLines % LINES_PER_UPDATE === 0) this.#update();
+  }
+
+  #update(): void {
+    this.#checkMemory();
+    const { bytes, lines } = this.#read;
+    const stages = this.#mergedLines > 0 ? 2 : 1;
+    const share = (this.#checkedLines + this.#mergedLines) / (lines || 1) / stages;
+    this.#bar.show(Math.round(bytes * (1 + Math.min(1, share))), lines);
+  }
 }

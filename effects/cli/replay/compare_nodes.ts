@@ -1,4 +1,5 @@
-// Finds the first difference in each node's recordings, for `diff`.
+// The comparison behind `diff`. It has two sides: a cluster's recordings, and either other recordings or another reducer.
+// It pairs the recordings by node, and finds the first difference of each pair.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
@@ -12,7 +13,8 @@ import {
 import type { OpenRecording } from "../../debugger/open/mod.ts";
 import type { Reducer, Run, SegmentRecord } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { type Output, type Progress, underProgressBar } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { type Progress, underProgressBar } from "../terminal/progress.ts";
 import { CommandInput } from "./input.ts";
 import { countingReducer, type LoadedRecording, readRuns } from "./runs.ts";
 
@@ -57,32 +59,40 @@ export async function compareNodes(
   const reducer = other instanceof CommandInput ? null : other;
   const left = await indexByNode(firstName, first);
   const right = reducer === null ? await indexByNode(otherName, second) : left;
+  requireComparable([firstName, otherName], left, right);
   const nodes = [...new Set([...left.nodes.keys(), ...right.nodes.keys()])].sort((a, b) => a - b);
-  if (left.nodes.size === 1 && right.nodes.size === 1 && nodes.length > 1) {
-    const [one] = left.nodes.keys();
-    const [two] = right.nodes.keys();
-    throw new BadInput(`${firstName} is a recording of node ${one}, and ${otherName} of node ${two}.`);
-  }
-  if (left.cluster !== null && right.cluster !== null && left.cluster !== right.cluster) {
-    throw new BadInput(
-      `${firstName} belongs to cluster "${left.cluster}", but ${otherName} belongs to "${right.cluster}".`,
-    );
-  }
   const pairs = nodes.map((node) => ({ node, a: left.nodes.get(node), b: right.nodes.get(node) }));
-  const work = pairs.reduce((sum, { a, b }) => sum + (a && b ? 2 * a.bytes + (reducer === null ? b.bytes : 0) : 0), 0);
+  let totalBytes = 0;
+  for (const { a, b } of pairs) {
+    if (a && b) totalBytes += 2 * a.bytes + (reducer === null ? b.bytes : 0); // as `NodeComparer` counts them
+  }
   const compared: NodeComparison[] = [];
   const compareAll = async (bar: Progress): Promise<void> => {
     await bar.ready(); // comparing never yields to the event loop, so load the bar first
     const comparer = new NodeComparer(bar);
     for (const { a, b, node } of pairs) {
       const names = [a?.name ?? null, reducer === null ? b?.name ?? null : otherName] as const;
-      const found = a && b ? await comparer.compare(a, reducer ?? b) : null;
-      compared.push({ node, names, only: !b ? "first" : !a ? "second" : null, found, number: null });
+      if (a && b) {
+        compared.push({ node, names, only: null, found: await comparer.compare(a, reducer ?? b), number: null });
+      } else compared.push({ node, names, only: a ? "first" : "second", found: null, number: null });
     }
   };
-  await underProgressBar(output, work, compareAll);
+  await underProgressBar(output, totalBytes, compareAll);
   first.warn(second);
   return compared.length === 1 ? compared : sortComparisons(compared, first);
+}
+
+function requireComparable([leftName, rightName]: SideNames, left: RecordingsByNode, right: RecordingsByNode): void {
+  const [leftNode] = left.nodes.keys();
+  const [rightNode] = right.nodes.keys();
+  if (left.nodes.size === 1 && right.nodes.size === 1 && leftNode !== rightNode) {
+    throw new BadInput(`${leftName} is a recording of node ${leftNode}, and ${rightName} of node ${rightNode}.`);
+  }
+  if (left.cluster !== null && right.cluster !== null && left.cluster !== right.cluster) {
+    throw new BadInput(
+      `${leftName} belongs to cluster "${left.cluster}", but ${rightName} belongs to "${right.cluster}".`,
+    );
+  }
 }
 
 interface RecordingsByNode {
@@ -112,8 +122,8 @@ async function indexByNode(path: string, { recordings }: CommandInput): Promise<
 }
 
 async function firstSegment({ name, records }: OpenRecording): Promise<SegmentRecord> {
-  for await (const some of records()) {
-    for (const { record } of some) if (record.type === "Segment") return record;
+  for await (const batch of records()) {
+    for (const { record } of batch) if (record.type === "Segment") return record;
   }
   throw new BadInput(`${name}: this recording has no segment record, so its node is unknown.`);
 }
@@ -129,18 +139,18 @@ class NodeComparer {
   }
 
   async compare(first: OpenRecording, other: OpenRecording | Reducer): Promise<NodeDifference | null> {
-    const left = await this.#read(first, typeof other !== "function");
+    const left = await this.#read(first, { verify: typeof other !== "function" });
     const total = countSteps(left);
     const progress = (steps: number): void => this.#show(first.bytes * Math.min(steps / total, 1), steps);
     const found = typeof other === "function"
       ? diffReducer(left, countingReducer(other, progress))
-      : diffRuns(left, await this.#read(other, true), countingReducer(coreStep, progress));
+      : diffRuns(left, await this.#read(other, { verify: true }), countingReducer(coreStep, progress));
     this.#add(first.bytes, total);
     return found;
   }
 
-  async #read(recording: OpenRecording, verify: boolean): Promise<LoadedRecording> {
-    const read = await readRuns(recording, verify, (bytes, steps) => this.#show(bytes, steps));
+  async #read(recording: OpenRecording, { verify }: { readonly verify: boolean }): Promise<LoadedRecording> {
+    const read = await readRuns(recording, { verify, progress: (bytes, steps) => this.#show(bytes, steps) });
     this.#add(recording.bytes, countSteps(read));
     return read;
   }
@@ -163,14 +173,14 @@ function diffReducer({ runs }: LoadedRecording, other: Reducer): NodeDifference 
   return null;
 }
 
-function diffRuns(one: LoadedRecording, other: LoadedRecording, step: Reducer): NodeDifference | null {
-  for (const [i, run] of one.runs.entries()) {
+function diffRuns(first: LoadedRecording, other: LoadedRecording, step: Reducer): NodeDifference | null {
+  for (const [i, run] of first.runs.entries()) {
     if (i >= other.runs.length) return toNodeDifference(run, { what: "length", step: run.before + 1, longer: "first" });
     const difference = firstDifference(run, other.runs[i], step);
     if (difference !== null) return toNodeDifference(run, difference);
   }
-  if (other.runs.length === one.runs.length) return null;
-  const run = other.runs[one.runs.length];
+  if (other.runs.length === first.runs.length) return null;
+  const run = other.runs[first.runs.length];
   return toNodeDifference(run, { what: "length", step: run.before + 1, longer: "second" });
 }
 
@@ -183,19 +193,21 @@ function countSteps({ runs }: LoadedRecording): number {
 }
 
 async function sortComparisons(compared: readonly NodeComparison[], first: CommandInput): Promise<NodeComparison[]> {
-  const same = compared.filter(({ found }) => found === null).sort((a, b) =>
-    Number(b.only !== null) - Number(a.only !== null)
-  );
-  if (same.length === compared.length) return same;
+  const others = [...compared.filter(({ only }) => only !== null), ...compared.filter(isSame)];
+  if (others.length === compared.length) return others;
   const timeline = await first.timeline({ verify: false });
-  const placed = compared.flatMap((one) => one.found === null ? [] : [{ one, at: sortKey(one.found, timeline) }]);
-  placed.sort((a, b) => a.at - b.at);
-  return [...placed.map(({ at, one }) => ({ ...one, number: Number.isInteger(at) ? at : null })), ...same];
+  const differing = compared
+    .flatMap((comparison) =>
+      comparison.found === null ? [] : [{ comparison, key: sortKey(comparison.found, timeline) }]
+    )
+    .sort((a, b) => a.key - b.key)
+    .map(({ comparison, key }) => ({ ...comparison, number: Number.isInteger(key) ? key : null }));
+  return [...differing, ...others];
 }
 
-/** A sort key: the step's timeline number, or just after the node's last step if the first side lacks it. */
+/** The step's timeline number. If the first side lacks the step, a fraction that sorts just after the node's last one. */
 function sortKey({ difference, node, run }: NodeDifference, timeline: Timeline): number {
-  const runs = runsOfNode(timeline, node).filter((one) => one.run <= run);
-  if (difference.what === "start") return runs.find((one) => one.run === run)?.first ?? 0.5;
+  const runs = runsOfNode(timeline, node).filter((candidate) => candidate.run <= run);
+  if (difference.what === "start") return runs.find((candidate) => candidate.run === run)?.first ?? 0.5;
   return timeline.find(node, run, difference.step) ?? (runs.at(-1)?.last ?? 0) + 0.5;
 }

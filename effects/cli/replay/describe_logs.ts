@@ -17,6 +17,7 @@ import { summaryToJson } from "../../describe/run_summary.ts";
 import { listInWords } from "../../base/words.ts";
 import { formatNumber } from "./replay_statistics.ts";
 
+/** A message log after its check, and after the reducer was run ("folded") over its messages. */
 export interface FoldedLog {
   readonly name: string;
   readonly story: LogSummary;
@@ -40,35 +41,39 @@ export interface FoldedLog {
 const MAX_LISTED_NOTES = 12;
 
 export function formatLog(log: FoldedLog): readonly string[] {
-  const { isRecorded, name, nodes, receivers, report, stopped, story } = log;
+  const { name, receivers, report, story } = log;
   const warnings = describeSkippedRules(report).map((text) => `Partial check. ${text}`);
   const verdict = linesOfSentences(describeReport(report)).slice(warnings.length).map((line) => `  ${line}`);
   if (report.isIllustration) {
     return [...warnings, receivers === "" ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
   }
   const objections = describeSample(story.objections, name);
-  const course = [
-    ...isBrief(log)
-      ? [countNotes(story), ...describeSample(story.latestElection, name)]
-      : [story.events, story.ignored].flatMap((one) => describeSample(one, name)),
-    ...isRecorded ? [] : describeFold(story),
-    ...nodes.map((node) =>
-      `  At the end node ${node.id} is ${stopped?.has(node.id) ? "stopped" : describeNode(node)}.`
-    ),
-  ];
+  const course = describeCourse(log);
+  const title = `${name}: ${many(story.summary.steps, "step")} of ${receivers}`;
+  if (!hasFindings(log)) return [...warnings, title, ...course, ...verdict];
   // What has gone wrong must be on the first screen.
-  const body = !hasFindings(log)
-    ? [...course, ...verdict]
-    : report.violations.length > 0
-    ? [...verdict, ...objections, ...course]
-    : [...objections, ...verdict, ...course];
-  return [...warnings, `${name}: ${many(story.summary.steps, "step")} of ${receivers}`, ...body];
+  const findings = report.violations.length > 0 ? [...verdict, ...objections] : [...objections, ...verdict];
+  return [...warnings, title, ...findings, ...course];
+}
+
+/** What happened in the run, and how each node ends. */
+function describeCourse(log: FoldedLog): readonly string[] {
+  const { isRecorded, name, nodes, stopped, story } = log;
+  const events = isBrief(log)
+    ? [countNotes(story), ...describeSample(story.latestElection, name)]
+    : [...describeSample(story.events, name), ...describeSample(story.ignored, name)];
+  const inputs = isRecorded ? [] : describeFold(story);
+  const finalStates = nodes.map((node) =>
+    `  At the end node ${node.id} is ${stopped?.has(node.id) ? "stopped" : describeNode(node)}.`
+  );
+  return [...events, ...inputs, ...finalStates];
 }
 
 export function hasFindings({ report, story }: FoldedLog): boolean {
   return report.verdict === "failed" || story.objections.count > 0;
 }
 
+/** Whether the log's notes are counted instead of listed. */
 export function isBrief({ isRecorded, report, stopped, story: { events, ignored } }: FoldedLog): boolean {
   return isRecorded && stopped === null && !hasProvenHarm(report) && events.count + ignored.count > MAX_LISTED_NOTES;
 }

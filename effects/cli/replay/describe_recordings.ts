@@ -29,7 +29,10 @@ export const MAY_LACK_STEPS = "The last steps may be missing.";
 const MAX_LISTED = 5;
 
 /** Formats the result for a recording, with its own statistics if it is one of several. */
-export function formatResult(replayed: DetailedReplayResult, isOneOfSeveral: boolean): readonly string[] {
+export function formatResult(
+  replayed: DetailedReplayResult,
+  { isOneOfSeveral }: { readonly isOneOfSeveral: boolean },
+): readonly string[] {
   return [
     ...describeReplayResult(replayed),
     ...replayed.missing > 0 ? [`  ${describeMissingFiles(replayed.missing)}`] : [],
@@ -55,23 +58,26 @@ function describeReplayResult({ cuts, name, summary, differences }: ReplayResult
   ];
 }
 
-function describeGaps({ cut, gaps, leftOut, unreachable }: RunSummary, cuts: readonly CutEnd[]): readonly string[] {
+function describeGaps(
+  { cut: unfinishedCount, gaps, leftOut, unreachable }: RunSummary,
+  cuts: readonly CutEnd[],
+): readonly string[] {
   const lines: string[] = [];
-  const unknown = cuts.filter(({ whole }) => !whole);
-  const crashed = cut - unknown.length;
-  if (crashed > 0) {
+  const maybeTruncated = cuts.filter(({ whole }) => !whole);
+  const intactCount = unfinishedCount - maybeTruncated.length;
+  if (intactCount > 0) {
     lines.push(
-      `  ${many(crashed, "run")} without an end record: ${NOT_SHUT_DOWN}. ${MAY_LACK_STEPS}`,
+      `  ${many(intactCount, "run")} without an end record: ${NOT_SHUT_DOWN}. ${MAY_LACK_STEPS}`,
     );
   }
-  if (unknown.length > 0) {
+  if (maybeTruncated.length > 0) {
     const why = "the node crashed or is still running, or a file is truncated";
-    lines.push(`  ${many(unknown.length, "run")} without an end record: ${why}. ${MAY_LACK_STEPS}`);
+    lines.push(`  ${many(maybeTruncated.length, "run")} without an end record: ${why}. ${MAY_LACK_STEPS}`);
   }
-  if (unknown.length > MAX_LISTED) {
-    lines.push(`    ${many(unknown.length - MAX_LISTED, "earlier run")}; --json lists all of them`);
+  if (maybeTruncated.length > MAX_LISTED) {
+    lines.push(`    ${many(maybeTruncated.length - MAX_LISTED, "earlier run")}; --json lists all of them`);
   }
-  lines.push(...unknown.slice(-MAX_LISTED).map((cut) => `    ${describeUnfinishedEnd(cut)}`));
+  lines.push(...maybeTruncated.slice(-MAX_LISTED).map((cut) => `    ${describeUnfinishedEnd(cut)}`));
   if (gaps > 0) lines.push(`  the recorder left out ${many(leftOut, "step")} in ${many(gaps, "place")}`);
   if (unreachable > 0) {
     lines.push(`  ${many(unreachable, "step")} precede the first complete keyframe and cannot be replayed`);

@@ -12,7 +12,8 @@ import { compareNodes, isSame, type NodeComparison, type NodeDifference, type Si
 /** Runs `diff`. Exits with 1 if there is a difference, and with 2 if the input is unreadable. */
 export async function diff(options: DiffOptions, output: Output): Promise<ExitCode> {
   const { files: [first, second, ...more], run, with: reducerPath } = options;
-  if (more.length > 0 || (reducerPath === undefined) === (second === undefined)) {
+  const hasOneOtherSide = (reducerPath === undefined) !== (second === undefined);
+  if (more.length > 0 || !hasOneOtherSide) {
     throw new BadInput("Pass two recordings, or one recording and another reducer version with --with.");
   }
   const reducer = reducerPath === undefined ? null : await loadReducer(reducerPath);
@@ -100,7 +101,7 @@ function describeCluster(names: SideNames, compared: readonly NodeComparison[]):
   if (compared.every(isSame)) {
     return [`no difference in ${compared.length} nodes`];
   }
-  const lines = compared.map((one) => `node ${one.node} ${summarizeComparison(names, one)}`);
+  const lines = compared.map((comparison) => `node ${comparison.node} ${summarizeComparison(names, comparison)}`);
   const [{ found, names: [a, b] }] = compared;
   if (found === null) return lines;
   return [...lines, "", "The first difference:", ...describeNodeDifference([a ?? names[0], b ?? names[1]], found)];

@@ -98,7 +98,9 @@ function checkOptions(
   { at, clientError, from, index, key, logs, node, step, term, ticket, to }: ExplainOptions,
 ): void {
   const time = at ?? from ?? to;
-  if ([key ?? index ?? time, clientError, term, step, ticket].filter((one) => one !== undefined).length > 1) {
+  // An index or a time may narrow `--key`, so those three count as one query.
+  const queries = [key ?? index ?? time, clientError, term, step, ticket].filter((value) => value !== undefined);
+  if (queries.length > 1) {
     throw new BadInput("Use only one of --key, --at, --client-error, --index, --term, --step and --ticket.");
   }
   if (key === undefined && index !== undefined && time !== undefined) {

@@ -107,16 +107,18 @@ function selectKeyWrites(
 function clientErrorChapter(timeline: Timeline, text: string, words: DescribeOptions): Chapter {
   const { clues, meaning, sentences } = explainClientError(timeline, text, words);
   if (sentences.length > 0) return { title: `Found by ${clues.join(", ")}`, sentences };
-  const said = meaning === "" ? "" : `${meaning} `;
+  const explanation = meaning === "" ? "" : `${meaning} `;
   if (clues.length === 0) {
     throw new BadInput(
-      `--client-error: ${said}The text contains no log index, timestamp or recorded key. Paste the whole log line, or ` +
+      `--client-error: ${explanation}The text contains no log index, timestamp or recorded key. Paste the whole log line, or ` +
         "use --key or --at.",
     );
   }
   const extent = timeRangeOf(timeline);
-  const whole = extent === null ? "" : `, which run ${formatExtent(extent)}`;
-  throw new NotFound(`--client-error: ${said}Nothing matches ${clues.join(", ")} in these recordings${whole}.`);
+  const extentClause = extent === null ? "" : `, which run ${formatExtent(extent)}`;
+  throw new NotFound(
+    `--client-error: ${explanation}Nothing matches ${clues.join(", ")} in these recordings${extentClause}.`,
+  );
 }
 
 const MAX_SIMILAR_KEYS = 5;
@@ -170,6 +172,7 @@ function indexNotFound(timeline: Timeline, index: number): NotFound {
 function termNotFound(term: number, terms: readonly number[]): NotFound {
   const first = terms[0];
   const last = terms[terms.length - 1];
-  const known = terms.length === 0 ? "no term" : first === last ? `term ${first}` : `terms ${first} to ${last}`;
+  const range = first === last ? `term ${first}` : `terms ${first} to ${last}`;
+  const known = terms.length === 0 ? "no term" : range;
   return new NotFound(`--term: no node campaigned for or led term ${term}; these recordings contain ${known}.`);
 }

@@ -1,4 +1,5 @@
-// How `explain` describes commands, with or without the module of `--data`.
+// How `explain` describes the commands in a log, which are only bytes to Raft. It knows RaftKV's commands, and the user can
+// pass a module with `--data` for others. `wordsFor…` return the options that the debugger's explanations take.
 import { shellOf } from "../../json/shell_marks.ts";
 import { describeCommand, type KeyOptions, nodeCommandWords, type Timeline } from "../../debugger/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
@@ -25,12 +26,13 @@ export function wordsForLog(module: DataModule | undefined): KeyOptions {
   if (module === undefined) return {};
   return {
     describe(data): string | null {
-      const said = module(data);
-      return typeof said === "string" ? said : describeCommand(data);
+      const description = module(data);
+      return typeof description === "string" ? description : describeCommand(data);
     },
   };
 }
 
+/** For a recording. `startNode` wraps each command in an envelope, which is removed before the module sees it. */
 export function wordsForRecording({ runs }: Timeline, module: DataModule | undefined): KeyOptions {
   return runs.some(({ state }) => shellOf(state) === "startNode") ? nodeCommandWords(module) : wordsForLog(module);
 }

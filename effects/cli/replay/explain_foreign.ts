@@ -1,4 +1,5 @@
-// `explain` for the log of another Raft, which shows terms and entries, but no states of the reducer.
+// `explain` for the log of another Raft implementation. Such a log shows terms and entries, but no states of raftfold's
+// reducer, so it supports fewer queries. It may hold several independent runs ("groups"), such as the tests of a suite.
 import type { Entry } from "../../../core/entry.ts";
 import { many } from "../../describe/describe.ts";
 import {
@@ -41,11 +42,11 @@ export function explainForeignLog(
     sentences: sentences.map((sentence) => ({ ...sentence, text: story.names.inText(sentence.text) })),
   });
   const safety = { title: "Safety", sentences: describeReport(report) };
-  const chapters = answer({ report, story, timeline }, options, words);
+  const chapters = answerQuery({ report, story, timeline }, options, words);
   return { timelines: [timeline], chapters: [safety, ...chapters.map(withNames)] };
 }
 
-function answer(
+function answerQuery(
   { story, timeline }: ForeignLog,
   options: ExplainOptions,
   words: DescribeOptions,
@@ -59,32 +60,31 @@ function answer(
   if (step !== undefined) {
     return [{ title: "Step", sentences: explainLoggedStep(timeline, resolveStep(timeline, step)) }];
   }
-  if (key !== undefined || index !== undefined) {
-    const isWanted = (entry: Entry): boolean =>
-      (index ?? entry.index) === entry.index &&
-      (key === undefined || new TextDecoder().decode(entry.data).includes(key) ||
-        describeEntry(entry, words).includes(key));
-    const chapters = chaptersOf(
-      story,
-      "Entries",
-      (group) =>
-        loggedEntries(group, isWanted).slice(-MAX_ENTRIES).flatMap((entry) =>
-          explainLoggedEntry(story, group, entry, words)
-        ),
-    );
-    const what = key === undefined
-      ? `--index: no logged append carries index ${index}`
-      : `--key: no logged entry contains ${key}`;
-    if (chapters.length === 0) throw new NotFound(`${what}.`);
-    return chapters;
-  }
+  if (key !== undefined || index !== undefined) return entryChapters(story, options, words);
   const range = resolveTimeRange(timeline, options);
   const chapters = chaptersOf(story, "Leadership", (group) => {
-    const terms = new Map([...loggedTerms(group, range)].filter(([one]) => one === (term ?? one)));
+    const terms = new Map([...loggedTerms(group, range)].filter(([logged]) => term === undefined || logged === term));
     return explainLoggedTerms(story, terms, MAX_TERMS);
   });
   if (term !== undefined && chapters.length === 0) throw new NotFound(`--term: the log shows nothing of term ${term}.`);
   return chapters;
+}
+
+/** Explains the latest entries that match `--index` and `--key`. */
+function entryChapters(story: LogStory, { index, key }: ExplainOptions, words: DescribeOptions): readonly Chapter[] {
+  const isWanted = (entry: Entry): boolean => {
+    if (index !== undefined && entry.index !== index) return false;
+    return key === undefined || new TextDecoder().decode(entry.data).includes(key) ||
+      describeEntry(entry, words).includes(key);
+  };
+  const chapters = chaptersOf(story, "Entries", (group) => {
+    const entries = loggedEntries(group, isWanted).slice(-MAX_ENTRIES);
+    return entries.flatMap((entry) => explainLoggedEntry(story, group, entry, words));
+  });
+  if (chapters.length > 0) return chapters;
+  throw new NotFound(
+    key === undefined ? `--index: no logged append carries index ${index}.` : `--key: no logged entry contains ${key}.`,
+  );
 }
 
 /** A chapter for each of the first groups that have something to say. Failed tests and violations come first. */

@@ -1,4 +1,5 @@
-// `explain --logs`: adds the warnings and errors in the nodes' logs to the findings of their recordings, or lists them alone.
+// `explain --logs`: reads the nodes' text logs (their warnings and errors, not their messages). It attaches each line to a
+// finding of the recordings, or lists the lines alone if there are no recordings.
 import { many } from "../../describe/describe.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import {
@@ -22,6 +23,7 @@ import { hasTimeOption, resolveTimeRangeIn, type TimeOptions } from "./time_opti
 const ALL_TIME: TimeRange = { from: -Infinity, to: Infinity };
 
 interface LogEvidence {
+  /** What the logs add to the explanation of the findings. */
   readonly elsewhere: KnownElsewhere;
   /** Errors that match no finding, and the line counts. */
   readonly rest: readonly Sentence[];

@@ -12,7 +12,7 @@ import {
   type Timeline,
   timeRangeOf,
 } from "../../debugger/mod.ts";
-import { describeReport, type Hint, isFromRecorder } from "../../logs/mod.ts";
+import { type CheckedGroup, describeReport, type Hint, isFromRecorder } from "../../logs/mod.ts";
 import { findingsBehind, type NodeRecording, remainingBytes, reportsOf } from "../../debugger/open/mod.ts";
 import { Problem } from "../../base/problem.ts";
 import { nodesInWords } from "../../base/words.ts";
@@ -40,19 +40,17 @@ export async function explainRecordings(
   const reports = reportsOf(input.recordings);
   const wordsFor = (timeline: Timeline): DescribeOptions =>
     reports.length > 0 ? wordsForLog(module) : wordsForRecording(timeline, module);
-  const source = {
+  const logCheck = {
     hasOwnHost: reports.length > 0,
     hasFailed: reports.some(({ verdict }) => verdict === "failed"),
-    doubt: findingsBehind(input.recordings).flatMap(({ story }) => story.groups).flatMap(({ result }) =>
-      result.deploymentHints
-    ).at(0),
+    doubt: checkedGroupsOf(input.recordings).flatMap(({ result }) => result.deploymentHints).at(0),
   };
   const { preface, timelines } = await loadTimelines(input, options);
   const answers: Answer[] = [];
   for (const timeline of timelines) {
-    answers.push(await buildChapters(timeline, options, wordsFor(timeline), source).catch(asAnswer));
+    answers.push(await buildChapters(timeline, options, wordsFor(timeline), logCheck).catch(asAnswer));
   }
-  const chapters = withSafetyReport(combineClusters(timelines, answers), input.recordings, isOverview);
+  const chapters = withSafetyReport(combineClusters(timelines, answers), input.recordings, { isOverview });
   return { timelines, chapters: [...preface, ...chapters] };
 }
 
@@ -65,7 +63,7 @@ function asAnswer(error: unknown): Answer {
 }
 
 /** What the check of a message log has found, if the recordings come from one. */
-interface Source {
+interface LogCheck {
   readonly hasOwnHost: boolean;
   readonly hasFailed: boolean;
   /** A hint about the deployment. It may have a harmless cause, but then "no problem" is not certain either. */
@@ -77,7 +75,7 @@ async function buildChapters(
   timeline: Timeline,
   options: ExplainOptions,
   words: DescribeOptions,
-  source: Source,
+  logCheck: LogCheck,
 ): Promise<readonly Chapter[]> {
   const answer = answerQuery(timeline, options, words);
   if (answer !== null) return answer;
@@ -85,14 +83,10 @@ async function buildChapters(
   const findings = range === null ? findingsOf(timeline) : findingsInRanges(timeline, [range]);
   const logs = options.logs.length === 0 ? null : await readLogs(timeline, options.logs, { findings, range });
   const elsewhere = logs?.elsewhere;
-  // "No problem was found" would contradict the section on safety.
-  const omitsFindings = source.hasFailed && findings.length === 0 && logs === null;
-  const summary = source.doubt !== undefined && findings.length === 0 && logs === null
-    ? [{ depth: 0, text: `No incident was found, but ${source.doubt.message}. ${source.doubt.cause}`, steps: [] }]
-    : explainFindings(timeline, findings, elsewhere, source);
+  const summary = findings.length === 0 && logs === null ? insteadOfAllClear(logCheck) : null;
   const chapters = range === null
     ? [
-      { title: "", sentences: omitsFindings ? [] : summary },
+      { title: "", sentences: summary ?? explainFindings(timeline, findings, elsewhere, logCheck) },
       { title: "Leadership", sentences: explainLeadership(timeline, MAX_TERMS) },
       { title: "Other anomalies", sentences: explainOddities(timeline) },
     ]
@@ -103,6 +97,20 @@ async function buildChapters(
   return [...chapters, { title: "Logs", sentences: logs?.rest ?? [] }].filter(({ sentences }) => sentences.length > 0);
 }
 
+/** What to say instead of "No problem was found", if the check of a message log contradicts that. */
+function insteadOfAllClear({ doubt, hasFailed }: LogCheck): readonly Sentence[] | null {
+  if (hasFailed) return [];
+  return doubt === undefined ? null : [sentenceOf(`No incident was found, but ${doubt.message}. ${doubt.cause}`)];
+}
+
+function checkedGroupsOf(recordings: readonly NodeRecording[]): readonly CheckedGroup[] {
+  return findingsBehind(recordings).flatMap(({ story }) => story.groups);
+}
+
+function sentenceOf(text: string): Sentence {
+  return { depth: 0, text, steps: [] };
+}
+
 /**
  * Adds the safety check of message logs to an explanation. Findings and anomalies assume that correct reducers sent the
  * messages, so the overview omits them for a log that is foreign or violates Raft, unless `recordLog` wrote it.
@@ -110,19 +118,22 @@ async function buildChapters(
 function withSafetyReport(
   chapters: readonly Chapter[],
   recordings: readonly NodeRecording[],
-  isOverview: boolean,
+  { isOverview }: { readonly isOverview: boolean },
 ): readonly Chapter[] {
   const reports = reportsOf(recordings);
   const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
   const isIllustration = reports.some((report) => report.isIllustration);
-  // A shell breaks no rule of its own accord, so such a hint names the fault of its storage or network.
-  const hasFaultyPart = findingsBehind(recordings).flatMap(({ story }) => story.groups)
+  // raftfold's own hosts ("shells") keep the rules for hosts, so a hint about one means that its storage or network is faulty.
+  const hasFaultyPart = checkedGroupsOf(recordings)
     .some(({ result: { hostHints, shell } }) => shell !== undefined && hostHints.length > 0);
   if (!isIllustration && !hasFaultyPart && reports.every(({ violations }) => violations.length === 0)) {
     return isOverview && reports.length > 0 ? [...chapters, safety] : chapters;
   }
   if (findingsBehind(recordings).every(({ log }) => isFromRecorder(log.origin))) {
-    return [safety, ...chapters.map((one) => isOverview && one.title === "" ? { ...one, title: "Incidents" } : one)];
+    return [
+      safety,
+      ...chapters.map((chapter) => isOverview && chapter.title === "" ? { ...chapter, title: "Incidents" } : chapter),
+    ];
   }
   const caveat = isIllustration
     ? "Timeouts are inferred, and the logged nodes may have acted differently."
@@ -130,7 +141,7 @@ function withSafetyReport(
   const text = `The rest shows what the reducer does with these messages. ${caveat}`;
   return [
     safety,
-    { title: "Illustration", sentences: [{ depth: 0, text, steps: [] }] },
+    { title: "Illustration", sentences: [sentenceOf(text)] },
     ...chapters.filter(({ title }) => !isOverview || title === "Leadership" || title === "Logs"),
   ];
 }
@@ -143,35 +154,37 @@ function combineClusters(
   const [first] = answers;
   if (answers.every((answer) => answer instanceof Problem)) throw first;
   if (answers.length === 1 && !(first instanceof Problem)) return first;
-  const say = (text: string): Sentence => ({ depth: 0, text, steps: [] });
   const intro =
     `The recordings belong to ${timelines.length} different clusters. Each has its own terms, indexes and step numbers.`;
   return [
-    { title: "", sentences: [say(intro)] },
+    { title: "", sentences: [sentenceOf(intro)] },
     ...timelines.flatMap((timeline, i): readonly Chapter[] => {
       const answer = answers[i];
       const extent = timeRangeOf(timeline);
       const name = `Cluster ${i + 1}`;
-      const scope = say(
+      const scope = sentenceOf(
         `Recorded on ${nodesInWords(timeline.nodes)}${extent === null ? "" : `, ${formatExtent(extent)}`}.`,
       );
-      const chapters = answer instanceof Problem ? [{ title: "", sentences: [say(answer.message)] }] : answer;
+      const chapters = answer instanceof Problem ? [{ title: "", sentences: [sentenceOf(answer.message)] }] : answer;
       const untitled = chapters.filter(({ title }) => title === "").flatMap(({ sentences }) => sentences);
       return [
         { title: name, sentences: [scope, ...untitled] },
-        ...chapters.filter(({ title }) => title !== "").map((one) => ({ ...one, title: `${name}: ${one.title}` })),
+        ...chapters.filter(({ title }) => title !== "").map((chapter) => ({
+          ...chapter,
+          title: `${name}: ${chapter.title}`,
+        })),
       ];
     }),
   ];
 }
 
 /** Above this recording size, payloads are dropped unless the query needs them. */
-const LARGE_RECORDING_BYTES = 1 << 26;
+const LARGE_RECORDING_BYTES = 64 * 2 ** 20;
 
 /** Whether the query needs command payloads. The overview does not. */
 function needsPayloads(options: ExplainOptions): boolean {
   const { clientError, index, key, step, ticket } = options;
-  return [clientError, index, key, step, ticket].some((asked) => asked !== undefined) || hasTimeOption(options);
+  return [clientError, index, key, step, ticket].some((query) => query !== undefined) || hasTimeOption(options);
 }
 
 /** Builds the timelines with the reducer given by `--with`, and adds a preface if that diverges from the recording. */
@@ -187,7 +200,7 @@ async function loadTimelines(input: CommandInput, options: ExplainOptions): Prom
     const text = `Replayed with ${options.with}, which diverges from the recording: ${error.summary}`;
     return {
       timelines: await input.timelines({ step, verify: false, withoutPayloads }),
-      preface: [{ title: "Another version", sentences: [{ depth: 0, text, steps: [] }] }],
+      preface: [{ title: "Another version", sentences: [sentenceOf(text)] }],
     };
   }
 }

@@ -5,7 +5,8 @@ import { BadInput } from "../../base/input/bad_input.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
 import { Problem } from "../../base/problem.ts";
 import type { ExitCode } from "../exit_code.ts";
-import { type Output, printData, type Progress } from "../terminal/output.ts";
+import { type Output, printData } from "../terminal/output.ts";
+import type { Progress } from "../terminal/progress.ts";
 import type { ExportOptions } from "./options.ts";
 import { cannotWrite, prepareOutputPath, writeFile } from "./output_files.ts";
 import { exportLines } from "../../recording/mod.ts";
@@ -15,14 +16,14 @@ import { logOf } from "./log_output.ts";
 /** The number of steps drawn without `--to-step`. */
 const DEFAULT_DIAGRAM_STEPS = 200;
 
+const EXPORTERS = { jsonl: exportAsLines, log: exportAsLog, mermaid: exportAsDiagram };
 /** Runs `export`. Exits with 2 if reading or writing fails. */
 export async function exportRecordings(options: ExportOptions, output: Output): Promise<ExitCode> {
   const { from, paths, run, to, toStep } = options;
   if (to !== "mermaid" && (from ?? toStep) !== undefined) {
     throw new BadInput("--from and --to-step require --to mermaid. The other formats always contain all steps.");
   }
-  const write = to === "mermaid" ? exportAsDiagram : to === "log" ? exportAsLog : exportAsLines;
-  await write(await openInput(paths, output, { run }), options, output);
+  await EXPORTERS[to](await openInput(paths, output, { run }), options, output);
   return 0;
 }
 
@@ -31,12 +32,12 @@ async function exportAsDiagram(input: CommandInput, options: ExportOptions, outp
   const lines = buildDiagram(await input.timeline(), options);
   if (out !== undefined) {
     await writeFile(out, lines, input.recordings);
-    output.out(describeFile(out, lines.length, json));
+    output.out(describeFile(out, lines.length, { json }));
   } else if (json) output.out(JSON.stringify({ diagram: lines.join("\n") }));
   else for (const line of lines) output.out(line);
 }
 
-function describeFile(file: string, lines: number, json: boolean): string {
+function describeFile(file: string, lines: number, { json }: { readonly json: boolean }): string {
   return json ? JSON.stringify({ exported: [{ file, lines }] }) : `${file}: ${lines} lines`;
 }
 
@@ -46,8 +47,8 @@ function buildDiagram(timeline: Timeline, { from = 1, toStep }: ExportOptions): 
     throw new BadInput(`--to-step: step ${to} is before step ${from}, the first step of the diagram.`);
   }
   if (from > timeline.length) {
-    const there = `these recordings contain steps 1 to ${timeline.length}`;
-    throw new BadInput(`Steps ${from} to ${to} are out of range: ${there}.`);
+    const available = `these recordings contain steps 1 to ${timeline.length}`;
+    throw new BadInput(`Steps ${from} to ${to} are out of range: ${available}.`);
   }
   return sequenceDiagram(timeline, { from, to });
 }
@@ -60,7 +61,7 @@ interface ExportedFile {
 
 /** Writes recordings as JSON Lines: one to the output or a file, several to a folder. */
 async function exportAsLines(input: CommandInput, { json, out }: ExportOptions, output: Output): Promise<void> {
-  if (out === undefined) return await print(input, output);
+  if (out === undefined) return await printOnlyRecording(input, output);
   const exported = await exportAll(input, out);
   if (json) output.out(JSON.stringify({ exported }));
   else for (const { name, file, lines } of exported) output.out(`${name}: ${lines} lines in ${file}`);
@@ -70,22 +71,23 @@ async function exportAsLines(input: CommandInput, { json, out }: ExportOptions, 
 async function exportAsLog(input: CommandInput, { json, out }: ExportOptions, output: Output): Promise<void> {
   await input.requireOnlyMessages();
   const timeline = await input.timeline();
-  const lines = singly(logOf(() => eventsOfTimeline(timeline), timeline, input.recordings));
+  const lines = asBatches(logOf(() => eventsOfTimeline(timeline), timeline, input.recordings));
   if (out === undefined) return await printLines(lines, output);
   await prepareOutputPath(out, input.recordings);
-  output.out(describeFile(out, await writeLines(lines, out), json));
+  output.out(describeFile(out, await writeLines(lines, out), { json }));
 }
 
 /** Writes the lines of the only recording to the output. */
-function print(input: CommandInput, output: Output): Promise<void> {
+function printOnlyRecording(input: CommandInput, output: Output): Promise<void> {
   const { recordings } = input;
   if (recordings.length > 1) {
     throw new BadInput(`Exporting ${recordings.length} recordings requires an output directory. Pass one with --out.`);
   }
-  const watching = { ...output, terminal: output.terminal && output.prints !== true };
+  // A bar on the terminal that shows the lines would be drawn between them.
+  const barOutput = { ...output, terminal: output.terminal && output.prints !== true };
   const count = { bytes: 0 };
   const lines = linesOf(recordings[0], count);
-  return input.read((bar) => printLines(lines, output, progressCallback(bar, count)), watching);
+  return input.read((bar) => printLines(lines, output, progressCallback(bar, count)), barOutput);
 }
 
 type LineBatches = AsyncIterable<readonly string[]> | Iterable<readonly string[]>;
@@ -95,9 +97,9 @@ function linesOf({ records, story }: NodeRecording, count: ReadCount): AsyncIter
 }
 
 async function printLines(lines: LineBatches, output: Output, progress?: OnLinesWritten): Promise<void> {
-  for await (const some of lines) {
-    for (const line of some) printData(output, line);
-    await progress?.(some.length);
+  for await (const batch of lines) {
+    for (const line of batch) printData(output, line);
+    await progress?.(batch.length);
   }
 }
 
@@ -134,7 +136,7 @@ async function writeLines(lines: LineBatches, path: string, progress?: OnLinesWr
     throw cannotWrite(path, error);
   });
   try {
-    return await writeTo(file, lines, path.endsWith(".gz"), progress);
+    return await writeTo(file, lines, { isCompressed: path.endsWith(".gz") }, progress);
   } catch (error) {
     // A partial file would look like a corrupt recording.
     await Deno.remove(path).catch(() => {});
@@ -145,7 +147,7 @@ async function writeLines(lines: LineBatches, path: string, progress?: OnLinesWr
 async function writeTo(
   file: Deno.FsFile,
   lines: LineBatches,
-  isCompressed: boolean,
+  { isCompressed }: { readonly isCompressed: boolean },
   progress?: OnLinesWritten,
 ): Promise<number> {
   const text = new TransformStream<string, string>();
@@ -155,10 +157,10 @@ async function writeTo(
   const writer = text.writable.getWriter();
   let count = 0;
   try {
-    for await (const some of lines) {
-      count += some.length;
-      await writer.write(some.map((line) => `${line}\n`).join(""));
-      await progress?.(some.length);
+    for await (const batch of lines) {
+      count += batch.length;
+      await writer.write(batch.map((line) => `${line}\n`).join(""));
+      await progress?.(batch.length);
     }
     await writer.close();
     await written;
@@ -179,6 +181,6 @@ function uniqueOutputPath(folder: string, name: string, taken: readonly string[]
   }
 }
 
-function* singly(lines: Iterable<string>): Generator<readonly string[]> {
+function* asBatches(lines: Iterable<string>): Generator<readonly string[]> {
   for (const line of lines) yield [line];
 }

@@ -1,4 +1,5 @@
-// The failures of commands whose input was readable. They exit with code 1.
+// The failures of replay commands whose input was readable. They exit with code 1, and their `name` is the `kind` of the
+// error that `--json` prints.
 import { Failure } from "../exit_code.ts";
 import type { Place } from "../../base/problem.ts";
 

@@ -17,7 +17,8 @@ import { linesOfRuns, type Reducer, type Run } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
 import type { ExitCode } from "../exit_code.ts";
-import { type Output, printData, underProgressBar } from "../terminal/output.ts";
+import { type Output, printData } from "../terminal/output.ts";
+import { underProgressBar } from "../terminal/progress.ts";
 import { type CommandInput, openInput } from "./input.ts";
 import { countingReducer, runOption, selectRun } from "./runs.ts";
 import { stoppedBy } from "../../recorder/mod.ts";
@@ -30,7 +31,8 @@ import { parseEdits, readAddressedMessage, readMessage } from "./fork_edits.ts";
 export async function fork(options: ForkOptions, output: Output): Promise<ExitCode> {
   const run = runOption(options.run);
   const input = await openInput(options.files, output, run);
-  const lines = await (isOneNode(input, options) ? forkNode : forkCluster)(input, run.segment, options, output);
+  const forkInput = isOneNode(input, options) ? forkNode : forkCluster;
+  const lines = await forkInput(input, run.segment, options, output);
   for (const line of lines) {
     if (options.out === undefined) printData(output, line);
     else output.out(line);
@@ -91,8 +93,8 @@ async function forkCluster(
   }
   await input.requireOnlyMessages();
   const timeline = await input.timeline();
-  const sole = recordings.length === 1 ? timeline.nodes[0] : undefined;
-  const edits = parseEdits(options, (text) => readAddressedMessage(text, sole));
+  const onlyNode = recordings.length === 1 ? timeline.nodes[0] : undefined;
+  const edits = parseEdits(options, (text) => readAddressedMessage(text, onlyNode));
   // The limit is for a cluster that never stops sending, so it must leave room for the recorded steps.
   const maxSteps = DEFAULT_MAX_STEPS + 2 * (timeline.length - at);
   // Steps after the fork are simulated, and then all steps are replayed for writing.
@@ -105,7 +107,7 @@ async function forkCluster(
     if (out === undefined) return log();
     if (isLog) await writeFile(out, log(), recordings);
     const files = isLog ? [out] : await writeRecordings(runsOfFork(timeline, forked), out, input, step);
-    return json ? [JSON.stringify(toJson(forked, files, at))] : describe(timeline, forked, files, options);
+    return json ? [JSON.stringify(toJson(forked, files, at))] : describeFork(timeline, forked, files, options);
   });
 }
 
@@ -117,9 +119,9 @@ async function writeRecordings(
 ): Promise<readonly string[]> {
   await makeDirectory(directory);
   const files: string[] = [];
-  for (const [node, own] of [...runs].sort(([a], [b]) => a - b)) {
+  for (const [node, nodeRuns] of [...runs].sort(([a], [b]) => a - b)) {
     const file = `${directory}/${node}.jsonl`;
-    await writeFile(file, linesOfRuns(own, step), recordings);
+    await writeFile(file, linesOfRuns(nodeRuns, step), recordings);
     files.push(file);
   }
   return files;
@@ -141,7 +143,7 @@ function toJson(
   return { files, at, steps: steps.length, vanished, diverged: [...diverged.keys()], nodes: states };
 }
 
-function describe(
+function describeFork(
   timeline: Timeline,
   { disruptions = [], diverged, nodes, steps, vanished }: ForkedTimeline,
   files: readonly string[],

@@ -1,4 +1,4 @@
-// Parses the `--drop`, `--insert` and `--edit` options of `fork`.
+// Parses the `--drop`, `--insert` and `--edit` options of `fork`, whose messages are given as JSON on the command line.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
@@ -16,16 +16,15 @@ interface Edits<Insert> {
   readonly edit: ReadonlyMap<number, Message>;
 }
 
-/** An inserted message is prefixed with its receiver, as in `2:{…}`, unless there is only the node `sole`. */
+/** An inserted message is prefixed with its receiver, as in `2:{…}`, unless the recording has only one node. */
 export function readAddressedMessage(
   text: string,
-  sole: NodeId | undefined,
+  onlyNode: NodeId | undefined,
 ): { readonly node: NodeId; readonly message: Message } {
-  const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? (sole === undefined ? [] : [text, sole, text]);
-  if (json === undefined) {
-    throw new BadInput(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
-  }
-  return { node: Number(node), message: readMessage("--insert", String(json)) };
+  const [, node, json] = /^(\d+):(.*)$/s.exec(text) ?? [];
+  if (json !== undefined) return { node: Number(node), message: readMessage("--insert", json) };
+  if (onlyNode !== undefined) return { node: onlyNode, message: readMessage("--insert", text) };
+  throw new BadInput(`--insert: for several recordings, write the node and the message, as in 2:{…}: ${text}`);
 }
 
 export function parseEdits<Insert>(
@@ -36,9 +35,9 @@ export function parseEdits<Insert>(
 }
 
 function readEdit(text: string): readonly [number, Message] {
-  const [, number, json] = /^(\d+)=(.*)$/s.exec(text) ?? [];
+  const [, step, json] = /^(\d+)=(.*)$/s.exec(text) ?? [];
   if (json === undefined) throw new BadInput(`--edit: write the step and the message, as in 12={…}: ${text}`);
-  return [Number(number), readMessage("--edit", json)];
+  return [Number(step), readMessage("--edit", json)];
 }
 
 /** Parses a message in the JSON form of a recording or a message log. */

@@ -25,20 +25,26 @@ export class HeapFull extends BadInput {}
 export function heapGuard(): () => void {
   let collect: (() => void) | undefined;
   let youngBytes: number | undefined;
-  let threshold = oldBytes() + getHeapStatistics().external_memory + 2 * MIN_GROWTH_BYTES;
+  let collectAtBytes = oldBytes() + getHeapStatistics().external_memory + 2 * MIN_GROWTH_BYTES;
   return () => {
     const { external_memory: external, heap_size_limit: limit } = getHeapStatistics();
     const old = oldBytes();
+    // The exact limit takes time to measure, so that waits until the heap is half full.
     if (2 * old > limit - MAX_YOUNG_BYTES) youngBytes ??= measureYoungBytes();
     const oldLimit = limit - (youngBytes ?? MAX_YOUNG_BYTES);
-    if (old + external < threshold && old < MAX_USED_SHARE * oldLimit) return;
-    if (collect === undefined) setFlagsFromString("--expose-gc");
-    collect ??= runInNewContext("globalThis.gc");
+    if (old + external < collectAtBytes && old < MAX_USED_SHARE * oldLimit) return;
+    collect ??= exposeCollector();
     collect?.();
     const live = oldBytes();
     if (live >= MAX_USED_SHARE * oldLimit) throw tooLarge(Math.round(oldLimit / MIB));
-    threshold = live + getHeapStatistics().external_memory + Math.max(MIN_GROWTH_BYTES, live);
+    collectAtBytes = live + getHeapStatistics().external_memory + Math.max(MIN_GROWTH_BYTES, live);
   };
+}
+
+/** V8's flag adds `gc` only to contexts that are created afterwards. */
+function exposeCollector(): (() => void) | undefined {
+  setFlagsFromString("--expose-gc");
+  return runInNewContext("globalThis.gc");
 }
 
 /** The longest line that can be read. Its parts, its whole text and its parsed values are in the heap at once. */
@@ -51,6 +57,7 @@ export function maxLineChars(): number {
  * it. But its three spaces for new objects grow to their full size while objects survive, which takes about 0.2 s.
  */
 function measureYoungBytes(): number {
+  // Allocate 256 MiB in blocks of 64 KiB, of which the latest 64 stay alive.
   const block = new Array<number>(8_192).fill(0.5);
   const survivors: number[][] = [];
   for (let i = 0; i < 4_096; i++) survivors[i % 64] = block.slice();

@@ -23,7 +23,8 @@ import { Disagreement, type PlacedRecord } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { ReadCount } from "../../base/input/read_count.ts";
 import { describePlace, type Problem } from "../../base/problem.ts";
-import { type Output, type Progress, underProgressBar } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { type Progress, underProgressBar } from "../terminal/progress.ts";
 import { MAY_LACK_STEPS, NOT_SHUT_DOWN } from "./describe_recordings.ts";
 import { heapGuard, maxLineChars } from "./heap_limit.ts";
 import { describeSkipped } from "./verdict.ts";
@@ -88,7 +89,10 @@ export class CommandInput {
 
   constructor(found: readonly FoundRecording[], recordings: readonly OpenRecording[], output: Output) {
     this.found = found;
-    this.recordings = recordings.map((one) => ({ ...one, records: (count) => this.#watch(one, count) }));
+    this.recordings = recordings.map((recording) => ({
+      ...recording,
+      records: (count) => this.#recordsNotingUnfinished(recording, count),
+    }));
     this.#output = output;
   }
 
@@ -110,15 +114,17 @@ export class CommandInput {
   }
 
   /** The runs of the first recording. */
-  runs(verify = true): Promise<LoadedRecording> {
-    return this.read((bar) => readRuns(this.recordings[0], verify, (bytes, steps) => bar.update(bytes, steps)));
+  runs({ verify = true } = {}): Promise<LoadedRecording> {
+    return this.read((bar) =>
+      readRuns(this.recordings[0], { verify, progress: (bytes, steps) => bar.update(bytes, steps) })
+    );
   }
 
   /** Rejects runs whose state was set directly, as TinyKV's tests do, because forks and exports can only repeat inputs. */
   async requireOnlyMessages(): Promise<void> {
     for (const { name, records } of this.recordings.filter(hasInferredStates)) {
-      for await (const some of records()) {
-        for (const { place, record } of some) {
+      for await (const batch of records()) {
+        for (const { place, record } of batch) {
           if (record.type !== "Gap" || record.steps > 0) continue;
           const why = `the state was set directly after step ${record.before}, which no message can repeat`;
           throw new BadInput(`${describePlace(place)}: ${why}. Export the run as JSON Lines, and use only ${name}.`);
@@ -152,16 +158,19 @@ export class CommandInput {
     });
   }
 
-  async *#watch(recording: OpenRecording, count?: ReadCount): AsyncGenerator<readonly PlacedRecord[]> {
+  async *#recordsNotingUnfinished(
+    recording: OpenRecording,
+    count?: ReadCount,
+  ): AsyncGenerator<readonly PlacedRecord[]> {
     // Message logs have no end records. Their reader marks every run as whole.
     const isTranslated = recording.story !== undefined;
-    for await (const some of recording.records(count)) {
-      for (const { place, record } of some) {
+    for await (const batch of recording.records(count)) {
+      for (const { place, record } of batch) {
         if (record.type !== "Cut" || (record.whole && isTranslated)) continue;
         this.#unfinished.add(describePlace(place));
         this.#mayBeTruncated ||= record.whole !== true;
       }
-      yield some;
+      yield batch;
     }
   }
 }

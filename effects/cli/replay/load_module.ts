@@ -1,4 +1,5 @@
-// Loads the modules given on the command line.
+// Imports the user's modules that options such as `--with`, `--check` and `--data` name. A module that cannot be used is
+// reported as bad input.
 import { pathToFileURL } from "node:url";
 import type { Reducer } from "../../recording/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";

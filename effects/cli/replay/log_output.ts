@@ -1,4 +1,7 @@
 // Writes a run as a message log, for the option `--to log` of `export`, `fork` and `shrink`.
+//
+// A log can list all steps in one order, or each process's steps in a block of their own. Some findings of `replay`
+// depend on that style, so a run that came from several files is written in the first style that keeps its findings.
 import * as E from "fp-ts/lib/Either.js";
 import {
   asLoggedByProcesses,
@@ -15,9 +18,8 @@ import { type Findings, findingsIn } from "../../logs/mod.ts";
 import { findingsBehind, type NodeRecording } from "../../debugger/open/mod.ts";
 
 /**
- * The lines of a log with `events`, which belong to the `timeline` of `recordings` or to a fork of it. It is one log in
- * the order of the steps, unless `replay` would find something else in that form than in the logs of the processes.
- * A fork passes its own `disruptions`.
+ * The lines of a log with `events`, which belong to the `timeline` of `recordings` or to a fork of it. A fork passes its
+ * own `disruptions`.
  */
 export function logOf(
   events: () => Iterable<RunEvent>,
@@ -38,22 +40,34 @@ export function logOf(
     const ordered = style.isByProcess ? asLoggedByProcesses(all, timeline, logs) : all;
     for (const { text } of writeLog(ordered, { ...style, hasTimes: true, startsLate, traits })) yield text;
   }
-  if (!logs.some(({ story }) => story.isJoined)) return linesOf({});
-  const tried: { readonly lines: readonly string[]; readonly verdict: string }[] = [];
-  const styles = [{}, { isByProcess: true }, { isByProcess: true, attachesEmptyRestarts: true }];
-  // In one log, a gap of one node would be a gap of all, and a lost end would not show.
-  const hasLostSteps = logs.some(({ story }) => story.groups.some(({ result }) => result.hasLostSteps));
-  for (const style of styles.slice(hasLostSteps ? 1 : 0)) {
-    const lines = [...linesOf(style)];
-    const verdict = verdictOf(lines);
-    if (verdict === kindsIn(logs)) return lines;
-    tried.push({ lines, verdict });
-  }
-  // A fork may have other findings than its original.
-  const [shared, byProcess] = tried;
-  return (hasLostSteps || shared.verdict === byProcess.verdict ? shared : byProcess).lines;
+  return logs.some(({ story }) => story.isJoined) ? inStyleThatKeepsFindings(linesOf, logs) : linesOf(IN_STEP_ORDER);
 }
 
+const IN_STEP_ORDER: Partial<LogStyle> = {};
+const BY_PROCESS: readonly Partial<LogStyle>[] = [{ isByProcess: true }, {
+  isByProcess: true,
+  attachesEmptyRestarts: true,
+}];
+
+function inStyleThatKeepsFindings(
+  linesOf: (style: Partial<LogStyle>) => Iterable<string>,
+  originals: readonly Findings[],
+): readonly string[] {
+  // In step order, a gap of one node would be a gap of all, and a lost end would not show.
+  const hasLostSteps = originals.some(({ story }) => story.groups.some(({ result }) => result.hasLostSteps));
+  const tried: { readonly lines: readonly string[]; readonly verdict: string }[] = [];
+  for (const style of hasLostSteps ? BY_PROCESS : [IN_STEP_ORDER, ...BY_PROCESS]) {
+    const lines = [...linesOf(style)];
+    const verdict = verdictOf(lines);
+    if (verdict === kindsIn(originals)) return lines;
+    tried.push({ lines, verdict });
+  }
+  // A fork may have other findings than its original. It is written by process only if that changes them.
+  const [first, second] = tried;
+  return hasLostSteps || first.verdict === second.verdict ? first.lines : second.lines;
+}
+
+/** The inputs of the steps, with each disruption after the number of steps that preceded it. */
 function* interleave(events: Iterable<RunEvent>, disruptions: readonly TimedDisruption[]): Generator<WholeRunEvent> {
   let steps = 0;
   let next = 0;
@@ -69,19 +83,20 @@ function* interleave(events: Iterable<RunEvent>, disruptions: readonly TimedDisr
 /** Whether the recordings may lack a step, as after a crash or a rotation, or while a node is running. */
 function lacksSteps(timeline: Timeline): boolean {
   const { columns: { cause }, evidence, runs } = timeline;
-  return runs.some(({ before, end, last, node }) =>
+  const hasIncompleteRun = runs.some(({ before, end, last, node }) =>
     before > 0 || (end !== "closed" && laterRun(timeline, { last, node }) !== undefined)
-  ) ||
-    (evidence?.from.some((sender, i) => sender !== 0 && cause[i] === 0) ?? false);
+  );
+  const hasReceiptWithoutSend = evidence?.from.some((sender, i) => sender !== 0 && cause[i] === 0) ?? false;
+  return hasIncompleteRun || hasReceiptWithoutSend;
 }
 
 function verdictOf(lines: readonly string[]): string {
   return E.match(() => "unreadable", (findings: Findings) => kindsIn([findings]))(findingsIn(lines));
 }
 
+/** The kinds of all violations and hints, as one text that can be compared. */
 function kindsIn(logs: readonly Findings[]): string {
-  const kinds = logs.flatMap((
-    { hints, violations },
-  ) => [...violations.map(({ rule }) => rule), ...hints.map(({ kind }) => kind)]);
-  return [...new Set(kinds)].sort().join();
+  const rules = logs.flatMap(({ violations }) => violations.map(({ rule }) => rule));
+  const hintKinds = logs.flatMap(({ hints }) => hints.map(({ kind }) => kind));
+  return [...new Set([...rules, ...hintKinds])].sort().join();
 }

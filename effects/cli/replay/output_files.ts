@@ -34,9 +34,9 @@ async function isDirectory(path: string): Promise<boolean> {
 }
 
 async function isOneOf(path: string, files: readonly string[]): Promise<boolean> {
-  const there = await Deno.realPath(path).catch(() => null);
-  if (there === null) return false;
-  for (const file of files) if (await Deno.realPath(file) === there) return true;
+  const realPath = await Deno.realPath(path).catch(() => null);
+  if (realPath === null) return false;
+  for (const file of files) if (await Deno.realPath(file) === realPath) return true;
   return false;
 }
 

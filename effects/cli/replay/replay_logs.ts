@@ -9,6 +9,7 @@ import {
   isOmission,
   LogSummary,
   MAX_PAYLOAD_BYTES,
+  type ReplayedLog,
 } from "../../logs/mod.ts";
 import type { SkippedFile } from "../../debugger/open/mod.ts";
 import { addSummary, emptySummary } from "../../describe/run_summary.ts";
@@ -21,7 +22,7 @@ import { type FoldedLog, formatLog, hasFindings, isBrief, toJson } from "./descr
 import { replayResultToJson } from "./describe_recordings.ts";
 import type { FoundInput } from "./options.ts";
 import { describeSummary, reasonRows, reasonsInOneRow } from "./replay_statistics.ts";
-import { conclude, type Outcome } from "./verdict.ts";
+import { conclude, type FailureReason, type Outcome } from "./verdict.ts";
 
 const MAX_LISTED_NODES = 12;
 
@@ -31,14 +32,14 @@ export async function replayLogs(
   output: Output,
   step?: Reducer,
 ): Promise<ExitCode> {
-  const began = performance.now();
+  const startedAt = performance.now();
   const logs = await foldFiles(files, skipped, step, output);
-  const seconds = (performance.now() - began) / 1000;
+  const seconds = (performance.now() - startedAt) / 1000;
   const total = emptySummary();
   for (const { story } of logs) addSummary(total, story.summary);
   const violations = logs.flatMap(({ report }) => report.violations);
   const hints = logs.flatMap(({ report }) => report.hints);
-  const end = conclude({ ...outcomeOfLogs(logs), skipped }, tolerance);
+  const conclusion = conclude({ ...outcomeOfLogs(logs), skipped }, tolerance);
   if (json) {
     output.out(
       JSON.stringify({
@@ -46,7 +47,7 @@ export async function replayLogs(
         recordings: logs.map(toJson),
         violations,
         hints,
-        ...end.json,
+        ...conclusion.json,
       }),
     );
   } else {
@@ -56,9 +57,11 @@ export async function replayLogs(
       : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
     const joining = describeJoining(logs.map(({ joining }) => joining));
     const failingFirst = logs.toSorted((a, b) => Number(hasFindings(b)) - Number(hasFindings(a)));
-    for (const line of [...joining, ...failingFirst.flatMap(formatLog), ...totals, ...end.lines]) output.out(line);
+    for (const line of [...joining, ...failingFirst.flatMap(formatLog), ...totals, ...conclusion.lines]) {
+      output.out(line);
+    }
   }
-  return end.code;
+  return conclusion.code;
 }
 
 function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
@@ -66,10 +69,14 @@ function outcomeOfLogs(logs: readonly FoldedLog[]): Omit<Outcome, "skipped"> {
   const objections = logs.reduce((sum, { story }) => sum + story.objections.count, 0);
   const messages = logs.reduce((sum, { report }) => sum + report.messages, 0);
   const broken = new Set(logs.flatMap(({ hostHints }) => hostHints));
-  const failures: Outcome["failures"][number][] = [];
-  if (rules.size > 0) failures.push(["violation", `the run breaks ${listInWords([...rules])}`]);
-  if (objections > 0) failures.push(["refused-input", `the reducer objects to ${many(objections, "input")}`]);
-  if (broken.size > 0) failures.push(["broken-contract", `the host breaks its contract (${[...broken].join(", ")})`]);
+  const failures: FailureReason[] = [];
+  if (rules.size > 0) failures.push({ cause: "violation", clause: `the run breaks ${listInWords([...rules])}` });
+  if (objections > 0) {
+    failures.push({ cause: "refused-input", clause: `the reducer objects to ${many(objections, "input")}` });
+  }
+  if (broken.size > 0) {
+    failures.push({ cause: "broken-contract", clause: `the host breaks its contract (${[...broken].join(", ")})` });
+  }
   return {
     failures,
     // Lost lines are the usual reason why other files are checked apart.
@@ -90,7 +97,7 @@ async function foldFiles(
   // Another reducer may read the commands.
   const maxPayloadBytes = step === undefined ? MAX_PAYLOAD_BYTES : Infinity;
   const emptyFiles = skipped.filter(({ isEmpty }) => isEmpty).map(({ file }) => file);
-  const folds: { readonly story: LogSummary; readonly active: Set<NodeId> }[] = [];
+  const folds: Fold[] = [];
   const hooksFor: HooksFor = (lines) => {
     const story = new LogSummary(lines);
     const active = new Set<NodeId>();
@@ -105,16 +112,33 @@ async function foldFiles(
     };
   };
   const { logs } = await checkLogFiles(files, output, { hooksFor, step, maxPayloadBytes, emptyFiles });
-  return logs.map(({ isRecorded, nodes: all, report, story: { disruptions, groups, joining, losses, names } }, i) => {
-    const nodes = [...all.values()].filter(({ id }) => disruptions !== undefined || folds[i].active.has(id));
-    const ids = report.isIllustration ? receiversIn(groups) : nodes.map(({ id }) => id);
-    const receivers = names.inText(describeNodes(ids));
-    const hostHints = groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind));
-    const { story } = folds[i];
-    const hasLosses = losses.length > 0;
-    const stopped = disruptions === undefined ? null : stoppedBy(disruptions);
-    return { name: report.file, hasLosses, stopped, isRecorded, joining, story, report, nodes, receivers, hostHints };
-  });
+  return logs.map((log, i) => toFoldedLog(log, folds[i]));
+}
+
+/** What the hooks collect while the reducer runs over one log. */
+interface Fold {
+  readonly story: LogSummary;
+  /** The nodes that took a step. */
+  readonly active: Set<NodeId>;
+}
+
+function toFoldedLog(log: ReplayedLog, { story, active }: Fold): FoldedLog {
+  const { isRecorded, report } = log;
+  const { disruptions, groups, joining, losses, names } = log.story;
+  const nodes = [...log.nodes.values()].filter(({ id }) => disruptions !== undefined || active.has(id));
+  const receiverIds = report.isIllustration ? receiversIn(groups) : nodes.map(({ id }) => id);
+  return {
+    name: report.file,
+    story,
+    isRecorded,
+    report,
+    joining,
+    nodes,
+    stopped: disruptions === undefined ? null : stoppedBy(disruptions),
+    receivers: names.inText(describeNodes(receiverIds)),
+    hostHints: groups.flatMap(({ result }) => result.hostHints.map(({ kind }) => kind)),
+    hasLosses: losses.length > 0,
+  };
 }
 
 function receiversIn(groups: readonly CheckedGroup[]): readonly NodeId[] {

@@ -5,7 +5,8 @@ import { type OpenRecording, openRecordings, remainingBytes } from "../../debugg
 import { addSummary, emptySummary, type RunSummary } from "../../describe/run_summary.ts";
 import type { CutEnd, Reducer } from "../../recording/mod.ts";
 import type { ExitCode } from "../exit_code.ts";
-import { type Output, type Progress, underProgressBar } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { type Progress, underProgressBar } from "../terminal/progress.ts";
 import {
   describeMissingFiles,
   describeUnfinished,
@@ -17,7 +18,7 @@ import {
 } from "./describe_recordings.ts";
 import type { FoundInput } from "./options.ts";
 import { describeSummary } from "./replay_statistics.ts";
-import { conclude, ONLY_STEPS_COMPARED, type Outcome } from "./verdict.ts";
+import { conclude, type FailureReason, ONLY_STEPS_COMPARED, type Outcome } from "./verdict.ts";
 
 /** Replays node recordings. `step` defaults to the core's reducer. */
 export async function replayNodes(
@@ -25,27 +26,27 @@ export async function replayNodes(
   output: Output,
   step?: Reducer,
 ): Promise<ExitCode> {
-  const say = (line: string): void => {
+  const printText = (line: string): void => {
     if (!json) output.out(line);
   };
-  const began = performance.now();
+  const startedAt = performance.now();
   const recordings = await openRecordings(files);
   const { replayed, total } = await underProgressBar(
     output,
     remainingBytes(recordings),
-    (bar) => replayAll(recordings, step, bar, say),
+    (bar) => replayAll(recordings, step, bar, printText),
   );
-  const seconds = (performance.now() - began) / 1000;
-  const open = unfinished ? [] : unfinishedRuns(replayed);
-  const end = conclude({ ...outcomeOfRecordings(replayed, open, total), skipped }, tolerance);
+  const seconds = (performance.now() - startedAt) / 1000;
+  const rejectedRuns = unfinished ? [] : unfinishedRuns(replayed);
+  const conclusion = conclude({ ...outcomeOfRecordings(replayed, rejectedRuns, total), skipped }, tolerance);
   if (json) {
     const result = replayResultToJson(replayed.map(withDetails), total, seconds);
-    output.out(JSON.stringify({ ...result, violations: [], ...end.json }));
+    output.out(JSON.stringify({ ...result, violations: [], ...conclusion.json }));
   }
-  for (const line of describeSummary(total, seconds)) say(line);
-  for (const cut of open) output.err(`error: ${describeUnfinished(cut)}`);
-  end.lines.forEach(say);
-  return end.code;
+  for (const line of describeSummary(total, seconds)) printText(line);
+  for (const cut of rejectedRuns) output.err(`error: ${describeUnfinished(cut)}`);
+  conclusion.lines.forEach(printText);
+  return conclusion.code;
 }
 
 function outcomeOfRecordings(
@@ -54,10 +55,15 @@ function outcomeOfRecordings(
   total: RunSummary,
 ): Omit<Outcome, "skipped"> {
   const differences = replayed.reduce((sum, { differences }) => sum + differences.length, 0);
-  const failures: Outcome["failures"][number][] = [];
-  if (differences > 0) failures.push(["reducer-differs", `the reducer differs in ${many(differences, "run")}`]);
+  const failures: FailureReason[] = [];
+  if (differences > 0) {
+    failures.push({ cause: "reducer-differs", clause: `the reducer differs in ${many(differences, "run")}` });
+  }
   if (unfinished.length > 0) {
-    failures.push(["unfinished-run", `the end record is missing in ${many(unfinished.length, "run")}`]);
+    failures.push({
+      cause: "unfinished-run",
+      clause: `the end record is missing in ${many(unfinished.length, "run")}`,
+    });
   }
   const omissions = replayed.flatMap(({ missing, name, summary: { leftOut, unreachable } }) => [
     ...missing > 0 ? [`${name}: ${describeMissingFiles(missing)}.`] : [],
@@ -77,7 +83,7 @@ async function replayAll(
   recordings: readonly OpenRecording[],
   step: Reducer | undefined,
   bar: Progress,
-  say: (line: string) => void,
+  printText: (line: string) => void,
 ): Promise<{ readonly replayed: readonly DetailedReplayResult[]; readonly total: RunSummary }> {
   const total = emptySummary();
   const replayed: DetailedReplayResult[] = [];
@@ -85,8 +91,8 @@ async function replayAll(
   for (const { name, records } of recordings) {
     const replay = new DetailedReplay(step);
     let missing = 0;
-    for await (const some of records(count)) {
-      for (const placed of some) {
+    for await (const batch of records(count)) {
+      for (const placed of batch) {
         if (placed.record.type === "Segment") missing += placed.record.missing ?? 0;
         replay.take(placed);
       }
@@ -95,13 +101,13 @@ async function replayAll(
     const { cuts, summary } = replay;
     addSummary(total, summary);
     const wrong: WrongStep[] = [];
-    for (const one of replay.wrong) {
-      wrong.push(withGuess(step === undefined ? one : await withExpected(one, records())));
+    for (const wrongStep of replay.wrong) {
+      wrong.push(withGuess(step === undefined ? wrongStep : await withExpected(wrongStep, records())));
     }
-    const one = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong, missing };
-    replayed.push(one);
+    const result = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong, missing };
+    replayed.push(result);
     bar.makeRoom();
-    for (const line of formatResult(one, recordings.length > 1)) say(line);
+    for (const line of formatResult(result, { isOneOfSeveral: recordings.length > 1 })) printText(line);
   }
   return { replayed, total };
 }

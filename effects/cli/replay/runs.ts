@@ -1,4 +1,5 @@
-// Loads the runs of one node into memory, and selects one of them.
+// Loads the runs of one node into memory, and selects one of them. A run is the part of a recording between a start of the
+// node and its end.
 import { describeWrongStep, DetailedReplay } from "../../debugger/edit/wrong_step.ts";
 import type { OpenRecording } from "../../debugger/open/mod.ts";
 import { type Reducer, type Run, RunCollector } from "../../recording/mod.ts";
@@ -12,11 +13,16 @@ export interface LoadedRecording {
   readonly runs: readonly Run[];
 }
 
-/** Reads the runs of one node. `verify` throws if the replay diverges. `progress` gets the bytes and steps read. */
+interface ReadOptions {
+  /** Whether to replay the steps, and to throw if they diverge from the recording. */
+  readonly verify: boolean;
+  /** Called with the bytes and steps read so far. */
+  readonly progress: (bytes: number, steps: number) => void | Promise<void>;
+}
+
 export async function readRuns(
   { name, records }: OpenRecording,
-  verify: boolean,
-  progress: (bytes: number, steps: number) => void | Promise<void>,
+  { verify, progress }: ReadOptions,
 ): Promise<LoadedRecording> {
   const collector = new RunCollector();
   const replay = new DetailedReplay();

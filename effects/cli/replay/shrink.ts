@@ -33,7 +33,8 @@ import { writeResult } from "./shrink_result.ts";
 /** Runs `shrink`. Exits with 1 if there is nothing to keep, and with 2 if the input is unreadable. */
 export async function shrinkRecordings(options: ShrinkOptions, output: Output): Promise<ExitCode> {
   const hasProperty = (options.check ?? options.with) !== undefined;
-  for (const line of await (hasProperty ? shrinkToProperty : shrinkToFindings)(options, output)) output.out(line);
+  const lines = hasProperty ? await shrinkToProperty(options, output) : await shrinkToFindings(options, output);
+  for (const line of lines) output.out(line);
   return 0;
 }
 
@@ -68,16 +69,16 @@ function checkOutputPath(out: string, recordings: readonly OpenRecording[]): voi
   if (out === "" || out.endsWith("/")) {
     throw new BadInput(`--out: "${out}" is a directory. Add a file name prefix, as in ${out}found.`);
   }
-  const found = resolve(out).replaceAll(sep, "/");
-  const over = recordings.flatMap(({ files }) => files).find((file) => {
+  const prefix = resolve(out).replaceAll(sep, "/");
+  const overwritten = recordings.flatMap(({ files }) => files).find((file) => {
     const path = resolve(file).replaceAll(sep, "/");
-    return path.startsWith(found) && /^(-\d+)?\.jsonl$/.test(path.slice(found.length));
+    return path.startsWith(prefix) && /^(-\d+)?\.jsonl$/.test(path.slice(prefix.length));
   });
-  if (over === undefined) return;
-  throw new BadInput(`${over}: this recording would be overwritten. Choose another name with --out.`);
+  if (overwritten === undefined) return;
+  throw new BadInput(`${overwritten}: this recording would be overwritten. Choose another name with --out.`);
 }
 
-/** A script, and for a cluster the timeline that it comes from. */
+/** A script is the list of a run's inputs. For a cluster, `timeline` is the run that it comes from. */
 interface Candidate {
   readonly script: Script;
   readonly timeline?: Timeline;
@@ -89,15 +90,18 @@ async function readCandidates(input: CommandInput, segment: number | undefined):
     const timeline = await input.timeline({ verify: false });
     return [{ script: scriptOfTimeline(timeline), timeline }];
   }
-  const recording = await input.runs(false);
+  const recording = await input.runs({ verify: false });
   const runs = segment === undefined ? recording.runs : [selectRun(recording, segment)];
   return runs.map((run) => ({ script: scriptOf(run) }));
 }
 
-/** Once the attempts on a cluster's literal script add up to this many steps, its run is shortened as a scenario instead. */
+/**
+ * Each attempt replays a whole script, which is slow for a long run. Once the attempts on a cluster's script add up to this
+ * many steps, `shortenRun` first looks for a shorter run with the same violation.
+ */
 const MAX_LITERAL_STEPS = 2_000_000;
 
-/** Ends the search in a literal script. */
+/** Thrown from the progress callback, to end a search that has reached `MAX_LITERAL_STEPS`. */
 class TooSlow extends Error {
   constructor(readonly tries: number) {
     super();
@@ -129,7 +133,7 @@ function shrinkCandidate(
   reducer: Reducer,
   budget: Budget,
 ): Shrunken | null {
-  const shrinkAfter = (given: Script, usedTries: number, maxSteps = Infinity): Shrunken | null => {
+  const shrinkScript = (given: Script, usedTries: number, maxSteps = Infinity): Shrunken | null => {
     let steps = 0;
     const found = shrink(given, property, {
       step: reducer,
@@ -143,14 +147,14 @@ function shrinkCandidate(
     });
     return found && { ...found, tries: usedTries + found.tries };
   };
-  if (timeline === undefined) return shrinkAfter(script, 0);
+  if (timeline === undefined) return shrinkScript(script, 0);
   try {
-    return shrinkAfter(script, 0, MAX_LITERAL_STEPS);
+    return shrinkScript(script, 0, MAX_LITERAL_STEPS);
   } catch (error) {
     if (!(error instanceof TooSlow)) throw error;
     const tries = new Tries(budget);
     tries.count = error.tries;
     const short = shortenRun(() => eventsOfTimeline(timeline), property, reducer, tries);
-    return (short && shrinkAfter(short, tries.count)) ?? shrinkAfter(script, tries.count);
+    return (short && shrinkScript(short, tries.count)) ?? shrinkScript(script, tries.count);
   }
 }

@@ -1,4 +1,6 @@
-// The last line of `shrink`: which test can show that the mistake in a log is fixed.
+// The last line of `shrink`, which tells the user how to test a fix of the mistake in a log. The best test is `rerun`, which
+// feeds the shrunk log to the user's host. It cannot show every mistake, and then the advice is `fuzzRaft`, or a check of
+// the storage or the state machine.
 import { eventsOfLog, type Target } from "../../debugger/mod.ts";
 import { type Findings, isFaultOfMachine, isFromRecorder, type Observation } from "../../logs/mod.ts";
 import { isPeerType } from "../../wire/message_table.ts";
@@ -17,7 +19,7 @@ interface Advice {
 }
 
 /** The mistakes in which a node restarts with other data than it had written. */
-const OF_STORED_DATA: readonly Observation["kind"][] = [
+const STORAGE_MISTAKES: readonly Observation["kind"][] = [
   "term-lost",
   "vote-lost",
   "entries-lost",
@@ -27,7 +29,7 @@ const OF_STORED_DATA: readonly Observation["kind"][] = [
   "restart-with-other-members",
 ];
 
-const OF_THE_TIMER: readonly Observation["kind"][] = [
+const TIMER_MISTAKES: readonly Observation["kind"][] = [
   "constant-random",
   "no-ticks-while-busy",
   "no-ticks-for-long",
@@ -40,9 +42,9 @@ const CHECK_STORAGE = "test your storage with checkStorage from /host";
 export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): Advice {
   const { log } = findings;
   if (!isFromRecorder(log.origin)) {
-    const storage = log.format === "raftfold" ? ` If a node has restarted, also ${CHECK_STORAGE}.` : "";
+    const storageNote = log.format === "raftfold" ? ` If a node has restarted, also ${CHECK_STORAGE}.` : "";
     const text = "Next: a log cannot be fed to this implementation. To test a fix, run it under fuzzRaft or fuzz " +
-      `(docs/guides/fuzz.md).${storage}`;
+      `(docs/guides/fuzz.md).${storageNote}`;
     return { test: "fuzz", text };
   }
   if (isFaultOfMachine(findings, group)) {
@@ -57,10 +59,16 @@ export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): A
       "Next: this is an operator's mistake, and needs no test. Give every node the same list of first voters.";
     return { test: "none", text };
   }
+  return adviceOnHost(hint, shrunk);
+}
+
+/** For a log of `recordLog` in which the host, its storage or its network is at fault. */
+function adviceOnHost(hint: Target["hint"], shrunk: Findings): Advice {
+  const mistake = hint?.finding.mistake;
   const states = shrunk.story.groups.flatMap(({ events }) => [...eventsOfLog(events, "logged")])
     .filter((event) => "state" in event);
   const lacksStart = states.some(({ state, type }) => type === "start" && state.id === mistake?.node && state.term > 0);
-  const obstacle = whyNoRerun(mistake, lacksStart);
+  const obstacle = whyNoRerun(mistake, { lacksStart });
   const test = obstacle === null ? "log" : "fuzz";
   const { files } = shrunk.story.joining;
   const hostTest = obstacle === null
@@ -74,27 +82,27 @@ export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): A
       `node must get a new id. If its disk was intact, ${bothTests}`;
     return { test: "none", text };
   }
-  if (mistake !== undefined && OF_STORED_DATA.includes(mistake.kind)) return { test, text: `Next: ${bothTests}` };
-  const sends = test === "log" && hint?.kind === "host-rule-3"
+  if (mistake !== undefined && STORAGE_MISTAKES.includes(mistake.kind)) return { test, text: `Next: ${bothTests}` };
+  const sendNote = test === "log" && hint?.kind === "host-rule-3"
     ? " If the mistake follows a failed send, let that send fail in the test too."
     : "";
-  const storage = states.some(({ state, type }) => type === "restart" || (type === "start" && state.term > 0))
+  const storageNote = states.some(({ state, type }) => type === "restart" || (type === "start" && state.term > 0))
     ? ` A node may have restarted with wrong data, so also ${CHECK_STORAGE}.`
     : "";
   // The log shows only the damage. With `startHost`, that leaves the network and the storage.
   if (mistake === undefined || isObjectionToPeer(mistake)) {
     const text = "Next: your network may have altered a message. Make sure that it delivers " +
-      `each message unchanged, and then replay a new recording.${storage} If you do not use startHost, also ${hostTest} (${GUIDE}).`;
+      `each message unchanged, and then replay a new recording.${storageNote} If you do not use startHost, also ${hostTest} (${GUIDE}).`;
     return { test, text };
   }
-  return { test, text: `Next: ${hostTest} (${GUIDE}).${sends}${storage}` };
+  return { test, text: `Next: ${hostTest} (${GUIDE}).${sendNote}${storageNote}` };
 }
 
-/** A clause. Null if `rerun` can repeat the mistake. */
-function whyNoRerun(mistake: Observation | undefined, lacksStart: boolean): string | null {
+/** Why `rerun` cannot repeat the mistake, as a clause. Null if it can. */
+function whyNoRerun(mistake: Observation | undefined, { lacksStart }: { readonly lacksStart: boolean }): string | null {
   if (mistake === undefined) return "no line of the log shows the host's mistake";
   const input = mistake.kind === "objection" ? mistake.input : null;
-  if (input === "Tick" || OF_THE_TIMER.includes(mistake.kind)) {
+  if (input === "Tick" || TIMER_MISTAKES.includes(mistake.kind)) {
     return "a test that feeds the log would repeat its ticks, whatever your timer does";
   }
   if (isObjectionToPeer(mistake)) return "the log shows the damage, but not the step that has caused it";

@@ -80,6 +80,7 @@ function chooseTarget(logs: readonly Findings[]): Target {
   );
 }
 
+/** Prefers a new, shorter run of the reducer with the same findings. Failing that, it selects lines of the original. */
 async function search(target: Target, context: ExcerptContext, tries: Tries): Promise<SearchResult> {
   let kind: SearchResult["kind"] = "excerpt";
   try {

@@ -1,7 +1,9 @@
-// Shows the progress of a search: as a bar in a terminal, and otherwise as an occasional line.
+// Shows the progress of `shrink`'s search: as a bar in a terminal, and otherwise as an occasional line, so that a long
+// search does not look stuck in a CI log.
 import { many } from "../../describe/describe.ts";
 import { terminalRenderer } from "../terminal/drawing.ts";
-import { type Output, underProgressBar } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { underProgressBar } from "../terminal/progress.ts";
 
 const LINE_INTERVAL_MS = 5_000;
 

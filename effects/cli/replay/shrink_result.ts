@@ -27,31 +27,25 @@ export async function writeResult(
   const { objection: { sentence }, script, tries } = found;
   const { check = "", json, module, out, to } = options;
   const runs = runsOfScript(script, reducer);
-  const other = options.with === undefined ? "" : relativeSpecifier(out, options.with);
+  const otherReducer = options.with === undefined ? "" : relativeSpecifier(out, options.with);
   const test = `${out}_test.ts`;
   const { core, tools } = importSpecifiers(relativeSpecifier(out, module));
-  const text = testOf(script, {
+  const testSource = testOf(script, {
     name: `found by shrinking: ${sentence}`,
     core,
-    reducer: form === "same" || other === "" ? core : other,
-    property: form === "same" ? other : relativeSpecifier(out, check),
+    reducer: form === "same" || otherReducer === "" ? core : otherReducer,
+    property: form === "same" ? otherReducer : relativeSpecifier(out, check),
     form,
     debugger: tools,
   });
   const files = to === "log"
-    ? [{
-      file: `${out}.jsonl`,
-      lines: Array.from(
-        writeLog(withFinalTicks([...eventsOfScript(script, reducer)], reducer ?? coreStep), { hasTimes: false }),
-        ({ text }) => text,
-      ),
-    }]
-    : [...runs].map(([id, some]) => ({
+    ? [{ file: `${out}.jsonl`, lines: logLinesOf(script, reducer) }]
+    : [...runs].map(([id, nodeRuns]) => ({
       file: runs.size === 1 ? `${out}.jsonl` : `${out}-${id}.jsonl`,
-      lines: linesOfRuns(some, reducer),
+      lines: linesOfRuns(nodeRuns, reducer),
     }));
   for (const { file, lines } of files) await writeFile(file, lines);
-  await writeFile(test, [text.trimEnd()]);
+  await writeFile(test, [testSource.trimEnd()]);
   const recordings = files.map(({ file }) => file);
   const inputs = script.lines.map((line) => [line.node, describeLine(line)] as const);
   if (json) return [JSON.stringify({ inputs, sentence, tries, recordings, test })];
@@ -61,6 +55,11 @@ export async function writeResult(
     ...inputs.map(([node, input]) => `  ${node} ← ${input}`),
     `${to === "log" ? "Log" : "Recordings"}: ${recordings.join(", ")}; test: ${test}`,
   ];
+}
+
+function logLinesOf(script: Shrunken["script"], reducer: ShrinkTarget["reducer"]): readonly string[] {
+  const events = withFinalTicks([...eventsOfScript(script, reducer)], reducer ?? coreStep);
+  return Array.from(writeLog(events, { hasTimes: false }), ({ text }) => text);
 }
 
 /** The import specifiers of the core and the debugger in the package or directory `module`. */

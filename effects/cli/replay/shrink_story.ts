@@ -1,4 +1,4 @@
-// Describes each line of a shrunken log, or quotes it.
+// Describes the result of `shrink` line by line. A run that the reducer can repeat is told in words, and any other is quoted.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -23,8 +23,8 @@ export function quoteLines(files: readonly LogFile[]): readonly string[] {
 /** One sentence for each line, in the order of events. */
 export function describeLines({ story: { groups, locate } }: Findings): readonly string[] {
   const events = groups.flatMap(({ events }) => [...eventsOfLog(events, "logged")]);
-  return [...groupBy(events, ({ line }) => line)].map(([line, own]) =>
-    `line ${locate(line).line}: ${describeEvents(own)}`
+  return [...groupBy(events, ({ line }) => line)].map(([line, eventsOfLine]) =>
+    `line ${locate(line).line}: ${describeEvents(eventsOfLine)}`
   );
 }
 

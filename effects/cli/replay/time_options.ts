@@ -1,4 +1,5 @@
-// Resolves `--at`, `--from` and `--to` to a time range in a recording.
+// Resolves `--at`, `--from` and `--to` to a time range within the "extent", the period that the recordings cover. A time
+// stands for a range as wide as its precision, so "00:46" is a whole minute.
 import {
   formatDate,
   formatExtent,
@@ -118,11 +119,16 @@ function outOfRangeError(text: string, extent: TimeRange, option: string): NotFo
   return new NotFound(`${option}: ${text} is not in these recordings, which run ${formatExtent(extent)}${hint}.`);
 }
 
+/** The whole-hour offsets from "-12:00" to "+14:00", without zero. */
+const UTC_OFFSETS = Array.from({ length: 27 }, (_, i) => i - 12)
+  .filter((hours) => hours !== 0)
+  .map((hours) => `${hours < 0 ? "-" : "+"}${String(Math.abs(hours)).padStart(2, "0")}:00`);
 /** Suggests a UTC offset if exactly one puts the time inside the recordings. */
 function offsetHint(text: string, extent: TimeRange): string {
-  if (/[+-]\d\d:?\d\d\s*$|Z\s*$/i.test(text)) return "";
-  const offsets = Array.from({ length: 27 }, (_, i) => i - 12).filter((hours) => hours !== 0)
-    .map((hours) => `${hours < 0 ? "-" : "+"}${String(Math.abs(hours)).padStart(2, "0")}:00`)
-    .filter((offset) => parseTimes(`${text.trim()}${offset}`).some((time) => matchingRanges(time, extent).length > 0));
+  const hasOffset = /[+-]\d\d:?\d\d\s*$|Z\s*$/i.test(text);
+  if (hasOffset) return "";
+  const offsets = UTC_OFFSETS.filter((offset) =>
+    parseTimes(`${text.trim()}${offset}`).some((time) => matchingRanges(time, extent).length > 0)
+  );
   return offsets.length === 1 ? `: did you mean ${text.trim()}${offsets[0]}` : "";
 }

@@ -1,4 +1,5 @@
-// The last line of `replay`, and the exit code that goes with it.
+// The last line of `replay`, and the exit code that goes with it. A check has failed, has passed, or is incomplete: it found
+// nothing wrong, but could not look at everything. The options decide whether an incomplete check exits with 0.
 import { many } from "../../describe/describe.ts";
 import type { LogReport, Omission, VerdictCause } from "../../logs/mod.ts";
 import type { SkippedFile } from "../../debugger/open/mod.ts";
@@ -10,10 +11,15 @@ import type { ExitCode } from "../exit_code.ts";
 /** Why a run of `replay` has not passed. Only recordings have the last two. */
 export type Cause = VerdictCause | "reducer-differs" | "unfinished-run";
 
+export interface FailureReason {
+  readonly cause: Cause;
+  /** Follows "failed:" in the verdict. */
+  readonly clause: string;
+}
+
 /** What a run of `replay` has found in all its files. */
 export interface Outcome {
-  /** Why it has failed, each with a clause. */
-  readonly failures: readonly (readonly [cause: Cause, text: string])[];
+  readonly failures: readonly FailureReason[];
   /** What it has not checked, as sentences, and the kinds of those omissions. */
   readonly omissions: readonly string[];
   readonly omissionKinds: readonly Omission[];
@@ -55,24 +61,24 @@ export function conclude(outcome: Outcome, { allowMissing = false, strict = fals
   const reasons = [...unread.map(({ file, reason }) => `${file} was not checked: ${reason}.`), ...omissions];
   const kinds = new Set<Omission>([...omissionKinds, ...unread.map(omissionOfFile)]);
   const lacksLines = !allowMissing && [...kinds].some((kind) => kind !== "limited-format");
-  const verdict = failures.length > 0 ? "failed" : reasons.length > 0 ? "incomplete" : "passed";
+  let verdict: LogReport["verdict"] = "passed";
+  if (failures.length > 0) verdict = "failed";
+  else if (reasons.length > 0) verdict = "incomplete";
   const others = reasons.length > 1 ? ` replay --json lists ${many(reasons.length - 1, "more reason")}.` : "";
   const headline = {
-    failed: `failed: ${listInWords(failures.map(([, text]) => text))}.`,
+    failed: `failed: ${listInWords(failures.map(({ clause }) => clause))}.`,
     incomplete: `incomplete. ${reasons[0]}${others}`,
     passed: `passed. ${success}`,
   }[verdict];
-  const sentences = [
-    headline,
-    ...verdict === "incomplete" && lacksLines ? [ALLOW_MISSING] : [],
-    ...scope === undefined ? [] : [scope],
-  ];
+  const sentences = [headline];
+  if (verdict === "incomplete" && lacksLines) sentences.push(ALLOW_MISSING);
+  if (scope !== undefined) sentences.push(scope);
   return {
     code: verdict === "failed" || lacksLines || (strict && kinds.has("limited-format")) ? 1 : 0,
     lines: ["", ...describeSkipped(skipped), `Verdict: ${escapeControls(sentences.join(" "))}`],
     json: {
       verdict,
-      causes: [...failures.map(([cause]) => cause), ...kinds],
+      causes: [...failures.map(({ cause }) => cause), ...kinds],
       ...reasons.length > 0 && { incompleteBecause: reasons },
       ...skipped.length > 0 && { skippedFiles: skipped.map(({ file, reason }) => ({ file, reason })) },
     },
@@ -85,12 +91,10 @@ function omissionOfFile({ isEmpty }: SkippedFile): Omission {
 
 /** One line for each reason. */
 export function describeSkipped(skipped: readonly SkippedFile[]): readonly string[] {
-  return [...groupBy(skipped, ({ reason }) => reason)].map(([reason, own]) => {
-    const names = own.slice(0, MAX_LISTED).map(({ file }) => file);
-    const more = own.length > MAX_LISTED ? [`${own.length - MAX_LISTED} more`] : [];
-    return `Not checked: ${listInWords([...names, ...more])} (${own.length > 1 ? "for each, " : ""}${reason}).`.replace(
-      /\p{C}/gu,
-      " ",
-    );
+  return [...groupBy(skipped, ({ reason }) => reason)].map(([reason, files]) => {
+    const names = files.slice(0, MAX_LISTED).map(({ file }) => file);
+    const more = files.length > MAX_LISTED ? [`${files.length - MAX_LISTED} more`] : [];
+    const line = `Not checked: ${listInWords([...names, ...more])} (${files.length > 1 ? "for each, " : ""}${reason}).`;
+    return line.replace(/\p{C}/gu, " "); // a file name may have control characters
   });
 }

@@ -12,7 +12,8 @@ import { SegmentDecoder } from "../../recording/mod.ts";
 import { newestSegments, serveViewer, type ViewerServer } from "../../debugger/viewer/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { ExitCode } from "../exit_code.ts";
-import type { Output, Progress } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import type { Progress } from "../terminal/progress.ts";
 import { listenForSignals } from "../terminal/signals.ts";
 import { openInput } from "./input.ts";
 import type { ViewOptions } from "./options.ts";
@@ -80,8 +81,8 @@ async function readAll(recordings: readonly OpenRecording[], bar: Progress): Pro
   const count = { bytes: 0 };
   let steps = 0;
   for (const { records } of recordings) {
-    for await (const some of records(count)) {
-      for (const { record } of some) if (record.type === "Steps") steps += record.messages.length;
+    for await (const batch of records(count)) {
+      for (const { record } of batch) if (record.type === "Steps") steps += record.messages.length;
       await bar.update(count.bytes, steps);
     }
   }

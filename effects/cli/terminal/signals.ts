@@ -12,16 +12,16 @@ export interface Signals {
 const SIGNALS: readonly Deno.Signal[] = ["SIGINT", "SIGTERM"];
 
 /**
- * Listens for Ctrl-C and SIGTERM, and calls `again` when the same signal is repeated. Neither another signal nor an
+ * Listens for Ctrl-C and SIGTERM, and calls `onRepeat` when the same signal is repeated. Neither another signal nor an
  * immediate duplicate counts, because a parent process may forward a signal that this process has also received.
  */
-export function listenForSignals(again: () => void = () => {}): Signals {
+export function listenForSignals(onRepeat: () => void = () => {}): Signals {
   const first = Promise.withResolvers<Deno.Signal>();
-  const listeners = SIGNALS.map((signal) => {
+  const removers = SIGNALS.map((signal) => {
     let firstAt: number | undefined;
     const listener = (): void => {
       firstAt ??= performance.now();
-      if (performance.now() - firstAt >= DUPLICATE_SIGNAL_MS) return again();
+      if (performance.now() - firstAt >= DUPLICATE_SIGNAL_MS) return onRepeat();
       first.resolve(signal);
     };
     Deno.addSignalListener(signal, listener);
@@ -32,7 +32,7 @@ export function listenForSignals(again: () => void = () => {}): Signals {
     first: first.promise,
     close() {
       unwatch();
-      listeners.forEach((remove) => remove());
+      removers.forEach((remove) => remove());
     },
   };
 }

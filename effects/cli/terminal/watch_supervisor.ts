@@ -10,54 +10,55 @@ import type { Option } from "fp-ts/lib/Option.js";
 export const SUPERVISOR_PID_VARIABLE = "RAFTFOLD_STARTER";
 
 const POLL_INTERVAL_MS = 500;
+const NEEDED_PERMISSIONS = ["env", "read", "run"] as const;
 
-/** Calls `gone` when the supervising process has exited. Returns a function that stops watching. */
-export function watchSupervisor(gone: () => void): () => void {
-  const starter = findSupervisor();
-  if (O.isNone(starter)) return () => {};
+/** The formats of `/proc/PID/stat`, and of the output of `runPs`. */
+const PROC_STAT = /^\d+ \((?<name>.*)\) \S+ (?<parent>\d+) (?<group>\d+)/s;
+const PS_LINE = /^\s*(?<parent>\d+)\s+(?<group>\d+)\s+(?<name>.*)/;
+
+/** Calls `onExit` when the supervising process has exited. Returns a function that stops watching. */
+export function watchSupervisor(onExit: () => void): () => void {
+  const supervisor = findSupervisor();
+  if (O.isNone(supervisor)) return () => {};
   const timer = setInterval(() => {
-    if (processExists(starter.value)) return;
+    if (processExists(supervisor.value)) return;
     clearInterval(timer);
-    gone();
+    onExit();
   }, POLL_INTERVAL_MS);
   return () => clearInterval(timer);
 }
 
 function findSupervisor(): Option<number> {
-  if (!["env", "read", "run"].every((name) => isGranted(name as "env" | "read" | "run"))) return O.none;
-  const named = Number(Deno.env.get(SUPERVISOR_PID_VARIABLE));
-  if (named > 0) return O.some(named);
+  if (!NEEDED_PERMISSIONS.every(isGranted)) return O.none;
+  const configuredPid = Number(Deno.env.get(SUPERVISOR_PID_VARIABLE));
+  if (configuredPid > 0) return O.some(configuredPid);
   return Deno.env.has("npm_command") ? findNpmAncestor() : O.none;
 }
 
-function isGranted(name: "env" | "read" | "run"): boolean {
+function isGranted(name: typeof NEEDED_PERMISSIONS[number]): boolean {
   return Deno.permissions.querySync({ name }).state === "granted";
 }
 
 /** Finds the nearest npm ancestor in this process group. A process in a group of its own is meant to outlive npm. */
 function findNpmAncestor(): Option<number> {
-  let own: string | null = null;
-  for (let at = Deno.pid; at > 1;) {
-    const found = processInfo(at);
-    if (found === undefined) return O.none;
-    own ??= found.group;
-    if (found.group !== own) return O.none;
-    if (found.name.startsWith("npm")) return O.some(at);
-    at = Number(found.parent);
+  let ownGroup: string | null = null;
+  let pid = Deno.pid;
+  while (pid > 1) {
+    const info = processInfo(pid);
+    if (info === undefined) return O.none;
+    ownGroup ??= info.group;
+    if (info.group !== ownGroup) return O.none;
+    if (info.name.startsWith("npm")) return O.some(pid);
+    pid = Number(info.parent);
   }
   return O.none;
 }
 
 /** Returns a process's parent, group and name, or undefined if it has exited or the platform cannot list processes. */
 function processInfo(pid: number): Record<string, string> | undefined {
-  const [pattern, read] = Deno.build.os === "linux"
-    ? [
-      /^\d+ \((?<name>.*)\) \S+ (?<parent>\d+) (?<group>\d+)/s,
-      () => Deno.readTextFileSync(`/proc/${pid}/stat`),
-    ] as const
-    : [/^\s*(?<parent>\d+)\s+(?<group>\d+)\s+(?<name>.*)/, () => runPs(pid)] as const;
   try {
-    return pattern.exec(read())?.groups;
+    if (Deno.build.os === "linux") return PROC_STAT.exec(Deno.readTextFileSync(`/proc/${pid}/stat`))?.groups;
+    return PS_LINE.exec(runPs(pid))?.groups;
   } catch {
     return undefined;
   }

@@ -1,4 +1,5 @@
-// The options of `explore`.
+// The options of `explore`. Most are bounds on the state space: how often each kind of event may occur in one execution.
+// They load without the command, for `--help`.
 import { PRESETS } from "../../testing/explore/presets.ts";
 import { flag, json, negatedFlag, optional, type ValuesOf } from "../parameter.ts";
 import { integer, oneOf, positive, text } from "../option_parsers.ts";

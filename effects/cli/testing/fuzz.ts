@@ -9,7 +9,8 @@ import { countSeeds } from "../../testing/sim/plan/seeds.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { ValuesOf } from "../parameter.ts";
 import { terminalRenderer } from "../terminal/drawing.ts";
-import { type Output, withProgress } from "../terminal/output.ts";
+import type { Output } from "../terminal/output.ts";
+import { withProgress } from "../terminal/progress.ts";
 import type { fuzzOptions } from "./fuzz_options.ts";
 import { formatCount } from "./report.ts";
 
@@ -18,6 +19,7 @@ type Options = ValuesOf<typeof fuzzOptions>;
 /** The time between two lines of progress, where no bar can be drawn. */
 const PROGRESS_LINE_MS = 30_000;
 
+/** Runs `fuzz`. Exits with 0 if every seed passes, 1 at the first that fails, and 2 if the program cannot be driven. */
 export function fuzz(options: Options, output: Output): TaskEither<Problem, ExitCode> {
   const { seeds, ...others } = options;
   const plan = seeds === undefined ? planOf() : { listed: seeds, added: [] };
@@ -33,13 +35,7 @@ export function fuzz(options: Options, output: Output): TaskEither<Problem, Exit
           : printProgress(output, total, program);
         try {
           const summary = await fuzzSubject(program, others, onRun, plan).finally(() => bar.stop());
-          const lines = [
-            ...summary.unchecked.map((gap) => `Partial check: ${gap}`),
-            summary.coverage,
-            `${many(summary.seeds, "seed")} passed, with ${formatCount(summary.messages)} messages ` +
-            `and elections of about ${summary.electionMs} ms.`,
-          ];
-          output.out(options.json ? JSON.stringify({ good: true, ...summary }) : lines.join("\n"));
+          output.out(options.json ? JSON.stringify({ good: true, ...summary }) : describeSuccess(summary));
           return 0;
         } catch (error) {
           if (!(error instanceof FuzzFailure)) throw error;
@@ -50,6 +46,16 @@ export function fuzz(options: Options, output: Output): TaskEither<Problem, Exit
         }
       }),
   );
+}
+
+function describeSuccess(
+  { coverage, electionMs, messages, seeds, unchecked }: Awaited<ReturnType<typeof fuzzSubject>>,
+): string {
+  return [
+    ...unchecked.map((gap) => `Partial check: ${gap}`),
+    coverage,
+    `${many(seeds, "seed")} passed, with ${formatCount(messages)} messages and elections of about ${electionMs} ms.`,
+  ].join("\n");
 }
 
 /** Prints a line at intervals, also within a long run. Returns the function to call after each run. */
@@ -81,22 +87,22 @@ async function reportFailure(
 ): Promise<void> {
   const { log, message, rule, seed } = failure;
   const printed = PROGRAM_OUTPUTS.get(failure) ?? "";
-  let stderr: string | undefined;
-  let file: string | null = null;
+  let stderrFile: string | undefined;
+  let logFile: string | null = null;
   try {
     const path = out ?? await Deno.makeTempFile({ prefix: `raftfold-seed-${seed}-`, suffix: ".log" });
     await Deno.writeTextFile(path, log);
-    file = path;
-    if (printed !== "" && (await Deno.lstat(path)).isFile) stderr = await saveOutput(path, seed, printed);
+    logFile = path;
+    if (printed !== "" && (await Deno.lstat(path)).isFile) stderrFile = await saveOutput(path, seed, printed);
   } catch (error) {
-    const what = file === null ? "log" : "program's output";
+    const what = logFile === null ? "log" : "program's output";
     output.err(`error: cannot save the ${what} (${reasonOf(error)}). Choose another file with --out.`);
   }
-  if (json) return output.out(JSON.stringify({ good: false, seed, rule, message, log: file, stderr }));
+  if (json) return output.out(JSON.stringify({ good: false, seed, rule, message, log: logFile, stderr: stderrFile }));
   output.out(message);
-  if (stderr !== undefined) output.out(`The program's own output of this run: ${stderr}`);
+  if (stderrFile !== undefined) output.out(`The program's own output of this run: ${stderrFile}`);
   const purpose = UNREPEATABLE.has(failure) ? "To try it again" : "To repeat it";
-  output.out(`${purpose}, use --seeds ${seed}.${file === null ? "" : ` replay and view open its log: ${file}`}`);
+  output.out(`${purpose}, use --seeds ${seed}.${logFile === null ? "" : ` replay and view open its log: ${logFile}`}`);
 }
 
 const OUTPUT_HEADER = "# raftfold fuzz: the program's standard error in seed";

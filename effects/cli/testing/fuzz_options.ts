@@ -1,4 +1,4 @@
-// The parameters of `fuzz`.
+// The parameters of `fuzz`. They load without the command, for `--help`.
 import { DIRECTED_SEEDS } from "../../testing/fuzz/directed/moves.ts";
 import { SCRIPTED_SEEDS } from "../../testing/fuzz/directed/scripts.ts";
 import { FUZZ_FAULTS } from "../../testing/fuzz/schedule.ts";

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import { members } from "../../../effects/cli/cluster/options.ts";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
-import { settingsOf } from "../../../effects/cli/cluster/serve.ts";
+import { settingsOf } from "../../../effects/cli/cluster/serve_settings.ts";
 import { logLimitOf, nodeSettings, place, segmentBytesOf } from "../../../effects/kv/serve/raftkv_node.ts";
 import type { RaftKvSettings } from "../../../effects/kv/serve/settings.ts";
 import { memoryStore } from "../../../effects/kv/store/memory_store.ts";

@@ -1,7 +1,8 @@
 /** `start` keeps the nodes of a cluster running. */
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import { type ChildNode, type NodeExit, Supervisor } from "../../../effects/cli/cluster/start.ts";
+import { Supervisor } from "../../../effects/cli/cluster/supervisor.ts";
+import type { ChildNode, NodeExit } from "../../../effects/cli/cluster/child_node.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 
 /** A child node controlled by the test. */

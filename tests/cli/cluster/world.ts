@@ -4,7 +4,7 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import { serveCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
-import { settingsOf } from "../../../effects/cli/cluster/serve.ts";
+import { settingsOf } from "../../../effects/cli/cluster/serve_settings.ts";
 import type { CapturedOutput } from "../captured_output.ts";
 import type { KvAnswer, KvCommand } from "../../../effects/kv/mod.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";

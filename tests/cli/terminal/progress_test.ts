@@ -1,7 +1,7 @@
 /** A bar shows rate and time left, on a terminal only, and only for work that takes longer than two seconds. */
 import { assertEquals } from "@std/assert";
 import { CapturedOutput } from "../captured_output.ts";
-import { Progress } from "../../../effects/cli/terminal/output.ts";
+import { Progress } from "../../../effects/cli/terminal/progress.ts";
 import { DrawnBars } from "./drawn_bars.ts";
 
 function progressOn(drawing: DrawnBars, terminal: boolean, total: number): Progress {

@@ -2,7 +2,7 @@ import { assert, assertEquals, assertMatch, assertNotMatch, assertStringIncludes
 import { describe, it } from "@std/testing/bdd";
 import { LANDING } from "../../support/tiers.ts";
 import manifest from "../../../deno.json" with { type: "json" };
-import { status } from "../../../effects/cli/cluster/doctor.ts";
+import { status } from "../../../effects/cli/cluster/status.ts";
 import { memoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { ClusterStatus } from "../../../effects/runtime/status/cluster_status.ts";
 import { left, right } from "../../support/either.ts";

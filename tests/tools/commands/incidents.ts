@@ -14,7 +14,8 @@ import { describeExpectedFinding, type ExpectedFinding } from "../incidents/expe
 import { selfCommand } from "../../../effects/testing/processes/self_command.ts";
 import { MAX_SEED } from "../../../effects/testing/sim/plan/seeds.ts";
 import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
-import { type Output, withProgress } from "../../../effects/cli/terminal/output.ts";
+import type { Output } from "../../../effects/cli/terminal/output.ts";
+import { withProgress } from "../../../effects/cli/terminal/progress.ts";
 import type { IncidentsOptions } from "./options.ts";
 import { commandLine, table } from "../../../effects/cli/testing/report.ts";
 

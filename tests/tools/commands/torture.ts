@@ -19,7 +19,8 @@ import { type JobTrial, measureJobFailover, measureLoneStart } from "../trials/l
 import { hasPassed, type OutcomeCounts, type TrialReport } from "../trials/report.ts";
 import { runTrial, type TrialOptions } from "../trials/trial.ts";
 import { type ExitCode, Failure } from "../../../effects/cli/exit_code.ts";
-import { type Output, type Progress, withProgress } from "../../../effects/cli/terminal/output.ts";
+import type { Output } from "../../../effects/cli/terminal/output.ts";
+import { type Progress, withProgress } from "../../../effects/cli/terminal/progress.ts";
 import { listenForSignals } from "../../../effects/cli/terminal/signals.ts";
 import type { FailoverCommandOptions, TortureOptions } from "./options.ts";
 import { commandLine, faultRows, formatCount, table } from "../../../effects/cli/testing/report.ts";
