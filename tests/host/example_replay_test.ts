@@ -29,14 +29,11 @@ interface Envelope {
   readonly from: number;
   readonly to: number;
   readonly term: number;
-  readonly granted?: boolean;
 }
 
 /** Receives the nodes' messages in place of their peers, and passes on those that `allows` accepts. */
 class Relay implements AsyncDisposable {
   allows: (message: Envelope) => boolean = () => false;
-  /** The pre-votes between nodes 1 and 3, by "FROM>TO". It arrives again for each later request. */
-  readonly preVotes = new Map<string, string>();
   readonly #server: Deno.HttpServer<Deno.NetAddr>;
   readonly #open = new Map<WebSocket, Promise<unknown>>();
   readonly #toNodes = new Map<number, WebSocket>();
@@ -61,15 +58,8 @@ class Relay implements AsyncDisposable {
 
   #forward(text: string): void {
     const message: Envelope = JSON.parse(text);
-    const { from, granted, to, type } = message;
-    if (type === "RequestPreVoteResponse" && granted && from !== 2) this.preVotes.set(`${from}>${to}`, text);
-    const preVote = type === "RequestPreVote" ? this.preVotes.get(`${to}>${from}`) : undefined;
-    if (preVote !== undefined) this.#send(from, preVote);
-    if (this.allows(message)) this.#send(to, text);
-  }
-
-  #send(to: number, text: string): void {
-    const socket = this.#socketTo(to);
+    if (!this.allows(message)) return;
+    const socket = this.#socketTo(message.to);
     if (socket.readyState === WebSocket.OPEN) socket.send(text);
     else socket.addEventListener("open", () => socket.send(text));
   }
@@ -92,6 +82,8 @@ class Processes implements AsyncDisposable {
   readonly cwd = tempDirectory();
   readonly relay = new Relay(freeAddresses(3));
   readonly #running = new Map<number, Deno.ChildProcess>();
+  /** The term of the first leader. */
+  #term = 0;
 
   start(id: number, ...flags: readonly string[]): void {
     const ownPort = this.relay.addresses[id - 1].split(":")[1];
@@ -121,22 +113,32 @@ class Processes implements AsyncDisposable {
     });
   }
 
-  /** A founder campaigns only with the pre-votes of all others, so nodes 1 and 3 exchange theirs before either has voted. */
-  async startAll(): Promise<void> {
-    this.relay.allows = ({ from, to, type }) => type === "RequestPreVote" && from !== 2 && to !== 2;
+  /** A new cluster needs all its founders. This lets them elect a leader, and cuts the network once all have its first entry. */
+  async found(): Promise<void> {
+    const followers = new Set<number>();
+    this.relay.allows = ({ from, term, type }) => {
+      if (followers.size === 2) return false;
+      if (type !== "AppendResponse") return true;
+      if (term !== this.#term) followers.clear();
+      this.#term = term;
+      followers.add(from);
+      return true;
+    };
     for (const id of IDS) this.start(id, "--new");
-    await waitFor("the pre-votes of nodes 1 and 3", () => this.relay.preVotes.size === 2);
+    await waitFor("the first entry on all nodes", () => followers.size === 2);
   }
 
-  /** Lets only `candidate` campaign, in term 1, with node 2 as its voter. Returns the line in which it receives `answer`. */
+  /** Lets only `candidate` campaign, in the second term, with node 2 as its voter. Returns the line in which it receives `answer`. */
   askNode2(candidate: number, answer: RegExp): Promise<number> {
+    const nextTerm = this.#term + 1;
+    const isAnswer = (line: string) => answer.test(line) && line.includes(`"term":${nextTerm},`);
     this.relay.allows = ({ from, term, to, type }) =>
       /^Request(Pre)?Vote$/.test(type)
-        ? from === candidate && to === 2 && term === 1
+        ? from === candidate && to === 2 && term === nextTerm
         : /VoteResponse$/.test(type) && from === 2 && to === candidate;
     return waitFor(`the answer of node 2 to node ${candidate}`, async () => {
       const log = await Deno.readTextFile(`${this.cwd}/logs/node-${candidate}.jsonl`).catch(() => "");
-      return log.split("\n").findIndex((line) => answer.test(line)) + 1 || null;
+      return log.split("\n").findIndex(isAnswer) + 1 || null;
     });
   }
 
@@ -169,7 +171,7 @@ const REFUSAL = /VoteResponse","from":2,.*"granted":false/;
 
 releaseTest("the logs of three processes that are killed and restarted pass as one run", async () => {
   await using processes = new Processes();
-  await processes.startAll();
+  await processes.found();
   await processes.askNode2(1, VOTE);
   await processes.kill(2);
   processes.start(2);
@@ -195,7 +197,7 @@ releaseTest("the logs of three processes that are killed and restarted pass as o
 
 releaseTest("the same logs fail at the second vote, once a node forgets its first one", async () => {
   await using processes = new Processes();
-  await processes.startAll();
+  await processes.found();
   const firstVote = await processes.askNode2(1, VOTE);
   await processes.kill(2);
   await forgetVote(`${processes.cwd}/node-2.jsonl`);

@@ -26,20 +26,15 @@ releaseTest("on Express with its defaults, a burst, a command of 2 MB and a snap
     const response = fetch(`http://127.0.0.1:${server.address().port}/${to}`, init);
     statuses.push(response.then(async (response) => (await response.text(), response.status)));
   };
-  const storages = [1, 2, 3].map(() => memoryHostStorage());
   const start = async (id: number) => {
     // Each tick is late by as much as a busy machine delays the messages, because all nodes share one thread.
-    const options = { voters: [1, 2, 3], send, machine: TEXT_MACHINE, forward: true, maxMessageBytes: 100_000 };
-    hosts.set(id, await startHost({ ...options, id, storage: storages[id - 1] }));
+    const options = { voters: [1, 2], send, machine: TEXT_MACHINE, forward: true, maxMessageBytes: 100_000 };
+    hosts.set(id, await startHost({ ...options, id, storage: memoryHostStorage() }));
     return hosts.get(id)!;
   };
   const patiently = { timeoutMs: 60_000 };
   try {
     const pair = [await start(1), await start(2)];
-    // A new cluster needs all its founders. The third then stops, and misses all commands.
-    const founder = await start(3);
-    right(await founder.read(patiently));
-    await founder.close();
     for (const host of pair) {
       (await Promise.all(Array.from({ length: 1_000 }, () => host.propose('"é'.repeat(250), patiently)))).forEach(
         right,
@@ -50,6 +45,8 @@ releaseTest("on Express with its defaults, a burst, a command of 2 MB and a snap
         right(await one.takeSnapshot(patiently));
       }
     }
+    const leader = hosts.get(right(await pair[0].waitForLeader(patiently)).id)!;
+    right(await leader.changeMembers({ addLearners: [3] }, patiently));
     const late = await start(3);
     const state = right(await late.read(patiently));
     assertEquals([state.length, state === pair[1].state], [5e6, true]);
