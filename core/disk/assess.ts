@@ -37,6 +37,7 @@ export interface MemberReport {
   readonly applied: number;
 }
 
+/** What this node knows when it assesses the disks. */
 export interface DiskObservation {
   readonly now: number;
   readonly self: NodeId;
@@ -50,6 +51,7 @@ export interface DiskObservation {
   readonly reports: ReadonlyMap<NodeId, MemberReport>;
 }
 
+/** One measurement of a member's volume, with what follows from it. */
 export interface Sample {
   readonly id: NodeId;
   readonly space: Space;
@@ -58,6 +60,7 @@ export interface Sample {
   readonly writtenBytes: number;
   /** The value of `writtenBytes` at which the volume reaches the mark for bursts. */
   readonly burstLimit: number;
+  /** Whether the volume is below its reserve, or has not yet risen to the mark at which writes resume. */
   readonly isFull: boolean;
   /** This node's commit index when the sample arrived, and when the previous one did. */
   readonly commit: number;
@@ -89,22 +92,28 @@ export function assessDisks(before: DiskVerdict, seen: DiskObservation): DiskVer
   const excused: NodeId[] = [];
   const outdated: NodeId[] = [];
   let limit: Sample | undefined;
-  let isTight = false;
   for (const [id, sample] of samples) {
-    const duty = dutyOf(sample, before.excused.includes(id), samples, seen);
-    isTight ||= !isAmple(sample.disk);
+    const duty = dutyOf(sample, before, samples, seen);
     if (sample.isFull && duty === "needed") full.push(id);
     if (sample.isFull && duty === "spare") excused.push(id);
     // A leader cannot postpone its own entries, so its disk counts until it has a successor.
     if (duty !== "needed" && id !== seen.leader) continue;
     if (limit === undefined || sample.burstLimit < limit.burstLimit) limit = sample;
-    const room = sample.burstLimit - sample.writtenBytes;
-    if (id !== seen.self && seen.writtenBytes - sample.writtenBytes > room * REFRESH_SHARE) outdated.push(id);
+    if (id !== seen.self && isOutdated(sample, seen)) outdated.push(id);
   }
-  // While all disks are ample, time changes only which members count as silent.
-  let quietMs = isTight || outdated.length > 0 ? 0 : Infinity;
-  for (const { silentMs } of seen.reports.values()) quietMs = Math.min(quietMs, MAX_SILENCE_MS - silentMs);
-  return { samples, full, excused, limit, outdated, nextAt: seen.now + quietMs };
+  const isTight = [...samples.values()].some(({ disk }) => !isAmple(disk));
+  const waitMs = Math.min(isTight || outdated.length > 0 ? 0 : Infinity, msUntilNextSilence(seen));
+  return { samples, full, excused, limit, outdated, nextAt: seen.now + waitMs };
+}
+
+/** Whether the writes since a sample have taken a noticeable share of the room that it showed. */
+function isOutdated({ burstLimit, writtenBytes }: Sample, seen: DiskObservation): boolean {
+  return seen.writtenBytes - writtenBytes > (burstLimit - writtenBytes) * REFRESH_SHARE;
+}
+
+/** While all disks are ample, time changes only which members count as silent. */
+function msUntilNextSilence({ reports }: DiskObservation): number {
+  return Math.min(...Array.from(reports.values(), ({ silentMs }) => MAX_SILENCE_MS - silentMs));
 }
 
 /** Whether a majority with ample room could take over from this node. */
@@ -133,15 +142,16 @@ function toSample(id: NodeId, space: Space, earlier: Sample | undefined, seen: D
 /** Whether a member must store every write, or is a voter that the others can replace. Null if it has no part in commits. */
 function dutyOf(
   { disk, earlierCommit, id, isFull }: Sample,
-  wasExcused: boolean,
+  before: DiskVerdict,
   samples: DiskVerdict["samples"],
   seen: DiskObservation,
 ): "needed" | "spare" | null {
   if (isLearner(seen.configuration, id)) return null;
   if (isAmple(disk)) return "needed";
   // A log that is compacted early keeps its volume near the mark, so an excuse lasts until the majority is full too.
+  const staysExcused = isFull && before.excused.includes(id);
   const hasRoom = (other: NodeId): boolean =>
-    wasExcused && isFull ? !samples.get(other)?.isFull : isAmple(samples.get(other)?.disk);
+    staysExcused ? !samples.get(other)?.isFull : isAmple(samples.get(other)?.disk);
   if (hasMajority(seen, hasRoom)) return "spare";
   // A peer that postpones entries would never see the deletes that could unblock the cluster.
   const lags = id !== seen.self && (seen.reports.get(id)?.applied ?? 0) < earlierCommit;

@@ -17,6 +17,7 @@ export interface RoomReport {
   readonly waitsForRoom: boolean;
 }
 
+/** Whether the member has too little room for a snapshot of this size. */
 function lacksRoom({ space, waitsForRoom }: RoomReport, bytes: number): boolean {
   return waitsForRoom || (space !== undefined && missingRoom(withReserve(space, bytes), bytes, 0, true) > 0);
 }
@@ -64,9 +65,11 @@ export interface LeaderProgress extends Sizes {
  */
 export function isStranded(member: MemberProgress, leader: LeaderProgress): boolean {
   const { applied, firstApplied, isApplying, isReportDue, match, offered, waitsForRoom } = member;
-  // Under load, a healthy member's report may be older than the last compaction.
-  const needsSnapshot = applied < offered || (applied < leader.compacted && (match < leader.compacted || waitsForRoom));
-  if (needsSnapshot) return isReportDue || isTight(member, leader);
+  // Under load, a healthy member's report may be older than the last compaction, so `applied` alone proves nothing.
+  const isBehindLog = applied < leader.compacted && (match < leader.compacted || waitsForRoom);
+  if (applied < offered || isBehindLog) return isReportDue || isTight(member, leader);
+
+  // A member that has applied nothing in this term may be loading a snapshot from the previous leader.
   const mayLoadEarlierSnapshot = !isApplying && applied < leader.inherited && applied <= firstApplied;
   return mayLoadEarlierSnapshot && isTight(member, leader);
 }
@@ -110,6 +113,7 @@ export function failuresBefore(last: FailedOffer | undefined, wasAccepted: boole
 /** Whether to neither make nor offer a snapshot for a member. The pause ends early if the snapshot may fit now. */
 export function pausesOffers(failed: FailedOffer, member: RoomReport, stateBytes: number, now: number): boolean {
   if (failed.isStream && now < failed.at + NO_ROOM_DELAY_MS) return true;
-  return now < failed.at + offerDelayMs(failed.earlierFailures, failed.size) &&
-    stateBytes >= failed.stateBytes * SHRUNK_SHARE && lacksRoom(member, failed.size);
+  const isDelayOver = now >= failed.at + offerDelayMs(failed.earlierFailures, failed.size);
+  const hasShrunk = stateBytes < failed.stateBytes * SHRUNK_SHARE;
+  return !isDelayOver && !hasShrunk && lacksRoom(member, failed.size);
 }

@@ -1,5 +1,5 @@
-// The marks on a volume. A node keeps a reserve free for elections, deletes and the writes that are in flight, and every
-// other limit is a multiple of that reserve. A volume of unknown size, `undefined`, counts as large.
+// The thresholds of free space, called marks. A node keeps a reserve free for elections, deletes and the writes that are in
+// flight, and every mark is a multiple of that reserve. A volume of unknown size, `undefined`, counts as large.
 
 export interface Space {
   readonly freeBytes: number;
@@ -32,7 +32,7 @@ export const MARKS = {
   exhausted: 0.125,
 } as const;
 
-/** On a tight volume, a write-ahead log of more than this many reserves is worth naming. */
+/** On a tight volume, a write-ahead log of more than this many reserves is reported as a cause. */
 const MIN_FILLING_WAL = 0.25;
 
 /** A written byte is stored in the log and in the state. */
@@ -49,6 +49,7 @@ export function roomAbove(mark: number, disk: Volume | undefined): number {
   return disk === undefined ? Infinity : disk.freeBytes - mark * disk.reserveBytes;
 }
 
+/** The bytes that commands and snapshots may still take. */
 export function usableRoom(disk: Volume | undefined): number {
   return roomAbove(MARKS.usable, disk);
 }

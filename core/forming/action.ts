@@ -1,6 +1,7 @@
 // What `stepForming` asks the shell to do. Actions run in order, and the process may be killed between any two.
 //
-// Where a comment names an observation, the shell feeds that back to `stepForming`.
+// Where a comment names an observation, the shell feeds that back to `stepForming`. A *place* is a node's id together with its
+// cluster's founders, an *incarnation* is the random id of a data directory, and a *probe* asks a process who it is.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";
@@ -14,6 +15,7 @@ export type FormingStep<State extends Forming = Forming> = readonly [State, read
 export type Action =
   /** Makes these fields durable. */
   | { readonly type: "Store"; readonly stored: Stored }
+  /** Responds to the probe that was just observed. The shell words the `objection`, and adds it to the answer. */
   | { readonly type: "Answer"; readonly answer: ProbeAnswer; readonly objection?: Objection }
   | StartAction
   | NodeAction;
@@ -70,8 +72,9 @@ export interface MoveAside {
   readonly raisesTerm: boolean;
 }
 
+/** The actions of a running node. */
 type NodeAction =
-  /** Observes `Listened` after `ms`. */
+  /** Gives the members of an earlier cluster `ms` to call this node, and then observes `Listened`. */
   | { readonly type: "Listen"; readonly ms: number }
   /** Stores the data directories of the founders that have been admitted. */
   | { readonly type: "RememberFounders" }

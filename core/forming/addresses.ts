@@ -1,4 +1,4 @@
-// Addresses and lists of members, and what they prove.
+// The addresses of processes, and the list of a cluster's founders, as the rules of forming compare them.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
@@ -14,9 +14,12 @@ export type Founders = ReadonlyMap<NodeId, Address>;
 /** Longer than the usual DNS caches keep a stale answer. */
 export const DNS_CACHE_MS = 60_000;
 
+/** Matches `10.0.0.1:7000` and `[::1]:7000`. */
+const IP_ADDRESS_AND_PORT = /^(\[.*\]|[\d.]+):\d+$/;
+
 /** Whether the host in `address` is a name, as opposed to an IP address. */
 export function isHostName(address: Address): boolean {
-  return !/^(\[.*\]|[\d.]+):\d+$/.test(address);
+  return !IP_ADDRESS_AND_PORT.test(address);
 }
 
 /** Whether an address means the same whatever the name servers say. */
@@ -24,7 +27,7 @@ export function isStatic(address: Address): boolean {
   return !isHostName(address) || address.startsWith("localhost:");
 }
 
-/** The one DNS name that `seeds` consists of, if so. It may stand for any number of nodes. */
+/** The seed, if there is only one and it is a DNS name. Such a *shared name* may resolve to any number of nodes. */
 export function sharedNameOf(seeds: readonly Address[], canResolve: boolean): Option<Address> {
   return seeds.length === 1 && !isStatic(seeds[0]) && canResolve ? O.some(seeds[0]) : O.none;
 }
@@ -45,10 +48,12 @@ export function hasGrown(founders: Founders, listed: Founders): boolean {
 
 /** Numbers the founders from 1 in natural order, so that nodes agree even if their lists are ordered differently. */
 export function numbered(addresses: readonly Address[]): Founders {
+  // The padding sorts node-2 before node-10.
   const key = (address: Address): string => address.replace(/\d+/g, (digits) => digits.padStart(8, "0"));
   return new Map(addresses.toSorted((a, b) => key(a) < key(b) ? -1 : 1).map((address, i) => [i + 1, address]));
 }
 
+/** A *contact* is the address of a process that has been in touch with this one. */
 const MAX_CONTACTS = 8;
 
 /** Adds addresses to the contacts, which keep the most recent ones. */

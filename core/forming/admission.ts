@@ -48,33 +48,67 @@ export function rolledBack(node: NodeId): Refusal {
   return { code: "RolledBack", node };
 }
 
-/** A node that `isFounding` remembers no empty peer. See `founders.ts`. */
+/**
+ * Decides whether to exchange messages with a peer, and what to remember about its data directory. A node that `isFounding`
+ * remembers no empty peer. See `founders.ts`.
+ */
 export function admit(local: LocalView, peer: Handshake, isFounding = false): Admission {
   const { metadata } = local;
-  const { id, incarnation, profile, session = "", starts, version } = peer;
+  const { id, incarnation, profile } = peer;
   const refusal = pipe(
     metadata.rolledBack ? O.some(rolledBack(local.id)) : O.none,
     O.alt(() => checkHistory(local, peer)),
     O.alt(() => checkVersions(local, peer)),
   );
   if (O.isSome(refusal) || (isFounding && profile?.isEmpty)) return { refusal, learned: {} };
+  if (hasLostData(local, peer)) return { refusal: O.some({ code: "LostData", node: id }), learned: {} };
 
   const stored = metadata.peers.get(id);
-  const recordedAt = profile?.isRecorded ? profile.applied : 0;
-  // A member that was removed and added again while this node lagged proves it with a newer cluster record.
-  if (stored && stored.incarnation !== incarnation && recordedAt <= Math.max(stored.asOf, local.applied)) {
-    return { refusal: O.some({ code: "LostData", node: id }), learned: {} };
-  }
   const known = stored?.incarnation === incarnation ? stored : knownPeer(incarnation, local.applied);
-  const remember = (changes: Partial<KnownPeer>): Partial<Remembered> =>
-    stored || local.members.includes(id) ? { peers: new Map(metadata.peers).set(id, { ...known, ...changes }) } : {};
-  if (isRolledBack(known, peer)) return { refusal: O.some(rolledBack(id)), learned: remember({ rolledBack: true }) };
-  const { appVersion = 0, foundedAt = Infinity, startTokens: [startToken = ""] = [] } = profile ?? {};
-  const asOf = Math.max(known.asOf, recordedAt);
-  const hasPassed = profile?.machine?.hasPassed;
-  const trial = hasPassed === known.hasPassed ? {} : { hasPassed };
-  const learned = remember({ session, starts, startToken, version, appVersion, asOf, rolledBack: false, ...trial });
+  if (isRolledBack(known, peer)) {
+    return { refusal: O.some(rolledBack(id)), learned: withPeer(local, id, { ...known, rolledBack: true }) };
+  }
+
+  const learned = withPeer(local, id, afterHandshake(known, peer));
+  const foundedAt = profile?.foundedAt ?? Infinity;
   return { refusal: O.none, learned: foundedAt < (metadata.foundedAt ?? 0) ? { ...learned, foundedAt } : learned };
+}
+
+/** The index as of which the peer's own cluster record lists its incarnation, or 0 if it does not. */
+function recordedAt({ profile }: Handshake): number {
+  return profile?.isRecorded ? profile.applied : 0;
+}
+
+/**
+ * Whether the peer has another data directory than before. A member that was removed and added again while this node lagged
+ * has one too, but proves its right with a newer cluster record.
+ */
+function hasLostData({ applied, metadata }: LocalView, peer: Handshake): boolean {
+  const stored = metadata.peers.get(peer.id);
+  if (stored === undefined || stored.incarnation === peer.incarnation) return false;
+  return recordedAt(peer) <= Math.max(stored.asOf, applied);
+}
+
+/** What is known about a peer once its handshake has been accepted. */
+function afterHandshake(known: KnownPeer, peer: Handshake): KnownPeer {
+  const { profile, session = "", starts, version } = peer;
+  const hasPassed = profile?.machine?.hasPassed;
+  const updated: KnownPeer = {
+    ...known,
+    session,
+    starts,
+    startToken: profile?.startTokens[0] ?? "",
+    version,
+    appVersion: profile?.appVersion ?? 0,
+    asOf: Math.max(known.asOf, recordedAt(peer)),
+    rolledBack: false,
+  };
+  return hasPassed === known.hasPassed ? updated : { ...updated, hasPassed };
+}
+
+/** The fields that store `peer`. A node that has never been a member is not remembered. */
+function withPeer({ members, metadata: { peers } }: LocalView, id: NodeId, peer: KnownPeer): Partial<Remembered> {
+  return peers.has(id) || members.includes(id) ? { peers: new Map(peers).set(id, peer) } : {};
 }
 
 type History = Pick<Profile, "lineage" | "identifiedAt" | "applied">;
@@ -105,6 +139,7 @@ function isRolledBack(known: KnownPeer, { last = Infinity, profile, session, sta
   if (starts === 0 || known.session === "" || session === known.session) return false;
   if (last < known.durableIndex) return true;
   if (starts <= known.starts) return true;
+  // The tokens are newest first, so this is the peer's token of the start that this node has seen.
   const token = profile?.startTokens[starts - known.starts];
   return token === undefined || known.startToken === "" ? known.rolledBack : token !== known.startToken;
 }
@@ -148,6 +183,7 @@ export function adoptedLineage(local: LocalView, peer: Handshake): Option<Partia
   return O.some({ lineage: profile.lineage, identifiedAt: profile.identifiedAt });
 }
 
+/** Whether the peer's cluster has the same name, whatever its history is. */
 function isNamesake({ name }: LocalView, { cluster = name }: Profile): boolean {
   return cluster === name;
 }

@@ -1,4 +1,8 @@
-// Which of the clusters that have answered an empty process is its own, and why that cluster has not added it yet.
+// Chooses the next step of a process without data, once it has probed the addresses that it knows.
+//
+// The answers may come from several clusters, for example because a DNS answer is stale. In order of preference, the process
+// takes an id that a cluster has already assigned to it, asks a cluster that matches its list of addresses to add it, asks a
+// matching cluster that has contacted it, or proposes to found a cluster. The other functions say why a join has not happened.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
@@ -13,9 +17,11 @@ import { versionGap } from "./versions.ts";
 export type Cluster = readonly Answered[];
 
 export type Choice =
+  /** The node `from` has an id for this process. */
   | { readonly type: "TakeId"; readonly id: NodeId; readonly from: Answered; readonly cluster: Cluster }
+  /** More than one candidate is an error in the deployment, which `whyNotAsk` reports. */
   | { readonly type: "Join"; readonly candidates: readonly Cluster[] }
-  /** `unlisted` is a node that the list leads to, but whose cluster goes by other addresses. */
+  /** `unlisted` is a node at a listed address whose cluster uses other addresses. */
   | { readonly type: "Propose"; readonly unlisted: Option<Answered> };
 
 export function choose({ config, contacts, list }: Searching, answers: readonly Answered[]): Choice {
@@ -23,22 +29,22 @@ export function choose({ config, contacts, list }: Searching, answers: readonly 
   const assigners = answers.filter(({ answer }) => answer.assignedId !== null);
   const assigner = assigners.find(hasClusterId) ?? assigners.at(0);
   const assigning = clusters.find((cluster) => cluster.some((node) => node === assigner)) ?? [];
-  const reached = clusters.filter((cluster) =>
-    cluster !== assigning && cluster.some(({ name }) => list.includes(name))
-  );
+
+  const isAtListedAddress = (cluster: Cluster): boolean => cluster.some(({ name }) => list.includes(name));
+  const reached = clusters.filter((cluster) => cluster !== assigning && isAtListedAddress(cluster));
   const listed = reached.filter((cluster) => isListedCluster(cluster, list, O.toUndefined(config.address)));
+  const calling = clusters.filter((cluster) => hasCalled(cluster, contacts) && isListedCluster(cluster, list));
+
   return pipe(
     O.fromNullable(assigner),
     O.chain((from: Answered) => takeId(from, assigning, listed)),
     O.alt(() => joinAnyOf(listed)),
-    O.alt(() =>
-      joinAnyOf(clusters.filter((cluster) => hasCalled(cluster, contacts) && isListedCluster(cluster, list)))
-    ),
+    O.alt(() => joinAnyOf(calling)),
     O.getOrElse((): Choice => ({ type: "Propose", unlisted: O.fromNullable(reached.at(0)?.[0]) })),
   );
 }
 
-/** A founder that has acted on the proposal assigns an id too. While it has no log, an existing cluster comes first. */
+/** A founder of a proposed cluster assigns ids too. Until that cluster has its id, an existing cluster takes precedence. */
 function takeId(from: Answered, cluster: Cluster, others: readonly Cluster[]): Option<Choice> {
   const id = from.answer.assignedId;
   const comesFirst = hasClusterId(from) || !others.flat().some(hasClusterId);
@@ -49,11 +55,12 @@ function joinAnyOf(candidates: readonly Cluster[]): Option<Choice> {
   return candidates.length > 0 ? O.some({ type: "Join", candidates }) : O.none;
 }
 
-/** A caller without a cluster id may be an empty node that waits for this one to found the cluster. */
+/** Whether a member has contacted this process. A node without a cluster id does not count, because it may be a fellow founder. */
 function hasCalled(cluster: Cluster, contacts: readonly Address[]): boolean {
   return cluster.some((node) => contacts.includes(node.name) && hasClusterId(node));
 }
 
+/** Whether the node belongs to a cluster whose first leader has committed the cluster's id. */
 export function hasClusterId({ answer }: Answered): boolean {
   return answer.standing !== undefined;
 }
@@ -81,6 +88,7 @@ export function whyNotAsk(state: Searching, [cluster, ...others]: readonly Clust
   return O.some(leadersOf(cluster).length > 0 ? { type: "MayBeForeign", address, name } : whyNotAdded(state, cluster));
 }
 
+/** The reason for which the cluster will never add this process, so that waiting is pointless. */
 export function whyNeverAdded({ config }: Searching, cluster: Cluster): Option<WhyStartFails> {
   const minAppVersion = Math.max(...cluster.map(({ answer }) => answer.minAppVersion ?? 0));
   return pipe(
@@ -89,6 +97,7 @@ export function whyNeverAdded({ config }: Searching, cluster: Cluster): Option<W
   );
 }
 
+/** The most likely reason for which the cluster has not added this process so far. */
 export function whyNotAdded(
   { answer: { address }, config: { isEphemeral } }: Searching,
   cluster: Cluster,

@@ -1,7 +1,8 @@
 // What an empty process remembers of the clusters that it meets. It must tell its own deployment from another one with the
 // same shared name, as in another namespace.
 //
-// A stale answer can lead a process to the wrong cluster. It does not also lead that cluster back to the process.
+// A stale DNS answer can lead a process to the wrong cluster. But when that cluster resolves the name, it does not find the
+// process. So a cluster is confirmed as the process's own once the name *leads back*, and is *unconfirmed* until then.
 //
 // A process joins a cluster by these rules:
 // - With a list of addresses, the cluster must use most of them, or all its founders must be in the list, or it must
@@ -30,11 +31,15 @@ function leadsBack(nodes: readonly Answered[]): boolean {
  */
 export function mayBeForeign({ answer, found, sharedName, waitedMs }: Searching, nodes: readonly Answered[]): boolean {
   const shared = O.toUndefined(sharedName);
-  const underName = nodes.filter(({ answer, name }) => name === shared && answer.names?.[0] === shared);
-  const counts = underName.flatMap(({ answer }) => answer.foundMembers ?? []);
-  if (counts.length === 0 || leadsBack(nodes)) return false;
-  const reached = new Set(underName.map(({ answer }) => answer.incarnation));
-  return found.includes(answer.incarnation) || (2 * reached.size <= Math.max(...counts) && waitedMs < DNS_CACHE_MS);
+  const usingName = nodes.filter((node) => node.name === shared && node.answer.names?.[0] === shared);
+  const memberCounts = usingName.flatMap((node) => node.answer.foundMembers ?? []);
+  if (memberCounts.length === 0 || leadsBack(nodes)) return false;
+
+  // The name resolves to this process, so its own cluster would have found it.
+  if (found.includes(answer.incarnation)) return true;
+  const reached = new Set(usingName.map((node) => node.answer.incarnation));
+  const hasReachedMost = 2 * reached.size > Math.max(...memberCounts);
+  return !hasReachedMost && waitedMs < DNS_CACHE_MS;
 }
 
 /** Notes a cluster that the name leads to now. Its other members can answer for it if these nodes stop. */
@@ -51,13 +56,17 @@ export function withoutForeign(
   answers: readonly Answered[],
   elapsedMs: number,
 ): readonly Unconfirmed[] {
-  const older = (one: Unconfirmed): Unconfirmed => {
-    const nodes = answers.filter(({ answer, cluster }) =>
-      answer.hasId && [answer.standing?.clusterId, cluster].includes(one.cluster)
-    );
-    return nodes.length === 0 ? one : { ...one, unrelatedMs: leadsBack(nodes) ? 0 : one.unrelatedMs + elapsedMs };
-  };
-  return all.map(older).filter(({ unrelatedMs }) => unrelatedMs < MAX_UNRELATED_MS);
+  return all.map((unconfirmed) => aged(unconfirmed, answers, elapsedMs))
+    .filter(({ unrelatedMs }) => unrelatedMs < MAX_UNRELATED_MS);
+}
+
+/** Counts the time for which a cluster has answered without finding this process. */
+function aged(unconfirmed: Unconfirmed, answers: readonly Answered[], elapsedMs: number): Unconfirmed {
+  const members = answers.filter(({ answer, cluster }) =>
+    answer.hasId && [answer.standing?.clusterId, cluster].includes(unconfirmed.cluster)
+  );
+  if (members.length === 0) return unconfirmed;
+  return { ...unconfirmed, unrelatedMs: leadsBack(members) ? 0 : unconfirmed.unrelatedMs + elapsedMs };
 }
 
 /**
@@ -75,17 +84,20 @@ function hasMetOwnCluster({ answer, unconfirmed }: Searching): boolean {
   return answer.sawCluster && unconfirmed.length === 0;
 }
 
+/** Stores that the process has met its own cluster. */
 export function metCluster(state: Searching): FormingStep<Searching> {
-  return hasMetOwnCluster(state) ? [state, []] : store({ ...state, unconfirmed: [] }, true);
+  return hasMetOwnCluster(state) ? [state, []] : store({ ...state, unconfirmed: [] }, { sawCluster: true });
 }
 
+/** Replaces the unconfirmed clusters, and stores them if one was added or dropped. */
 export function setUnconfirmed(before: Searching, unconfirmed: readonly Unconfirmed[]): FormingStep<Searching> {
   if (hasMetOwnCluster(before)) return [before, []];
   const state = { ...before, unconfirmed };
-  return unconfirmed.length === before.unconfirmed.length ? [state, []] : store(state, unconfirmed.length > 0);
+  if (unconfirmed.length === before.unconfirmed.length) return [state, []];
+  return store(state, { sawCluster: unconfirmed.length > 0 });
 }
 
-function store(state: Searching, sawCluster: boolean): FormingStep<Searching> {
+function store(state: Searching, { sawCluster }: { readonly sawCluster: boolean }): FormingStep<Searching> {
   const { answer, contacts, unconfirmed } = state;
   const stored = { sawCluster, contacts, unconfirmed };
   return [{ ...state, answer: { ...answer, sawCluster } }, [{ type: "Store", stored }]];

@@ -45,6 +45,7 @@ export function declared(state: Running, view: View, roster: Option<Roster>): Fo
     : changeVoters(state, view);
 }
 
+/** An ephemeral member is `Settling` from its join until it is ready, and `Rejoining` after its removal. */
 function tickStage(state: Running, view: View, elapsedMs: number): FormingStep {
   const { config, stage } = state;
   const enter = (stage: Stage): FormingStep => [{ ...state, stage }, []];
@@ -53,11 +54,11 @@ function tickStage(state: Running, view: View, elapsedMs: number): FormingStep {
   if (view.isRemoved) return enter({ type: "Rejoining" });
   if (view.awaitsPromotion) return enter({ type: "Settling", voterMs: 0 });
   if (stage.type !== "Settling") return [state, []];
-  return O.match(
-    () => enter({ type: "Member" }),
-    ({ type }: MemberWait) =>
-      enter(type === "DoubtfulVoters" ? { ...stage, voterMs: Math.min(stage.voterMs + elapsedMs, RECENT_MS) } : stage),
-  )(whyUnready(state, stage, view));
+
+  const wait = whyUnready(state, stage, view);
+  if (O.isNone(wait)) return enter({ type: "Member" });
+  if (wait.value.type !== "DoubtfulVoters") return enter(stage);
+  return enter({ ...stage, voterMs: Math.min(stage.voterMs + elapsedMs, RECENT_MS) });
 }
 
 /** Why it is not yet safe to stop an old process in favor of this one. */

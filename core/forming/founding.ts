@@ -64,6 +64,7 @@ export function propose(state: Searching, all: readonly ProbeResult[]): Proposal
   );
 }
 
+/** Refuses to found a cluster while there is any sign of an earlier one. */
 function unlessClusterMayExist(
   { config, contacts, sharedName, waitedMs }: Searching,
   nodes: Candidates,
@@ -77,13 +78,14 @@ function unlessClusterMayExist(
   return silent === undefined ? E.right(nodes) : E.left({ type: "CallerSilent", address: silent });
 }
 
+/** Numbers the candidates, and finds this process among them. */
 function placeAmong({ answer: own }: Searching, nodes: Candidates): Either<WhyNotFounded, Placement> {
   const founders = numbered([...nodes.keys()]);
-  const incarnations = new Map(
-    [...founders].flatMap(([id, at]) =>
-      [...nodes].filter(([one]) => one === at).map(([, { answer }]) => [id, answer.incarnation])
-    ),
-  );
+  const incarnations = new Map<NodeId, Incarnation>();
+  for (const [id, address] of founders) {
+    const node = nodes.get(address);
+    if (node !== undefined) incarnations.set(id, node.answer.incarnation);
+  }
   if (new Set(incarnations.values()).size < founders.size) return E.left({ type: "NodeListedTwice" });
   const id = [...incarnations].find(([, incarnation]) => incarnation === own.incarnation)?.[0];
   return id === undefined ? E.left({ type: "NotAFounder" }) : E.right({ place: { id, founders }, incarnations });
@@ -130,8 +132,10 @@ function listedCandidates(
 /** Whether `advertised` cannot be an alias of the DNS name `listed`: it is listed too, or has another ordinal. */
 function isOtherNode(advertised: Address, listed: Address, list: readonly Address[]): boolean {
   if (advertised === listed || isStatic(listed)) return false;
-  const [a, b] = [advertised, listed].map((address) => address.replace(/:\d+$/, ""));
-  return list.includes(advertised) || (a !== b && a.replace(/\d/g, "") === b.replace(/\d/g, ""));
+  const hostOf = (address: Address): string => address.replace(/:\d+$/, "");
+  const patternOf = (address: Address): string => hostOf(address).replace(/\d/g, "");
+  const hasOtherOrdinal = hostOf(advertised) !== hostOf(listed) && patternOf(advertised) === patternOf(listed);
+  return list.includes(advertised) || hasOtherOrdinal;
 }
 
 /** Every node that the shared name leads to, by its own address. A silent one could be a member with data. */
@@ -147,6 +151,7 @@ function sharedCandidates(
   const versions = new Set(answered(found).map(isIpv6));
   const silent = found.find((one) => !one.answer && (versions.size === 0 || versions.has(isIpv6(one))));
   if (silent !== undefined) return E.left({ type: "SilentUnderName", address: silent.address, name: shared });
+
   const distinct = new Map(answered(found).map((one) => [one.answer.incarnation, one]));
   const gone = [...proposed].find(([incarnation]) => !distinct.has(incarnation))?.[1];
   if (gone !== undefined) return E.left({ type: "ProposedFounderSilent", address: gone });
@@ -160,6 +165,7 @@ function sharedCandidates(
       isDefault: O.isNone(config.expect),
     });
   }
+
   const nodes = new Map<Address, Answered>();
   for (const one of distinct.values()) {
     const { address, hasFoundProber, names } = one.answer;

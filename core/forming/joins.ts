@@ -45,7 +45,7 @@ function verify(state: Running, view: View, request: JoinRequest): FormingStep {
     O.alt(() => checkSharedName(state, view, request)),
     O.match(
       (): FormingStep => [state, [{ type: "Verify", request, names: [...new Set([request.address, ...silent])] }]],
-      (reason) => object(state, request, reason),
+      (reason) => reportObjection(state, request, reason),
     ),
   );
 }
@@ -73,19 +73,18 @@ export function verifiedJoin(
   const { incarnation } = request;
   // An unapplied change may already have taken the next id.
   if (!leads(view) || view.isChangingMembers || idOf(view, incarnation) !== undefined) return [state, []];
-  const accepted = { ...state, objections: new Map([...state.objections].filter(([one]) => one !== incarnation)) };
-  const add = (): FormingStep => [
-    accepted,
-    [{ type: "Add", id: Math.max(view.highestId, state.highestRemovedId) + 1, request }],
-  ];
-  const remove = ({ id }: MemberView): FormingStep => [
-    { ...accepted, highestRemovedId: Math.max(state.highestRemovedId, id) },
-    [{ type: "Remove", id, cause: "Replaced" }],
-  ];
-  return pipe(
-    replacedMember(state, view, request, answers),
-    E.match((reason) => object(state, request, reason), O.match(add, remove)),
-  );
+  const replaced = replacedMember(state, view, request, answers);
+  if (E.isLeft(replaced)) return reportObjection(state, request, replaced.left);
+
+  const objections = new Map(state.objections);
+  objections.delete(incarnation);
+  if (O.isNone(replaced.right)) {
+    const id = Math.max(view.highestId, state.highestRemovedId) + 1;
+    return [{ ...state, objections }, [{ type: "Add", id, request }]];
+  }
+  const { id } = replaced.right.value;
+  const highestRemovedId = Math.max(state.highestRemovedId, id);
+  return [{ ...state, objections, highestRemovedId }, [{ type: "Remove", id, cause: "Replaced" }]];
 }
 
 /** The member whose place the process takes, if any. */
@@ -107,7 +106,10 @@ function replacedMember(
     : E.left({ type: "MemberMayHaveMoved", address: former.address, id: former.id });
 }
 
-/** A name can be stale. An IP address can be reused, unless the deployment is configured with fixed ones. */
+/**
+ * Whether the address of an empty process proves that `member` has lost its data.
+ * A name can be stale. An IP address can be reused, unless the deployment is configured with fixed ones.
+ */
 function provesLoss(
   { config: { seeds } }: Running,
   member: MemberView,
@@ -117,7 +119,8 @@ function provesLoss(
   return isStatic(address) ? seeds.includes(address) || seeds.every(isStatic) : isConfigured === true;
 }
 
-function object(state: Running, { address, incarnation }: JoinRequest, reason: Objection): FormingStep {
+/** Reports an objection once. Only the latest `MAX_OBJECTIONS` are remembered. */
+function reportObjection(state: Running, { address, incarnation }: JoinRequest, reason: Objection): FormingStep {
   if (JSON.stringify(state.objections.get(incarnation)) === JSON.stringify(reason)) return [state, []];
   const objections = new Map([...state.objections].slice(1 - MAX_OBJECTIONS)).set(incarnation, reason);
   return [{ ...state, objections }, [{ type: "ReportObjection", address, reason }]];

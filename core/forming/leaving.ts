@@ -1,6 +1,9 @@
 // How an ephemeral member leaves when it closes. It declares that over its open connections, the leader removes it
 // (`wanted_voters.ts`), and each member answers with its roster once it has stored the removal. Probes carry the same
 // request and answers where no connection can.
+//
+// The member closes once a majority has confirmed its removal, or after `MAX_LEAVING_MS`. The last voter cannot be removed, so
+// it only *lingers* briefly, in case a new process is about to join and take over.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import type { Departure, FormingStep } from "./action.ts";
@@ -30,13 +33,15 @@ export function beginLeaving(state: Running, { members }: View): Running {
   return { ...state, stage, sinceSurveyMs: Infinity };
 }
 
+/** Advances the timers of a leaving member, and closes it if one has expired. */
 export function tickLeaving(state: Running, stage: Leaving, view: View, elapsedMs: number): FormingStep {
   const heldMs = (stage.heldMs ?? 0) + elapsedMs;
   const { maxHeldMs } = state.config.waits;
-  if (maxHeldMs !== null && heldMs <= maxHeldMs && awaitsMajority(state, view)) {
-    return closeIfDone(state, view, { ...stage, heldMs });
-  }
-  const isAlone = isLastVoter(view) && !view.members.some((member) => member.id !== view.id && isLive(state, member));
+  const mayStopTimers = maxHeldMs !== null && heldMs <= maxHeldMs;
+  if (mayStopTimers && awaitsMajority(state, view)) return closeIfDone(state, view, { ...stage, heldMs });
+
+  const hasLivePeer = view.members.some((member) => member.id !== view.id && isLive(state, member));
+  const isAlone = isLastVoter(view) && !hasLivePeer;
   return closeIfDone(state, view, {
     ...stage,
     remainingMs: stage.remainingMs - elapsedMs,
@@ -52,7 +57,9 @@ export function tickLeaving(state: Running, stage: Leaving, view: View, elapsedM
 function awaitsMajority(state: Running, view: View): boolean {
   const live = votersOf(view).filter((voter) => isLive(state, voter));
   const hasLeader = live.some(({ id }) => id === O.toUndefined(view.leader));
-  return 2 * live.length > votersOf(view).length && (!hasLeader || live.some(({ silentMs }) => silentMs >= RECENT_MS));
+  const hasLiveMajority = 2 * live.length > votersOf(view).length;
+  const mayHaveBlockedVoter = live.some(({ silentMs }) => silentMs >= RECENT_MS);
+  return hasLiveMajority && (!hasLeader || mayHaveBlockedVoter);
 }
 
 /** Notes the `removals`, which are rosters without this node, and any sign of a new process in the `results`. */
@@ -65,18 +72,16 @@ export function confirmRemoval(
   // A name lists a new process before that process listens.
   const isStarting = ({ address, answer, name }: ProbeResult): boolean =>
     answer === undefined && address !== name && !stage.known.includes(address) && !stage.known.includes(name);
-  return closeIfDone(state, view, {
-    ...stage,
-    confirmations: removals.reduce((all, roster) => all.set(roster.from, roster), new Map(stage.confirmations)),
-    lingerMs: results.some(isStarting) ? RECENT_MS : stage.lingerMs,
-  });
+  const confirmations = new Map(stage.confirmations);
+  for (const roster of removals) confirmations.set(roster.from, roster);
+  const lingerMs = results.some(isStarting) ? RECENT_MS : stage.lingerMs;
+  return closeIfDone(state, view, { ...stage, confirmations, lingerMs });
 }
 
 function closeIfDone(state: Running, view: View, stage: Leaving): FormingStep {
-  return O.match(
-    (): FormingStep => [{ ...state, stage }, []],
-    (outcome: Departure): FormingStep => [idle(state.config), [{ type: "Close", outcome }]],
-  )(whyClose(stage, view));
+  const outcome = whyClose(stage, view);
+  if (O.isNone(outcome)) return [{ ...state, stage }, []];
+  return [idle(state.config), [{ type: "Close", outcome: outcome.value }]];
 }
 
 /**
@@ -84,9 +89,9 @@ function closeIfDone(state: Running, view: View, stage: Leaving): FormingStep {
  * has stored its removal. The roster of a joint configuration still lists the node.
  */
 function whyClose({ confirmations, lingerMs, remainingMs }: Leaving, view: View): Option<Departure> {
-  const isKnown = ({ voters }: Roster): boolean =>
+  const isConfirmedByMajority = ({ voters }: Roster): boolean =>
     2 * voters.filter((id) => confirmations.has(id)).length > voters.length;
-  if ([...confirmations.values()].some(isKnown)) return O.some("Left");
+  if ([...confirmations.values()].some(isConfirmedByMajority)) return O.some("Left");
   if (remainingMs > 0 && lingerMs > 0) return O.none;
   return O.some(isLastVoter(view) ? "LastVoter" : "TimedOut");
 }
@@ -125,8 +130,9 @@ export function heardRequest(state: Running, view: View, request: ProbeRequest):
 }
 
 function hasSuccessor(state: Running, view: View): boolean {
-  return leads(view) &&
-    votersOf(view).some((one) => one.id !== view.id && one.isConnected && isLive(state, one) && !isLeaving(state, one));
+  const canTakeOver = (voter: MemberView): boolean =>
+    voter.isConnected && isLive(state, voter) && !isLeaving(state, voter);
+  return leads(view) && votersOf(view).some((voter) => voter.id !== view.id && canTakeOver(voter));
 }
 
 function isLeaving({ leavers }: Running, { id, presence }: MemberView): boolean {

@@ -1,7 +1,8 @@
 // The facts from which `wanted_voters.ts` decides, and the leader's change towards its result.
 //
 // Every member keeps these facts, so that they outlast an election. An ephemeral member declares its presence in each
-// handshake and whenever it changes, which also informs a member that has just joined.
+// handshake and whenever it changes, which also informs a member that has just joined. A member is *young* until it has run
+// for `YOUTH_MS`, and *established* from then on. It is *dead* once it has been silent for `MAX_SILENCE_MS`.
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 import type { Action, FormingStep, Reconfigure } from "./action.ts";
@@ -17,6 +18,7 @@ export const MAX_SILENCE_MS = 10_000;
 /** How long an ephemeral member must run in one go to be established. A process in a crash loop never is. */
 export const YOUTH_MS = 30_000;
 
+/** Counts the silence of the other members, and stores that this one is established once it is. */
 export function tickPresence(state: Running, view: View, elapsedMs: number): FormingStep {
   const leavers = countDown(state.leavers, elapsedMs);
   // A platform kills a release that never becomes ready, however long it has run.
@@ -31,12 +33,12 @@ export function tickPresence(state: Running, view: View, elapsedMs: number): For
 function countSilences(state: Running, view: View, elapsedMs: number): Running["silences"] {
   const leader = memberOf(view, O.toUndefined(view.leader));
   const countedMs = leader !== undefined && isLive(state, leader) ? elapsedMs : 0;
-  return new Map(
-    view.members.filter((member) => !isLive(state, member)).map(({ id, silentMs }) => [
-      id,
-      Math.min((state.silences.get(id) ?? 0) + countedMs, silentMs, MAX_SILENCE_MS),
-    ]),
-  );
+  const silences = new Map<NodeId, number>();
+  for (const { id, silentMs } of view.members.filter((member) => !isLive(state, member))) {
+    const totalMs = (state.silences.get(id) ?? 0) + countedMs;
+    silences.set(id, Math.min(totalMs, silentMs, MAX_SILENCE_MS));
+  }
+  return silences;
 }
 
 type Age = Pick<View, "founders" | "id" | "isEstablished" | "uptimeMs">;
@@ -59,32 +61,39 @@ export function ownPresence(state: Running, view: Age): Presence {
   };
 }
 
+/** What this node knows about every member, in the order of their ids. */
 export function clusterFacts(state: Running, view: View, leader: NodeId): ClusterFacts {
-  const presenceOf = ({ id, presence }: MemberView): Presence | undefined =>
-    id === view.id ? ownPresence(state, view) : O.toUndefined(presence);
   // A crash closes the connection long before the silence shows.
   const live = view.members.filter((one) => isLive(state, one) && (one.isConnected || one.ephemeralExpect === 0));
-  const dead = live.flatMap((member) => presenceOf(member)?.dead ?? []);
+  const reportedDead = live.flatMap((member) => presenceOf(state, view, member)?.dead ?? []);
   const healthOf = (member: MemberView): MemberFacts["health"] => {
     if (live.includes(member)) return "Live";
-    return dead.includes(member.id) && member.silentMs >= MAX_SILENCE_MS ? "Dead" : "Silent";
+    return reportedDead.includes(member.id) && member.silentMs >= MAX_SILENCE_MS ? "Dead" : "Silent";
   };
-  const members = view.members.toSorted((a, b) => a.id - b.id).map((member): MemberFacts => {
-    const { ephemeralExpect, id, isVoter, silentMs } = member;
-    // A member that this node has never heard may have crashed right after it joined.
-    const isUnknown = ephemeralExpect > 0 && silentMs === Infinity && !view.founders.has(id);
-    return {
-      id,
-      isVoter,
-      ephemeralExpect,
-      isPromotable: member.isPromotable && live.includes(member),
-      isYoung: presenceOf(member)?.isYoung ?? isUnknown,
-      isLongRunning: presenceOf(member)?.isLongRunning === true,
-      isLeaving: presenceOf(member)?.isLeaving === true || state.leavers.has(id),
-      health: healthOf(member),
-    };
-  });
+  const members = view.members.toSorted((a, b) => a.id - b.id)
+    .map((member) => memberFacts(state, view, member, healthOf(member)));
   return withStandIns({ leader, members, mayDemote: view.supports.presence });
+}
+
+function memberFacts(state: Running, view: View, member: MemberView, health: MemberFacts["health"]): MemberFacts {
+  const { ephemeralExpect, id, isVoter, silentMs } = member;
+  const presence = presenceOf(state, view, member);
+  // A member that this node has never heard may have crashed right after it joined.
+  const isUnknown = ephemeralExpect > 0 && silentMs === Infinity && !view.founders.has(id);
+  return {
+    id,
+    isVoter,
+    ephemeralExpect,
+    isPromotable: member.isPromotable && health === "Live",
+    isYoung: presence?.isYoung ?? isUnknown,
+    isLongRunning: presence?.isLongRunning === true,
+    isLeaving: presence?.isLeaving === true || state.leavers.has(id),
+    health,
+  };
+}
+
+function presenceOf(state: Running, view: View, { id, presence }: MemberView): Presence | undefined {
+  return id === view.id ? ownPresence(state, view) : O.toUndefined(presence);
 }
 
 /** The leader's change to the wanted voters, unless it has them already or is in the middle of another change. */

@@ -1,11 +1,12 @@
-// The probes with which processes find each other. They are JSON on the wire, hence the null and optional fields.
+// The probes with which processes find each other. A probe asks the process at an address who it is, and needs no handshake. Probes
+// and their answers are JSON on the wire, hence the null and optional fields.
 //
 // DNS proves nothing: an answer may be late or stale, and its IP address may have passed to another node or cluster.
-// Nodes are therefore recognized by their incarnation, and clusters by the addresses that they themselves claim.
+// Nodes are therefore recognized by their *incarnation*, the random id of their data directory, and clusters by the addresses that they themselves claim.
 import type { NodeId } from "../entry.ts";
 import { type Address, type Founders, type Incarnation, isStatic } from "./addresses.ts";
 
-/** A probe from a node that asks about its own place. If it has an address, it is also a request to join. */
+/** A probe from a node that asks whether a cluster has an id for it. If it has an address, it is also a request to join. */
 export interface ProbeRequest {
   readonly incarnation: Incarnation;
   readonly address: Address | null;
@@ -59,8 +60,9 @@ export interface ProbeAnswer {
   readonly minAppVersion?: number;
   /** Why the leader does not add the prober. */
   readonly objection?: string;
-  /** Present once the node knows its cluster's id. */
+  /** A summary of the node's cluster. It is present once the node knows that cluster's id. */
   readonly standing?: Standing;
+  /** The members that the node has stored. */
   readonly roster?: Roster;
   /** The incarnation under which a removed ephemeral member asks to join again. */
   readonly successor?: Incarnation;
@@ -73,7 +75,7 @@ export interface ProbeAnswer {
 /** What an ephemeral founder would state in its first handshake. If it is lost before that, it can still be removed. */
 export type Declaration = Pick<ProbeRequest, "appVersion" | "ephemeralExpect" | "incarnation" | "version">;
 
-/** What decides between two clusters that have met. */
+/** A cluster's summary of itself. If two clusters meet, their summaries decide which one gives way (`rivals.ts`). */
 export interface Standing {
   readonly clusterId: string;
   readonly foundedAt: number;
@@ -138,8 +140,9 @@ export function joinerOf({ hasId, incarnation, successor }: ProbeAnswer): Incarn
 }
 
 /**
- * Whether `name` stands for the `others` that answer there too, so that a sole founder cannot go by it. If the founder
- * is configured with that name, only a stale answer leads from it to a process with a name of its own.
+ * Whether the DNS name `name` also belongs to the `others` that answer there, so that a sole founder cannot use it as its own
+ * address. If the founder is `configured` with that name, a process that advertises another name does not count, because only
+ * a stale DNS answer can have led to it.
  */
 export function standsForOthers(name: Address, others: readonly Answered[], configured: Address | null): boolean {
   const hasNoOwnName = (address?: Address | null): boolean => !!address && (address === name || isStatic(address));
@@ -156,7 +159,7 @@ export function isListedCluster(results: readonly Answered[], peers: readonly Ad
     ...founders,
     ...results.flatMap(({ answer, name }) => [...answer.names ?? [], answer.leader, isStatic(name) ? name : null]),
   ]);
-  return 2 * peers.filter((peer) => claimed.has(peer)).length > peers.length ||
-    founders.every((founder) => peers.includes(founder)) ||
-    (own !== undefined && !isStatic(own) && claimed.has(own));
+  const claimsMostPeers = 2 * peers.filter((peer) => claimed.has(peer)).length > peers.length;
+  const claimsOwnName = own !== undefined && !isStatic(own) && claimed.has(own);
+  return claimsMostPeers || claimsOwnName || founders.every((founder) => peers.includes(founder));
 }

@@ -1,10 +1,11 @@
-// Why a process waits, is not added, fails to start or stops. The shell words these reasons.
+// Why a process waits, is not added, fails to start or stops. The shell turns each reason into a sentence for the operator.
 import type { NodeId } from "../entry.ts";
 import type { Address, Founders } from "./addresses.ts";
 
-/** Why an empty process has no place yet. */
+/** Why an empty process has no id yet. */
 export type WhyWaiting = WhyNotFounded | WhyNotJoined;
 
+/** Why the processes at the configured addresses have not founded a cluster. `founding.ts` has the condition for each reason. */
 export type WhyNotFounded =
   | { readonly type: "FounderSilent"; readonly address: Address; readonly founderCount: number }
   | { readonly type: "AddressIsShared"; readonly address: Address }
@@ -31,6 +32,7 @@ interface TooFewNodes {
   readonly isDefault: boolean;
 }
 
+/** Why a cluster that has answered has not added this process. `choice.ts` has the condition for each reason. */
 export type WhyNotJoined =
   | { readonly type: "UnlistedCluster"; readonly address: Address; readonly founders: Founders }
   | { readonly type: "TwoClusters"; readonly address: Address; readonly other: Address }

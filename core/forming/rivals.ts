@@ -1,4 +1,5 @@
-// Two clusters that have met: which of them gives way.
+// Decides which of two clusters gives way, if a deployment has founded both by mistake. The other cluster is the *rival*. A node
+// that gives way stops, sets its data aside, and joins the rival. A `Standing` is a cluster's summary for this comparison.
 //
 // Giving way cannot be undone. A node does so only if each cluster reaches the other, or if its list merely extends the
 // other's, in which case it would have joined at its start. A node with a change in its log never gives way, so the
@@ -18,6 +19,7 @@ import { idOf, sharedName, withFollowUp } from "./view.ts";
 export const PROBED_MS = 10_000;
 const REFUSED_MS = 45_000;
 
+/** Ages the rivals, and forgets those that have not been met for long. */
 export function tickRivals(state: Running, elapsedMs: number): Running {
   const older = (rival: Rival): Rival => ({
     ...rival,
@@ -28,6 +30,7 @@ export function tickRivals(state: Running, elapsedMs: number): Running {
   return { ...state, rivals: new Map(remaining.map(([id, rival]) => [id, older(rival)])) };
 }
 
+/** Notes a peer whose handshake has shown another history. */
 export function metStranger(before: Running, address: Address, clusterId: Option<string>): Running {
   const state = withFollowUp(before, address, REFUSED_MS);
   if (O.isNone(clusterId)) return state;
@@ -47,11 +50,11 @@ function withRival(state: Running, clusterId: string, rival: Rival): Running {
   return { ...state, rivals: new Map(state.rivals).set(clusterId, rival) };
 }
 
-/** What this node tells other clusters about its own. */
+/** What this node reports to other clusters about its own. */
 export function standingOf({ rivals }: Running, view: View): Option<Standing> {
-  const { clusterId, content, foundedAt, isCurrent, restoredAt } = view;
+  const { clusterId, foundedAt, restoredAt } = view;
   if (O.isNone(clusterId)) return O.none;
-  const hasCommands = content === "Changed" ? true : content === "Unchanged" && isCurrent ? false : undefined;
+  const hasCommands = hasCommandsIfKnown(view);
   // Older releases give way on this alone.
   const mayGiveWay = (other: Standing): boolean =>
     !other.hasCommands && hasCommands !== undefined && (hasCommands || other.foundedAt > foundedAt);
@@ -59,16 +62,18 @@ export function standingOf({ rivals }: Running, view: View): Option<Standing> {
   return O.some({ clusterId: clusterId.value, foundedAt, restoredAt, term: view.terms?.current, hasCommands, met });
 }
 
+/** An unchanged log proves nothing while the node lags behind its leader. */
+function hasCommandsIfKnown({ content, isCurrent }: View): boolean | undefined {
+  if (content === "Changed") return true;
+  return content === "Unchanged" && isCurrent ? false : undefined;
+}
+
 /** Notes a node of another cluster that the survey has reached, and gives way to that cluster if a rule demands it. */
 export function metNode(before: Running, view: View, peer: Answered): FormingStep {
-  const state = pipe(
-    rivalSummary(before, view, peer),
-    O.match(() => before, (theirs) => noteRival(before, peer.address, theirs)),
-  );
-  return pipe(
-    whyGiveWay(state, view, peer),
-    O.match((): FormingStep => [state, []], (why) => giveWay(state, view, peer, why)),
-  );
+  const theirs = rivalSummary(before, view, peer);
+  const state = O.isSome(theirs) ? noteRival(before, peer.address, theirs.value) : before;
+  const why = whyGiveWay(state, view, peer);
+  return O.isSome(why) ? giveWay(state, view, peer, why.value) : [state, []];
 }
 
 /** The peer's summary of its cluster, if that is another one that goes by this node's founders or list. */
@@ -84,7 +89,7 @@ function listOf({ config: { seeds } }: Running, { founders }: View): readonly Ad
   return seeds.length > 0 ? seeds : [...founders.values()];
 }
 
-/** One node with a write speaks for its cluster, and a node that does not know changes nothing. */
+/** Once any node of the rival has reported a command, that standing is kept. A node that does not know changes nothing. */
 function noteRival(state: Running, address: Address, theirs: Standing): Running {
   const known = rivalOf(state, theirs.clusterId, address);
   const isWritten = O.exists(({ hasCommands }: Standing) => hasCommands === true)(known.standing);
@@ -138,8 +143,9 @@ function givesWayItself({ config }: Running, { founders }: View, { answer, name 
  * wait, because it has very likely started over, and its first write would make the split permanent.
  */
 function isSameDeployment(state: Running, view: View, { name }: Answered, { ageMs }: Rival): boolean {
-  return listOf(state, view).every(isStatic) || view.founders.size === 1 ||
-    (ageMs >= DNS_CACHE_MS && (sharedName(state, view) ?? name) === name);
+  if (listOf(state, view).every(isStatic) || view.founders.size === 1) return true;
+  const shared = sharedName(state, view);
+  return ageMs >= DNS_CACHE_MS && (shared === undefined || shared === name);
 }
 
 /**
@@ -148,10 +154,12 @@ function isSameDeployment(state: Running, view: View, { name }: Answered, { ageM
  * later, as in a restore drill, is not older.
  */
 function isPremature(state: Running, view: View, other: Standing): boolean {
+  if (other.foundedAt >= view.foundedAt) return false;
+  if (!state.isComplete) return true;
+  const isListUnknown = sharedName(state, view) !== undefined || view.members.length === 1;
   // A restored cluster has no founding date.
-  const { foundedAt, restoredAt = foundedAt === 0 ? Infinity : 0 } = other;
-  const isOpen = sharedName(state, view) !== undefined || view.members.length === 1;
-  return foundedAt < view.foundedAt && (!state.isComplete || (isOpen && restoredAt < view.foundedAt));
+  const restoredAt = other.restoredAt ?? (other.foundedAt === 0 ? Infinity : 0);
+  return isListUnknown && restoredAt < view.foundedAt;
 }
 
 /** The decision is stored, or a restarted node could accept a write before it meets the other cluster again. */

@@ -71,6 +71,7 @@ export function stepRunning(state: Running, event: NodeEvent, view: View): Formi
   }
 }
 
+/** Applies every rule that concerns the answer of one surveyed node. */
 function learnFrom(state: Running, view: View, peer: Answered): FormingStep {
   return inOrder(state, [
     (state) => stopIfCopied(state, view, peer),
@@ -81,7 +82,7 @@ function learnFrom(state: Running, view: View, peer: Answered): FormingStep {
   ]);
 }
 
-/** Whether only the calm survey waits for the time. While all members answer, a tick each second is then enough. */
+/** Whether no timer runs but that of the slow survey. While all members answer, a tick each second is then enough. */
 export function isAtRest(state: Running): boolean {
   const { followUps, leavers, rivals, stage, wasProbed } = state;
   return stage.type === "Member" && !wasProbed && followUps.size + leavers.size + rivals.size === 0 &&
@@ -109,7 +110,7 @@ function metCluster(state: Running, view: View, address: Option<Address>): Formi
 /** Peers keep a node with wrong data from serving by refusing it. A sole voter needs no peer, so it must stop itself. */
 function stopIfWrong(state: Running, view: View, sawCluster: boolean): FormingStep {
   if (isSoleFounder(view) && view.isEmpty && sawCluster) {
-    return stop(state, { type: "LostData" }, mayStartOver(state.config, {}));
+    return stop(state, { type: "LostData" }, { restarts: mayStartOver(state.config, {}) });
   }
   return view.isOldCopy || view.isRemoved ? stopIfAlone(state, view) : [state, []];
 }
@@ -134,9 +135,7 @@ function stopIfCopied(state: Running, view: View, peer: Answered): FormingStep {
   const isCopy = incarnation === view.incarnation && startToken !== view.startToken && isOwnCluster(view, peer);
   if (!isCopy || !isSoleVoter(view) || !isListedCluster([peer], state.config.seeds)) return [state, []];
   // A copy without a leader does no harm yet, and must not stop a node that serves.
-  return leader !== null
-    ? stop(state, { type: "Copied", address }, false)
-    : [withFollowUp(state, address, PROBED_MS), []];
+  return leader !== null ? stop(state, { type: "Copied", address }) : [withFollowUp(state, address, PROBED_MS), []];
 }
 
 /** A rollout has ended while this node was removed. It is never admitted, and its requests would delay the next one. */
@@ -144,21 +143,22 @@ function stopIfOutdated(state: Running, view: View, peer: Answered): FormingStep
   return pipe(
     versionGap(state.config.versions, peer.answer),
     O.filter(() => state.stage.type === "Rejoining" && isOwnCluster(view, peer)),
-    O.match((): FormingStep => [state, []], (gap) => stop(state, { type: "Outdated", gap }, false)),
+    O.match((): FormingStep => [state, []], (gap) => stop(state, { type: "Outdated", gap })),
   );
 }
 
 /** The finding is stored, or the node would serve again after each restart until a peer has reached it. */
 function stopIfAlone(state: Running, view: View): FormingStep {
   if (!leads(view) || !isSoleVoter(view)) return [state, []];
-  const [next, actions] = stop(state, { type: "OldCopy" }, false);
+  const [next, actions] = stop(state, { type: "OldCopy" });
   return [next, view.isOldCopy ? actions : [{ type: "Store", stored: { rolledBack: true } }, ...actions]];
 }
 
-function stop({ config }: Running, reason: WhyStopped, restarts: boolean): FormingStep {
+function stop({ config }: Running, reason: WhyStopped, { restarts } = { restarts: false }): FormingStep {
   return [idle(config), [{ type: "Stop", reason, restarts }]];
 }
 
+/** Answers a probe, and then acts on its request to join or to leave. */
 function probed(state: Running, view: View, request: ProbeRequest | undefined): FormingStep {
   const objection = request && leads(view) ? state.objections.get(request.incarnation) : undefined;
   const answer: Action = { type: "Answer", answer: answerOf(state, view, request), objection };
@@ -178,13 +178,15 @@ function answerOf(
   const { founders, members } = view;
   const shared = sharedName(state, view);
   const address = O.toNullable(ownAddress(state, view));
+  const assignedId = idOf(view, incarnation);
+  const isFromFounder = assignedId !== undefined && founders.has(assignedId);
   return {
     incarnation: view.incarnation,
     founders,
     address,
     hasId: true,
     sawCluster: true,
-    assignedId: idOf(view, incarnation) ?? null,
+    assignedId: assignedId ?? null,
     incarnations: new Map([...view.incarnations].filter(([id]) => founders.has(id))),
     leader: leads(view) ? address : memberOf(view, O.toUndefined(view.leader))?.address ?? null,
     names: [...state.config.seeds, ...members.map(({ address }) => address)],
@@ -195,9 +197,7 @@ function answerOf(
     minAppVersion: view.minAppVersion,
     standing: O.toUndefined(standingOf(state, view)),
     roster: view.roster,
-    declarations: view.declarations.length > 0 && founders.has(idOf(view, incarnation) ?? 0)
-      ? view.declarations
-      : undefined,
+    declarations: isFromFounder && view.declarations.length > 0 ? view.declarations : undefined,
     successor: state.stage.type === "Rejoining" ? view.successor : undefined,
     startToken: view.startToken,
   };

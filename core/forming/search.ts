@@ -3,6 +3,9 @@
 //
 // A process that joins gets an unused id from the leader, because under an old id it could repeat a vote that it has
 // forgotten.
+//
+// The search runs in *rounds* of probes. A process with a configured id, its *claim*, begins in the phase `Asking`, in which it
+// asks its fellow founders whether that id is taken. Any other process, or one whose id is taken, is `Searching`.
 import { E, O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep, Wait } from "./action.ts";
 import {
@@ -132,15 +135,19 @@ function ask(state: Searching, { id }: Place, names: readonly Address[]): Formin
 /** Keeping an id by mistake is safe: the peers then refuse the node, and it gives way if the list has grown. */
 function afterAsking(state: Searching, claim: Place, { results }: Round): FormingStep {
   const { config, contacts } = state;
-  // With fewer founders, the list has grown since that cluster began, so this node must join it.
-  const objects = ({ founders, hasId, incarnations, isIdTaken = incarnations.has(claim.id) }: ProbeAnswer): boolean =>
-    hasId && isPartOf(founders, claim.founders) && (founders.size < claim.founders.size || isIdTaken);
-  if (answered(results).some(({ answer }) => objects(answer))) {
+  if (answered(results).some(({ answer }) => contradictsClaim(answer, claim))) {
     const [searching, stored] = metCluster({ ...state, phase: "Searching" });
     return [searching, [...stored, nextRound(searching)]];
   }
   if (contacts.some((contact) => !results.some(({ name }) => name === contact))) return ask(state, claim, contacts);
   return [idle(config), [{ type: "StartNode", place: claim, address: config.address }]];
+}
+
+/** Whether the answer comes from a cluster in which this process cannot simply take its configured id. */
+function contradictsClaim({ founders, hasId, incarnations, isIdTaken }: ProbeAnswer, claim: Place): boolean {
+  if (!hasId || !isPartOf(founders, claim.founders)) return false;
+  // With fewer founders, the list has grown since that cluster began, so this node must join it.
+  return founders.size < claim.founders.size || (isIdTaken ?? incarnations.has(claim.id));
 }
 
 // ---- Searching ----
@@ -187,7 +194,11 @@ function unlistedCluster({ address, answer: { founders } }: Answered): WhyWaitin
 function withAnswers(state: Searching, answers: readonly Answered[]): Searching {
   const { config: { claim }, list } = state;
   const found = answers.filter(({ name }) => list.includes(name)).map(({ answer }) => answer.incarnation);
-  const released = answers.filter(({ answer }) => answer.hasId || !found.includes(answer.incarnation));
+  // A proposed founder is forgotten once it has an id, or once the list no longer leads to it.
+  const proposed = new Map(state.proposed);
+  for (const { answer } of answers) {
+    if (answer.hasId || !found.includes(answer.incarnation)) proposed.delete(answer.incarnation);
+  }
   const isOriginal = ({ answer }: Answered): boolean =>
     O.isSome(claim) && answer.leader !== null && hasGrown(answer.founders, claim.value.founders);
   return {
@@ -195,9 +206,7 @@ function withAnswers(state: Searching, answers: readonly Answered[]): Searching 
     answer: { ...state.answer, address: ownAddress(state, answers) },
     members: [],
     found,
-    proposed: new Map(
-      [...state.proposed].filter(([one]) => !released.some(({ answer }) => answer.incarnation === one)),
-    ),
+    proposed,
     isAppended: state.isAppended || answers.some(isOriginal),
   };
 }
@@ -214,21 +223,20 @@ function ownAddress(
     const listed = list.filter((peer) => self.some(({ name }) => name === peer));
     return listed.length > 1 ? null : listed.at(0) ?? address;
   }
+
   const shared = sharedName.value;
   const underName = self.find(({ name }) => name === shared);
   if (address !== null && address !== shared) {
     if (!isStatic(address) || underName === undefined || self.some(({ name }) => name === address)) return address;
   }
   if (underName === undefined) return null;
-  const isAlone = !standsForOthers(
-    shared,
-    answers.filter((one) => one.name === shared && !self.includes(one)),
-    address,
-  );
+  const others = answers.filter((one) => one.name === shared && !self.includes(one));
+  const isAlone = !standsForOthers(shared, others, address);
   // The name outlasts a sole founder's IP address, unless the founder is about to be replaced under that name.
   return isAlone && expectOf(config, sharedName) === 1 && !config.isEphemeral ? shared : underName.address;
 }
 
+/** Asks the first candidate to add this process, unless there is a reason not to. */
 function join(before: Searching, candidates: readonly Cluster[], round: Round): FormingStep {
   const { answer: { address = null, incarnation }, boundAddress, config, sharedName } = before;
   const [nodes] = candidates;
@@ -290,6 +298,7 @@ function pauseMs({ answer: own, members }: Searching, results: Round["results"])
   return Math.min(ROUND_MS * Math.max(1, 2 * (ahead - 2)), MAX_ROUND_MS);
 }
 
+/** A cluster that has answered, for the progress report. A node that knows its leader is preferred. */
 function metIn(results: Round["results"]): Wait["met"] {
   const nodes = answered(results).filter(hasClusterId);
   const node = nodes.find(({ answer }) => answer.leader !== null) ?? nodes.at(0);

@@ -1,5 +1,8 @@
 // What a process does with the data directory that it finds. A running node never moves its own data: it stores its
 // decision and stops, so a restart after a kill takes the same path as a planned one.
+//
+// A *place* is an id together with the cluster's founders. The configured place is the *claim*. `started` chooses the place
+// before the storage is open, and `opened` then decides whether the node runs on the data that it has found.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
@@ -30,6 +33,7 @@ export function maxRedialMs(founders: Founders, peer: NodeId, address: Address |
   return founders.size === 1 && (peer === founder || address === founderAddress) ? LISTEN_MS / 2 : Infinity;
 }
 
+/** Starts the node in its stored or configured place, or searches for a cluster first. */
 export function started(config: Config, { isRepeated, place }: Started): Action {
   const { address, claim, isProgram, mayWait } = config;
   const start = (place: Place): Action => ({ type: "StartNode", place, address });
@@ -80,10 +84,12 @@ export function opened(config: Config, found: Opened): FormingStep {
   );
 }
 
+/** Whether the process may set its data aside by itself, instead of waiting for an operator. */
 export function mayStartOver({ startsOver }: Config, { isGrowth }: Pick<GaveWay, "isGrowth">): boolean {
   return startsOver === "Always" || (startsOver === "AfterGrowth" && isGrowth === true);
 }
 
+/** What the process must do if an earlier run has stored that its data must not be used. */
 function insteadOfRunning(config: Config, { isEmpty, isNew, place, stored }: Opened): Option<Action> {
   const { contacts, gaveWay, sawCluster } = stored;
   const moveAside = (move: MoveAside): Option<Action> => O.some({ type: "StartOver", move: O.some(move) });
@@ -92,10 +98,11 @@ function insteadOfRunning(config: Config, { isEmpty, isNew, place, stored }: Ope
     if (!mayStartOver(config, gaveWay)) {
       return O.some({ type: "Fail", reason: { type: "GaveWay", message } });
     }
+    // Only a removed member has chosen the incarnation of its successor.
+    const isRemoved = successor !== undefined;
     return moveAside({
-      ...successor === undefined
-        ? { cause: "Premature", label: clusterId }
-        : { cause: "Removed", label: `${place.id}` },
+      cause: isRemoved ? "Removed" : "Premature",
+      label: isRemoved ? `${place.id}` : clusterId,
       acknowledged,
       stored: { sawCluster: true, contacts, incarnation: successor },
       // The leader learns this term from the node's first response, and the next election is held above it.

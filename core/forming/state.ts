@@ -1,6 +1,10 @@
 // The state of forming in one process. Only what an action has stored survives a restart.
 //
 // The state holds durations instead of instants, and each is bounded, so that an exhaustive check can visit every state.
+//
+// The *list* is the configured addresses, and a *shared name* is a list of one DNS name that resolves to all processes. A *probe*
+// asks the process at an address who it is. The *survey* is the probes that a running node sends to its list periodically, to find
+// new processes and *rivals*, which are other clusters at the same addresses. `step.ts` shows the phases.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { Waits } from "../blocking.ts";
 import type { NodeId } from "../entry.ts";
@@ -16,29 +20,39 @@ export interface Place {
 
 /** Everything in which entry points and their options differ. */
 export interface Config {
-  /** The configured id and list. None if discovery assigns them. */
+  /** The id and the founders that the program has configured. None if discovery assigns them. */
   readonly claim: Option<Place>;
   /** Whether the process has an id of its own and waits for an operator to add it. */
   readonly isAddedByOperator: boolean;
-  /** The list of discovery. Empty with a claim. */
+  /** The addresses at which discovery looks for the cluster. Empty if there is a `claim`. */
   readonly seeds: readonly Address[];
+  /** The number of processes that found a new cluster. */
   readonly expect: Option<number>;
+  /** The address that this process advertises, if the program has configured one. */
   readonly address: Option<Address>;
   /** The versions to state in a request to join. */
   readonly versions: Pick<ProbeRequest, "appVersion" | "version">;
   /** Whether this is a process of `replicate` or `runOnLeader`, which may issue fences and has no operator. */
   readonly isProgram: boolean;
-  /** When the process may move its data aside to join a cluster. Otherwise it stops. */
+  /**
+   * When the process may move its data aside to join another cluster. Otherwise it stops. `AfterGrowth` allows that only if its
+   * list has been extended since the other cluster was founded.
+   */
   readonly startsOver: "Always" | "AfterGrowth" | "Never";
   /** False if the process has its own clock, which it may not advance until the start is complete. */
   readonly mayWait: boolean;
+  /** Whether the process may never return with its data, and so leaves the cluster when it closes. */
   readonly isEphemeral: boolean;
+  /** Whether this node, as the leader, adds the processes that ask to join. */
   readonly acceptsJoins: boolean;
   readonly electionMs: number;
   readonly waits: Waits;
 }
 
-/** The decision to leave a cluster for good. Release 0.4.0 stored none of the optional fields. */
+/**
+ * The stored decision to leave a cluster for good, usually because it is *premature*: it was founded although the deployment
+ * already had a cluster. Release 0.4.0 stored none of the optional fields.
+ */
 export interface GaveWay {
   /** Empty if the node had not learned an id yet. */
   readonly clusterId: string;
@@ -60,7 +74,7 @@ export interface Stored {
   readonly sawCluster?: boolean;
   /** Addresses of that cluster, which the configured list may not lead to. */
   readonly contacts?: readonly Address[];
-  /** The clusters that `sawCluster` rests on, if each of them may still turn out to be another deployment. */
+  /** The clusters that the process has met, unless it knows that one is its own. If all prove foreign, `sawCluster` is cleared. */
   readonly unconfirmed?: readonly Unconfirmed[];
   /** The term that this cluster must reach, so that its fences exceed those of another cluster that it has met. */
   readonly minTerm?: number;
@@ -71,12 +85,15 @@ export interface Stored {
   readonly isEstablished?: boolean;
 }
 
-/** A cluster that a shared name has led to, but that has not found this process under that name. */
+/**
+ * A cluster that this process has found under the shared name, but that has not found this process there. The DNS answer may have
+ * been stale, so the cluster may belong to another deployment (`deployments.ts`).
+ */
 export interface Unconfirmed {
   /** Its id, or its name while it has no id. */
   readonly cluster: string;
   readonly addresses: readonly Address[];
-  /** For how long it has answered while the name led neither side to the other. */
+  /** For how long the cluster has answered probes without finding this process. After 30 s, it counts as foreign. */
   readonly unrelatedMs: number;
 }
 
@@ -88,7 +105,7 @@ export interface Idle {
   readonly config: Config;
 }
 
-/** The process is empty and has no id. While `Asking`, it keeps its configured id unless somebody objects. */
+/** The process is empty and has no id. While `Asking`, it keeps its configured id unless a fellow founder reports that the id is taken. */
 export interface Searching {
   readonly phase: "Asking" | "Searching";
   readonly config: Config;
@@ -96,6 +113,7 @@ export interface Searching {
   readonly list: readonly Address[];
   readonly sharedName: Option<Address>;
   readonly boundAddress: Address;
+  /** The addresses outside the list from which members of a cluster have contacted this process. */
   readonly contacts: readonly Address[];
   readonly unconfirmed: readonly Unconfirmed[];
   /** The time from the beginning of the search to the last round. */
@@ -124,6 +142,7 @@ export interface Running {
   readonly stage: Stage;
   /** Whether every listed node has been a member. Until then, an absent one may turn out to hold the original data. */
   readonly isComplete: boolean;
+  /** The time since the last survey. */
   readonly sinceSurveyMs: number;
   /** Whether an unknown node has probed this one since the last survey. */
   readonly wasProbed: boolean;
@@ -131,11 +150,11 @@ export interface Running {
   readonly followUps: ReadonlyMap<Address, number>;
   /** For how long no listed address has led to a connected member. */
   readonly vacantMs: number;
-  /** The position in the list of the next address to visit, once the list has been vacant for long. */
+  /** Once `vacantMs` has reached an hour, each survey probes only one address. This is the position of the next one. */
   readonly watchTurn: number;
   /** The members that each listed address led to in the last survey, unless it is their own address. */
   readonly occupants: ReadonlyMap<Address, readonly NodeId[]>;
-  /** By cluster id. */
+  /** The other clusters that answer at this node's addresses, by their ids. */
   readonly rivals: ReadonlyMap<string, Rival>;
   /** The processes that could join, by the seed that led to them in the last survey. */
   readonly joiners: ReadonlyMap<Address, readonly Incarnation[]>;
@@ -165,15 +184,16 @@ export type Stage =
 /** An ephemeral member is not ready yet. */
 export interface Settling {
   readonly type: "Settling";
-  /** For how long it has been a voter. */
+  /** For how long the member has been a voter. */
   readonly voterMs: number;
 }
 
 /** An ephemeral member is closing. */
 export interface Leaving {
   readonly type: "Leaving";
+  /** The time until the member gives up waiting for its removal. */
   readonly remainingMs: number;
-  /** For how long its countdowns have been held, because a long election timeout kept it waiting. Absent for 0. */
+  /** For how long the other timers have been stopped, to wait for a blocked voter or an election. Absent for 0. */
   readonly heldMs?: number;
   /** How much longer the last voter waits for a sign of a process that could take over. */
   readonly lingerMs: number;
@@ -188,9 +208,11 @@ export interface Leaving {
 /** Another cluster that answers at this node's addresses. */
 export interface Rival {
   readonly address: Address;
+  /** The time since this node first met the cluster, up to the lifetime of a DNS answer. */
   readonly ageMs: number;
+  /** The time until this node forgets the cluster, unless it meets it again. */
   readonly remainingMs: number;
-  /** None if it cannot be probed, as with one certificate per node. */
+  /** The cluster's summary of itself. None if it cannot be probed, as with one certificate per node. */
   readonly standing: Option<Standing>;
 }
 

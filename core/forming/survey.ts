@@ -1,5 +1,8 @@
 // The survey: a running node keeps probing its list for joining nodes, for members that have moved, and for a second
 // cluster. A healthy cluster with one IP address per node sends no probes.
+//
+// The *list* is the configured seeds. It is *vacant* if none of them leads to a connected member any more. A *visit* is a probe
+// that also names its sender, so that an empty process at that address learns that a cluster exists.
 import { O } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Address, isStatic } from "./addresses.ts";
@@ -22,7 +25,7 @@ const FAST_INTERVAL_MS = LISTEN_MS / 3;
  */
 const WATCH_MS = 3_600_000;
 
-/** A full surge of three processes is not yet a crowd. */
+/** A *crowd* is this many processes under a shared name. Three members and their three replacements are not yet one. */
 const MIN_CROWD = 7;
 
 export function tickSurvey(before: Running, view: View, elapsedMs: number): FormingStep {
@@ -48,7 +51,7 @@ function isComplete(state: Running, view: View): boolean {
     state.config.seeds.every((seed) => known.includes(seed));
 }
 
-/** Whether no listed address leads to a connected member. A shared name lists whoever runs, unless it was a founder's. */
+/** Whether no listed address leads to a connected member. A shared name follows the running processes, unless it was a founder's. */
 function isVacant(state: Running, view: View): boolean {
   const { seeds } = state.config;
   const isFixed = sharedName(state, view) === undefined || [...view.founders.values()].includes(seeds[0]);
@@ -82,7 +85,7 @@ function looksForMembers(state: Running, view: View): boolean {
   return isCrowded(state, view) ? 2 * missing >= view.members.length : missing > 0;
 }
 
-/** Under a shared name, each survey probes every process, so hurried surveys by all members would overload a crowd. */
+/** Under a shared name, each survey probes every process, so frequent surveys by all members would overload a crowd. */
 export function isCrowded(state: Running, view: View): boolean {
   const joiners = [...state.joiners.values()].flat().filter((one) => idOf(view, one) === undefined);
   return sharedName(state, view) !== undefined && view.members.length + joiners.length >= MIN_CROWD;
@@ -96,35 +99,31 @@ function intervalMs(state: Running, view: View): number {
 /** One address at a time suffices, because a cluster is founded only while all its founders run. */
 function visitInTurn(state: Running, view: View): FormingStep {
   const probes = probesOf(state, view);
-  const actions = probes.slice(state.watchTurn, state.watchTurn + 1).map((probe): Action => ({
-    type: "Survey",
-    probe,
-  }));
-  return [{ ...state, sinceSurveyMs: 0, watchTurn: (state.watchTurn + 1) % probes.length }, leads(view) ? actions : []];
+  const probe: Probe | undefined = probes[state.watchTurn];
+  const next = { ...state, sinceSurveyMs: 0, watchTurn: (state.watchTurn + 1) % probes.length };
+  return [next, probe !== undefined && leads(view) ? [{ type: "Survey", probe }] : []];
 }
 
 function probesOf(state: Running, view: View): readonly Probe[] {
+  const request = ownRequest(state, view);
+  if (O.isNone(request)) return searchProbes(state, view);
+  const names = new Set([...addresseesOf(state, view), ...state.followUps.keys()]);
+  return [...names].map((name) => ({ name, payload: request.value }));
+}
+
+/** The probes of a node that has no request of its own. */
+function searchProbes(state: Running, view: View): readonly Probe[] {
   const { config: { seeds }, followUps } = state;
   const { founders, members } = view;
-  const request = ownRequest(state, view);
-  if (O.isSome(request)) {
-    const names = new Set([...addresseesOf(state, view), ...followUps.keys()]);
-    return [...names].map((name) => ({ name, payload: request.value }));
-  }
-  const shared = sharedName(state, view);
-  const from = ownAddress(state, view);
-  // A node's own name is probed too: it may have taken the name from a stale answer, and founded a second cluster.
-  // So is its former address, where the original of a copied directory may still run.
-  const isOwn = (seed: Address): boolean => isStatic(seed) && seed === O.toUndefined(from);
-  const others = seeds.filter((seed) =>
-    seed === shared || !members.some(({ address, id }) => address === seed && (id !== view.id || isOwn(seed)))
-  );
-  const missing = seeds.length > 0 || !state.isComplete ? members.filter(({ isConnected }) => !isConnected) : [];
-  const listed = [...others, ...missing.map(({ address }) => address)];
+  const looksForMissing = seeds.length > 0 || !state.isComplete;
+  const missing = looksForMissing ? members.filter(({ isConnected }) => !isConnected) : [];
+  const listed = [...seedsToProbe(state, view), ...missing.map(({ address }) => address)];
+
   // The shared name may be that of a sole founder, which has returned empty at an IP address that nobody dials.
   const isInDoubt = missing.length > 0 || state.rivals.size > 0 || watchesList(state);
+  const visited = isInDoubt ? listed : listed.filter((name) => name !== sharedName(state, view));
+  const from = ownAddress(state, view);
   const vacantList = watchesList(state) ? seeds : undefined;
-  const visited = isInDoubt ? listed : listed.filter((name) => name !== shared);
   // A visit is never returned, or two deployments that a stale name has brought together would never forget each other.
   return [...new Set([...listed, ...followUps.keys()])].map((name) =>
     visited.includes(name) && O.isSome(from) && O.isSome(view.clusterId)
@@ -133,19 +132,33 @@ function probesOf(state: Running, view: View): readonly Probe[] {
   );
 }
 
+/**
+ * The shared name, and the seeds that are no other member's address. A node's own name is probed too, because it may have taken
+ * the name from a stale answer, and founded a second cluster. So is its former address, where the original of a copied
+ * directory may still run.
+ */
+function seedsToProbe(state: Running, view: View): readonly Address[] {
+  const isOwnStatic = (seed: Address): boolean => isStatic(seed) && seed === O.toUndefined(ownAddress(state, view));
+  const isAccountedFor = (seed: Address): boolean =>
+    view.members.some(({ address, id }) => address === seed && (id !== view.id || isOwnStatic(seed)));
+  return state.config.seeds.filter((seed) => seed === sharedName(state, view) || !isAccountedFor(seed));
+}
+
 /** Learns from the answers under `name` who could join, and where the members are. */
 export function surveyed(before: Running, view: View, name: Address, answers: readonly Answered[]): FormingStep {
   const actions = answers.flatMap((one) => locate(view, one));
   if (!before.config.seeds.includes(name)) return [before, actions];
+
   const joiners = new Map(before.joiners).set(name, answers.flatMap(({ answer }) => joinerOf(answer) ?? []));
   const found = answers.flatMap(({ answer }) => memberOf(view, idOf(view, answer.incarnation)) ?? []);
   const ids = found.filter(({ address }) => address !== name).map(({ id }) => id);
-  const occupants = new Map([...new Map(before.occupants).set(name, ids)].filter(([, { length }]) => length > 0));
+  const occupants = new Map(before.occupants).set(name, ids);
+  if (ids.length === 0) occupants.delete(name);
   const state = { ...before, joiners, occupants };
+
   const address = newAddress(before, view, name, answers);
-  return address === undefined
-    ? [state, actions]
-    : [{ ...state, foundAddress: O.some(address) }, [{ type: "Announce", id: view.id, address }, ...actions]];
+  if (address === undefined) return [state, actions];
+  return [{ ...state, foundAddress: O.some(address) }, [{ type: "Announce", id: view.id, address }, ...actions]];
 }
 
 /** A member that goes by its IP address gets a new one when its container restarts, and a removed one has none. */
@@ -156,11 +169,14 @@ function newAddress(state: Running, view: View, name: Address, answers: readonly
     return current === undefined && state.stage.type === "Rejoining" ? own.at(0)?.name : undefined;
   }
   const configured = O.toNullable(state.config.address);
-  const isOutdated = current === name
-    ? standsForOthers(name, answers.filter((one) => !own.includes(one)), configured)
-    : configured === null &&
-      (current === undefined || (isStatic(current) && !own.some(({ address }) => address === current)));
-  return isOutdated ? own.at(0)?.address : undefined;
+  const found = own.at(0)?.address;
+  if (current === name) {
+    const others = answers.filter((one) => !own.includes(one));
+    return standsForOthers(name, others, configured) ? found : undefined;
+  }
+  if (configured !== null) return undefined;
+  const hasMoved = current === undefined || (isStatic(current) && !own.some(({ address }) => address === current));
+  return hasMoved ? found : undefined;
 }
 
 /** What an answer reveals about a member that is not connected. */

@@ -2,18 +2,22 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
-import type { FormingStep } from "./action.ts";
+import type { Action, FormingStep } from "./action.ts";
 import { type Address, sharedNameOf } from "./addresses.ts";
 import type { MemberView, Removed, View } from "./observation.ts";
 import type { Running } from "./state.ts";
 
 /** Applies the rules in order, until one of them stops the node. */
 export function inOrder(state: Running, rules: readonly ((state: Running) => FormingStep)[]): FormingStep {
-  return rules.reduce<FormingStep>(([before, actions], rule) => {
-    if (before.phase !== "Running") return [before, actions];
-    const [after, more] = rule(before);
-    return [after, [...actions, ...more]];
-  }, [state, []]);
+  let current = state;
+  const actions: Action[] = [];
+  for (const rule of rules) {
+    const [next, added] = rule(current);
+    actions.push(...added);
+    if (next.phase !== "Running") return [next, actions];
+    current = next;
+  }
+  return [current, actions];
 }
 
 export function leads({ id, leader }: View): boolean {
@@ -37,7 +41,7 @@ export function isSoleVoter(view: View): boolean {
   return votersOf(view).every(({ id }) => id === view.id);
 }
 
-/** A member that only blocks keeps its connection. */
+/** Whether a member has been heard recently. A connected one gets more time, because it may only be blocked. */
 export function isLive({ config: { electionMs, waits } }: Running, { isConnected, silentMs }: MemberView): boolean {
   return silentMs < (isConnected ? electionMs : waits.shortTimeoutMs);
 }
@@ -52,6 +56,7 @@ export function isUsed(view: View, id: NodeId): boolean {
   return view.incarnations.has(id) || (memberOf(view, id) === undefined && wasMember(view.removed, id));
 }
 
+/** The node's only seed, if that is a DNS name that stands for all processes. */
 export function sharedName({ config }: Running, { canResolve }: View): Address | undefined {
   return O.toUndefined(sharedNameOf(config.seeds, canResolve));
 }
@@ -65,7 +70,7 @@ export function ownAddress({ config, foundAddress }: Running, view: View): Optio
   );
 }
 
-/** Keeps `address` in the survey for at least `ms`. */
+/** Makes the node probe `address` periodically for at least `ms`, although it may not be in the list. */
 export function withFollowUp(state: Running, address: Address, ms: number): Running {
   return {
     ...state,

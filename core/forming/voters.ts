@@ -26,13 +26,12 @@ export const NO_HISTORY: History = { commits: [], unhealthyAt: new Map() };
 
 export function tickHistory({ commits, unhealthyAt }: History, node: Node, now: number): History {
   if (node.role !== "leader" || node.configuration.learners.length === 0) return NO_HISTORY;
-  return {
-    commits: [...commits.filter(({ at }) => now - at <= MAX_PROMOTION_LAG.ms), { at: now, index: node.commit }],
-    unhealthyAt: new Map([
-      ...[...unhealthyAt].filter(([, at]) => now - at <= UNHEALTHY_MEMORY_MS),
-      ...node.election.peers.filter(({ healthy }) => !healthy).map(({ peer }): [NodeId, number] => [peer, now]),
-    ]),
-  };
+  const recentCommits = commits.filter(({ at }) => now - at <= MAX_PROMOTION_LAG.ms);
+  const recentlyUnhealthy = new Map([...unhealthyAt].filter(([, at]) => now - at <= UNHEALTHY_MEMORY_MS));
+  for (const { healthy, peer } of node.election.peers) {
+    if (!healthy) recentlyUnhealthy.set(peer, now);
+  }
+  return { commits: [...recentCommits, { at: now, index: node.commit }], unhealthyAt: recentlyUnhealthy };
 }
 
 export interface Promotion {
@@ -71,9 +70,11 @@ function wouldStallQuorum(
     lags(leader, history, voter);
   const unhealthy = voters.filter((voter) => isVoter(configuration, voter) && isUnhealthy(voter)).length;
   const isBehind = applied < log.snapshot.index || lags(leader, history, id);
-  return isBehind && unhealthy > 0 && voters.length - 1 - unhealthy < majority(voters.length);
+  const healthyWithoutLearner = voters.length - 1 - unhealthy;
+  return isBehind && unhealthy > 0 && healthyWithoutLearner < majority(voters.length);
 }
 
+/** Whether a member lacks an entry that was committed `MAX_PROMOTION_LAG.ms` ago. */
 function lags(leader: Leader, history: History, id: NodeId): boolean {
   return matchOf(leader, id) < (history.commits.at(0)?.index ?? leader.commit);
 }

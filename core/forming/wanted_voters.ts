@@ -28,7 +28,7 @@
 //   If its `appVersion` is outdated, it stops instead.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
-import { O, pipe } from "../fp_ts.ts";
+import { O } from "../fp_ts.ts";
 
 export interface MemberFacts {
   readonly id: NodeId;
@@ -62,14 +62,14 @@ export type WhyUnpromoted = { readonly type: "TooManyYoungVoters" } | { readonly
 /** Fewer voters tolerate no crash anyway, so delaying a newcomer would protect nothing. */
 const MIN_PROTECTED_EXPECT = 3;
 
+/** The voters that the cluster should have. They stay as they are if the result would have no live majority. */
 export function wantedVoters(cluster: ClusterFacts): Members {
-  const wanted = pipe(
-    promotable(cluster).filter(({ isYoung }) => !isYoung).reduce(promote, currentVoters(cluster).filter(stays)),
-    (voters: Members) => demoteYoung(cluster, dropSurplusDead(voters)),
-    (voters: Members) => newcomers(cluster).reduce((voters, newcomer) => admit(cluster, voters, newcomer), voters),
-    (voters: Members) => unblockLeavers(cluster, voters),
-    (voters: Members) => keepLastLeader(cluster, voters),
-  );
+  const staying = currentVoters(cluster).filter(stays);
+  const established = promotable(cluster).filter(({ isYoung }) => !isYoung);
+  const promoted = established.reduce(promote, staying);
+  const trimmed = demoteYoung(cluster, dropSurplusDead(promoted));
+  const admitted = newcomers(cluster).reduce((voters, newcomer) => admit(cluster, voters, newcomer), trimmed);
+  const wanted = keepLastLeader(cluster, unblockLeavers(cluster, admitted));
   return isMajority(wanted, isLive) ? wanted : currentVoters(cluster);
 }
 
@@ -122,6 +122,7 @@ function dropSurplusDead(voters: Members): Members {
 function demoteYoung(cluster: ClusterFacts, voters: Members): Members {
   const hadMajority = isMajority(currentVoters(cluster), ({ isYoung }) => !isYoung);
   if (!cluster.mayDemote || !hadMajority || !isProtected(cluster)) return voters;
+  // Silent voters lose their votes first, and then the newest ones.
   const young = voters.filter(({ id, isYoung }) => isYoung && id !== cluster.leader)
     .toSorted((a, b) => Number(isLive(a)) - Number(isLive(b)) || b.id - a.id);
   return dropUntil(voters, young, (rest) => isMajority(rest, ({ isYoung }) => !isYoung));
@@ -148,10 +149,11 @@ function unblockLeavers(cluster: ClusterFacts, voters: Members): Members {
   const canCommit = (voters: Members): boolean => isMajority(voters, isLive);
   // Protected voters that are only slow must not be outvoted. If they are dead, the protection ends before the deadline.
   const waiting = isProtected(cluster) ? [] : newcomers(cluster).filter((newcomer) => !voters.includes(newcomer));
-  return [...waiting, ...leavers.filter(isLive)].reduce(
-    (voters: Members, added) => canCommit(voters) ? voters : [...voters, added],
-    dropUntil(voters, voters.filter(isRemovablyDead), canCommit),
-  );
+  let result = dropUntil(voters, voters.filter(isRemovablyDead), canCommit);
+  for (const candidate of [...waiting, ...leavers.filter(isLive)]) {
+    if (!canCommit(result)) result = [...result, candidate];
+  }
+  return result;
 }
 
 /** Leadership can be transferred only to a voter, so a leaving leader stays while its successor is being promoted. */

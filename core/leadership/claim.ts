@@ -1,4 +1,7 @@
-// The priority that a node claims, which depends on how its job fares.
+// The priority that a node reports to the reducer, which moves leadership to the healthy voter with the highest one.
+//
+// The program configures a priority. A node adds a bonus to it while it can run the job, and suspends it after a run of the job
+// has failed or is stuck, so that leadership, and with it the job, moves to another process and stays there.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import { MEMORY_MS } from "./memory.ts";
@@ -21,9 +24,11 @@ export interface PriorityClaim {
   readonly configuredPriority: number;
   /** Added to the priority while this process can run the job, so that it outranks processes without the job. */
   readonly jobBonus: number;
+  /** When the suspension after a failed run ends. None if there is no such suspension. */
   readonly suspensionEndsAt: Option<number>;
+  /** How long the next failure suspends the priority. */
   readonly nextSuspensionMs: number;
-  /** No second run starts beside a stuck one. */
+  /** Whether an aborted run has not returned in time. No second run starts beside it. */
   readonly isJobStuck: boolean;
   /** A stuck run suspends the configured priority until the run returns or the priority is set again. */
   readonly isSuspendedByRun: boolean;
@@ -48,9 +53,12 @@ export function priorityOf(claim: PriorityClaim): number {
   const { configuredPriority, isJobStuck, isSuspendedByRun, jobBonus, suspensionEndsAt } = claim;
   if (claim.isRunFinishing && !isJobStuck) return Number.MAX_SAFE_INTEGER;
   const isSuspended = isSuspendedByRun || O.isSome(suspensionEndsAt);
-  return Math.min((isJobStuck ? 0 : jobBonus) + (isSuspended ? 0 : configuredPriority), Number.MAX_SAFE_INTEGER);
+  const bonus = isJobStuck ? 0 : jobBonus;
+  const configured = isSuspended ? 0 : configuredPriority;
+  return Math.min(bonus + configured, Number.MAX_SAFE_INTEGER);
 }
 
+/** Updates the claim for an event. Any event that does not concern it only lets a suspension expire. */
 export function reviewClaim(claim: PriorityClaim, event: LeadershipEvent, now: number): PriorityClaim {
   switch (event.type) {
     case "PrioritySet":
@@ -62,6 +70,7 @@ export function reviewClaim(claim: PriorityClaim, event: LeadershipEvent, now: n
     case "RunStuck":
       return { ...claim, isJobStuck: event.isStuck, isSuspendedByRun: event.isStuck };
     case "RunEnded": {
+      // A run that has lasted long shows that the job can work here, so the doubling starts again.
       const ms = event.ms >= MEMORY_MS ? MEMORY_MS : claim.nextSuspensionMs;
       if (!event.hasFailed) return { ...claim, nextSuspensionMs: ms };
       return { ...claim, suspensionEndsAt: O.some(now + ms), nextSuspensionMs: Math.min(2 * ms, MAX_SUSPENSION_MS) };

@@ -1,5 +1,5 @@
 // Which voters a leader is in contact with. A transfer to a voter that does not answer stops writes and leader work for
-// an election timeout, and the reducer takes a silent voter for healthy for just as long.
+// an election timeout. The reducer needs just as long to notice that a voter is silent, so these rules decide sooner.
 import type { NodeId } from "../entry.ts";
 import type { Timing, Trip } from "./links.ts";
 import type { LeadershipView, Leading, OtherVoter } from "./view.ts";
@@ -7,17 +7,20 @@ import type { LeadershipView, Leading, OtherVoter } from "./view.ts";
 /** A live member answers within this many heartbeat intervals. */
 const ANSWER_HEARTBEATS = 2;
 
-/** A voter whose round trip takes longer than this would noticeably prolong a transfer. */
+/** The longest round trip that counts as prompt. A slower voter would noticeably prolong a transfer. */
 export function promptMs({ lateMs, waits }: Timing): number {
   return waits.pollMs ?? lateMs;
 }
 
-/** A member that has been heard within this time was heard recently. */
+/** The longest silence after which a member still counts as recently heard. */
 export function recentMs(timing: Timing): number {
   return Math.max(ANSWER_HEARTBEATS * timing.tickMs, promptMs(timing));
 }
 
-/** Silence counts only beyond that of the voter that was heard last, because a blocked leader has heard nobody. */
+/**
+ * Whether a voter was heard recently. Its silence is measured against the shortest one, because a leader that was blocked has
+ * heard nobody.
+ */
 export function isHeard(silentMs: number, allSilentMs: readonly number[], timing: Timing): boolean {
   return silentMs <= Math.min(...allSilentMs) + recentMs(timing);
 }
@@ -30,24 +33,34 @@ export function heardVoters({ now, peers, timing }: LeadershipView, { voters }: 
 
 /** Omits the voters on slow links, unless their health or priority ranks them above all others. */
 export function withoutSlow({ peers, timing }: LeadershipView, voters: readonly OtherVoter[]): readonly OtherVoter[] {
-  const prompt = voters.filter(({ id }) => (peers.get(id)?.trips.findLast(isAnswered)?.ms ?? 0) <= promptMs(timing));
+  const prompt = voters.filter(({ id }) => lastRoundTripMs(peers.get(id)?.trips ?? []) <= promptMs(timing));
   return voters.filter((voter) => prompt.includes(voter) || prompt.every((other) => outranks(voter, other)));
 }
 
+/** Whether the reducer would prefer `voter` to `other` as a successor. */
 export function outranks(voter: OtherVoter, other: OtherVoter): boolean {
   return voter.isHealthy && (!other.isHealthy || voter.priority > other.priority);
 }
 
 /** The order in which the reducer breaks a tie by itself: the longest log, and then the next id after the leader's. */
 export function inTurn(leader: NodeId, voters: readonly OtherVoter[]): readonly NodeId[] {
-  return voters.toSorted((a, b) => b.match - a.match || Number(a.id < leader) - Number(b.id < leader) || a.id - b.id)
-    .map(({ id }) => id);
+  const byId = voters.toSorted((a, b) => a.id - b.id);
+  const afterLeader = [...byId.filter(({ id }) => id >= leader), ...byId.filter(({ id }) => id < leader)];
+  return afterLeader.toSorted((a, b) => b.match - a.match).map(({ id }) => id);
 }
 
-/** A member that receives nothing still sends its own probes, so only a missing answer reveals it. */
+/**
+ * By how much the oldest unanswered probe has exceeded the last round trip. A member that receives nothing still sends its own
+ * probes, so only a missing answer reveals it.
+ */
 function overdueMs(trips: readonly Trip[], now: number): number {
   const unanswered = trips.at(trips.findLastIndex(isAnswered) + 1);
-  return unanswered === undefined ? 0 : now - unanswered.sentAt - (trips.findLast(isAnswered)?.ms ?? 0);
+  return unanswered === undefined ? 0 : now - unanswered.sentAt - lastRoundTripMs(trips);
+}
+
+/** Returns 0 if no probe has been answered. */
+function lastRoundTripMs(trips: readonly Trip[]): number {
+  return trips.findLast(isAnswered)?.ms ?? 0;
 }
 
 function isAnswered({ ms }: Trip): boolean {

@@ -81,7 +81,7 @@ export function whyIgnored({ challenge: { ignored } }: LeadershipState, message:
   return message.from === leader && message.term === term && now < until ? O.some(reason) : O.none;
 }
 
-/** The reason behind a transfer that the reducer has started. The reducer sees only a condition and a priority. */
+/** Explains a transfer that the reducer has started. Its own reason is coarse, because it sees only a condition and a priority. */
 export function reasonBehind(
   { stalled, claim }: LeadershipState,
   why: WhyTransfer,
@@ -100,6 +100,7 @@ export function reasonBehind(
   return view.isOnProbation ? "RecentStall" : why;
 }
 
+/** Handles the events that concern fitness, work and challenges. The claim and the resignation have seen the event already. */
 function react(state: LeadershipState, event: LeadershipEvent, view: LeadershipView): Decided<LeadershipState> {
   if (event.type === "Tick") return tick(state, view);
   if (event.type !== "IgnoreRequested" || event.term !== view.term) return [state, []];
@@ -112,8 +113,10 @@ function tick(state: LeadershipState, view: LeadershipView): Decided<LeadershipS
   const work = tickWork(state.work, view);
   const priority = view.isOnProbation ? 0 : state.priority;
   const canWork = view.work.isPresent && !work.isFailing && !state.claim.isJobStuck;
+
   const self = { priority, isEligible: isEligible({ ...state, ...fitness }), canWork, troubledAt: work.troubledAt };
   const [challenge, actions] = tickChallenge(state.challenge, view, self);
+
   const demoted = unfitForWork(view, priority);
   const probeIntervalMs = probeIntervalOf(work, view);
   const after = { ...state, ...fitness, challenge, demoted, probeIntervalMs, work };
@@ -121,6 +124,7 @@ function tick(state: LeadershipState, view: LeadershipView): Decided<LeadershipS
   return [{ ...after, nextAt: isSettled(after, view) ? changesAt : view.now }, actions];
 }
 
+/** Whether nothing can change until a new measurement arrives, so that ticks may be skipped. */
 function isSettled({ challenge, demoted, resignation, claim, work }: LeadershipState, view: LeadershipView): boolean {
   const { isImpaired, syncingMs, unappliedMs } = view.condition;
   const isTroubled = isImpaired || syncingMs > 0 || unappliedMs > 0 || work.isFailing || demoted.length > 0;

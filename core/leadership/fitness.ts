@@ -3,7 +3,7 @@
 import type { Timing } from "./links.ts";
 import type { LeadershipView } from "./view.ts";
 
-/** A shorter hang costs less than a transfer that fails. */
+/** A node is stalled after this many election timeouts. A shorter hang costs less than a transfer that fails. */
 const STALL_TIMEOUTS = 3;
 
 /** A healthy disk can take seconds for one fsync, however short the election timeout is. */
@@ -12,10 +12,14 @@ const MIN_STALL_MS = 3_000;
 /** A successor must be this many times further from a stall, so that leadership stays put when all nodes are slow. */
 const ELIGIBLE_MARGIN = 4;
 
-/** A transfer times out after an election timeout. Its target may have been heard just after it began. */
+/**
+ * A transfer fails after one election timeout, and its target may have been heard just after it began. With this share of the
+ * timeout as the limit, that target counts as silent by then, and the next transfer goes to another voter.
+ */
 const TRANSFER_SILENCE_SHARE = 0.75;
 
 export interface Fitness {
+  /** The component that has kept the node waiting for too long, or null. */
   readonly stalled: "disk" | "stateMachine" | null;
   /** Whether this node is able to take over. */
   readonly isFit: boolean;
@@ -26,7 +30,7 @@ export function stallLimitMs({ electionMs }: Timing): number {
   return Math.max(STALL_TIMEOUTS * electionMs, MIN_STALL_MS);
 }
 
-/** After this silence, a leader takes a member for unhealthy, and so does not repeat a failed transfer to it. */
+/** The silence after which a leader considers a member unhealthy. */
 export function silenceLimitMs({ electionMs }: Timing, needsSuccessor: boolean): number {
   return needsSuccessor ? TRANSFER_SILENCE_SHARE * electionMs : electionMs;
 }

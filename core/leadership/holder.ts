@@ -1,11 +1,16 @@
-// Who holds the directory of a job, where the workers of a machine may share no kernel lock. A worker that has taken
-// the locks available to it must still rule out the previous holder, by that holder's socket or by its note. A lock
-// may also succeed without excluding anyone, so the holder must in turn notice a successor.
+// Decides which worker of a local job holds the job's directory, and so may run the job.
+//
+// A kernel lock normally settles that. But workers in different runtimes or containers may have no kind of lock in common, so
+// the holder leaves two more signs of life in the directory: it listens on a Unix socket, and it keeps rewriting a small file,
+// its *note*. A worker without any kernel lock uses the lock's *fallback*, which looks for the holder's open files in `/proc`.
+//
+// Before a worker takes over, it must rule out the previous holder (`noteExpiryMs`). A lock may also succeed without excluding
+// anyone, so the holder must in turn notice a successor (`standingOf`).
 
-/** As long as a cluster waits for a silent leader. */
+/** A note that has not changed for this long has expired. A job in a cluster waits as long for a silent leader. */
 const EXPIRY_MS = 30_000;
 
-/** Between two processes without any kernel lock or socket, every restart after a kill waits for the expiry. */
+/** This is shorter, because without any kernel lock or socket, every restart after a kill waits for the expiry. */
 const EXPIRY_WITHOUT_LOCKS_MS = 3_000;
 
 /** What is known about the writer of a note. */
@@ -56,6 +61,7 @@ export function noteExpiryMs(
   return own.length + previous.kinds.length === 0 ? EXPIRY_WITHOUT_LOCKS_MS : EXPIRY_MS;
 }
 
+/** Whether the socket is that of the previous holder, and its refusal shows that the holder's process has ended. */
 function provesDeath({ name, origin, state, wasReached }: RivalSocket, { socket }: PreviousHolder): boolean {
   // Any other dead socket is an earlier holder's, whose successor may live without one.
   if (state !== "refused" || socket === undefined || name !== socket.name) return false;
@@ -87,6 +93,7 @@ export interface Successor {
 }
 
 export type Standing =
+  /** This worker still holds the directory. */
   | "Holder"
   /** Another worker may have written to the directory. This one must stop, and then stands by. */
   | "Displaced"
@@ -97,6 +104,8 @@ export type Standing =
   | "Superseded";
 
 /**
+ * Whether a holder has been displaced.
+ *
  * A note can be replaced or deleted by accident, and a lock file can be touched. A takeover does both, so neither alone
  * stops a holder, unless other workers rely on its note. Restoring a backup does both too, but brings an earlier note.
  */

@@ -9,7 +9,7 @@ export interface PlannedChange {
   /** The voters before the change. */
   readonly voters: readonly NodeId[];
   readonly removed: readonly NodeId[];
-  /** The nodes that are learners after the change, at its request. */
+  /** The nodes that the change makes learners. */
   readonly demoted: readonly NodeId[];
 }
 

@@ -1,6 +1,6 @@
 /**
- * For how long evidence about a node counts: a slow leader, a speed test, an interruption or a failed job. It outlasts the
- * pauses of a fault that recurs, so that leadership does not return to that node between two spells.
+ * How long the rules of leadership remember evidence against a node: slowness as a leader, a speed test, an interruption or a
+ * failed job. This is longer than the gaps of an intermittent fault, so leadership does not return to the node during a gap.
  *
  * The reducer's probation after a stall is as long. It has its own constant, because recordings depend on it.
  */

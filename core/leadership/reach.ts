@@ -27,6 +27,7 @@ export function reportOf({ peers }: LeadershipView, id: NodeId): Report | undefi
   return peers.get(id)?.report;
 }
 
+/** A member's latest report, unless the next one is overdue. */
 export function currentReportOf({ now, peers }: LeadershipView, id: NodeId): Report | undefined {
   const peer = peers.get(id);
   return peer !== undefined && now - peer.reportedAt < REPORT_TTL_MS ? peer.report : undefined;
@@ -41,11 +42,11 @@ export function linkTo(view: LeadershipView, id: NodeId): Link {
   return linkOf(view.peers.get(id)?.trips, view);
 }
 
-/** The worse direction of a link. A node whose reports do not arrive is judged by the other end alone. */
+/** The worse direction of the link between two members. If one end's report is missing, the other end's counts alone. */
 export function linkBetween(view: LeadershipView, a: NodeId, b: NodeId): LinkReport {
-  const reports = [[a, b], [b, a]].map(([from, to]) =>
-    from === view.id ? linkTo(view, to) : currentReportOf(view, from)?.links?.get(to)
-  );
+  const measured = (from: NodeId, to: NodeId): LinkReport | undefined =>
+    from === view.id ? linkTo(view, to) : currentReportOf(view, from)?.links?.get(to);
+  const reports = [measured(a, b), measured(b, a)];
   const worst = (field: keyof LinkReport): number => Math.max(...reports.map((report) => report?.[field] ?? 0));
   return { quickestMs: worst("quickestMs"), medianMs: worst("medianMs"), backlogBytes: worst("backlogBytes") };
 }
@@ -71,11 +72,16 @@ export function isCalm(view: Reach): boolean {
     const { report, trips } = peer;
     if (isSettling(peer, now, timing)) return false;
     const isLate = hasLateTrip(trips, now, timing) || isLateWithoutBlock(trips, timing);
-    if (isLate || report?.work?.isFailing) troubled.push(id);
-    else for (const [to, { medianMs }] of report?.links ?? []) if (medianMs > timing.lateMs) troubled.push(to);
+    if (isLate || report?.work?.isFailing) {
+      troubled.push(id);
+      continue;
+    }
+    for (const [to, { medianMs }] of report?.links ?? []) {
+      if (medianMs > timing.lateMs) troubled.push(to);
+    }
   }
-  return troubled.length === 0 ||
-    (troubled.every((id) => isDown(view, id)) && isQuorum(view, (id) => !isDown(view, id)));
+  if (troubled.length === 0) return true;
+  return troubled.every((id) => isDown(view, id)) && isQuorum(view, (id) => !isDown(view, id));
 }
 
 /** Whether another follower has never been reached, or has sent nothing during all the probes that still count. */
@@ -83,5 +89,7 @@ function isDown({ following, id: self, peers }: Reach, id: NodeId): boolean {
   if (id === self || id === O.toUndefined(following)) return false;
   const trips = peers.get(id)?.trips;
   if (trips === undefined) return true;
-  return trips.at(0)?.ms === Infinity && trips.every(({ isLost, ms }) => !isLost && !Number.isFinite(ms));
+  // A probe is only lost if other messages of the peer have arrived meanwhile.
+  const hasOldestFailed = trips.at(0)?.ms === Infinity;
+  return hasOldestFailed && trips.every(({ isLost, ms }) => !isLost && !Number.isFinite(ms));
 }

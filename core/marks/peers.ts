@@ -40,15 +40,18 @@ export interface PeerDifference {
 export function tallyVotes(own: string, votes: Votes, voters: readonly NodeId[]): Tally {
   const cast = [...votes].filter(([id]) => voters.includes(id));
   const isMajority = (count: number): boolean => 2 * count > voters.length;
-  const supporters = (hash: string): readonly NodeId[] =>
+  const votersWith = (hash: string): readonly NodeId[] =>
     cast.filter(([, other]) => isSameState(hash, other)).map(([id]) => id);
-  const friends = supporters(own);
-  if (isMajority(friends.length)) return { type: "Confirmed" };
-  const parties = cast.map(([id, hash]) => [id, ...supporters(hash).filter((other) => other !== id)]);
-  const majority = parties.find((party) => isMajority(party.length) && !party.some((id) => friends.includes(id)));
+  const agreeing = votersWith(own);
+  if (isMajority(agreeing.length)) return { type: "Confirmed" };
+
+  // One equal part of a hash suffices, so equality is not transitive. Each voter therefore leads a group of its own.
+  const groups = cast.map(([id, hash]) => [id, ...votersWith(hash).filter((other) => other !== id)]);
+  const majority = groups.find((group) => isMajority(group.length) && !group.some((id) => agreeing.includes(id)));
   if (majority !== undefined) return { type: "Outvoted", majority };
-  const silent = voters.length - cast.length;
-  const isOpen = cast.length === 0 || parties.some((party) => isMajority(party.length + silent));
+
+  const silentCount = voters.length - cast.length;
+  const isOpen = cast.length === 0 || groups.some((group) => isMajority(group.length + silentCount));
   return { type: isOpen ? "Open" : "Split" };
 }
 

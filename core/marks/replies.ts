@@ -50,27 +50,28 @@ export function afterStates(
   return later.some(({ theirs }) => theirs !== undefined) ? { type: "Diverged", index: before.index } : before;
 }
 
-/** Waits longer, because a hash is on its way. A wait that has ended does not begin again. */
+/** Extends the wait to `until`, because a node is still hashing its state. A wait that has ended does not begin again. */
 export function extended(before: Agreement, now: number, until: number): Agreement {
   return before.type === "Different" && now < before.until
     ? { ...before, until: Math.max(before.until, until) }
     : before;
 }
 
-/** Whether the node must hold its replies back. A learner makes nobody hold. */
+/** Whether the node must hold its replies back. A difference from a learner is ignored. */
 export function mustHold(agreements: Agreements, seat: Seat, now: number): boolean {
   return seat.voters.some((voter) => {
     const agreement = agreements.get(voter);
-    if (agreement?.type !== "Diverged" && !(agreement?.type === "Different" && now < agreement.until)) return false;
-    return majorityAt(agreement.index, agreements, seat).length === 0;
+    if (agreement?.type !== "Different" && agreement?.type !== "Diverged") return false;
+    const hasWaitEnded = agreement.type === "Different" && now >= agreement.until;
+    return !hasWaitEnded && majorityAt(agreement.index, agreements, seat).length === 0;
   });
 }
 
 /** The voters that have had this node's replies up to `index`, if they are a majority. Otherwise the list is empty. */
 export function majorityAt(index: number, agreements: Agreements, { id, voters }: Seat): readonly NodeId[] {
-  const friends = voters.filter((voter) => {
+  const agreeing = voters.filter((voter) => {
     const agreement = agreements.get(voter);
     return voter === id || (agreement?.type === "Same" && agreement.upTo >= index);
   });
-  return 2 * friends.length > voters.length ? friends : [];
+  return 2 * agreeing.length > voters.length ? agreeing : [];
 }

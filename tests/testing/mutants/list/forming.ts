@@ -84,7 +84,7 @@ export const FORMING: readonly Mutant[] = [
     name: "emptied-node-keeps-its-vote",
     area: "shell",
     file: "core/forming/admission.ts",
-    find: "stored && stored.incarnation !== incarnation &&",
+    find: "recordedAt(peer) <= Math.max(stored.asOf, applied)",
     replace: "false &&",
     description: "A node that has lost its disk votes under its former id.",
     detector: MODEL,
