@@ -1,5 +1,8 @@
-// What a leader remembers for the decisions in core/host/catch_up.ts. The reducer sends a peer nothing more until it
-// learns the outcome of its snapshot, and only the host can report that (rule 3).
+// Keeps a leader from flooding a lagging follower with copies of a large snapshot or append. This class holds the state for the
+// decisions in core/host/catch_up.ts, which has an example. A *probe* is an append that searches for the end of a follower's log.
+//
+// The reducer sends a peer nothing more until it learns the outcome of its snapshot, and only the host can report that (rule 3
+// of the contract for shells).
 import { type NodeId, payloadSize } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import {
@@ -61,7 +64,8 @@ export class CatchUp {
   tick(node: Node): void {
     this.#ticks++;
     for (const [peer, transfer] of this.#transfers) {
-      if (this.#parts.hasTransfer(peer)) continue; // PART-7
+      // The wait for an acknowledgement begins only when the last part has arrived (PART-7).
+      if (this.#parts.hasTransfer(peer)) continue;
       this.#transfers.set(peer, afterTick(node, transfer, this.#answering.has(peer)));
     }
     this.#answering.clear();
@@ -73,7 +77,7 @@ export class CatchUp {
     }
   }
 
-  /** Passes each new outcome to `report`. One that is still unknown after an election timeout is a failure. */
+  /** Call after each turn. Ends the transfers that are over, and passes each new outcome of a snapshot to `report`. */
   review(node: Node, report: (status: SnapshotStatus) => void): void {
     const received = this.#lastReceived;
     this.#lastReceived = null;
@@ -81,10 +85,14 @@ export class CatchUp {
       const status = statusOf(node, peer, transfer);
       if (status === "Over") this.#transfers.delete(peer);
       if (status === "Acknowledged" && transfer.copies > 0) this.#transfers.set(peer, { ...transfer, copies: 0 });
+
       const sentAt = this.#unreported.get(peer);
       if (sentAt === undefined) continue;
-      const arrived = status === "InFlight" ? shouldAsk(peer, transfer, received) : status !== "Lost";
-      if (!arrived && status === "InFlight" && this.#ticks < sentAt + node.options.electionTick) continue;
+      const isInFlight = status === "InFlight";
+      const arrived = isInFlight ? shouldAsk(peer, transfer, received) : status !== "Lost";
+      // An outcome that is still unknown after an election timeout counts as a failure.
+      const mayStillArrive = isInFlight && this.#ticks < sentAt + node.options.electionTick;
+      if (!arrived && mayStillArrive) continue;
       this.#unreported.delete(peer);
       report({ type: "SnapshotStatus", peer, arrived });
     }

@@ -8,6 +8,7 @@ import type { Settings, Warn } from "./settings.ts";
 /** Work is counted in copied values, so that it pauses at the same places under a simulated clock. */
 const VALUES_PER_MS = 4_000;
 const VALUES_PER_SLICE = 10 * VALUES_PER_MS;
+/** A single copy of this many values causes a warning. */
 const SLOW_VALUES = 250_000;
 
 export type Select = (state: never) => unknown;
@@ -24,6 +25,7 @@ export class Copies {
   readonly #replica: Replica;
   readonly #clock: Settings["clock"];
   readonly #host: CopiesHost;
+  /** The values that were copied in the current slice. */
   #work = 0;
   #cancelPause: Cancel | null = null;
   #hasWarned = false;
@@ -80,6 +82,7 @@ export class Copies {
     this.#cancelPause?.();
   }
 
+  /** Adds a copy to the work of the slice, warns once if it was slow, and returns it. */
   #count({ copy, size }: Copied<unknown>, subject: string, advice: string): unknown {
     this.#work += size;
     if (size >= SLOW_VALUES && !this.#hasWarned) {

@@ -1,5 +1,5 @@
 // Ends requests at their timeout or their signal. Every request has a deadline by default, because the reducer may never
-// answer it (rule 8).
+// answer it (rule 8 of the contract for shells).
 import { follow } from "../../base/abortable.ts";
 import { type Cancel, type Clock, systemClock } from "../../base/clock/clock.ts";
 
@@ -18,6 +18,7 @@ export class Deadline<Request> {
   readonly #releaseSignal?: () => void;
   readonly #cancelTimer?: Cancel;
   readonly #startedAt: number = Date.now();
+  /** Whether further requests may still share this deadline. */
   #isOpen = false;
 
   constructor(
@@ -38,8 +39,8 @@ export class Deadline<Request> {
   }
 
   /**
-   * Lets the caller's next requests join, on the system's clock. A test may advance mocked timers between two calls without
-   * changing the date, which only a timer can notice.
+   * Lets further requests share this deadline until the caller's synchronous code has ended. Call it only on the system's clock.
+   * The timer closes it too, because a test may advance mocked timers between two synchronous calls without changing the date.
    */
   openBriefly(): void {
     const close = (): void => {

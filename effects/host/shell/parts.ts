@@ -1,4 +1,5 @@
-// Carries out the effects of the reducers in core/host/parts.
+// Sends a message that exceeds `maxMessageBytes` in parts, and reassembles those that arrive. The protocol is a pair of reducers in
+// core/host/parts. This class holds their states, one sender for each peer and one receiver, and carries out their effects.
 import type { NodeId } from "../../../core/entry.ts";
 import type { PartMessage } from "../../../core/host/parts/protocol.ts";
 import { type PartReceiver, stepPartReceiver } from "../../../core/host/parts/receiver.ts";
@@ -27,10 +28,12 @@ export class Parts {
     this.#transmit = transmit;
   }
 
+  /** Whether a message to this peer is being sent in parts. */
   hasTransfer(to: NodeId): boolean {
     return Boolean(this.#senders.get(to)?.transfer);
   }
 
+  /** Whether that transfer is making progress. */
   isMoving(to: NodeId): boolean {
     const sender = this.#senders.get(to);
     return sender !== undefined && isMoving(sender);
@@ -43,12 +46,12 @@ export class Parts {
       const header = { from, to, sender: randomName(systemRandom, 12), number: 0 };
       this.#senders.set(to, newPartSender({ header, maxMessageBytes, electionTick }, receiversOf(this.#node())));
     }
-    this.#give(to, { type: "Message", json });
+    this.#stepSender(to, { type: "Message", json });
   }
 
   /** Passes the text of a transfer that is now complete to `deliver`. */
   receive(message: PartMessage, deliver: (json: string) => void): void {
-    if (message.type === "PartResponse") return this.#give(message.from, message);
+    if (message.type === "PartResponse") return this.#stepSender(message.from, message);
     const [receiver, outbox] = stepPartReceiver(this.#receiver, message);
     this.#receiver = receiver;
     for (const effect of outbox) {
@@ -63,14 +66,14 @@ export class Parts {
       electionTick: this.#settings.raft.electionTick,
     });
     const receivers = receiversOf(this.#node());
-    for (const to of this.#senders.keys()) this.#give(to, { type: "Tick", receivers });
+    for (const to of this.#senders.keys()) this.#stepSender(to, { type: "Tick", receivers });
   }
 
   cancel(): void {
-    for (const to of this.#senders.keys()) this.#give(to, { type: "Cancel" });
+    for (const to of this.#senders.keys()) this.#stepSender(to, { type: "Cancel" });
   }
 
-  #give(to: NodeId, input: PartSenderInput): void {
+  #stepSender(to: NodeId, input: PartSenderInput): void {
     const before = this.#senders.get(to);
     if (before === undefined) return;
     const [sender, outbox] = stepPartSender(before, input);

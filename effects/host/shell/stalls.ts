@@ -1,4 +1,5 @@
-// Observes the peers for core/host/stalls.ts, and words its warning.
+// Warns of a *stall*: a peer answers, but never acknowledges what this node sends it, as behind a proxy that limits the size of
+// requests. core/host/stalls.ts decides when. This class collects the observations, and words the warning.
 import type { NodeId } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";
 import { progressOf } from "../../../core/host/catch_up.ts";

@@ -1,4 +1,8 @@
-// Reports events to the guard of core/marks/, and carries out its actions. A stop is an exception, like any failure of a host.
+// Stops a host whose state differs from its peers', or from its own before a restart. The guard of core/marks/ decides. This
+// class reports events to it, and carries out its actions. A stop is an exception, like any failure of a host.
+//
+// A *mark* is a hash of the whole state at one log index. The *trail* is a running hash of the replies, and a *note* carries its
+// latest part to a peer. The guard *vouches* for a state that has passed its checks, and only such a state gets marks.
 import type { Bytes, EntryId, NodeId } from "../../../../core/entry.ts";
 import { O } from "../../../../core/fp_ts.ts";
 import * as guards from "../../../../core/marks/guard.ts";
@@ -176,7 +180,7 @@ export class HostGuard {
   hear(text: string, node: Node): void {
     const event = this.#reports.read(text, node, this.#guard);
     if (event === null) return;
-    this.#give(event);
+    this.#step(event);
     this.#isCompareDue = true;
   }
 
@@ -214,21 +218,21 @@ export class HostGuard {
     this.#applied = entry;
     this.#trail.restart(entry.index);
     this.#exchange.restored(entry.index);
-    this.#give({ type: "Restored", from });
+    this.#step({ type: "Restored", from });
     this.#review();
   }
 
   #checkReplay(entry: EntryId): void {
     const checking = this.#guard.standing;
     if (checking.type === "Checking" && checking.mark.index === entry.index) {
-      this.#give({ type: "Checked", hash: O.fromNullable(this.#marker.markNow(entry, checking.mark.kind)?.hash) });
+      this.#step({ type: "Checked", hash: O.fromNullable(this.#marker.markNow(entry, checking.mark.kind)?.hash) });
     }
     const { standing } = this.#guard;
     const { node, settings: { machine } } = this.#parts;
     if (standing.type !== "Replaying" || standing.tail.last !== entry.index || machine === undefined) return;
     const isChanged = this.#trailCheck.compare(this.#markedIndex) === "Changed";
     const second = isChanged ? replayAgain(machine, node(), entry.index) : null;
-    this.#give({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second) });
+    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second) });
     this.#compare(node());
   }
 
@@ -267,7 +271,7 @@ export class HostGuard {
 
   #add(mark: Mark | null): void {
     if (mark === null) return;
-    this.#give({ type: "Marked", mark });
+    this.#step({ type: "Marked", mark });
     this.#isCompareDue = true;
   }
 
@@ -275,10 +279,10 @@ export class HostGuard {
     this.#isCompareDue = false;
     const { now, periodMs } = this.#marker;
     const { raft, tickMs } = this.#parts.settings;
-    // A host blocks while it hashes, and its time stands still meanwhile.
+    // A host blocks while it hashes, and its clock does not advance meanwhile.
     const waitMs = raft.electionTick * tickMs / 2;
     const isCatchingUp = this.#exchange.hashAt > 0;
-    this.#give({ type: "Compare", members, voters, now, periodMs, waitMs, isHashing: false, isCatchingUp });
+    this.#step({ type: "Compare", members, voters, now, periodMs, waitMs, isHashing: false, isCatchingUp });
     this.#review();
     const difference = guards.differenceOf(this.#guard);
     if (difference !== null && !this.#hasWarned) {
@@ -287,7 +291,7 @@ export class HostGuard {
     this.#hasWarned = difference !== null;
   }
 
-  #give(event: guards.GuardEvent): void {
+  #step(event: guards.GuardEvent): void {
     const [guard, actions] = guards.stepGuard(this.#guard, event);
     this.#guard = guard;
     this.#execute(actions);
