@@ -1,5 +1,9 @@
 // The state of a machine under `stateMachineOf`, together with the version that it belongs to. A machine without a version
 // has a single stage.
+//
+// A *link* is one version in the machine's chain, and a *stage* is a state together with its link. Before a switch, this class may
+// also hold two migrated copies of the state: a *view* that serves reads, and the result of the final trial, which the switch then
+// takes over. Each command makes both outdated. A machine is *unborn* in a new cluster whose log has not named a version yet.
 import type { Bytes } from "../../../core/entry.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
 import type { MachineVersions, ManagingNode, MigratedView, Origin } from "../managed.ts";
@@ -123,9 +127,10 @@ export class StagedMachine implements MachineVersions {
   async switchTo({ from, time, to }: Parameters<MachineVersions["switchTo"]>[0]): Promise<void> {
     const first = this.#linkOf(from);
     const last = this.#linkOf(to);
-    const isTried = this.stage.link === first && this.#trial?.to === to && this.#trial.time === time;
-    const tried = isTried ? this.#trial?.state : undefined;
+    const trial = this.#trial;
+    const isTried = this.stage.link === first && trial?.to === to && trial.time === time;
     this.beforeCommand();
+
     // The founder of a new cluster may have had fewer old versions than this program.
     const start = this.stage.link === first ? this.stage : this.#newStage(first, this.#beginning);
     const migration = { ...this.#migrationTo(to, time), start, links: this.#linksAfter(from, to) };
@@ -134,7 +139,9 @@ export class StagedMachine implements MachineVersions {
       await this.#trialEnded; // a deposed leader's heap may have no room for both
       return await migrateForSwitch(migration);
     };
-    this.#enter(this.#newStage(last, given(await (tried?.catch(migrate) ?? migrate()))));
+    // A trial may fail for a lack of room, which must not keep the node from a switch that is committed.
+    const state = await (isTried ? trial.state.catch(migrate) : migrate());
+    this.#enter(this.#newStage(last, given(state)));
   }
 
   async rehearse(to: number, time: number): Promise<void> {
@@ -142,7 +149,7 @@ export class StagedMachine implements MachineVersions {
     if (!keepsState(migration.start, migration.links)) await rehearseMigration(migration, this.#room.newCheck());
   }
 
-  /** A slow `migrate` may cost a leader its office. Without the stored result, no leader would ever finish its trial. */
+  /** Keeps its result for the switch. A node that becomes the leader meanwhile thus need not repeat a slow `migrate`. */
   async trySwitch(to: number, time: number): Promise<number> {
     const migration = this.#migrationTo(to, time);
     if (keepsState(migration.start, migration.links)) return time;

@@ -45,12 +45,14 @@ interface Range {
   readonly sum: number;
 }
 
-/** What has gone to a peer, and come from it. */
+/** What this node has exchanged with one peer. */
 interface Link {
+  /** The fields `to` and `named` of the last note to the peer. */
   sentTo: number;
   sentNamed: number;
   /** Whether a tick has passed since the last note. */
   isDue: boolean;
+  /** The field `run` of the peer's last note, or -1 before the first one. */
   run: number;
   /** Whether a difference in this run has shown other writes. */
   hasOtherWrites: boolean;
@@ -80,6 +82,7 @@ export class ReplyExchange {
   #run: number;
   /** This node needs a hash at this index or a later one. */
   #needed = 0;
+  /** The last named index at which this node has hashed its state. */
   #hashedAt = 0;
   /** No pending range ends before this index. */
   #dueAt = Infinity;

@@ -122,16 +122,18 @@ class PartialHash {
 /** Returns null if the state has a cycle. */
 function* hashTree(root: object, onForeign: OnForeign | undefined): Generator<void, number | null> {
   const remembered = new ObjectMap<number>();
+  // The objects from the root to the current one. With this stack, a deep state needs no recursion.
   const path = [new PartialHash(root, onForeign)];
-  for (let work = 0;;) {
+  let work = 0;
+  while (true) {
     if (work >= WORK_PER_STEP) {
       work = 0;
       yield;
     }
     const current = path[path.length - 1];
-    work -= current.work;
+    const workBefore = current.work;
     const member = current.nextObject(onForeign);
-    work += current.work;
+    work += current.work - workBefore;
     if (member !== null) {
       const known = remembered.get(member);
       if (known !== undefined) current.add(known);
@@ -160,13 +162,13 @@ function* hashGraph(root: object, onForeign: OnForeign | undefined): Generator<v
     for (const object of objects) { // the first round also finds the objects
       const partial = new PartialHash(object, onForeign);
       do {
-        work -= partial.work;
+        const workBefore = partial.work;
         const member = partial.nextObject(onForeign);
-        work += partial.work;
+        work += partial.work - workBefore;
         if (member !== null) {
           const position = positions.get(member);
           if (position === undefined) positions.add(member, objects.push(member) - 1);
-          partial.add(hashes[position ?? -1] ?? 0);
+          partial.add(position === undefined ? 0 : hashes[position] ?? 0);
         }
         if (work >= WORK_PER_STEP) {
           work = 0;

@@ -1,4 +1,8 @@
 // Writes a value in the format of format.ts.
+//
+// `JSON.stringify` does the writing. A `Packer` walks the value first, and replaces whatever JSON cannot hold by a tagged array.
+// Everything else is passed on as it is, without a copy. A large or deep object is split: the packer writes as many members as fit
+// the current chunk, and continues that object on a later line, so that the caller can pause after each chunk.
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes, toBase64 } from "../../base/bytes.ts";
 import { finish } from "../../base/steps.ts";
@@ -87,8 +91,11 @@ class Packer {
   hasArrayFields = false;
   readonly #root: unknown;
   readonly #encoding: Encoding;
+  /** The number of each object so far, by which a later occurrence refers to it. */
   readonly #numbers = new ObjectMap<number>();
+  /** The objects that continue on a later line. */
   readonly #unfinished: Rest[] = [];
+  /** The number of the next object. */
   #count = 0;
   /** The values that still fit the current chunk. */
   #room = VALUES_PER_CHUNK;
@@ -176,6 +183,7 @@ class Packer {
     return [TAG, "field", this.pack(key, depth), this.pack(value, depth)];
   }
 
+  /** Returns `fields` itself if every field is plain JSON that fits. At the first one that is not, it switches to the tagged form. */
   #packFields(
     fields: Readonly<Record<string, unknown>>,
     keys: readonly string[],
@@ -193,14 +201,15 @@ class Packer {
       if (fits && packed === field) continue;
       const head: unknown[] = [TAG, "Object"];
       for (let k = 0; k < i; k++) head.push(keys[k], fields[keys[k]]);
-      if (fits) head.push(keys[i++], packed);
-      return i === keys.length
-        ? head
-        : this.#fill(head, { number, members: this.#fieldsOf(fields, keys, i), hasKeys: true }, depth);
+      if (fits) head.push(keys[i], packed);
+      const next = fits ? i + 1 : i;
+      if (next === keys.length) return head;
+      return this.#fill(head, { number, members: this.#fieldsOf(fields, keys, next), hasKeys: true }, depth);
     }
     return fields;
   }
 
+  /** Like `#packFields`, for an array without holes. One that begins with `TAG` needs the tagged form too. */
   #packItems(items: readonly unknown[], number: number, depth: number): unknown {
     if (hasToJson(items)) {
       return this.#fill([TAG, "Array"], { number, members: itemsOf(items, 0), hasKeys: false }, depth);

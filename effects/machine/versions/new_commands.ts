@@ -1,7 +1,8 @@
-// Tells whether a command needs a newer version of the machine than the one in force. It does if the old codec refuses it,
+// Decides whether a command needs a newer version of the machine than the one in force. It does if the old codec refuses it,
 // or if it has a field that only the newest codec knows: validators let unknown fields pass, which the old rules would
 // then ignore in silence.
 import type { Bytes } from "../../../core/entry.ts";
+import { orNull } from "../../base/or_null.ts";
 import { type Codec, typeOfCodec } from "../codec.ts";
 import { decodeValue } from "../values/decode.ts";
 import { ALL_FIELDS, fieldsKeptIn, fieldsOfType, type KnownFields, membersOf } from "./known_fields.ts";
@@ -24,11 +25,13 @@ export function isNewCommand(command: unknown, old: Codec<unknown>, newest: Code
   return hasNewField(given, fieldsOf(old, byOld.value), fieldsOf(newest, byNewest.value), new Set());
 }
 
+/** Returns null if the codec refuses the bytes, or throws. */
 function decoded(codec: Codec<unknown>, data: Bytes): { readonly value: unknown } | null {
   const result = orNull(() => codec.decode(data));
   return result?._tag === "Right" ? { value: result.right } : null;
 }
 
+/** `ancestors` has the objects around `given`, so that a cycle ends the search. */
 function hasNewField(given: unknown, old: KnownFields, newest: KnownFields, ancestors: Set<unknown>): boolean {
   if (old === ALL_FIELDS || ancestors.has(given)) return false;
   ancestors.add(given);
@@ -40,13 +43,4 @@ function hasNewField(given: unknown, old: KnownFields, newest: KnownFields, ance
   }
   ancestors.delete(given);
   return false;
-}
-
-/** A user's codec may throw. */
-function orNull<A>(work: () => A): A | null {
-  try {
-    return work();
-  } catch {
-    return null;
-  }
 }
