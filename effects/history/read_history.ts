@@ -21,7 +21,7 @@ import { COMMAND_CODEC, isStoreSnapshot } from "../embedded/mod.ts";
 import type { SessionLimits } from "../runtime/session/sessions.ts";
 import type { SystemRecord } from "../machine/system_record.ts";
 import { isCorruption } from "../runtime/storage/health.ts";
-import { SYNC_MARK } from "../runtime/storage/log/recover_log.ts";
+import { SYNC_MARK } from "../runtime/storage/log/sync_mark.ts";
 import { sequenceOf } from "../runtime/storage/log/segment.ts";
 import { readChunks, readEnds, snapshotName } from "../runtime/storage/snapshots/snapshot_format.ts";
 import { StorageFailure } from "../runtime/storage/storage.ts";

@@ -25,7 +25,7 @@ import { Respite } from "./respite.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import { findLeader, isRejected, LeaderCall } from "./admin/leader_call.ts";
 import { requestTransfer, type TransferParts } from "./admin/request_transfer.ts";
-import { explainRejection, validateChanges } from "./forming/membership.ts";
+import { explainRejection, validateChanges } from "./forming/member_changes.ts";
 import type { NodeComponents } from "./components.ts";
 import { closeGracefully, type PendingWork } from "./graceful_close.ts";
 import type { RunningNode } from "./node.ts";

@@ -38,18 +38,14 @@ import { asksForConfirmation, type Confirmation } from "./forming/confirmation.t
 import type { Membership } from "./forming/membership.ts";
 import type { PeerNetwork } from "./peers/peer_network.ts";
 import type { PeerProbes } from "./peers/peer_probes.ts";
-import {
-  decodeRequest,
-  encodeResponse,
-  type PeerRequest,
-  type ProbeReport,
-  type ProbeResponse,
-  SeenRequests,
-} from "./peers/peer_rpc.ts";
+import { decodeRequest, encodeResponse } from "./peers/peer_codec.ts";
+import type { PeerRequest, ProbeResponse } from "./peers/peer_requests.ts";
+import type { ProbeReport } from "./peers/probe_report.ts";
+import { SeenRequests } from "./peers/peer_rpc.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
 import type { ReadIndexResult, ReadRounds } from "./requests/reads.ts";
 import type { ContainedSelfWatch } from "./leadership/self_watch.ts";
-import type { MachineSnapshots } from "./replica/snapshots.ts";
+import type { AnyMachineSnapshots } from "./replica/snapshots.ts";
 import type { Stamping } from "./requests/time.ts";
 import type { Writes } from "./requests/writes.ts";
 
@@ -73,7 +69,7 @@ interface InboundParts extends NodeContext {
   readonly releases: { readonly isRehearsing: boolean } | undefined;
   readonly selfWatch: ContainedSelfWatch;
   readonly snapshots: Pick<
-    MachineSnapshots<never, never, never, never>,
+    AnyMachineSnapshots,
     "deleteUnlessInstalled" | "has" | "receive" | "room"
   >;
   readonly stamping: Stamping;

@@ -3,7 +3,7 @@ import { isOptionsObject } from "../../../../core/arguments/option_check.ts";
 import type { OptionTable } from "../../../base/options/decode.ts";
 import { BOOLEAN, type OptionType, required, STRING, STRINGS } from "../../../base/options/types.ts";
 import type { Address } from "../../storage/storage.ts";
-import { TLS_FILES, type TlsFiles } from "../../transport/tls/tls_tcp.ts";
+import { TLS_FILES, type TlsFiles } from "../../transport/tls/credentials.ts";
 
 /** A token, a file whose first line is the token (reloaded when it changes), or an environment variable. */
 export type TokenSource = string | { readonly file: string } | { readonly env: string };

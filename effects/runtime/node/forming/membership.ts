@@ -36,9 +36,6 @@ import type { Requests } from "../requests/requests.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
 import { configurationAfter } from "./member_changes.ts";
 
-export { AddressChanges } from "./address_changes.ts";
-export { explainRejection, validateChanges } from "./member_changes.ts";
-
 interface MembershipParts<Reply> extends NodeContext {
   readonly cluster: ClusterGuard;
   readonly offers: Pick<SnapshotOffers, "isStranded">;

@@ -14,10 +14,6 @@ import type { PeerNetwork } from "./peer_network.ts";
 import type { RequestOptions, WhyRejected } from "../contract/raft_node.ts";
 import type { PeerRequest, PeerResult, RequestId } from "./peer_requests.ts";
 
-export { decodeRequest, encodeResponse } from "./peer_codec.ts";
-export type { PeerRequest, ProbeResponse, ReadPoint, TermWitness } from "./peer_requests.ts";
-export type { ProbeReport } from "./probe_report.ts";
-
 interface PeerClientParts extends NodeContext {
   readonly network: PeerNetwork;
 }

@@ -34,8 +34,8 @@ import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import type { MachineStatus, ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import { hasNoCommands, type RecordUpdates } from "../peers/record_updates.ts";
-import type { Compaction } from "../replica/compaction.ts";
-import type { MachineSnapshots } from "../replica/snapshots.ts";
+import type { AnyCompaction } from "../replica/compaction.ts";
+import type { AnyMachineSnapshots } from "../replica/snapshots.ts";
 import { memberChange, type SeenMember, supports } from "../state/cluster_record.ts";
 import { leaderOf } from "../state/engine.ts";
 import { switchIn } from "../state/switch_entries.ts";
@@ -46,10 +46,10 @@ import { ViewReads } from "./view_reads.ts";
 interface ReleasesParts extends TrialsParts {
   /** Whether the machine stores its own state. */
   readonly isDurable: boolean;
-  readonly compaction: Pick<Compaction<never, never, never, never>, "compactThrough">;
+  readonly compaction: Pick<AnyCompaction, "compactThrough">;
   readonly network: Pick<PeerNetwork, "isConnected">;
   readonly recordUpdates: RecordUpdates;
-  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "storedIndex">;
+  readonly snapshots: Pick<AnyMachineSnapshots, "failed" | "storedIndex">;
 }
 
 /** The reasons for which a request is rejected at its deadline, if it has not been sent. */

@@ -15,7 +15,7 @@ import { reasonOf } from "../../../base/problem.ts";
 import type { MachineVersions } from "../../../machine/managed.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
-import type { Applier } from "../replica/apply.ts";
+import type { AnyApplier } from "../replica/apply.ts";
 import type { ClusterClock } from "../requests/time.ts";
 import { hasAppliedEarlierTerms, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { TrialGuard } from "./trial_guard.ts";
@@ -23,7 +23,7 @@ import type { TrialGuard } from "./trial_guard.ts";
 export interface TrialsParts extends NodeContext {
   readonly versions: MachineVersions;
   readonly applier: Pick<
-    Applier<never, never, never, never>,
+    AnyApplier,
     "corruption" | "hold" | "index" | "isRestoring" | "isWithheld" | "time" | "whenAtRest"
   >;
   readonly cluster: ClusterGuard;

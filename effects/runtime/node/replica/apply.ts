@@ -1,4 +1,9 @@
 // Executes `Apply` and `RestoreSnapshot`: feeds committed entries to the state machine in order, once each, in batches.
+//
+// The applier can be interrupted in three ways, which other components request:
+// - It is *held* while work on the whole state is in progress, such as a snapshot. Nothing is applied, but queries run.
+// - Its state is *withheld* while it may be wrong. Entries are applied, but no query runs and no snapshot is taken.
+// - It is *suspended* once its state is known to be corrupt. Neither happens until a snapshot has replaced the state.
 import * as E from "fp-ts/lib/Either.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
@@ -39,9 +44,12 @@ export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly observer: ApplyObserver<Command, Reply>;
 }
 
+/** The applier, for a component that does not depend on the types of the state machine. */
+export type AnyApplier = Applier<never, never, never, never>;
+
 /** What other components read from the {@linkcode Applier}, whatever its state machine's types. */
 export type ApplyProgress = Pick<
-  Applier<never, never, never, never>,
+  AnyApplier,
   | "index"
   | "isHeld"
   | "lastHoldMs"
@@ -94,15 +102,20 @@ export class Applier<Command, Reply, Query, Answer> {
   readonly #codec: StateMachine<Command, Reply>["codec"];
   readonly #gate: QueryGate;
   readonly #slice: TimeSlice;
+  /** The committed entries. Those before `#head` are applied already. */
   #queue: Entry[] = [];
   #head = 0;
+  /** The snapshot that is queued or being restored. */
   #snapshot: Snapshot | null = null;
+  /** The callbacks of `whenAtRest` that have not run yet. */
   #atRest: (() => void)[] = [];
   /** The rest of the replay's check, which has at least one index, or null. */
   #replay: ReplayCheck | null = null;
+  /** Whether an asynchronous step is in progress, which resumes the loop when it ends. */
   #busy = false;
   #holds = 0;
   #isUndecided = false;
+  /** The last entry whose new log time was announced to the observer. */
   #announcedIndex = 0;
   #stopped = false;
   #index: number;
@@ -292,6 +305,7 @@ export class Applier<Command, Reply, Query, Answer> {
     this.#run();
   }
 
+  /** Takes steps until none is left, or until one is asynchronous. */
   #run(): void {
     try {
       for (;;) {
@@ -299,7 +313,8 @@ export class Applier<Command, Reply, Query, Answer> {
         const replay = isGuarded ? this.#replay : null;
         if (replay?.indexes[0] === this.#index) return this.#wait(this.#check(replay));
         const mustWait = replay !== null || (isGuarded && this.#isUndecided);
-        if (!mustWait && this.#atRest.length > 0) { for (const work of this.#atRest.splice(0)) work(); }
+        if (!mustWait && this.#atRest.length > 0) this.#runAtRest();
+
         const step = this.#nextStep();
         if (step === null || this.isHeld) return;
         if (this.#slice.isOver) return this.#wait(this.#slice.pause());
@@ -312,6 +327,10 @@ export class Applier<Command, Reply, Query, Answer> {
     } finally {
       this.#parts.observer.paused?.();
     }
+  }
+
+  #runAtRest(): void {
+    for (const work of this.#atRest.splice(0)) work();
   }
 
   async #check(replay: ReplayCheck): Promise<void> {
@@ -551,7 +570,7 @@ export class Applier<Command, Reply, Query, Answer> {
   #fail(error: unknown): void {
     if (this.suspendIfCorrupt(error)) return this.#run();
     this.#stopped = true;
-    for (const work of this.#atRest.splice(0)) work();
+    this.#runAtRest();
     this.#parts.engine.stop(stopReason(error, "StateMachineFailed"));
   }
 }

@@ -39,6 +39,9 @@ function cannotCompact(reason: string, kind: typeof Problem = Problem): Problem 
   return new kind(`Cannot take a snapshot, so the log was not compacted: ${reason.replace(/\.$/, "")}.`);
 }
 
+/** The compaction, for a component that does not depend on the types of the state machine. */
+export type AnyCompaction = Compaction<never, never, never, never>;
+
 export class Compaction<Command, Reply, Query, Answer> {
   readonly #parts: CompactionParts<Command, Reply, Query, Answer>;
   /** The size of the applied entries in the log. */

@@ -9,12 +9,12 @@ import { snapshotName } from "../../storage/snapshots/snapshot_format.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { stopReason } from "../contract/failures.ts";
 import type { NodeContext } from "../state/engine.ts";
-import type { MachineSnapshots } from "./snapshots.ts";
+import type { AnyMachineSnapshots } from "./snapshots.ts";
 
 interface DeletedFilesParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
   readonly snapshots: Pick<
-    MachineSnapshots<never, never, never, never>,
+    AnyMachineSnapshots,
     "failed" | "isReady" | "make" | "withdrawIfDeleted"
   >;
 }

@@ -5,11 +5,12 @@
 // proof, the operator names the right replica.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
+import type { PeerDifference } from "../../../../core/marks/peers.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { describeDifference, MARKS_ADVICE, nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { KEEP_STATE } from "../../../machine/marks/keep_state.ts";
-import type { Applier } from "./apply.ts";
+import type { AnyApplier } from "./apply.ts";
 import { hasFixedRules } from "./mark_hashes.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { replicaAdvice } from "../../findings/difference_advice.ts";
@@ -44,7 +45,7 @@ const AWAITS_DIGESTS = {
 };
 
 type IntegrityParts = ReplicaCheckParts & StateRepairParts & Omit<ReplyCheckParts, "check"> & {
-  readonly applier: Pick<Applier<never, never, never, never>, "awaitedIndex" | "checkReplay" | "setDispute">;
+  readonly applier: Pick<AnyApplier, "awaitedIndex" | "checkReplay" | "setDispute">;
   /** The names of this node's client addresses, which show how the operator can start a repair. */
   readonly protocols: () => readonly string[];
 };
@@ -84,6 +85,7 @@ export class Integrity {
     this.replies = hasReplyCheck ? new ReplyCheck({ ...parts, check: this.check }) : null;
     const { local } = parts.cluster;
     if (!parts.settings.strictReplay || parts.marks !== null) local.save(withDoubt(local.metadata, null));
+    // A repair that a restart has interrupted continues.
     const donors = doubtIn(local.metadata)?.donors ?? [];
     if (donors.length > 0) {
       this.repair.replace(`Before its restart, ${nodeList(donors)} outvoted this node's state.`, donors);
@@ -154,10 +156,12 @@ export class Integrity {
     this.#copyIfChosen(); // The leader's snapshot may have come before the donor's.
   }
 
+  /** Advances the checks and the repairs, and raises the alarms that apply now. */
   tick(): void {
-    const { applier, engine: { node }, machine, marks, settings } = this.#parts;
+    const { applier, machine, marks, settings } = this.#parts;
     this.#alerts = { current: [], previous: this.#alerts.current };
     this.#status = undefined;
+
     this.check.tick();
     const { divergence } = this.check;
     const difference = this.#differenceAlarm();
@@ -167,27 +171,37 @@ export class Integrity {
       applier.setDispute(this.check.isDisputed && applier.corruption === null ? DISPUTED : null);
     }
     this.replies?.tick();
-    // The leader's snapshot replaces an outdated state. A repair is needed only if the leader sends entries instead,
-    // because it is new or because it believes that the snapshot was loaded.
+
+    this.#repairState(divergence);
+    this.#repairLog();
+  }
+
+  #repairState(divergence: Divergence | null): void {
+    const { applier: { corruption }, identity: { id } } = this.#parts;
+    if (corruption === null || this.#awaitsLeaderSnapshot) return;
+    this.#alert("stateCorrupt", id, `its state needs repair from a peer. ${corruption.replace(/\.$/, "")}`);
+    const outvoted = divergence !== null && divergence.majority.length > 0 ? divergence.differing : [];
+    this.repair.tick(peersOf(this.#parts).filter((peer) => !outvoted.includes(peer)));
+  }
+
+  /**
+   * The leader's snapshot replaces an outdated state. A repair is needed only if the leader sends entries instead, because it
+   * is new or because it believes that the snapshot was loaded.
+   */
+  get #awaitsLeaderSnapshot(): boolean {
+    const { applier, engine: { node } } = this.#parts;
     const reached = applier.isRestoring ? applier.index : applier.dequeued;
-    const awaitsLeader = applier.awaitedIndex > 0 &&
-      (node.commit < applier.awaitedIndex || node.log.snapshot.index > reached);
-    if (applier.corruption !== null && !awaitsLeader) {
-      this.#alert(
-        "stateCorrupt",
-        node.id,
-        `its state needs repair from a peer. ${applier.corruption.replace(/\.$/, "")}`,
-      );
-      const outvoted = divergence !== null && divergence.majority.length > 0 ? divergence.differing : [];
-      this.repair.tick(peersOf(this.#parts).filter((id) => !outvoted.includes(id)));
-    }
-    const { lost } = node.election;
+    return applier.awaitedIndex > 0 && (node.commit < applier.awaitedIndex || node.log.snapshot.index > reached);
+  }
+
+  #repairLog(): void {
+    const { election: { lost }, id } = this.#parts.engine.node;
     if (O.isNone(lost)) return;
     const what =
       `it lost log entries up to index ${lost.value.index} in a repair of its data, and waits for a member that has them`;
     const advice = 'Start every member. If none has them, read "A node cannot repair itself" in ' +
       "docs/guides/troubleshooting.md before you restore a backup: the data may still be in this directory";
-    this.#alert("logLost", node.id, `${what}. ${advice}`);
+    this.#alert("logLost", id, `${what}. ${advice}`);
     this.#log.tick();
   }
 
@@ -220,25 +234,32 @@ export class Integrity {
     this.#status = { problem, message: `${message}.` };
   }
 
+  /** The alarm for the strongest evidence that replicas differ: marks, then digests, then replies. */
   #differenceAlarm(): IntegrityAlarm | null {
-    const { engine: { node: { configuration: { voters }, id } }, marks, protocols } = this.#parts;
-    if (marks?.difference) {
-      const { groups, index } = marks.difference;
-      const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
-      return { ...this.#peerAlarm(smallest.flat(), index, describeDifference(marks.difference)), advice: MARKS_ADVICE };
-    }
-    const { divergence } = this.check;
-    if (divergence !== null) {
-      const { differing, digests, index, majority } = divergence;
-      const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
-      const alarm = this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
-      const awaited = peersOf(this.#parts).filter((peer) => voters.includes(peer) && !digests.has(peer));
-      if (majority.length > 0 || awaited.length === 0) return alarm;
-      return {
-        ...alarm,
-        advice: `First wait for the digest of ${nodeList(awaited)}, which may decide. ${alarm.advice}`,
-      };
-    }
+    const marked = this.#parts.marks?.difference ?? null;
+    if (marked !== null) return this.#marksAlarm(marked);
+    return this.check.divergence === null ? this.#repliesAlarm() : this.#digestsAlarm(this.check.divergence);
+  }
+
+  #marksAlarm(difference: PeerDifference): IntegrityAlarm {
+    const { groups, index } = difference;
+    const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
+    return { ...this.#peerAlarm(smallest.flat(), index, describeDifference(difference)), advice: MARKS_ADVICE };
+  }
+
+  #digestsAlarm(divergence: Divergence): IntegrityAlarm {
+    const { engine: { node: { configuration: { voters } } }, protocols } = this.#parts;
+    const { differing, digests, index, majority } = divergence;
+    // A node that speaks the Redis protocol is RaftKV, which has no user's `apply` to suspect.
+    const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
+    const alarm = this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
+    const awaited = peersOf(this.#parts).filter((peer) => voters.includes(peer) && !digests.has(peer));
+    if (majority.length > 0 || awaited.length === 0) return alarm;
+    return { ...alarm, advice: `First wait for the digest of ${nodeList(awaited)}, which may decide. ${alarm.advice}` };
+  }
+
+  #repliesAlarm(): IntegrityAlarm | null {
+    const { id } = this.#parts.identity;
     if (this.replies?.awaitsDigests) return { problem: "replicasDiffer", node: id, ...AWAITS_DIGESTS };
     const replies = this.replies?.difference ?? null;
     if (replies === null) return null;

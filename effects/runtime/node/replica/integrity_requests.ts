@@ -23,7 +23,7 @@ export type IntegrityRequest =
   /** Only for a peer that has announced `hasMarks`. The response is that peer's own report. */
   | { readonly type: "Marks"; readonly report: Bytes };
 
-/** What a node tells its peers about its replica. */
+/** The response to `Digests`. */
 export interface Report {
   /** The recent digests by log index. */
   readonly digests: ReadonlyMap<number, string>;

@@ -26,20 +26,31 @@ export interface NoRoom {
   /** What the state machine has thrown. */
   readonly error: unknown;
   readonly load: FailedLoad;
-  /** Tells the operator how much space is needed. */
+  /** Names the space that the operator must provide. */
   readonly message: string;
 }
 
 export type LoadResult = { readonly type: "Loaded" | "Missing" } | NoRoom;
 
+export interface LoadOptions {
+  /** Whether a peer has sent the file, and could send it again. */
+  readonly isFromPeer?: boolean;
+  /** Whether the file was restored from a backup that still exists. */
+  readonly hasBackup?: boolean;
+  /** Whether an earlier load has filled the volume. */
+  readonly hasFailedBefore?: boolean;
+  /** Passed on to the state machine's `restore`. */
+  readonly isRepair?: boolean;
+}
+
 /**
- * A file that `isFromPeer` or `hasBackup` may be deleted as it is read. Any other is kept, whatever the outcome.
+ * On a tight volume, a file that can be obtained again is deleted as it is read. Any other file is kept, whatever the outcome.
  * Rejects with the state machine's error, unless its cause is that a volume of known size is full.
  */
 export async function loadSnapshot<Command, Reply, Query, Answer>(
   { machine, storage, system }: LoadParts<Command, Reply, Query, Answer>,
   at: EntryId,
-  { hasBackup = false, hasFailedBefore = false, isFromPeer = false, isRepair = false } = {},
+  { hasBackup = false, hasFailedBefore = false, isFromPeer = false, isRepair = false }: LoadOptions = {},
 ): Promise<LoadResult> {
   const stored = O.toNullable(storage.openSnapshot(at));
   if (stored === null) return { type: "Missing" };
@@ -63,22 +74,34 @@ export async function loadSnapshot<Command, Reply, Query, Answer>(
     return { type: "Loaded" };
   } catch (error) {
     if (disk === undefined || !(isDiskFull(error) || spaceLimitOf(error) === "volume")) throw error;
-    const freeBytes = diskOf(storage, size)?.freeBytes ?? 0;
-    // A state machine that has deleted its partial copy shows exactly how large that was.
-    const hasCleanedUp = freeBytes > disk.freeBytes / 2;
-    const load = {
-      size,
-      readBytes,
-      writtenBytes: hasCleanedUp ? freeBytes : disk.freeBytes + (keepsFile ? 0 : readBytes),
-      // Another program may have taken space meanwhile, which the load then did not have.
-      insufficientBytes: Math.min(disk.freeBytes, freeBytes) + (keepsFile ? 0 : size),
-    };
+    const freeAfter = diskOf(storage, size)?.freeBytes ?? 0;
+    const load = measureFailedLoad({ freeBefore: disk.freeBytes, freeAfter, keepsFile, readBytes, size });
     if (keepsFile && !isUnderestimate(load)) throw error;
     const need = describeFreeSpace(isFromPeer ? neededFreeBytes(disk, size, 0, load) : neededToStart(disk, load));
     return { type: "NoRoom", error, load, message: `The disk has no room to load a snapshot. The node needs ${need}.` };
   } finally {
     file.close();
   }
+}
+
+/** What was observed during a load that has filled the volume. */
+interface LoadObservation extends Pick<FailedLoad, "readBytes" | "size"> {
+  readonly freeBefore: number;
+  readonly freeAfter: number;
+  /** False if the file's space was returned as it was read. */
+  readonly keepsFile: boolean;
+}
+
+function measureFailedLoad({ freeAfter, freeBefore, keepsFile, readBytes, size }: LoadObservation): FailedLoad {
+  // A state machine that has deleted its partial copy shows exactly how large that was.
+  const hasCleanedUp = freeAfter > freeBefore / 2;
+  return {
+    size,
+    readBytes,
+    writtenBytes: hasCleanedUp ? freeAfter : freeBefore + (keepsFile ? 0 : readBytes),
+    // Another program may have taken space meanwhile, which the load then did not have.
+    insufficientBytes: Math.min(freeBefore, freeAfter) + (keepsFile ? 0 : size),
+  };
 }
 
 /** The size of a snapshot's file, or 0 if restoring the snapshot has deleted it. */

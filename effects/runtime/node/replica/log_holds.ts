@@ -26,16 +26,26 @@ export class LogHolds {
    * that loads its snapshot accepts entries until its backlog is full, so its log alone does not show that it is done.
    */
   before(to: number, node: Node, appliedBy: (peer: NodeId) => number | undefined): readonly number[] {
+    const compacted = node.log.snapshot.index;
     for (const [peer, held] of this.#holds) {
-      const position = positionOf(node.configuration, peer);
-      const match = node.role === "leader" && position >= 0 ? node.own.progress[position].match : Infinity;
-      const hasLoaded = match === Infinity || (appliedBy(peer) ?? Infinity) >= held;
+      const match = matchOf(node, peer);
+      const hasLoaded = (appliedBy(peer) ?? Infinity) >= held;
+      const isCaughtUp = match !== null && hasLoaded && match >= Math.max(held, to);
       // Once the log starts after the hold, the follower needs a newer snapshot anyway.
-      if ((hasLoaded && match >= Math.max(held, to)) || Math.max(held, match) < node.log.snapshot.index) {
+      if (match === null || isCaughtUp || Math.max(held, match) < compacted) {
         this.#holds.delete(peer);
-      } // Each move of a hold may cost a snapshot, so it moves only in long steps.
-      else if (match > held && (2 * match >= held + to || held < node.log.snapshot.index)) this.#holds.set(peer, match);
+        continue;
+      }
+      // Each move of a hold may cost a snapshot, so it moves only once the follower is halfway to `to`.
+      const isHalfway = 2 * match >= held + to;
+      if (match > held && (isHalfway || held < compacted)) this.#holds.set(peer, match);
     }
     return [...this.#holds.values()].filter((held) => held < to);
   }
+}
+
+/** The end of the peer's log, or null unless this node leads and the peer is a member. */
+function matchOf(node: Node, peer: NodeId): number | null {
+  const position = positionOf(node.configuration, peer);
+  return node.role === "leader" && position >= 0 ? node.own.progress[position].match : null;
 }

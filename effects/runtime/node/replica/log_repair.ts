@@ -1,7 +1,8 @@
 // Recovers log entries that were lost to corruption.
 //
 // A node whose log has lost entries cannot lead, and votes only for a candidate that has them. If that holds for a
-// majority, there may be no leader to resend them, so the nodes fill each other's gaps.
+// majority, there may be no leader to resend them, so the nodes fill each other's gaps. The *former log* is what
+// could still be read of the damaged one: some intact entries, and the term of each lost one.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, EntryId, NodeId } from "../../../../core/entry.ts";
@@ -14,6 +15,7 @@ const MAX_ENTRIES = 4096;
 
 export class LogRepair {
   readonly #parts: PeerParts;
+  /** The earliest time for the next attempt. It is infinite while one is in progress. */
   #askAt = 0;
 
   constructor(parts: PeerParts) {
@@ -32,7 +34,7 @@ export class LogRepair {
   entriesFrom(first: EntryId): readonly Entry[] {
     const { engine: { node: { log } }, storage: { found: { former } } } = this.#parts;
     const isInLog = first.index >= log.first && log.matches(first.index, first.term);
-    const at = (index: number) => {
+    const at = (index: number): Entry | undefined => {
       if (!isInLog) return former?.entries.get(index);
       return index <= log.last.index ? log.at(index) : undefined;
     };
@@ -46,6 +48,7 @@ export class LogRepair {
     return entries[0]?.term === first.term ? entries : [];
   }
 
+  /** Appends lost entries for as long as some node has the next one. */
   async #refill(): Promise<void> {
     const { engine, logger, signal, storage: { found: { former } } } = this.#parts;
     while (former !== undefined && !signal.aborted) {

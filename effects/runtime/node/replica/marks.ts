@@ -1,5 +1,8 @@
 // The shell of the guard (`core/marks/guard.ts`) in a node: takes marks, checks the replay after a start, exchanges marks
 // with peers, and executes the guard's actions. docs/reference/integrity.md describes the result.
+//
+// A *mark* is a hash of the whole state at one log index. The *trail* is a running hash of the replies, which covers the commands
+// after the last mark. The guard *vouches* for a state that has passed its checks, and only such a state gets marks.
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { roomAbove } from "../../../../core/disk/reserve.ts";
@@ -32,23 +35,23 @@ import type { ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import { TrailCheck } from "../../../machine/marks/trail_check.ts";
 import { FAILING_TEST } from "../../findings/difference_advice.ts";
 import type { NodeMetadata } from "../state/metadata.ts";
-import type { Applier } from "./apply.ts";
+import type { AnyApplier } from "./apply.ts";
 import type { DiskWatch } from "./disk_space.ts";
 import { ask, decodeMarksReport, encodeMarksReport, type PeerParts, peersOf } from "./integrity_requests.ts";
 import { hashMachine, type MarkedMachine, markKindFor } from "./mark_hashes.ts";
 import { replayAgain } from "./second_replay.ts";
-import type { MachineSnapshots } from "./snapshots.ts";
+import type { AnyMachineSnapshots } from "./snapshots.ts";
 import { encodeTrail, storedPoints } from "./stored_trail.ts";
 
 interface MarksParts extends PeerParts {
   readonly machine: MarkedMachine;
   readonly applier: Pick<
-    Applier<never, never, never, never>,
+    AnyApplier,
     "batchEnd" | "checkReplay" | "corruption" | "dequeued" | "index" | "isChecking" | "setDispute" | "suspendIfCorrupt"
   >;
   readonly disk: Pick<DiskWatch, "measure">;
   readonly snapshots: Pick<
-    MachineSnapshots<never, never, never, never>,
+    AnyMachineSnapshots,
     "failed" | "keepsOlderFiles" | "make" | "storedIndex"
   >;
   readonly trail: ReplyTrail;
@@ -230,6 +233,7 @@ export class Marks {
     if (!this.#parts.signal.aborted) this.#take(stepGuard(this.#guard, event));
   }
 
+  /** Adopts the result of a step of the guard. */
   #take([guard, actions]: GuardStep): void {
     const { type } = guard.standing;
     this.#guard = guard;
@@ -340,6 +344,7 @@ export class Marks {
     this.#compare();
   }
 
+  /** Sends this node's marks to every peer, which responds with its own. */
   #exchange(): void {
     const { clock, cluster } = this.#parts;
     this.#exchangedAt = clock.now();

@@ -1,16 +1,17 @@
 // Periodically verifies this replica's stored state and compares its digests with its peers'.
 //
-// A state that came from a peer's snapshot shares that peer's faults, so it is not a second witness. It counts again once
-// it has matched every voter: any later difference has arisen after the copy.
+// A *digest* is the state machine's own hash of its state at one log index. A state that came from a peer's snapshot is a *copy*.
+// It shares that peer's faults, so it does not count towards a majority. It counts again once it has matched every voter,
+// because any later difference has arisen after the copying.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { byIndex, type Comparison, groupsOf, type Hashes, tallyVotes } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { managedOf } from "../../../machine/managed.ts";
-import type { Applier } from "./apply.ts";
+import type { AnyApplier } from "./apply.ts";
 import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
 import type { Marks } from "./marks.ts";
-import type { MachineSnapshots } from "./snapshots.ts";
+import type { AnyMachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
 
@@ -22,15 +23,18 @@ const MAX_DIGESTS = 32;
 /** Comparing is cheap, so it runs several times per check period to pick up the peers' results promptly. */
 const POLLS_PER_PERIOD = 12;
 
+/** Replaying a long log crosses many periods at once, so checks are also this many periods apart on the local clock. */
+const MIN_GAP_PERIODS = 0.25;
+
 export interface ReplicaCheckParts extends PeerParts {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
-    Applier<never, never, never, never>,
+    AnyApplier,
     "corruption" | "dequeued" | "index" | "isRestoring" | "suspendIfCorrupt" | "whenAtRest"
   >;
   /** Marks include the `digest`, so a node that has them compares nothing here. */
   readonly marks: Marks | null;
-  readonly snapshots: Pick<MachineSnapshots<never, never, never, never>, "failed" | "scrub">;
+  readonly snapshots: Pick<AnyMachineSnapshots, "failed" | "scrub">;
 }
 
 export class ReplicaCheck {
@@ -49,6 +53,7 @@ export class ReplicaCheck {
   /** The number of digests in flight. */
   #hashing = 0;
   #isComparing = false;
+  /** The time and the applied index of the last comparison with the peers. */
   #poll: { readonly at: number; readonly index: number };
 
   constructor(parts: ReplicaCheckParts) {
@@ -115,8 +120,7 @@ export class ReplicaCheck {
   }
 
   timeAdvancing(from: number, to: number): void {
-    // Replaying a long log crosses many periods at once, so the local clock limits the rate too.
-    if (from > 0 && this.#isDue(1 / 4) && crossesPeriod(from, to, this.#periodMs)) void this.#check();
+    if (from > 0 && this.#isDue(MIN_GAP_PERIODS) && crossesPeriod(from, to, this.#periodMs)) void this.#check();
   }
 
   /** Call when a snapshot has replaced the state. */
@@ -140,6 +144,7 @@ export class ReplicaCheck {
     if (this.#digests.size > 0) void this.#compare();
   }
 
+  /** Whether a check may begin, and the last one began at least this many periods ago. */
   #isDue(periods: number): boolean {
     const { applier, clock, signal } = this.#parts;
     if (this.#periodMs === 0 || this.#isChecking || applier.corruption !== null || signal.aborted) return false;
@@ -180,29 +185,41 @@ export class ReplicaCheck {
   }
 
   async #compare(): Promise<void> {
-    const { applier, cluster: { local }, engine } = this.#parts;
     const own = this.#digests;
-    const reports = new Map<NodeId, Report>([[engine.node.id, this.#ownReport]]);
-    await Promise.all(
-      peersOf(this.#parts).map(async (peer) => {
-        const response = await ask(this.#parts, peer, { type: "Digests" });
-        const report = response === null ? null : decodeDigests(this.#scheme, response);
-        if (report !== null) reports.set(peer, report);
-        if (response !== null) this.#lastDigests.set(peer, report ?? { digests: new Map(), isCopy: true });
-      }),
-    );
+    const reports = await this.#collectReports();
     if (own !== this.#digests || this.#parts.signal.aborted) return;
     this.#reviewDispute();
-    const { voters, votersOutgoing } = engine.node.configuration;
-    const agreedAt = lastAgreement(reports, [engine.node.id, ...voters, ...votersOutgoing]);
-    if (this.#copiedAt > 0 && agreedAt >= this.#copiedAt && applier.corruption === null && !applier.isRestoring) {
-      for (const index of own.keys()) if (index < agreedAt) own.delete(index);
-      local.save({ ...local.metadata, copiedAt: 0 });
-    }
+    const { configuration: { voters, votersOutgoing }, id } = this.#parts.engine.node;
+    const agreedAt = lastAgreement(reports, [id, ...voters, ...votersOutgoing]);
+    this.#endCopyIfAgreed(agreedAt);
     const found = findDivergence(reports, voters, agreedAt); // Equal states settle earlier differences.
     // Keep the first index while the same nodes differ, so that the alert stays one ongoing problem.
-    const sidesOf = (divergence: Divergence | null) => `${divergence?.differing}/${divergence?.majority}`;
+    const sidesOf = (divergence: Divergence | null): string => `${divergence?.differing}/${divergence?.majority}`;
     if (sidesOf(found) !== sidesOf(this.divergence)) this.divergence = found;
+  }
+
+  /** Resolves with this node's report, and with those of the peers that respond with comparable digests. */
+  async #collectReports(): Promise<ReadonlyMap<NodeId, Report>> {
+    const reports = new Map<NodeId, Report>([[this.#parts.engine.node.id, this.#ownReport]]);
+    const askPeer = async (peer: NodeId): Promise<void> => {
+      const response = await ask(this.#parts, peer, { type: "Digests" });
+      if (response === null) return;
+      const report = decodeDigests(this.#scheme, response);
+      if (report !== null) reports.set(peer, report);
+      this.#lastDigests.set(peer, report ?? { digests: new Map(), isCopy: true });
+    };
+    await Promise.all(peersOf(this.#parts).map(askPeer));
+    return reports;
+  }
+
+  /** A copy counts again once all voters have had its state. Its earlier digests must not count, so they are dropped. */
+  #endCopyIfAgreed(agreedAt: number): void {
+    const { applier, cluster: { local } } = this.#parts;
+    if (this.#copiedAt === 0 || agreedAt < this.#copiedAt || applier.corruption !== null || applier.isRestoring) return;
+    for (const index of this.#digests.keys()) {
+      if (index < agreedAt) this.#digests.delete(index);
+    }
+    local.save({ ...local.metadata, copiedAt: 0 });
   }
 
   /** A digest covers the whole state, so the latest index at which anything is decided counts. Copies count too. */

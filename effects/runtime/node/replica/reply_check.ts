@@ -1,5 +1,8 @@
-// The shell of `machine/marks/reply_exchange.ts` in a node: hashes the replies, carries the notes, has the state hashed when
-// the leader says so, and holds replies back until the states have decided.
+// Compares a node's replies with those of its peers, so that a changed or nondeterministic `apply` is noticed within a round trip.
+//
+// Each reply is hashed into the node's *trail*. A *note* with the latest part of that trail accompanies ordinary messages
+// (`machine/marks/reply_exchange.ts`). Replies that differ prove nothing, because a release may reword one. So the nodes then
+// compare their states, by marks or by digests, and this class holds the replies of local callers back until that has decided.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { majorityAt } from "../../../../core/marks/replies.ts";
@@ -14,7 +17,7 @@ import { Slab } from "../../../wire/slab.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { supports } from "../state/cluster_record.ts";
 import { doubtIn, withDoubt } from "../state/metadata.ts";
-import type { Applier } from "./apply.ts";
+import type { AnyApplier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";
 import type { PeerParts } from "./integrity_requests.ts";
 import type { Marks } from "./marks.ts";
@@ -33,7 +36,7 @@ export interface HeldReplies {
 export interface ReplyCheckParts extends PeerParts {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
-    Applier<never, never, never, never>,
+    AnyApplier,
     "batchEnd" | "corruption" | "dequeued" | "dispute" | "index" | "isChecking" | "setUndecided"
   >;
   readonly check: ReplicaCheck;
@@ -180,6 +183,7 @@ export class ReplyCheck {
     this.#followLeader();
   }
 
+  /** Makes the applier stop at the index that the leader has named for a comparison, and hashes the state if it is there. */
   #followLeader(): void {
     const { applier } = this.#parts;
     applier.batchEnd = this.#exchange.hashAt;

@@ -1,4 +1,7 @@
 // Remembers how the peers have answered this leader's snapshots, and reports what `core/disk/offers.ts` concludes.
+//
+// An *offer* is an attempt to send a snapshot. A member is *tight* if loading one may fill its volume, and *stranded* if it is
+// tight and also needs one. A change of the members must not count on a stranded member for its quorum.
 import * as O from "fp-ts/lib/Option.js";
 import { positionOf } from "../../../../core/configuration.ts";
 import {

@@ -16,14 +16,14 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
 import type { Durability } from "../../../machine/state_machine.ts";
 import type { NodeContext } from "../state/engine.ts";
-import type { Applier } from "./apply.ts";
+import type { AnyApplier } from "./apply.ts";
 import { type DiskWatch, formatMib } from "./disk_space.ts";
 import { describeFreeSpace } from "./load_snapshot.ts";
 
 interface SnapshotRoomParts extends NodeContext {
   readonly machine: { readonly durability?: Durability };
   readonly applier: Pick<
-    Applier<never, never, never, never>,
+    AnyApplier,
     | "awaitedIndex"
     | "backlogBytes"
     | "corruption"
@@ -46,7 +46,7 @@ interface Offer {
 }
 
 export class SnapshotRoom {
-  /** Whether the state is suspended, and the last snapshot that could have replaced it does not fit. */
+  /** Whether the node cannot apply entries, and the last snapshot that could have replaced its state does not fit. */
   isLacking = false;
   /** Whether the state is usable but lags, and the last snapshot that could have replaced it does not fit. */
   #isDeclining = false;
@@ -54,7 +54,9 @@ export class SnapshotRoom {
   /** The last snapshot, if it was declined or its load has failed. */
   #wanted: Offer | null = null;
   #failedLoad: FailedLoad | null = null;
+  /** The needed space that the log has last named, so that each amount appears once. */
   #loggedNeed = "";
+  /** When the node next makes an optimistic attempt, which ignores what the failed load has shown. */
   #retryAt = 0;
   #retries = 0;
   #oldState: "kept" | "discarding" | "discarded" = "kept";
@@ -63,7 +65,7 @@ export class SnapshotRoom {
     this.#parts = parts;
   }
 
-  /** Whether to ask for no snapshot. */
+  /** Whether the node lacks room, and must not ask for a snapshot before its next retry. */
   get isWaiting(): boolean {
     return this.isLacking && this.#parts.clock.now() < this.#retryAt;
   }
@@ -101,7 +103,8 @@ export class SnapshotRoom {
     disk.waitsForSnapshotRoom = this.isWaiting && !this.#keepsLogging;
     if (wanted === null || missingBytes === 0) return;
     // A usable state is deleted only for a snapshot that is on offer.
-    if (!isSuspended || !this.#makeRoom(null, wanted.index, missingBytes)) this.#reportNeed(wanted);
+    const isMakingRoom = isSuspended && this.#makeRoom(null, wanted.index, missingBytes);
+    if (!isMakingRoom) this.#reportNeed(wanted);
   }
 
   /** Call when a snapshot has replaced the state. */

@@ -68,6 +68,9 @@ interface OpenStream {
   readonly freeAtStart: number;
 }
 
+/** The snapshots, for a component that does not depend on the types of the state machine. */
+export type AnyMachineSnapshots = MachineSnapshots<never, never, never, never>;
+
 export class MachineSnapshots<Command, Reply, Query, Answer> {
   readonly #parts: SnapshotParts<Command, Reply, Query, Answer>;
   #making: Promise<Option<Snapshot>> | null = null;

@@ -3,24 +3,29 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import type { Applier } from "./apply.ts";
-import type { MachineSnapshots } from "./snapshots.ts";
+import type { AnyApplier } from "./apply.ts";
+import type { AnyMachineSnapshots } from "./snapshots.ts";
 import { StateCorruption } from "../../../machine/state_machine.ts";
 import { ask, DONOR, type PeerParts, REPAIR_TERM, RETRY_MS } from "./integrity_requests.ts";
 
+/** The node asks each donor this often before it turns to the next one. */
 const ATTEMPTS_PER_DONOR = 3;
+
+/** The delay after saving the node's own state has failed. */
 const KEEP_RETRY_MS = 10_000;
 
 /** The node stops if no peer has worked on a snapshot for this long. */
 const GIVE_UP_MS = 5 * 60_000;
 
+const NO_PEER_ADVICE = "There is no other node to repair it from. Restore a backup.";
+
 export interface StateRepairParts extends PeerParts {
   readonly applier: Pick<
-    Applier<never, never, never, never>,
+    AnyApplier,
     "corruption" | "dequeued" | "index" | "isChecking" | "isRestoring" | "repair" | "suspendIfCorrupt"
   >;
   readonly snapshots: Pick<
-    MachineSnapshots<never, never, never, never>,
+    AnyMachineSnapshots,
     "failed" | "file" | "fileWith" | "mayBeOversized" | "isMaking" | "keepState" | "room"
   >;
 }
@@ -30,7 +35,9 @@ export class StateRepair {
   readonly #parts: StateRepairParts;
   /** The peers to which this node is sending a snapshot. */
   readonly #recipients = new Set<NodeId>();
+  /** Since when the repair has made no progress. Null makes the next tick start that time again. */
   #progressAt: number | null = null;
+  /** The earliest time for the next request. It is infinite while one is in flight. */
   #askAt = 0;
   #attempts = 0;
   /** The only peers whose state may replace this one. Null if the state has failed its own checksums. */
@@ -62,15 +69,9 @@ export class StateRepair {
     this.#progressAt ??= clock.now();
     const isAlone = engine.node.configuration.members.every((id) => id === engine.node.id);
     if (isAlone || clock.now() - this.#progressAt > GIVE_UP_MS) {
-      const advice = isAlone
-        ? "There is no other node to repair it from. Restore a backup."
-        : this.#isUnsaved
-        ? "The state could not be saved before the repair. See the log for the cause, and restart this node."
-        : "No peer has supplied a snapshot. Restart this node when a healthy peer is reachable, or restore a backup.";
-      return engine.stop({
-        type: "StateMachineFailed",
-        message: `${applier.corruption} ${advice} No file was deleted.`,
-      });
+      const advice = isAlone ? NO_PEER_ADVICE : this.#timeoutAdvice;
+      const message = `${applier.corruption} ${advice} No file was deleted.`;
+      return engine.stop({ type: "StateMachineFailed", message });
     }
     if (clock.now() < this.#askAt || snapshots.room.isWaiting || donors.length === 0) return;
     if (this.#isUnsaved) {
@@ -83,11 +84,9 @@ export class StateRepair {
   /** Returns null if a donor's snapshot is usable, which requires that this node has committed and synced its last entry. */
   whyUnusable(from: NodeId, { index, term }: Snapshot): string | null {
     const { applier, engine: { node } } = this.#parts;
-    if (
-      applier.corruption === null || applier.isRestoring || this.#isUnsaved || this.#donors?.includes(from) === false
-    ) {
-      return `This node needs no repair snapshot from node ${from}.`;
-    }
+    const awaitsSnapshot = applier.corruption !== null && !applier.isRestoring && !this.#isUnsaved;
+    const isDonor = this.#donors?.includes(from) ?? true;
+    if (!awaitsSnapshot || !isDonor) return `This node needs no repair snapshot from node ${from}.`;
     const isUsable = index >= applier.dequeued && index <= Math.min(node.commit, node.stable) &&
       node.log.matches(index, term);
     return isUsable ? null : `This node cannot use a snapshot at index ${index} now.`;
@@ -116,6 +115,12 @@ export class StateRepair {
     return DONOR.started;
   }
 
+  get #timeoutAdvice(): string {
+    return this.#isUnsaved
+      ? "The state could not be saved before the repair. See the log for the cause, and restart this node."
+      : "No peer has supplied a snapshot. Restart this node when a healthy peer is reachable, or restore a backup.";
+  }
+
   async #save(): Promise<void> {
     if (await this.#parts.snapshots.keepState()) this.#isUnsaved = false;
     else this.#askAt = this.#parts.clock.now() + KEEP_RETRY_MS;
@@ -127,7 +132,8 @@ export class StateRepair {
     const [status] = await ask(this.#parts, donor, { type: "Snapshot", index: applier.dequeued }) ?? [];
     this.#askAt = clock.now() + RETRY_MS;
     if (status === DONOR.sending) this.#progressAt = null;
-    else this.#attempts += status === DONOR.started ? 1 : ATTEMPTS_PER_DONOR;
+    else if (status === DONOR.started) this.#attempts++;
+    else this.#attempts += ATTEMPTS_PER_DONOR; // moves on to the next donor
   }
 
   async #send(to: NodeId, index: number): Promise<void> {

@@ -27,8 +27,6 @@ import {
 } from "./segment.ts";
 import { readSyncMark } from "./sync_mark.ts";
 
-export { SYNC_MARK } from "./sync_mark.ts";
-
 const CORRUPT = "synced data is corrupt";
 
 export interface RecoveredLog {

@@ -21,8 +21,6 @@ import { certificateName, certifies, chainsTo, checkPeer } from "./certificate.t
 import { type CredentialLogs, CredentialSource, readCredentials, type TlsFiles } from "./credentials.ts";
 import { isDisconnect, TlsListener, type TlsListenerOptions, TlsSocket, withAdvice } from "./tls_listener.ts";
 
-export { TLS_FILES, type TlsFiles } from "./credentials.ts";
-
 export interface TlsOptions extends TlsListenerOptions, CredentialLogs {
   /** This node's id, which its certificate must name. */
   readonly id: NodeId;
