@@ -163,9 +163,9 @@ function describeCause(given: Given, fault: Fault): string {
       return "a snapshot loses or changes something, so a node that restarts or catches up differs from the others. " +
         (given.machine.stateCodec === undefined ? DEFAULT_CODEC_LOSES : STATE_CODEC_LOSES);
     case "stop":
-      return what.type === "throws"
-        ? describeThrow(given, position, what.error)
-        : "the stateCodec cannot hold this state, which would stop a node at its next snapshot.";
+      if (what.type === "throws") return describeThrow(given, position, what.error);
+      return `${given.machine.stateCodec === undefined ? "a snapshot" : "the stateCodec"} cannot hold this state, ` +
+        "so a node could never compact its log.";
     case "release":
       return `${describeChange(given, cause.previous, fault)} ${RELEASE_ADVICE}`;
     case "continued":
@@ -183,8 +183,8 @@ function describeCause(given: Given, fault: Fault): string {
   }
 }
 
-const DEFAULT_CODEC_LOSES = "A snapshot keeps only the values of getters, and drops symbol keys, the named fields of " +
-  "arrays, and the link to any object outside the state.";
+const DEFAULT_CODEC_LOSES = "A snapshot drops properties that are not enumerable, and the link to any object outside " +
+  "the state.";
 const STATE_CODEC_LOSES =
   "The stateCodec must restore every field with its type. JSON makes two objects of one that is in " +
   "two places, and drops undefined fields and the sign of zero.";

@@ -308,7 +308,7 @@ export const FAULTY: Readonly<Record<string, readonly [create: () => Machine, ..
   "stores an instance without a codec": [
     () => storing(() => new Ledger()),
     /state\.k\d is an instance of Ledger/,
-    /stateCodec cannot hold/,
+    /a snapshot cannot hold/,
   ],
   "starts with an instance without a codec": [
     () => inPlace(new Ledger(), () => null),
