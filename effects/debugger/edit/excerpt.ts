@@ -25,7 +25,8 @@ import {
 } from "../../logs/mod.ts";
 import { partsOf, type Tries } from "../../base/collections/minimize.ts";
 import { eventsOfLog } from "./run_events.ts";
-import { scenarioOf, wasSent } from "./scenario/scenario.ts";
+import { wasSent } from "./scenario/scenario.ts";
+import { scenarioOf } from "./scenario/build_scenario.ts";
 import { beginsAlike, citedLines, countNewKinds, type Target, targetOf, withoutNewKinds } from "./target.ts";
 
 export interface LogFile {

@@ -154,9 +154,15 @@ export class ForkedNode {
 
   /** The configuration of the state machine as of an index that was passed to it. */
   configurationAt(index: number): ConfigurationIds {
-    const { members } = this.#configurations.findLast((one) => one.index <= index) ?? this.#configurations[0];
+    const { members } = this.#configurations.findLast((configuration) => configuration.index <= index) ??
+      this.#configurations[0];
     return this.#changes.filter((change) => change.index <= index)
       .reduce((configuration, change) => applyEntry({ configuration }, change)[0].configuration, members);
+  }
+
+  /** Replaces the node's state without a restart. The model of its host is unaffected. */
+  jumpTo(node: Node): void {
+    this.node = node;
   }
 
   /** Starts the node in a state, with a matching disk. The crash before it has cut off `unwritten` writes. */
@@ -205,9 +211,10 @@ export class ForkedNode {
 
   #recordReport(message: Message): void {
     if (isSelfAddressed(message)) {
-      this.#completeOldest(
-        this.#writes.findIndex(({ persist }) => persist.then.some((one) => isSameReport(one, message))) + 1,
+      const reported = this.#writes.findIndex(({ persist }) =>
+        persist.then.some((sent) => isSameReport(sent, message))
       );
+      this.#completeOldest(reported + 1);
     } else if (message.type === "ApplyConfChange") {
       this.#setConfiguration(this.#changes.shift()?.index ?? this.node.applied, this.node.configuration);
     } else if (message.type === "Applied") {

@@ -1,8 +1,8 @@
 // Works out how each recorded state of a node came about, so that a fork or a shrunken run can repeat it.
 //
-// A log states a node's full state at a restart, or at a "jump", where the state changes without a step (for example after
+// A log gives a node's full state at a restart, and at a "jump", where the state changes without a step (for example after
 // lost lines). That state cannot be copied into an edited run, whose node has stored other entries. So `RecordedHosts`
-// follows the unedited run and records an `Origin` for each state, and `repeatState` applies it to the edited run.
+// follows the unedited run and records an `Origin` for each state, and `repeatState` applies that origin to the edited run.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
@@ -20,15 +20,16 @@ import { eventsOfTimeline, type RunEvent, type StateEvent, type StepEvent } from
  * @ignore
  */
 export interface Origin {
-  /** Absent if the node has not restarted. */
+  /** What the restart has kept and lost of the node's disk. Absent for a jump. */
   readonly recovery?: Recovery;
   /**
-   * Set if the steps before the state do not explain it. The recorded state is then reused only if the edited node has
-   * this outline (see `outlineOf`).
+   * The summary (`summaryOf`) of the node just before the state. It is set if `recovery` cannot compute the state. The
+   * recorded state can then only be copied, which is valid only if the edited node has this same summary.
    */
   readonly follows?: string;
 }
 
+/** Keeps a model of each node's host up to date with an unedited run. Pass it the run's events in order. */
 export class RecordedHosts {
   readonly nodes = new Map<NodeId, ForkedNode>();
   readonly #events: () => Iterable<RunEvent>;
@@ -39,26 +40,27 @@ export class RecordedHosts {
     this.#events = events;
   }
 
-  stepped(event: StepEvent): readonly SentMessage[] {
+  /** Returns the messages that the step has sent. */
+  followStep(event: StepEvent): readonly SentMessage[] {
     return this.nodes.get(event.after.id)?.follow(event, event.line) ?? [];
   }
 
   /** Follows a start, a restart or a jump, and returns its origin. Returns null for the first state of a node. */
-  stated({ line, state, type }: StateEvent): Origin | null {
+  followState({ line, state, type }: StateEvent): Origin | null {
     const host = this.nodes.get(state.id);
     if (type === "start" || host === undefined) {
       this.nodes.set(state.id, new ForkedNode(state, step));
       return null;
     }
-    const follows = outlineOf(host.node);
+    const follows = summaryOf(host.node);
     if (type === "jump") {
-      host.node = state;
+      host.jumpTo(state);
       return { follows };
     }
     this.#durableLines ??= durableLinesOf(this.#events());
     host.completeWritesUpTo(this.#durableLines.get(line) ?? 0);
     const recovery = recoveryOf(host.crash, state);
-    const isExplained = outlineOf(recover(host.crash, recovery, state)) === outlineOf(state);
+    const isExplained = summaryOf(recover(host.crash, recovery, state)) === summaryOf(state);
     host.begin(state, recovery);
     return isExplained ? { recovery } : { recovery, follows };
   }
@@ -70,8 +72,9 @@ export function originsIn(timeline: Timeline): ReadonlyMap<number, Origin> {
   if (timeline.runs.length === timeline.nodes.length && jumpsOf(timeline).length === 0) return origins;
   const hosts = new RecordedHosts(() => eventsOfTimeline(timeline));
   for (const event of eventsOfTimeline(timeline)) {
-    if (event.type === "step") hosts.stepped(event);
-    const origin = "state" in event ? hosts.stated(event) : null;
+    if (event.type === "step") hosts.followStep(event);
+    const origin = "state" in event ? hosts.followState(event) : null;
+    // A state's line is a fraction just below the number of the step that follows it.
     if (origin !== null) origins.set(Math.ceil(event.line), origin);
   }
   return origins;
@@ -82,11 +85,13 @@ export function originsIn(timeline: Timeline): ReadonlyMap<number, Origin> {
  * evidence, so both see the same losses.
  */
 function durableLinesOf(events: Iterable<RunEvent>): ReadonlyMap<number, number> {
-  const restarts = new Restarts(true);
+  const mayBeJoinedLogs = true;
+  const restarts = new Restarts(mayBeJoinedLogs);
   for (const event of events) {
     if (event.type === "step") restarts.stepped(event);
     if (event.type === "start" || event.type === "restart") {
-      restarts.started(event.state, event.line, !isJustStarted(event.state));
+      const isResumed = !isJustStarted(event.state);
+      restarts.started(event.state, event.line, isResumed);
     }
   }
   return restarts.durableLines();
@@ -94,9 +99,9 @@ function durableLinesOf(events: Iterable<RunEvent>): ReadonlyMap<number, number>
 
 /** Repeats a recorded change of state on a node of an edited run. Returns false if it no longer applies. */
 export function repeatState(host: ForkedNode, recorded: Node, { follows, recovery }: Origin): boolean {
-  const isAsRecorded = follows === outlineOf(host.node) && !hasOtherCommands(host.node, recorded);
+  const isAsRecorded = follows === summaryOf(host.node) && !hasOtherCommands(host.node, recorded);
   if (recovery === undefined) {
-    if (isAsRecorded) host.node = recorded;
+    if (isAsRecorded) host.jumpTo(recorded);
     return isAsRecorded;
   }
   host.begin(isAsRecorded ? recorded : recover(host.crash, recovery, recorded), recovery);
@@ -104,7 +109,7 @@ export function repeatState(host: ForkedNode, recorded: Node, { follows, recover
 }
 
 /** A summary of a state for comparisons: its role, hard state, indexes and members, but no timers or payloads. */
-function outlineOf({ applied, commit, configuration, log, role, snapshot, term, vote }: Node): string {
+function summaryOf({ applied, commit, configuration, log, role, snapshot, term, vote }: Node): string {
   const snapshotIndex = O.isSome(snapshot) ? snapshot.value.index : 0;
   const indexes = [log.snapshot.index, snapshotIndex, applied, commit, log.lastIndex];
   return [role, term, O.toNullable(vote), log.last.term, ...indexes, ...configuration.members].join();

@@ -85,11 +85,11 @@ export function scriptOfEvents(events: () => Iterable<RunEvent>): Script | Order
       const { after: { id: node }, message } = event;
       const host = hosts.nodes.get(node);
       hasOnlyRequestedReports &&= host !== undefined && isRequested(host, message);
-      hosts.stepped(event);
+      hosts.followStep(event);
       lines.push({ type: "told", node, message });
     } else if ("state" in event) {
       const { state } = event;
-      const origin = hosts.stated(event);
+      const origin = hosts.followState(event);
       if (origin === null) nodes.set(state.id, state);
       else lines.push({ type: "started", node: state.id, state, originInTimeline: origin });
     }

@@ -17,17 +17,9 @@ import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { findingOfDuplicateId, withDeploymentFindings } from "./deployment_findings.ts";
 import { withMembership } from "./member_facts.ts";
 import { linkFacts, unrecordedSilences } from "./network_facts.ts";
-import {
-  fullDisks,
-  hungSyncs,
-  invalidInputs,
-  logRepairs,
-  processFacts,
-  slowApplies,
-  slowSyncs,
-  transfers,
-  withBusyProcesses,
-} from "./node_facts.ts";
+import { logRepairs, processFacts } from "./node_facts.ts";
+import { fullDisks, invalidInputs, transfers } from "./reported_facts.ts";
+import { hungSyncs, slowApplies, slowSyncs, withBusyProcesses } from "./disk_facts.ts";
 import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
 import { indexCluster, type RecordedCluster } from "./recorded_cluster.ts";
 

@@ -20,23 +20,30 @@ type Memberships = ReadonlyMap<NodeId, readonly Span[]>;
 /** Trims `facts` to the times when their nodes were members, and adds the removed and the empty nodes. */
 export function withMembership(facts: readonly TimedCause[], cluster: RecordedCluster): readonly TimedCause[] {
   const memberships = membershipsIn(cluster);
-  const trimmed = facts.flatMap((observed): readonly TimedCause[] => {
-    const { cause } = observed;
-    if (!CONTACT.includes(cause.type)) return [observed];
-    const nodes = "node" in cause ? [cause.node] : nodesOf(cause);
-    const [span] = nodes.reduce<readonly Span[]>((spans, id) => intersect(spans, memberships.get(id) ?? []), [
-      observed,
-    ]);
-    if (span?.from === observed.from && span.to === observed.to) return [observed];
-    if (span === undefined || lengthOf(span) < THRESHOLDS.recoveryTimeouts * cluster.timeoutMs) return [];
-    return [fact(cause.type === "Unheard" && span.to < observed.to ? { ...cause, isRemoved: true } : cause, span)];
-  });
+  const trimmed = facts.flatMap((observed) => trimToMembership(observed, memberships, cluster) ?? []);
   return [
     ...trimmed,
     ...removedNodes(cluster, memberships),
     ...replacedNodes(cluster, memberships),
     ...emptyNodes(cluster, memberships),
   ];
+}
+
+/** Cuts a fact about contact to the first period in which all its nodes were members. Null if too little remains. */
+function trimToMembership(
+  observed: TimedCause,
+  memberships: Memberships,
+  { timeoutMs }: RecordedCluster,
+): TimedCause | null {
+  const { cause } = observed;
+  if (!CONTACT.includes(cause.type)) return observed;
+  let spans: readonly Span[] = [observed];
+  for (const id of "node" in cause ? [cause.node] : nodesOf(cause)) spans = intersect(spans, memberships.get(id) ?? []);
+  const [span] = spans;
+  if (span?.from === observed.from && span.to === observed.to) return observed;
+  if (span === undefined || lengthOf(span) < THRESHOLDS.recoveryTimeouts * timeoutMs) return null;
+  const endsWithRemoval = span.to < observed.to;
+  return fact(cause.type === "Unheard" && endsWithRemoval ? { ...cause, isRemoved: true } : cause, span);
 }
 
 /** When each node was a member, according to whichever node had applied the most at the time. */
@@ -89,13 +96,13 @@ function* emptyNodes(
   memberships: Memberships,
 ): Iterable<TimedCause> {
   for (const [node, runs] of uptimes) {
-    const firstHeard = steps.from.indexOf(node) + 1;
+    const firstHeard = steps.from.indexOf(node) + 1; // a step number, or 0 if no node has heard it
     for (const [i, { from, run }] of runs.entries()) {
       if (!beginsEmpty(run)) continue;
       const hadData = i > 0 && timeline.after(runs[i - 1].run.last).stable > 0;
       // Its earlier recording may be lost too. A node sends nothing before its first step.
       const wasHeard = i === 0 && firstHeard > 0 && firstHeard < run.first &&
-        from - timeline.columns.at[firstHeard - 1] > THRESHOLDS.clockOffsetMs;
+        from - timeAt(timeline, firstHeard) > THRESHOLDS.clockOffsetMs;
       if (!hadData && !wasHeard) continue;
       const end = runs[runs.length - 1].to;
       const removedAt = memberships.get(node)?.find((member) => member.to > from)?.to ?? Infinity;

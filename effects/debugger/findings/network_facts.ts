@@ -37,8 +37,9 @@ export function* linkFacts(cluster: RecordedCluster): Iterable<TimedCause> {
     const bothUp = intersect(responsiveSpans(cluster, link.from), listening);
     const delays = [...slowPeriods(link, bothUp, cluster)];
     for (const { slowestMs, ...span } of delays) yield fact({ type: "SlowMessages", ...waysOf(link), slowestMs }, span);
-    const removals = [link.from, link.to].flatMap((id) => memberships.get(id) ?? []).map(({ to }) => to);
-    const watched = removals.reduce((spans, at) => subtract(spans, inFlightAt(at, link, cluster)), bothUp);
+
+    const removalTimes = [link.from, link.to].flatMap((id) => memberships.get(id) ?? []).map(({ to }) => to);
+    const watched = removalTimes.reduce((spans, at) => subtract(spans, inFlightAt(at, link, cluster)), bothUp);
     yield* lossFacts(link, watched, delays, cluster);
   }
 }
@@ -56,7 +57,7 @@ interface SlowPeriod extends Span {
 
 function* slowPeriods(link: Link, bothUp: readonly Span[], cluster: RecordedCluster): Iterable<SlowPeriod> {
   const { received, sent } = link;
-  const { span: whole, timeoutMs } = cluster;
+  const { span: examined, timeoutMs } = cluster;
   const delayed = sent.flatMap((at, i) =>
     received[i] - at >= THRESHOLDS.slowMessageMs ? [{ from: at, to: at, ms: received[i] - at }] : []
   );
@@ -68,7 +69,7 @@ function* slowPeriods(link: Link, bothUp: readonly Span[], cluster: RecordedClus
     const arrivals = enclosingSpan(group.map(({ from, ms }) => ({ from: from + ms, to: from + ms })));
     if (!isPersistent || Math.max(coveredMs(span, bothUp), coveredMs(arrivals, bothUp)) < 2 * timeoutMs) continue;
     const slowestMs = maxOf(group, ({ ms }) => ms);
-    const isOngoing = link.arrivals[link.arrivals.length - 1] > whole.to - Math.max(slowestMs, timeoutMs) &&
+    const isOngoing = link.arrivals[link.arrivals.length - 1] > examined.to - Math.max(slowestMs, timeoutMs) &&
       !hasPromptMessage(link, { from: span.to + 1, to: Infinity });
     yield { from: span.from, to: isOngoing ? Infinity : span.to, slowestMs };
   }
@@ -81,48 +82,65 @@ function* lossFacts(
   delays: readonly SlowPeriod[],
   cluster: RecordedCluster,
 ): Iterable<TimedCause> {
-  const { span: whole, timeoutMs } = cluster;
-  // A link that becomes slow is silent at first, and has messages in flight at the end. The messages that a partition
-  // has held up are slow too, but not those that follow them.
-  const isSlow = (silence: Span): boolean =>
-    delays.some((delay) => overlaps(delay, silence, timeoutMs) && lengthOf(silence) <= delay.slowestMs + timeoutMs) &&
-    !hasPromptMessage(link, { from: silence.to, to: silence.to + timeoutMs / 2 });
-  const silences = silencesOf(link, timeoutMs).filter((silence) =>
-    !isSlow(silence) && !isSpreadOut(link, silence) &&
-    (lengthOf(silence) < timeoutMs || !isCarrying(cluster, link, silence))
-  );
+  const { span: examined, timeoutMs } = cluster;
+  const silences = silencesOf(link, timeoutMs).filter((silence) => !isExplainedByDelay(silence, link, delays, cluster));
   for (const group of groupNearby(intersect(silences, bothUp), THRESHOLDS.recoveryTimeouts * timeoutMs)) {
     const span = enclosingSpan(group);
-    const lost = delaysOf(link, span).filter(Number.isNaN).length;
-    // The last messages may have been queued when the recordings ended. Only a later, timely arrival proves a loss.
-    const isAtEnd = span.from > whole.to - timeoutMs / 2 ||
-      !delaysOf(link, { from: span.from, to: Infinity }).some((ms) => ms < timeoutMs / 2);
-    const isLong = maxOf(group, lengthOf) >= (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;
-    if (isLong && coveredMs(span, group) >= MIN_SHARE * lengthOf(span)) {
+    const lost = lostDuring(link, span);
+    const minOutageMs = (lost > 0 ? 1 : THRESHOLDS.recoveryTimeouts) * timeoutMs;
+    const isOutage = maxOf(group, lengthOf) >= minOutageMs && coveredMs(span, group) >= MIN_SHARE * lengthOf(span);
+    if (isOutage) {
       yield* cutFacts(link, group, cluster);
-    } else if (lost - substitutesIn(cluster, link, span) >= THRESHOLDS.badMessages && !isAtEnd) {
-      // A silence in which messages were only late, as at the edge of a pause, does not date the loss.
-      const losses = group.filter((silence) => delaysOf(link, silence).some(Number.isNaN));
-      const lossy = losses.length > 0 ? enclosingSpan(losses) : span;
-      const sent = delaysOf(link, lossy);
-      yield fact(
-        { type: "LostMessages", ...waysOf(link), lost: sent.filter(Number.isNaN).length, of: sent.length },
-        lossy,
-      );
+      continue;
     }
+    // The last messages may have been queued when the recordings ended. Only a later, timely arrival proves a loss.
+    const isAtEnd = span.from > examined.to - timeoutMs / 2 ||
+      !delaysOf(link, { from: span.from, to: Infinity }).some((ms) => ms < timeoutMs / 2);
+    const isLossy = lost - substitutesIn(cluster, link, span) >= THRESHOLDS.badMessages;
+    if (isLossy && !isAtEnd) yield lossyLinkFact(link, group);
   }
+}
+
+function lossyLinkFact(link: Link, silences: readonly Span[]): TimedCause {
+  // A silence in which messages were only late, as at the edge of a pause, does not date the loss.
+  const withLosses = silences.filter((silence) => lostDuring(link, silence) > 0);
+  const span = enclosingSpan(withLosses.length > 0 ? withLosses : silences);
+  const sent = delaysOf(link, span).length;
+  return fact({ type: "LostMessages", ...waysOf(link), lost: lostDuring(link, span), of: sent }, span);
+}
+
+/** The number of messages that were sent in `span` and never arrived. Their delay is NaN. */
+function lostDuring(link: Link, span: Span): number {
+  return delaysOf(link, span).filter(Number.isNaN).length;
+}
+
+/** Whether the link was only slow during a silence, and not cut. */
+function isExplainedByDelay(
+  silence: Span,
+  link: Link,
+  delays: readonly SlowPeriod[],
+  cluster: RecordedCluster,
+): boolean {
+  const { timeoutMs } = cluster;
+  // A link that becomes slow is silent at first, and has messages in flight at the end. The messages that a partition
+  // has held up are slow too, but the messages that follow them are not.
+  const isInSlowPeriod =
+    delays.some((delay) => overlaps(delay, silence, timeoutMs) && lengthOf(silence) <= delay.slowestMs + timeoutMs) &&
+    !hasPromptMessage(link, { from: silence.to, to: silence.to + timeoutMs / 2 });
+  if (isInSlowPeriod || isSpreadOut(link, silence)) return true;
+  return lengthOf(silence) >= timeoutMs && isCarryingLargeMessage(cluster, link, silence);
 }
 
 /** One fact for each long outage. An arrival ends an outage, so a message that was lost shortly before is no part of it. */
 function* cutFacts(link: Link, silences: readonly Span[], cluster: RecordedCluster): Iterable<TimedCause> {
-  const { span: whole, timeoutMs } = cluster;
+  const { span: examined, timeoutMs } = cluster;
   const { arrivals } = link;
   for (const [next, parts] of groupBy(silences, ({ to }) => arrivalsUpTo(link, to - 1))) {
     const span = enclosingSpan(parts);
     if (lengthOf(span) < timeoutMs) continue;
     const healed = arrivals[next] ?? Infinity;
     // A campaigning node sends only every one or two election timeouts.
-    const isOngoing = span.to > whole.to - 2 * timeoutMs && healed === Infinity;
+    const isOngoing = span.to > examined.to - 2 * timeoutMs && healed === Infinity;
     const end = isOngoing ? { to: Infinity } : { isEndUnknown: healed - span.to >= timeoutMs };
     const betweenArrivals = { from: arrivals[next - 1] ?? -Infinity, to: healed };
     yield { ...fact({ type: "Cut", ...waysOf(link) }, { ...span, ...end }), betweenArrivals };
@@ -149,7 +167,7 @@ function isSpreadOut(link: Link, silence: Span): boolean {
 }
 
 /** Whether a large message was arriving throughout a silence. The receiver then repeats the previous one on every tick. */
-function isCarrying({ steps, timeline, timeoutMs }: RecordedCluster, link: Link, silence: Span): boolean {
+function isCarryingLargeMessage({ steps, timeline, timeoutMs }: RecordedCluster, link: Link, silence: Span): boolean {
   const repeats = [...stepsWhere(timeline, { ...stepsDuring(timeline, silence), node: link.to })]
     .filter((step) => steps.from[step - 1] === link.from)
     .map((step) => ({ from: timeAt(timeline, step), to: timeAt(timeline, step) }));
@@ -162,10 +180,10 @@ const UNRECORDED_TIMEOUTS = 4;
 
 /** The periods in which a receiver of release 0.5.0 dropped the messages of its slow leader without recording them. */
 function ignoringSpans({ leaderAt, timeline, timeoutMs }: RecordedCluster, link: Link): readonly Span[] {
-  const isRecorded = (span: Span): boolean =>
-    [...stepsWhere(timeline, { ...stepsDuring(timeline, span), node: link.to, types: ["MessageIgnored"] })].some((
-      step,
-    ) => "moveReason" in timeline.step(step).message);
+  const isRecorded = (span: Span): boolean => {
+    const ignored = stepsWhere(timeline, { ...stepsDuring(timeline, span), node: link.to, types: ["MessageIgnored"] });
+    return [...ignored].some((step) => "moveReason" in timeline.step(step).message);
+  };
   return Array.from(stepsWhere(timeline, { node: link.to, types: ["ForgetLeader"] }), (step) => timeAt(timeline, step))
     .filter((at) => leaderAt(at) === link.from)
     .map((from) => ({ from, to: from + UNRECORDED_TIMEOUTS * timeoutMs }))
@@ -186,15 +204,20 @@ function responsiveSpans({ span, timeoutMs, uptimes }: RecordedCluster, node: No
 function silencesOf({ arrivals, received, sent }: Link, timeoutMs: number): readonly Span[] {
   const silences: Span[] = [];
   const isOnTime = (i: number): boolean => received[i] - sent[i] < timeoutMs / 2;
-  for (let i = 0, next = 0; i < sent.length; i++) {
+  // A link that nobody tried for a while may have worked in the meantime.
+  const followsSoon = (i: number): boolean => sent[i] - sent[i - 1] < THRESHOLDS.recoveryTimeouts * timeoutMs;
+  let nextArrival = 0;
+  for (let i = 0; i < sent.length; i++) {
     if (isOnTime(i)) continue;
     const from = sent[i];
-    while (arrivals[next] < from) next++;
-    const healed = arrivals[next] ?? Infinity;
+    while (arrivals[nextArrival] < from) nextArrival++;
+    const healed = arrivals[nextArrival] ?? Infinity;
+    // The further messages that were sent before that arrival belong to the same silence.
     let lastFailure = from;
-    // A link that nobody tried for a while may have worked in the meantime.
-    const isTried = (): boolean => sent[i + 1] - sent[i] < THRESHOLDS.recoveryTimeouts * timeoutMs;
-    for (; sent[i + 1] < healed && isTried(); i++) if (!isOnTime(i + 1)) lastFailure = sent[i + 1];
+    while (sent[i + 1] < healed && followsSoon(i + 1)) {
+      i++;
+      if (!isOnTime(i)) lastFailure = sent[i];
+    }
     // If the sender stopped trying, the time at which the link recovered is unknown.
     silences.push({ from, to: healed - lastFailure < timeoutMs ? healed : lastFailure });
   }
@@ -202,23 +225,29 @@ function silencesOf({ arrivals, received, sent }: Link, timeoutMs: number): read
 }
 
 /** Silences of members whose recordings are missing. */
-export function* unrecordedSilences(
-  { leaderAt, span, steps, timeline, timeoutMs, uptimes }: RecordedCluster,
-): Iterable<TimedCause> {
-  const { columns: { at }, nodes } = timeline;
-  const { sent, to: receiver, waits } = steps.messages;
-  for (const node of new Set(steps.from)) {
-    if (node === 0 || nodes.includes(node)) continue;
-    const arrivals = at.filter((_, i) => steps.from[i] === node);
-    const requests = Array.from(sent.filter((_, i) => receiver[i] === node && waits[i] === 0), (step) => at[step - 1]);
-    for (const [i, from] of arrivals.entries()) {
-      const to = arrivals[i + 1] ?? Infinity;
-      if (from < span.from || Math.min(to, span.to) - from < (to === Infinity ? SHUTDOWN_MS : timeoutMs)) continue;
+export function* unrecordedSilences(cluster: RecordedCluster): Iterable<TimedCause> {
+  const { leaderAt, span, steps, timeline, timeoutMs, uptimes } = cluster;
+  const { columns, nodes } = timeline;
+  const unrecordedSenders = [...new Set(steps.from)].filter((node) => node !== 0 && !nodes.includes(node));
+  for (const node of unrecordedSenders) {
+    const arrivalTimes = columns.at.filter((_, i) => steps.from[i] === node);
+    const requestTimes = requestTimesTo(cluster, node);
+    for (const [i, from] of arrivalTimes.entries()) {
+      const to = arrivalTimes[i + 1] ?? Infinity;
+      const minSilenceMs = to === Infinity ? SHUTDOWN_MS : timeoutMs;
+      if (from < span.from || Math.min(to, span.to) - from < minSilenceMs) continue;
+
+      // A leader must always be heard, but a follower only answers.
       const leader = leaderAt(from + timeoutMs / 2) === node;
-      if (leader || requests.filter((time) => time >= from && time < to).length >= MIN_UNANSWERED) {
-        const by = nodes.filter((id) => (uptimes.get(id)?.[0].from ?? Infinity) < Math.min(to, from + timeoutMs));
-        yield fact({ type: "Unheard", node, leader, by, isRecorded: false }, { from, to });
-      }
+      if (!leader && requestTimes.filter((time) => time >= from && time < to).length < MIN_UNANSWERED) continue;
+      const listeners = nodes.filter((id) => (uptimes.get(id)?.[0].from ?? Infinity) < Math.min(to, from + timeoutMs));
+      yield fact({ type: "Unheard", node, leader, by: listeners, isRecorded: false }, { from, to });
     }
   }
+}
+
+/** When recorded nodes sent `node` a message that did not wait for a write, as responses do. */
+function requestTimesTo({ steps, timeline }: RecordedCluster, node: NodeId): readonly number[] {
+  const { sent, to, waits } = steps.messages;
+  return Array.from(sent.filter((_, i) => to[i] === node && waits[i] === 0), (step) => timeAt(timeline, step));
 }

@@ -2,7 +2,17 @@
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { nodeAt, roleAfter, stepsDuring, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
+import {
+  commitAfter,
+  nodeAt,
+  roleAfter,
+  type StepRange,
+  stepsDuring,
+  stepsWhere,
+  termAfter,
+  timeAt,
+  typeAt,
+} from "../timeline/index/steps.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 import type { NodeId } from "../../../core/entry.ts";
 
@@ -30,7 +40,6 @@ interface Probe {
 
 /** Follows one entry at a time from its append on the leader to its commit, also across a leader change. */
 export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterable<TimedCause> {
-  const { commit, term } = timeline.columns;
   const traffic = new WriteTraffic();
   let probe: Probe | null = null;
   let leaderTerm = 0;
@@ -38,16 +47,17 @@ export function* slowWrites({ span, steps, timeline }: RecordedCluster): Iterabl
     const at = timeAt(timeline, step);
     const node = nodeAt(timeline, step);
     const unapplied = steps.unapplied[step - 1];
-    const leads = roleAfter(timeline, step) === "leader" && term[step - 1] >= leaderTerm;
+    const term = termAfter(timeline, step);
+    const leads = roleAfter(timeline, step) === "leader" && term >= leaderTerm;
 
-    if (leads && term[step - 1] > leaderTerm) {
-      leaderTerm = term[step - 1];
+    if (leads && term > leaderTerm) {
+      leaderTerm = term;
       // The wait for a new leader ends with its first commit.
       const index = traffic.committed + 1;
       if (probe !== null) probe.index = index;
       else if (traffic.wasInterruptedAt(at)) probe = { from: traffic.committedAt, node, index };
     }
-    traffic.observeCommit(commit[step - 1], at);
+    traffic.observeCommit(commitAfter(timeline, step), at);
     const isIdle = leads && unapplied === 0;
     if (isIdle && typeAt(timeline, step) === "HeartbeatResponse") traffic.idleAt = at;
 
@@ -92,33 +102,51 @@ class WriteTraffic {
 }
 
 /** A leader is overloaded if it keeps a backlog although it commits quickly. A blocked leader has a backlog too. */
-export function* backlogs({ steps, timeline, timeoutMs }: RecordedCluster): Iterable<TimedCause> {
-  const { columns: { at, commit, node }, nodes } = timeline;
-  const { backlogEntries, largeBacklog, longDelayMs } = THRESHOLDS;
-  const minEntriesAt = (i: number): number =>
-    steps.unappliedKib[i] >= largeBacklog.kib ? largeBacklog.entries : backlogEntries;
-  const periods: { readonly first: number; last: number }[] = [];
-  for (let i = 0; i < at.length; i++) {
-    if (roleAfter(timeline, i + 1) !== "leader" || steps.unapplied[i] < minEntriesAt(i)) continue;
-    const open = periods.at(-1);
-    if (open !== undefined && node[open.last] === node[i] && at[i] - at[open.last] < timeoutMs) open.last = i;
-    else periods.push({ first: i, last: i });
-  }
-  for (const { first, last } of periods) {
-    const span = { from: at[first], to: at[last] };
-    const isFast = (commit[last] - commit[first]) / lengthOf(span) >= minEntriesAt(first) / longDelayMs;
+export function* backlogs(cluster: RecordedCluster): Iterable<TimedCause> {
+  const { timeline, timeoutMs } = cluster;
+  for (const period of backlogPeriods(cluster)) {
+    const { first, last } = period;
+    const span = { from: timeAt(timeline, first), to: timeAt(timeline, last) };
+    const commitsPerMs = (commitAfter(timeline, last) - commitAfter(timeline, first)) / lengthOf(span);
+    const commitsQuickly = commitsPerMs >= backlogThreshold(cluster, first) / THRESHOLDS.longDelayMs;
     // Bursts that are each done at once leave the leader idle in between.
-    let busyMs = 0;
-    let previous = first;
-    for (let i = first; i <= last; i++) {
-      if (node[i] !== node[first]) continue;
-      if (steps.unapplied[previous] > 0) busyMs += at[i] - at[previous];
-      previous = i;
-    }
-    if (isFast && lengthOf(span) >= timeoutMs && 2 * busyMs >= lengthOf(span)) {
-      yield fact({ type: "Overload", node: nodes[node[first]], refused: 0, slowestMs: null }, span);
+    const isMostlyBusy = 2 * busyMsDuring(cluster, period) >= lengthOf(span);
+    if (commitsQuickly && isMostlyBusy && lengthOf(span) >= timeoutMs) {
+      yield fact({ type: "Overload", node: nodeAt(timeline, first), refused: 0, slowestMs: null }, span);
     }
   }
+}
+
+/** The number of unapplied entries that counts as a backlog after `step`. Fewer suffice if they are large. */
+function backlogThreshold({ steps }: RecordedCluster, step: number): number {
+  const { backlogEntries, largeBacklog } = THRESHOLDS;
+  return steps.unappliedKib[step - 1] >= largeBacklog.kib ? largeBacklog.entries : backlogEntries;
+}
+
+/** The ranges of steps in which one leader had a backlog at least once in every election timeout. */
+function backlogPeriods(cluster: RecordedCluster): readonly StepRange[] {
+  const { steps, timeline, timeoutMs } = cluster;
+  const periods: { readonly first: number; last: number }[] = [];
+  for (const step of stepsWhere(timeline, { role: "leader" })) {
+    if (steps.unapplied[step - 1] < backlogThreshold(cluster, step)) continue;
+    const latest = periods.at(-1);
+    const continuesLatest = latest !== undefined && nodeAt(timeline, latest.last) === nodeAt(timeline, step) &&
+      timeAt(timeline, step) - timeAt(timeline, latest.last) < timeoutMs;
+    if (continuesLatest) latest.last = step;
+    else periods.push({ first: step, last: step });
+  }
+  return periods;
+}
+
+/** For how long the node of the first step had unapplied entries. */
+function busyMsDuring({ steps, timeline }: RecordedCluster, { first, last }: StepRange): number {
+  let busyMs = 0;
+  let previous = first;
+  for (const step of stepsWhere(timeline, { node: nodeAt(timeline, first), first, last })) {
+    if (steps.unapplied[previous - 1] > 0) busyMs += timeAt(timeline, step) - timeAt(timeline, previous);
+    previous = step;
+  }
+  return busyMs;
 }
 
 /** Members that ran but stayed behind the cluster's commit index for a long time. */
@@ -144,7 +172,6 @@ interface LagPeriod {
 
 /** The periods in which `node` lacked a commit index that another node had reached one election timeout earlier. */
 function lagPeriodsOf({ span, timeline, timeoutMs }: RecordedCluster, node: NodeId): readonly LagPeriod[] {
-  const { commit } = timeline.columns;
   const periods: LagPeriod[] = [];
   let current: LagPeriod | null = null;
   let expected = 0;
@@ -153,9 +180,9 @@ function lagPeriodsOf({ span, timeline, timeoutMs }: RecordedCluster, node: Node
   for (const step of stepsWhere(timeline, { node, last: stepsDuring(timeline, span).last })) {
     const at = timeAt(timeline, step);
     for (; timeAt(timeline, earlierStep) < at - timeoutMs; earlierStep++) {
-      expected = Math.max(expected, commit[earlierStep - 1]);
+      expected = Math.max(expected, commitAfter(timeline, earlierStep));
     }
-    const entries = expected - commit[step - 1];
+    const entries = expected - commitAfter(timeline, step);
     if (entries <= 0) current = null;
     else if (current === null) {
       current = { from: at, to: at, entries };

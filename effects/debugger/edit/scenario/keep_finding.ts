@@ -12,7 +12,8 @@ import { EVENTS_PER_CHECK, eventsOfLog, type RunEvent } from "../run_events.ts";
 import { beginsAlike, citedLines, countNewKinds, type Target, targetOf } from "../target.ts";
 import { type LogStyle, writeLog } from "../write_log.ts";
 import { circumstancesOf } from "./circumstances.ts";
-import { scenarioOf, wasSent } from "./scenario.ts";
+import { wasSent } from "./scenario.ts";
+import { scenarioOf } from "./build_scenario.ts";
 import { beginSearch, type Judge, shrinkScenario, type Verdict } from "./shrink_scenario.ts";
 
 /**

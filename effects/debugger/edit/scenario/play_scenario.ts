@@ -31,9 +31,9 @@ import {
 
 /** An action that has happened. */
 export interface PlayedAction {
-  /** A delivery names the message that it has really delivered. */
+  /** If a delivery has taken a substitute for its message, its `cause` is the key of the substitute. */
   readonly action: Action;
-  /** Each has the line of the action. */
+  /** The steps and states that resulted. They all have the `line` of the action. */
   readonly events: readonly RunEvent[];
   /** The id of the action that sent its message, if any. */
   readonly sender: number | null;
@@ -68,10 +68,10 @@ class ScenarioPlayer {
   readonly #reducer: Reducer;
   readonly #starts: Scenario["starts"];
   readonly #hosts = new Map<NodeId, ForkedNode>();
-  /** The messages that some delivery names. Null until they are sent. */
-  readonly #claimed = new Map<string, Envelope | null>();
-  /** By link, the latest message that no delivery names. It stands in for one that is no longer sent. */
-  readonly #spare = new Map<string, Envelope>();
+  /** By key, the messages that a delivery of the scenario refers to. Null until they are sent. */
+  readonly #awaitedMessages = new Map<string, Envelope | null>();
+  /** By link, the latest message that no delivery refers to. A delivery whose own message is no longer sent takes it. */
+  readonly #unclaimed = new Map<string, Envelope>();
   /** By link, the latest action whose message to its own node has arrived. */
   readonly #reported = new Map<string, number>();
   /** The entries that leaders have created, by their key in `Outputs`. */
@@ -86,7 +86,7 @@ class ScenarioPlayer {
     this.#reducer = reducer;
     this.#starts = starts;
     for (const action of actions) {
-      if (action.type === "delivery") this.#claimed.set(action.cause, null);
+      if (action.type === "delivery") this.#awaitedMessages.set(action.cause, null);
       if (action.type === "rewind") this.#states.set(action.node, []);
     }
   }
@@ -172,7 +172,7 @@ class ScenarioPlayer {
   #rewind(host: ForkedNode, { at, line, to }: ActionOf<"rewind">): void {
     const state = this.#states.get(host.id)?.findLast(({ action }) => action <= to)?.state ?? host.node;
     if (state === host.node) return;
-    host.node = state;
+    host.jumpTo(state);
     this.#events.push({ type: "jump", line, at, state });
   }
 
@@ -192,8 +192,8 @@ class ScenarioPlayer {
     for (const { message, waitsFor } of sent) {
       const link = linkOf(host.id, message);
       const envelope = { message, waitsFor, key: this.#outputs.next(link), from: host.id, action: id };
-      if (this.#claimed.has(envelope.key)) this.#claimed.set(envelope.key, envelope);
-      else this.#spare.set(link, envelope);
+      if (this.#awaitedMessages.has(envelope.key)) this.#awaitedMessages.set(envelope.key, envelope);
+      else this.#unclaimed.set(link, envelope);
     }
   }
 
@@ -207,11 +207,15 @@ class ScenarioPlayer {
       const message: Message = isBound ? { type: "TimeElapsed", ms: promiseMs, suspendedMs: 0 } : tick;
       const [after, outbox] = this.#reducer(before, message);
       messages.push(message);
-      if (isDone({ before, message, after, outbox })) return messages.forEach((one) => this.#step(host, action, one));
+      if (isDone({ before, message, after, outbox })) {
+        for (const rehearsed of messages) this.#step(host, action, rehearsed);
+        return;
+      }
       before = after;
     }
   }
 
+  /** Delivers the action's message or a substitute, and returns what it has delivered. Null if neither is in flight. */
   #deliver(host: ForkedNode, action: Action & Delivery): Envelope | null {
     const { cause, isOvertaken, message: recorded, original } = action;
     const link = linkOf("from" in recorded ? recorded.from : host.id, recorded);
@@ -222,12 +226,11 @@ class ScenarioPlayer {
       if (sent.waitsFor?.process.hasCrashed) return false;
       return isOvertaken || sent.action >= (this.#reported.get(link) ?? 0);
     };
-    const claimed = this.#claimed.get(cause);
-    const spare = this.#spare.get(link);
-    const envelope = isInFlight(claimed) ? claimed : isInFlight(spare) ? spare : null;
-    if (envelope === null) return null;
+    const substitute = this.#unclaimed.get(link);
+    const envelope = [this.#awaitedMessages.get(cause), substitute].find(isInFlight);
+    if (envelope === undefined) return null;
 
-    if (spare !== undefined && spare.action <= envelope.action) this.#spare.delete(link);
+    if (substitute !== undefined && substitute.action <= envelope.action) this.#unclaimed.delete(link);
     if (isSelfAddressed(recorded) && !isOvertaken) this.#reported.set(link, envelope.action);
     if (envelope.waitsFor !== null && !action.isEarly) this.#hosts.get(envelope.from)?.completeWrite(envelope.waitsFor);
 
@@ -241,8 +244,8 @@ class ScenarioPlayer {
 
   #reportApplied(host: ForkedNode, action: ActionOf<"applied">): void {
     const index = indexAt(action.index, indexesOf(host));
-    const isRoutine = action.index.from === "handed" && action.index.offset <= 0;
-    if (isRoutine && (index <= host.node.applied || O.isSome(host.node.pendingSnapshot))) return;
+    const isCorrectReport = action.index.from === "handed" && action.index.offset <= 0;
+    if (isCorrectReport && (index <= host.node.applied || O.isSome(host.node.pendingSnapshot))) return;
     for (let change = host.nextChange; !action.skipsChanges && change !== null; change = host.nextChange) {
       if (host.nextChangeIndex > index) break;
       this.#step(host, action, { type: "ApplyConfChange", change });
@@ -282,7 +285,7 @@ function alter(value: unknown, original: unknown, altered: unknown): unknown {
     return Math.max(0, value + altered - original);
   }
   if (Array.isArray(value) && Array.isArray(original) && Array.isArray(altered)) {
-    return original.length === altered.length ? value.map((one, i) => alter(one, original[i], altered[i])) : altered;
+    return original.length === altered.length ? value.map((item, i) => alter(item, original[i], altered[i])) : altered;
   }
   if (!isObject(value) || !isObject(original) || !isObject(altered) || isInstance(altered, Uint8Array)) return altered;
   if (value._tag !== altered._tag || original._tag !== altered._tag) return altered;

@@ -1,23 +1,34 @@
-// Searches for the smallest part of a scenario that a judge still accepts.
+// Shrinks a scenario (`scenario.ts`) to the fewest actions that still show a failure. The caller supplies a `Judge`, a
+// function that looks at the events of a run and decides whether the failure is there. Each candidate is "played" through
+// the reducer, which computes its events, and is then judged.
 //
-// Plain delta debugging would play a long run thousands of times. So the first passes guess what a failure rarely needs,
-// such as idle ticks and all but the latest commands. Each guess costs one play, and most of them remove most actions.
-import { isConfChange } from "../../../../core/entry.ts";
-import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../base/group_by.ts";
+// Plain delta debugging would play a long run thousands of times. So the first passes drop what a failure rarely needs,
+// such as idle ticks and all but the latest commands. Each such guess costs one play, and most remove most actions.
 import type { Reducer } from "../../../recording/mod.ts";
 import { partsOf, type Tries } from "../../../base/collections/minimize.ts";
 import { nodeOf, type RunEvent, withFinalTicks } from "../run_events.ts";
 import { type PlayedAction, playScenario } from "./play_scenario.ts";
 import type { Action, Scenario } from "./scenario.ts";
+import {
+  causesOf,
+  eachAction,
+  eachRequest,
+  groupByNode,
+  type Groups,
+  KEPT_COMMANDS,
+  splitAtElections,
+  withFewCommands,
+  withFullCompaction,
+  withOneEntry,
+} from "./reductions.ts";
 
-/** What a judge says about a run that it accepts. */
+/** What a judge says about a run that has the failure. */
 export interface Verdict {
   /** The events that show the failure. */
   readonly proof: ReadonlySet<RunEvent>;
   /** How large the run is. No edit that makes this larger is kept, unless it removes a flaw. */
   readonly size: number;
-  /** The number of unwanted things that the run shows besides the failure. No edit may add one. */
+  /** The number of other findings in the run, which would distract from the failure. No edit may add one. */
   readonly flaws: number;
 }
 
@@ -39,9 +50,6 @@ const MAX_UNGUESSED_ACTIONS = 2_000;
 const MAX_RANGE_ACTIONS = 120;
 const MAX_RANGE_LENGTH = 16;
 
-/** The numbers of commands to keep before each notable action. */
-const KEPT_COMMANDS = [0, 1, 2, 4, 16];
-
 export interface SearchOptions<V extends Verdict> {
   readonly judge: Judge<V>;
   readonly reducer: Reducer;
@@ -59,8 +67,8 @@ export function tryScenario<V extends Verdict>(
 }
 
 /**
- * Like `tryScenario`, but first guesses at a much shorter run, because judging a long one costs several times as much as
- * playing it. `lines` are those of the proof, of which the first begins the failure.
+ * Like `tryScenario`, but a long scenario is first replaced by a much shorter guess if that has the failure too. Judging a
+ * long run costs several times as much as playing it. `lines` are the log lines that prove the failure, its start first.
  */
 export function beginSearch<V extends Verdict>(
   scenario: Scenario,
@@ -69,7 +77,8 @@ export function beginSearch<V extends Verdict>(
 ): Found<V> | null {
   const { reducer, tries } = options;
   const { length } = scenario.actions;
-  for (const actions of length > MAX_UNGUESSED_ACTIONS ? shorterGuesses(scenario, lines, reducer) : []) {
+  const guesses = length > MAX_UNGUESSED_ACTIONS ? shorterGuesses(scenario, lines, reducer) : [];
+  for (const actions of guesses) {
     if (tries.over) break;
     tries.take(length, Math.ceil(actions.length / ACTIONS_PER_TRY));
     const found = tryScenario({ ...scenario, actions }, options);
@@ -106,8 +115,9 @@ export function shrinkScenario<V extends Verdict>(
   options: SearchOptions<V>,
 ): Found<V> {
   const search = new Search(starts, first, options);
-  for (let before = Infinity; search.length < before && !options.tries.over;) {
-    before = search.length;
+  let lengthBefore = Infinity;
+  while (search.length < lengthBefore && !options.tries.over) {
+    lengthBefore = search.length;
     search.run();
   }
   return search.best;
@@ -135,9 +145,12 @@ class Search<V extends Verdict> {
   /** The ids of the actions whose events are the proof. */
   get #proof(): ReadonlySet<number> {
     const { played, verdict: { proof } } = this.best;
-    return new Set(played.filter(({ events }) => events.some((one) => proof.has(one))).map(({ action }) => action.id));
+    return new Set(
+      played.filter(({ events }) => events.some((event) => proof.has(event))).map(({ action }) => action.id),
+    );
   }
 
+  /** One round of all passes, the cheapest and most effective first. */
   run(): void {
     this.#dropEnd();
     this.#dropIdleTicks();
@@ -145,14 +158,14 @@ class Search<V extends Verdict> {
     this.#dropCommands();
     this.#keepOnlyCauses();
     this.#dropGroups(splitAtElections);
-    this.#dropGroups((played) => [...groupBy(played, ({ action }) => action.node).values()]);
-    this.#dropGroups((played) => played.filter(({ action }) => isRequest(action)).map((one) => [one]));
+    this.#dropGroups(groupByNode);
+    this.#dropGroups(eachRequest);
     this.#keepOnlyCauses();
-    this.#dropGroups((played) => played.map((one) => [one]));
+    this.#dropGroups(eachAction);
     this.#dropRanges();
   }
 
-  /** Keeps the edit if the judge accepts it, and it is not larger. */
+  /** Plays `actions`, and adopts them if they have the failure and are no worse than the best run so far. */
   #try(actions: readonly Action[]): boolean {
     const { tries } = this.#options;
     if (tries.over) return false;
@@ -166,30 +179,36 @@ class Search<V extends Verdict> {
     return true;
   }
 
-  #keep(isKept: (action: Action) => boolean): boolean {
+  #tryKeeping(isKept: (action: Action) => boolean): boolean {
     const actions = this.#actions.filter(isKept);
     return actions.length < this.length && this.#try(actions);
   }
 
   #dropEnd(): void {
     const last = Math.max(...this.#proof);
-    this.#keep(({ id }) => id <= last);
+    this.#tryKeeping(({ id }) => id <= last);
   }
 
-  /** A timeout adds the ticks that it needs. Only a proof that counts ticks needs those in its range. */
+  /**
+   * Drops the ticks without a result, since a `timeout` action ticks as often as it must. If the failure depends on
+   * counting ticks, only those before the proof can go.
+   */
   #dropIdleTicks(): void {
     const proof = this.#proof;
     const isIdle = (action: Action): boolean =>
       action.type === "input" && ["Tick", "TimeElapsed"].includes(action.message.type) && !proof.has(action.id);
-    if (this.#keep((action) => !isIdle(action))) return;
+    if (this.#tryKeeping((action) => !isIdle(action))) return;
     const first = Math.min(...proof);
-    this.#keep((action) => action.id > first || !isIdle(action));
+    this.#tryKeeping((action) => action.id > first || !isIdle(action));
   }
 
   /** Proposes one entry at a time and compacts as far as possible, so that fewer entries make a follower need a snapshot. */
   #simplify(): void {
-    const witnesses = new Set([...this.best.verdict.proof].map(nodeOf));
-    const edits = [withOneEntry, (action: Action) => witnesses.has(action.node) ? action : withFullCompaction(action)];
+    const nodesOfProof = new Set([...this.best.verdict.proof].map(nodeOf));
+    const edits = [
+      withOneEntry,
+      (action: Action) => nodesOfProof.has(action.node) ? action : withFullCompaction(action),
+    ];
     for (const edit of edits) {
       const actions = this.#actions.map(edit);
       if (this.best.played.some(({ action }, i) => action !== actions[i])) this.#try(actions);
@@ -208,7 +227,7 @@ class Search<V extends Verdict> {
   }
 
   /** Delta debugging over groups of actions. */
-  #dropGroups(groupsOf: (played: readonly PlayedAction[]) => readonly (readonly PlayedAction[])[]): void {
+  #dropGroups(groupsOf: (played: readonly PlayedAction[]) => Groups): void {
     let groups: readonly (readonly number[])[] = groupsOf(this.best.played).map((group) =>
       group.map(({ action }) => action.id)
     );
@@ -216,7 +235,7 @@ class Search<V extends Verdict> {
     for (let next = parts.next(); !next.done && !this.#options.tries.over;) {
       const left = new Set(next.value);
       const dropped = new Set(groups.filter((group) => !left.has(group)).flat());
-      const isSmaller = this.#keep(({ id }) => !dropped.has(id));
+      const isSmaller = this.#tryKeeping(({ id }) => !dropped.has(id));
       if (isSmaller) {
         const played = new Set(this.#actions.map(({ id }) => id));
         groups = next.value.filter((group) => group.some((id) => played.has(id)));
@@ -232,98 +251,4 @@ class Search<V extends Verdict> {
       }
     }
   }
-}
-
-/** Yields guesses that keep only the latest commands before each action of the proof, and then before other notable ones. */
-function* withFewCommands(actions: readonly Action[], proof: ReadonlySet<number>): Generator<readonly Action[]> {
-  const isProof = ({ id }: Action): boolean => proof.has(id);
-  const isNotable = (action: Action): boolean =>
-    isProof(action) || action.type === "state" || action.type === "snapshot" || isCampaign(action);
-  let previousLength: number | null = null;
-  for (const isAnchor of [isProof, isNotable]) {
-    for (const count of KEPT_COMMANDS) {
-      let commandsLeft = 0;
-      const kept = actions.toReversed().filter((action) => {
-        if (isAnchor(action)) commandsLeft = count;
-        return !isCommand(action) || isProof(action) || commandsLeft-- > 0;
-      });
-      if (kept.length !== previousLength) yield kept.reverse();
-      previousLength = kept.length;
-    }
-  }
-}
-
-/** The actions on which `proof` depends: the senders of its messages, and the earlier changes of its nodes. */
-function causesOf(played: readonly PlayedAction[], proof: ReadonlySet<number>): readonly Action[] {
-  const needed = new Set(proof);
-  const nodes = new Set<number>();
-  const kept: Action[] = [];
-  for (const { action, events, sender } of played.toReversed()) {
-    if (!needed.has(action.id) && !(nodes.has(action.node) && events.some(isChange))) continue;
-    kept.push(action);
-    nodes.add(action.node);
-    if (sender !== null) needed.add(sender);
-  }
-  return kept.reverse();
-}
-
-/** Splits a run before the campaign of each node that is elected. */
-function splitAtElections(played: readonly PlayedAction[]): readonly (readonly PlayedAction[])[] {
-  const campaigns = new Map<number, number>();
-  const firsts = new Set([0]);
-  played.forEach(({ action, events }, i) => {
-    if (isCampaign(action)) campaigns.set(action.node, i);
-    const isElected = events.some((one) =>
-      one.type === "step" && one.after.role === "leader" && one.before.role !== "leader"
-    );
-    if (isElected) firsts.add(campaigns.get(action.node) ?? i);
-  });
-  const sorted = [...firsts].sort((a, b) => a - b);
-  return sorted.map((first, i) => played.slice(first, sorted[i + 1]));
-}
-
-function isCampaign(action: Action): boolean {
-  return action.type === "timeout"
-    ? action.result === "campaign"
-    : action.type === "input" && action.message.type === "Campaign";
-}
-
-function isRequest(action: Action): boolean {
-  return action.type === "input" && "ticket" in action.message;
-}
-
-/** Whether it is a read, or a proposal that does not change the membership. */
-function isCommand(action: Action): boolean {
-  if (action.type !== "input") return false;
-  const { message } = action;
-  return message.type === "Propose"
-    ? !message.entries.some(isConfChange)
-    : message.type.includes("Read") && "ticket" in message;
-}
-
-function withOneEntry(action: Action): Action {
-  if (action.type !== "input" || action.message.type !== "Propose" || !isCommand(action)) return action;
-  const { entries } = action.message;
-  return entries.length > 1 ? { ...action, message: { ...action.message, entries: entries.slice(0, 1) } } : action;
-}
-
-function withFullCompaction(action: Action): Action {
-  if (action.type !== "compact" || !action.isAllowed) return action;
-  return action.index.from === "snapshot" && action.index.offset === 0
-    ? action
-    : { ...action, index: { from: "snapshot", offset: 0 } };
-}
-
-/** Whether an event changes more of its node than timers and signs of life. */
-function isChange(event: RunEvent): boolean {
-  if (event.type !== "step") return event.type === "restart" || event.type === "jump";
-  const { after, before } = event;
-  const fields = ["role", "term", "log", "commit", "stable", "applied", "configuration", "snapshot"] as const;
-  return fields.some((name) => before[name] !== after[name]) || before.vote._tag !== after.vote._tag ||
-    progressOf(before) !== progressOf(after);
-}
-
-function progressOf(node: Node): string {
-  if (node.role !== "leader") return String(node.own?.length);
-  return node.own.progress.map((peer) => [peer.state, peer.match, peer.next, "paused" in peer && peer.paused]).join();
 }

@@ -81,6 +81,14 @@ export function roleAfter({ columns }: TimelineOutline, step: number): RoleName 
   return ROLE_NAMES.name(columns.role[step - 1]);
 }
 
+export function termAfter({ columns }: TimelineOutline, step: number): number {
+  return columns.term[step - 1];
+}
+
+export function commitAfter({ columns }: TimelineOutline, step: number): number {
+  return columns.commit[step - 1];
+}
+
 export function typeAt({ columns }: TimelineOutline, step: number): Message["type"] | undefined {
   return MESSAGE_TYPES.name(columns.message[step - 1]);
 }
