@@ -27,14 +27,8 @@ export { explainKey } from "./explain/key.ts";
 export { findKeyWrites, type KeyOptions, type KeyWrites, similarKeys } from "./explain/key_writes.ts";
 export { activeTerms, explainLeadership, explainTerm } from "./explain/leadership.ts";
 export { formatNote, type LogIncident, type LogNote, LogNotes } from "./explain/log_notes.ts";
-export {
-  describeGroup,
-  explainLoggedEntry,
-  explainLoggedStep,
-  explainLoggedTerms,
-  loggedEntries,
-  loggedTerms,
-} from "./explain/logged.ts";
+export { describeGroup, explainLoggedStep, explainLoggedTerms, loggedTerms } from "./explain/logged.ts";
+export { explainLoggedEntry, loggedEntries } from "./explain/logged_entry.ts";
 export { sequenceDiagram } from "./explain/mermaid.ts";
 export { nodeCommandWords } from "./explain/node_commands.ts";
 export { matchingRanges, overlap, parseTimes, rangesAround } from "./explain/parse_time.ts";

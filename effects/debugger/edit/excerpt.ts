@@ -85,7 +85,7 @@ export async function shrinkToExcerpt(
  */
 const MODES = ["exact", "anyOtherKinds", "asSaved"] as const;
 
-/** Lines that have the findings, and those of them that must stay. */
+/** The lines from which minimizing starts. They show the target, and the `quoted` ones prove it, so they must stay. */
 interface Start {
   readonly lines: readonly Line[];
   readonly quoted: ReadonlySet<Line>;
@@ -93,7 +93,7 @@ interface Start {
 
 class ExcerptSearch {
   /** The logs that begin with the header of `recordLog`. */
-  readonly #recorded = new Set<SavedLog>();
+  readonly #logsWithHeader = new Set<SavedLog>();
   readonly #logs: readonly SavedLog[];
   #unsentInTarget: number | undefined;
 
@@ -106,7 +106,7 @@ class ExcerptSearch {
     this.#logs = mode === "asSaved" ? context.saved.flatMap((log) => log.split()) : context.saved;
   }
 
-  /** Reads more and more of the logs, because all their text may not fit into memory. */
+  /** Finds lines that show the target. It reads ever more of the logs, because their whole text may not fit into memory. */
   async findStart(): Promise<Start | null> {
     const places = citedLines(this.target).map(this.target.findings.story.locate);
     const isCited = ({ log, saved }: Line): boolean => {
@@ -143,8 +143,9 @@ class ExcerptSearch {
   /** Repeats delta debugging on the lines that are not quoted, until a whole round removes nothing. */
   async minimize({ lines, quoted }: Start): Promise<readonly Line[]> {
     let best = lines;
-    for (let before = Infinity; best.length < before;) {
-      before = best.length;
+    let lengthBefore = Infinity;
+    while (best.length < lengthBefore) {
+      lengthBefore = best.length;
       const parts = partsOf(best.filter((line) => !quoted.has(line)));
       for (let next = parts.next(); !next.done && !this.tries.over;) {
         const kept = new Set(next.value);
@@ -157,11 +158,18 @@ class ExcerptSearch {
     return best;
   }
 
-  /** One file without the records of collectors, as far as the findings allow it. */
+  /** Writes `lines` in the plainest form that keeps the target: preferably one file, without the wrappers of Docker or journald. */
   async simplestForm(lines: readonly Line[]): Promise<readonly LogFile[] | null> {
-    const bySource = [...groupBy(lines, ({ log, saved }) => `${log.index} ${saved.source}`).values()];
-    const plain = [[lines], [bySource.flat()], byLog(lines)].map((parts) => this.#filesOf(parts, asPlainLine));
-    for (const files of [...plain, this.#filesOf(byLog(lines))]) if (await this.#targetIn(files) !== null) return files;
+    const sortedBySource = [...groupBy(lines, ({ log, saved }) => `${log.index} ${saved.source}`).values()].flat();
+    const forms = [
+      this.#filesOf([lines], asPlainLine),
+      this.#filesOf([sortedBySource], asPlainLine),
+      this.#filesOf(byLog(lines), asPlainLine),
+      this.#filesOf(byLog(lines), asCollectedLine),
+    ];
+    for (const files of forms) {
+      if (await this.#targetIn(files) !== null) return files;
+    }
     return null;
   }
 
@@ -193,7 +201,7 @@ class ExcerptSearch {
         number = positionOf?.(saved.line) ?? number + 1;
         if (number === 0) return true;
         const line = { log, number, saved };
-        if (number === 1 && isHeader(line)) this.#recorded.add(log);
+        if (number === 1 && isHeader(line)) this.#logsWithHeader.add(log);
         if (isWanted(line)) lines.push({ ...line, saved: { ...saved, text: detached(saved.text) } });
         return true;
       };
@@ -206,7 +214,7 @@ class ExcerptSearch {
   async #reproduces(lines: readonly Line[], bestLength: number): Promise<boolean> {
     const parts = byLog(lines);
     // Without its header, a file would be checked only in part, and could not be appended to another.
-    if (parts.some(([first]) => this.#recorded.has(first.log) && !isHeader(first))) return false;
+    if (parts.some(([first]) => this.#logsWithHeader.has(first.log) && !isHeader(first))) return false;
     if (!this.tries.over) this.tries.take(bestLength, Math.ceil(lines.length / LINES_PER_TRY));
     return await this.#targetIn(this.#filesOf(parts)) !== null;
   }
@@ -228,9 +236,12 @@ class ExcerptSearch {
     const [{ findings }] = logs.right;
     const found = targetOf(this.mode === "anyOtherKinds" ? withoutNewKinds(target, findings) : findings);
     if (found === null || !beginsAlike(target, found) || countNewKinds(target, found) > 0) return null;
-    if (wordsOf(found) !== wordsOf(target)) return null;
+    if (describeTarget(found) !== describeTarget(target)) return null;
     const unsent = this.#countUnsent(found);
-    return unsent === 0 || unsent <= (this.#unsentInTarget ??= this.#countUnsent(target)) ? found : null;
+    if (unsent === 0) return found;
+    // Removing a send must not turn its delivery into a message from nowhere.
+    this.#unsentInTarget ??= this.#countUnsent(target);
+    return unsent <= this.#unsentInTarget ? found : null;
   }
 
   /** The deliveries in a recorded log that no step of it has sent. Other logs do not show what is sent. */
@@ -261,6 +272,6 @@ function placeOf({ log, saved }: Line): string {
   return log.describe(saved.line);
 }
 
-function wordsOf({ findings, hint, violation }: Target): string {
+function describeTarget({ findings, hint, violation }: Target): string {
   return findings.story.names.inText(violation === null ? hint?.message ?? "" : describeViolation(violation.facts));
 }

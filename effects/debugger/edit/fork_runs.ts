@@ -3,7 +3,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import { EXACT_TIMES } from "../open/translate_log.ts";
+import { EXACT_TIMES } from "../open/log_records.ts";
 import { isEqual } from "../../logs/mod.ts";
 import { type Input, type Run, runOf } from "../../recording/mod.ts";
 import { MIN_UNIX_MS } from "../timeline/index/steps.ts";

@@ -14,7 +14,8 @@ import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf } from "../../host/pure_host.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
 import type { Reducer } from "../../recording/mod.ts";
-import { type Crash, type Disk, diskOf, type Recovery, withWrite } from "./recovery.ts";
+import type { Recovery } from "./recovery.ts";
+import { type Crash, type Disk, diskOf, withWrite } from "./disk_model.ts";
 
 /** A write that the node has requested. */
 export interface Write {

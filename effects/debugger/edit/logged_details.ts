@@ -85,12 +85,13 @@ export function* withRepeatedStates(
     if (event.type === "step") {
       const { after: { id }, at, before: state, line } = event;
       const place = placeOf(event, timeline);
-      const isRepeated = places.get(place);
+      const repeated = places.get(place);
       places.delete(place);
-      // A state comes half a line before the step that it precedes.
-      if (isRepeated === true) yield { type: "jump", line: line - 0.5, at, state, isRepeated };
-      else if (isRepeated === false && hasStepped.has(id)) {
-        yield { type: isJustStarted(state) ? "restart" : "jump", line: line - 0.5, at, state };
+      const stateLine = line - 0.5; // a state comes half a line before the step that it precedes
+      if (repeated === "afterGap") {
+        yield { type: "jump", line: stateLine, at, state, isRepeated: true };
+      } else if (repeated === "withoutGap" && hasStepped.has(id)) {
+        yield { type: isJustStarted(state) ? "restart" : "jump", line: stateLine, at, state };
       }
       hasStepped.add(id);
     } else if (event.type !== "applied") hasStepped.delete(event.state.id);
@@ -98,18 +99,23 @@ export function* withRepeatedStates(
   }
 }
 
-/** The line and the file of each node's first message after a stated state, and whether that state follows a gap. */
-function placesAfterStates(logs: readonly Findings[]): Map<PlaceKey | null, boolean> {
-  const places = new Map<PlaceKey | null, boolean>();
+/** Whether steps are missing before a line that gives a node's state. */
+type StateLine = "afterGap" | "withoutGap";
+
+/** The place of each node's first message after a line that gives its state. */
+function placesAfterStates(logs: readonly Findings[]): Map<PlaceKey | null, StateLine> {
+  const places = new Map<PlaceKey | null, StateLine>();
   for (const { story: { groups, locate } } of logs.filter(({ log }) => log.origin.kind !== "foreign")) {
     for (const { events } of groups) {
-      const stated = new Map<NodeId, boolean>();
+      /** The nodes that have had a state line, and no message since. */
+      const pending = new Map<NodeId, StateLine>();
       for (const { happened, line: number, node } of events) {
-        if (happened.kind === "state") stated.set(node, happened.isRepeated === true);
-        const isRepeated = stated.get(node) === true;
-        if (happened.kind !== "message" || !stated.delete(node)) continue;
+        if (happened.kind === "state") pending.set(node, happened.isRepeated ? "afterGap" : "withoutGap");
+        const stateLine = pending.get(node);
+        if (happened.kind !== "message" || stateLine === undefined) continue;
+        pending.delete(node);
         const { file, line } = locate(number);
-        places.set(placeKey(file, line), isRepeated);
+        places.set(placeKey(file, line), stateLine);
       }
     }
   }

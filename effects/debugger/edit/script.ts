@@ -1,6 +1,6 @@
-// A script is a sequence of inputs for some nodes. Playing an edited script skips the lines that became impossible:
-// messages that a scripted node never sent, and completions of work that was never requested. Nodes outside the script
-// may send anything.
+// A script is the literal list of inputs that some nodes got. `shrink` edits it, and then "plays" it through the reducer.
+// Playing skips the lines that an edit has made impossible: messages that a scripted node never sent, and reports of work
+// that was never requested. Nodes outside the script may send anything.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
@@ -130,7 +130,7 @@ export function* play(script: Script, reducer: Reducer = coreStep): Generator<Sc
 /** Runs a script's nodes and tracks which messages are deliverable. */
 class ScriptPlayer {
   readonly #hosts = new Map<NodeId, ForkedNode>();
-  readonly #numbers = new Map<NodeId, number>();
+  readonly #stepCounts = new Map<NodeId, number>();
   /** The messages that scripted nodes have sent, each with the first write that it waits for. */
   readonly #sent = new Map<string, Write | null>();
   readonly #hasOnlyRequestedReports: boolean;
@@ -146,13 +146,13 @@ class ScriptPlayer {
     if (line.type === "started") {
       if (line.originInTimeline === undefined) restartFromDisk(host, line.state);
       else if (!repeatState(host, line.state, line.originInTimeline)) return null;
-      this.#numbers.set(line.node, 0);
+      this.#stepCounts.set(line.node, 0);
       return { line, node: host.node };
     }
     if (!this.#isPossible(host, line.message)) return null;
     const { before, after, outbox, sent } = host.step(line.message);
-    const number = (this.#numbers.get(line.node) ?? 0) + 1;
-    this.#numbers.set(line.node, number);
+    const number = (this.#stepCounts.get(line.node) ?? 0) + 1;
+    this.#stepCounts.set(line.node, number);
     for (const { message, waitsFor } of sent) {
       const key = sentKey(host.id, message);
       if (!this.#sent.has(key) || this.#sent.get(key)?.isLost) this.#sent.set(key, waitsFor);
@@ -183,13 +183,13 @@ class ScriptPlayer {
   }
 }
 
-/** Restarts a node in the `stated` state if that has the durable term, vote and log, and otherwise from its disk. */
-function restartFromDisk(host: ForkedNode, stated: Node): void {
+/** Restarts a node in the `recorded` state if that has the durable term, vote and log, and otherwise from its disk. */
+function restartFromDisk(host: ForkedNode, recorded: Node): void {
   const { crash } = host;
   const { log, term, vote } = crash.disks[crash.disks.length - 1];
   // The commit index may lag, or be derived from the applied index.
-  const isOnDisk = differencesOf([stated.term, stated.vote, stated.log], [term, vote, log]).length === 0;
-  host.begin(isOnDisk ? stated : recover(crash, FROM_DURABLE_DISK, stated));
+  const isOnDisk = differencesOf([recorded.term, recorded.vote, recorded.log], [term, vote, log]).length === 0;
+  host.begin(isOnDisk ? recorded : recover(crash, FROM_DURABLE_DISK, recorded));
 }
 
 function sentKey(id: NodeId, message: Message): string {

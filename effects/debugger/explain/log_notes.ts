@@ -1,5 +1,6 @@
-// Groups the warnings and errors in node logs by the incident that they coincide with. Memory is bounded: repeated
-// lines are counted, and the number of distinct lines is limited.
+// Groups the warnings and errors in the nodes' text logs by the incident that they coincide with, for `explain --logs`. The
+// incidents are the findings of the recordings. Lines about a full disk or a differing replica are collected separately,
+// because they are findings of their own. Memory is bounded: repeated lines are counted, and distinct lines are limited.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { formatTime, type TimeRange } from "./format_time.ts";
@@ -62,21 +63,21 @@ export class LogNotes {
   /** When a node reported the disk of `node` as nearly full, or with null, that no disk is. */
   readonly #diskEvents: { readonly node: NodeId | null; readonly at: number; readonly what: string }[] = [];
   readonly #incidents: readonly LogIncident[];
-  readonly #notes: readonly Map<string, LogNote>[];
+  readonly #notesByIncident: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
-  readonly #whole: TimeRange;
+  readonly #examined: TimeRange;
   readonly #alarms = new Map<string, ReplicaAlarm>();
 
-  /** Lines outside the time range `whole` are ignored. */
-  constructor(incidents: readonly LogIncident[], whole: TimeRange) {
+  /** Lines outside the time range `examined` are ignored. */
+  constructor(incidents: readonly LogIncident[], examined: TimeRange) {
     this.#incidents = incidents;
-    this.#whole = whole;
-    this.#notes = incidents.map(() => new Map());
+    this.#examined = examined;
+    this.#notesByIncident = incidents.map(() => new Map());
   }
 
   /** The messages for incident `index`: errors first, then those of the affected nodes. */
   of(index: number): readonly LogNote[] {
-    return sortNotes(this.#notes[index], this.#incidents[index].nodes);
+    return sortNotes(this.#notesByIncident[index], this.#incidents[index].nodes);
   }
 
   /** Incidents that appear only in the logs, and messages that match no incident. */
@@ -98,7 +99,7 @@ export class LogNotes {
         for (const period of open) period.to = at;
       } else if (!open.some((period) => period.node === node)) periods.push({ node, from: at, to: null, what });
     }
-    return periods.filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#whole))
+    return periods.filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#examined))
       .map(({ from, node, to, what }) => ({
         cause: { type: "Alert", node, what, code: "DiskFull" },
         from,
@@ -139,7 +140,7 @@ export class LogNotes {
       this.extent = { from: Math.min(at, this.extent?.from ?? at), to: Math.max(at, this.extent?.to ?? at) };
       this.#trackDisks(line);
     }
-    if (line.level === "warn" || line.level === "error") this.#take({ ...line, node: reading.node }, reading.file);
+    if (line.level === "warn" || line.level === "error") this.#addEvent({ ...line, node: reading.node }, reading.file);
   }
 
   /** A crash message has no timestamp, so it is dated between the previous line and the next, which has the time `nextAt`. */
@@ -151,7 +152,7 @@ export class LogNotes {
     const range = { from, to: Number.isNaN(nextAt) ? from : nextAt };
     const file = Number.isNaN(from) ? reading.file : undefined;
     const text = displayText(crashMessage);
-    this.#note({ node, level: "error", text, at: from, range, file, finding: null, count: 1 }, crashMessage);
+    this.#addNote({ node, level: "error", text, at: from, range, file, finding: null, count: 1 }, crashMessage);
   }
 
   #trackDisks({ at, fields, message }: LogEvent): void {
@@ -162,17 +163,17 @@ export class LogNotes {
     else if (code === "DiskFreed") this.#diskEvents.push({ node: null, at, what });
   }
 
-  #take(event: LogEvent, file: string | undefined): void {
+  #addEvent(event: LogEvent, file: string | undefined): void {
     const { at, fields, level, message, node } = event;
     const alarm = replicaAlarmIn(message);
-    this.#takeAlarm(alarm ?? replicaAlarmIn(fields.why), at);
+    this.#addAlarm(alarm ?? replicaAlarmIn(fields.why), at);
     if (alarm !== null) return;
     const finding = typeof fields.finding === "string" ? fields.finding : null;
     const since = typeof fields.since === "string" ? Date.parse(fields.since) : NaN;
     const from = Number.isNaN(since) ? at : since;
     const range = { from, to: typeof fields.ms === "number" && finding !== null ? from + fields.ms : at };
     const details = finding === null ? formatFields(fields) : "";
-    this.#note({
+    this.#addNote({
       node,
       level,
       text: displayText(details === "" ? message : `${message.replace(/\.$/, "")}${details}`),
@@ -184,7 +185,7 @@ export class LogNotes {
     }, message);
   }
 
-  #takeAlarm(alarm: ReplicaAlarm | null, at: number): void {
+  #addAlarm(alarm: ReplicaAlarm | null, at: number): void {
     const cause = alarm?.finding.cause;
     if (alarm === null || cause?.type !== "Alert" || this.#alarms.size >= MAX_DISTINCT_MESSAGES) return;
     const key = `${cause.node} ${cause.code}`;
@@ -193,10 +194,11 @@ export class LogNotes {
 
   /** A line without a time may belong to any range. */
   #isWanted(range: TimeRange): boolean {
-    return Number.isNaN(range.from + range.to) || overlap(range, this.#whole);
+    return Number.isNaN(range.from + range.to) || overlap(range, this.#examined);
   }
 
-  #note(note: LogNote, kind: string): void {
+  /** Files a note under the incident that it belongs to. Notes with the same `kind` count as repetitions. */
+  #addNote(note: LogNote, kind: string): void {
     if (!this.#isWanted(note.range)) return;
     const concurrent = this.#incidents.flatMap((incident, i) =>
       overlap(note.range, { from: incident.from - MARGIN_MS, to: incident.to + MARGIN_MS }) ? [{ i, ...incident }] : []
@@ -206,7 +208,7 @@ export class LogNotes {
     if (note.finding !== null && ofNode.some(({ finding }) => finding === note.finding)) return;
     // A finding about an otherwise unaffected node is a separate incident.
     const [incident] = ofNode.length > 0 || note.finding !== null ? ofNode : concurrent;
-    countNote(incident === undefined ? this.#elsewhere : this.#notes[incident.i], note, kind);
+    countNote(incident === undefined ? this.#elsewhere : this.#notesByIncident[incident.i], note, kind);
   }
 }
 
@@ -224,8 +226,9 @@ const CRASH_MESSAGE =
 
 function countNote(notes: Map<string, LogNote>, note: LogNote, kind: string): void {
   // Without times, only their fields tell the stops of several starts apart.
-  const what = note.finding !== null ? `${note.finding} ${note.range.from}` : Number.isNaN(note.at) ? note.text : kind;
-  const key = `${note.node ?? note.file} ${note.level} ${what}`;
+  const what = Number.isNaN(note.at) ? note.text : kind;
+  const identity = note.finding === null ? what : `${note.finding} ${note.range.from}`;
+  const key = `${note.node ?? note.file} ${note.level} ${identity}`;
   const known = notes.get(key);
   if (known !== undefined) known.count++;
   else if (notes.size < MAX_DISTINCT_MESSAGES) notes.set(key, { ...note });

@@ -1,14 +1,16 @@
-// Explains another implementation's log. Every sentence states what a line shows. A log has no timers and no lost
-// messages, so nothing is said about them, and no reducer is consulted.
+// Explains the terms of another implementation's log. Every sentence states what a line shows. A log has no timers and no
+// lost messages, so nothing is said about them, and no reducer is consulted.
+//
+// Most messages repeat what is already known. So each statement has a "topic", such as "leader 2", and a term keeps one
+// statement for each topic.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry, NodeId } from "../../../core/entry.ts";
+import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { nodesInWords } from "../../base/words.ts";
-import { type CheckedGroup, type LogEvent, type LogStory, type NodeStatus, peerMessageOf } from "../../logs/mod.ts";
+import { type CheckedGroup, type LogStory, type NodeStatus, peerMessageOf } from "../../logs/mod.ts";
 import { addressed, many, position } from "../../describe/describe.ts";
 import type { LoggedTimeline } from "../timeline/logged_timeline.ts";
 import { describeStatus } from "../timeline/logged_state.ts";
-import { describeEntry, type DescribeOptions } from "./describe_entry.ts";
 import { formatStepTime, type TimeRange } from "./format_time.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
@@ -24,7 +26,7 @@ interface Statement {
 }
 
 /** The facts of one term by topic, in the order in which the topics came up. */
-class TermFacts {
+export class TermFacts {
   readonly facts = new Map<string, Statement>();
   readonly #highest = new Map<string, number>();
   /** The vote requests that were answered, as `candidate voter`. */
@@ -196,60 +198,6 @@ export function explainLoggedTerms(
     if (facts.size > MAX_FACTS) narrator.say(1, `And ${many(facts.size - MAX_FACTS, "more event")}.`);
     if (hasCampaign && !hasLeader) narrator.say(1, "No node acts as leader of this term in the log.");
   }
-  return narrator.sentences;
-}
-
-/** The first append of each entry that `isWanted` accepts, in order. */
-export function loggedEntries({ events }: CheckedGroup, isWanted: (entry: Entry) => boolean): readonly Entry[] {
-  const found = new Map<string, Entry>();
-  for (const entries of events.map(entriesOf)) {
-    for (const entry of entries) if (!found.has(position(entry)) && isWanted(entry)) found.set(position(entry), entry);
-  }
-  return [...found.values()];
-}
-
-function entriesOf(event: LogEvent): readonly Entry[] {
-  const message = peerMessageOf(event);
-  return message?.type === "Append" ? message.entries : [];
-}
-
-/** Follows an entry from its first append until a leader that sent it announces its commit, or another entry appears. */
-export function explainLoggedEntry(
-  { describeLine }: LogStory,
-  { events }: CheckedGroup,
-  entry: Entry,
-  options: DescribeOptions,
-): readonly Sentence[] {
-  const facts = new TermFacts();
-  /** The terms whose leader is known to hold the entry. */
-  const holders = new Set<number>();
-  for (const event of events) {
-    const message = peerMessageOf(event);
-    if (message === null) continue;
-    const { from, term, to } = message;
-    const { line } = event;
-    const carried = message.type === "Append"
-      ? [message.prev, ...message.entries].find(({ index }) => index === entry.index)
-      : undefined;
-    if (carried?.term === entry.term) holders.add(term);
-    if (carried !== undefined && "data" in carried) {
-      if (carried.term === entry.term) {
-        facts.note(`sent ${to}`, line, `Leader ${from} of term ${term} sends it to node ${to}`);
-      } else if (holders.size > 0) {
-        facts.note(`other ${term}`, line, `Leader ${from} of term ${term} sends ${position(carried)} in its place`);
-      }
-    }
-    if (!holders.has(term)) continue;
-    if (message.type === "AppendResponse" && O.isNone(message.hint) && message.index >= entry.index) {
-      facts.note(`ack ${from}`, line, `Node ${from} acknowledges it`);
-    } else if ("commit" in message && message.commit >= entry.index) {
-      facts.note("commit", line, `Leader ${from} of term ${term} announces that it is committed`);
-    }
-  }
-  const narrator = new Narrator();
-  narrator.say(0, `Entry ${position(entry)}: ${describeEntry(entry, options)}.`);
-  for (const { line, text } of facts.facts.values()) narrator.say(1, `${text} (${describeLine(line)}).`);
-  if (!facts.facts.has("commit")) narrator.say(1, "No leader that sent it announces its commit in the log.");
   return narrator.sentences;
 }
 

@@ -60,11 +60,13 @@ function narrateSender(timeline: Timeline, { cause, message, node, number }: Tim
   if (cause !== null) {
     const sender = timeline.step(cause).node;
     const who = sender === node ? "The node itself" : `Node ${sender}`;
-    const found = timeline.step(cause).deliveries.find((one) =>
-      one.received === number || one.duplicates.includes(number)
+    const ofThisStep = timeline.step(cause).deliveries.find((delivery) =>
+      delivery.received === number || delivery.duplicates.includes(number)
     );
-    const late = found?.fate === "late" && found.received === number ? "; it was overtaken by a later one" : "";
-    const again = found?.duplicates.includes(number) ? "; it had arrived once before" : "";
+    const late = ofThisStep?.fate === "late" && ofThisStep.received === number
+      ? "; it was overtaken by a later one"
+      : "";
+    const again = ofThisStep?.duplicates.includes(number) ? "; it had arrived once before" : "";
     narrator.say(1, `${who} sent it in step ${cause}${late}${again}.`, [cause]);
   } else if ("from" in message && message.from !== node) {
     const known = timeline.nodes.includes(message.from);
@@ -93,31 +95,32 @@ function narrateReasons({ message, outbox }: TimelineStep, before: Node, after: 
 
 /** Why the node has not done what `message` asks for, or "" if there is nothing to explain. */
 function explainResponse(message: Message, before: Node, outbox: TimelineStep["outbox"]): string {
-  const silent = outbox.length === 0;
+  const hasNoEffect = outbox.length === 0;
   if (message.type === "TimeoutNow" && message.term === before.term && before.role === "follower") {
     const begun = campaign(before, "transfer");
     if (E.isLeft(begun)) return `It does not campaign now: ${describeObjection(begun.left)}.`;
   }
   if (message.type === "Campaign" || (message.type === "Tick" && isTimerExpired(before, 1))) {
-    const why = silent ? whyNoCampaign(before) : null;
+    const why = hasNoEffect ? whyNoCampaign(before) : null;
     if (why !== null) return `It does not campaign, because ${why}.`;
   }
-  if ((message.type === "LeaseRead" || message.type === "WitnessedRead") && silent) {
+  if ((message.type === "LeaseRead" || message.type === "WitnessedRead") && hasNoEffect) {
     const proof = message.type === "LeaseRead" ? "a running lease" : "a quorum with the witness";
     return `The read needs a round of heartbeats: the node is not an established leader with ${proof}.`;
   }
   if ("from" in message && message.term !== 0 && message.term < before.term) {
     return `The message is from term ${message.term}, which is stale: the node is in term ${before.term}.`;
   }
-  if (
-    message.type === "Append" && message.term >= before.term && message.prev.index >= before.commit &&
-    !before.log.matches(message.prev.index, message.prev.term)
-  ) {
-    const ours = before.log.knows(message.prev.index) ? `term ${before.log.termAt(message.prev.index)}` : "no entry";
-    const theirs = position(message.prev);
-    return `The consistency check fails: the leader's log has ${theirs} before the new entries, but this node's log has ${ours} at ${message.prev.index}.`;
-  }
-  return "";
+  return message.type === "Append" ? explainMismatch(message, before) : "";
+}
+
+/** Why an append fails the consistency check, or "" if it passes or is not checked. */
+function explainMismatch({ prev, term }: Extract<Message, { readonly type: "Append" }>, node: Node): string {
+  const { commit, log } = node;
+  if (term < node.term || prev.index < commit || log.matches(prev.index, prev.term)) return "";
+  const ours = log.knows(prev.index) ? `term ${log.termAt(prev.index)}` : "no entry";
+  return `The consistency check fails: the leader's log has ${position(prev)} before the new entries, ` +
+    `but this node's log has ${ours} at ${prev.index}.`;
 }
 
 function narrateChanges(before: Node, after: Node, narrator: Narrator, options: DescribeOptions): void {
@@ -182,9 +185,9 @@ function describeDelivery(timeline: Timeline, delivery: SentDelivery): string {
   }
 }
 
-/** The steps that submitted a request with `ticket`, on node `asked` or, by default, on any node. */
-export function stepsWithTicket(timeline: Timeline, ticket: Ticket, asked: NodeId | null = null): readonly number[] {
-  return [...stepsWhere(timeline, { types: TICKETED_TYPES, node: asked ?? undefined })].filter((step) => {
+/** The steps that submitted a request with `ticket`, on node `node` or, by default, on any node. */
+export function stepsWithTicket(timeline: Timeline, ticket: Ticket, node: NodeId | null = null): readonly number[] {
+  return [...stepsWhere(timeline, { types: TICKETED_TYPES, node: node ?? undefined })].filter((step) => {
     const { message } = timeline.step(step);
     return "ticket" in message && message.ticket === ticket;
   });

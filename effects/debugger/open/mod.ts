@@ -11,5 +11,6 @@ export {
   type SkippedFile,
 } from "./read_recordings.ts";
 export { clustersBelow } from "./search_folder.ts";
-export { findingsBehind, withLoggedTimes } from "./translate_log.ts";
+export { findingsBehind } from "./translate_log.ts";
+export { withLoggedTimes } from "./log_records.ts";
 export { unreadRecordings } from "./unread_recordings.ts";

@@ -10,7 +10,7 @@ import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import { SUPPORTED_FORMATS } from "../../logs/mod.ts";
 import { SIGNATURE_BYTES } from "./content_kind.ts";
 import { ARCHIVE } from "./archives.ts";
-import { MAX_LOG_DEPTH } from "./folder_logs.ts";
+import { MAX_LOG_DEPTH } from "./log_candidates.ts";
 import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 

@@ -23,6 +23,7 @@ interface Incarnation {
   readonly committedAt: number;
 }
 
+/** Incarnations that are known to belong to one cluster. */
 type Group = readonly Incarnation[];
 
 export interface ClusterTracks {
@@ -36,6 +37,7 @@ export interface ClusterTracks {
 export function sortIntoClusters(tracks: readonly Track[], keys: number): readonly ClusterTracks[] {
   const incarnations = tracks.flatMap(incarnationsOf);
   let groups: readonly Group[] = incarnations.toSorted(byStart).map((incarnation) => [incarnation]);
+  // Merges the groups of each pair, unless they are already one or `areApart` forbids it.
   const mergeGroups = (
     pairs: readonly (readonly [Incarnation, Incarnation])[],
     areApart: (a: Group, b: Group) => boolean,
@@ -48,10 +50,10 @@ export function sortIntoClusters(tracks: readonly Track[], keys: number): readon
   };
 
   // From the strongest evidence to the weakest: a common cluster id, replication, and finally the absence of a conflict.
-  const pairs = groups.flatMap(([a], i) => groups.slice(0, i).map(([b]) => [b, a] as const));
-  mergeGroups(pairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
+  const allPairs = groups.flatMap(([a], i) => groups.slice(0, i).map(([b]) => [b, a] as const));
+  mergeGroups(allPairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
   mergeGroups(replicationPairs(incarnations, keys), areIncompatible);
-  mergeGroups(pairs, (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a));
+  mergeGroups(allPairs, (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a));
   return groups.map((group) => ({
     tracks: tracksOf(incarnations.filter((incarnation) => group.includes(incarnation))),
     replacements: groups.filter((other) => other !== group).flatMap((other) => replacementsIn(other, group)),
@@ -120,15 +122,16 @@ function overlap(a: Incarnation, b: Incarnation): boolean {
 /** Whether two recordings of a node are copies of the same one, as far as can be known. */
 function isCopy(a: Incarnation, b: Incarnation): boolean {
   if (!overlap(a, b) || haveDifferentIds([a], [b])) return false;
-  return Number.isNaN(a.from + b.from) ||
-    a.runs.some((one) => b.runs.some((other) => shareSteps(a.track, one, b.track, other)));
+  const lacksDates = Number.isNaN(a.from) || Number.isNaN(b.from);
+  return lacksDates || a.runs.some((runOfA) => b.runs.some((runOfB) => shareSteps(a.track, runOfA, b.track, runOfB)));
 }
 
 /** Whether two runs are parts of the same one. Copies that were taken at different times begin and end differently. */
-function shareSteps(a: Track, one: TrackRun, b: Track, other: TrackRun): boolean {
-  const shift = other.first - other.before - (one.first - one.before);
-  const from = Math.max(one.first, other.first - shift);
-  const to = Math.min(one.afterLast, other.afterLast - shift);
+function shareSteps(a: Track, runOfA: TrackRun, b: Track, runOfB: TrackRun): boolean {
+  // A step at position `i` of `a` is at position `i + shift` of `b`.
+  const shift = (runOfB.first - runOfB.before) - (runOfA.first - runOfA.before);
+  const from = Math.max(runOfA.first, runOfB.first - shift);
+  const to = Math.min(runOfA.afterLast, runOfB.afterLast - shift);
   for (let i = from; i < to; i++) {
     if (a.times.at(i) !== b.times.at(i + shift) || a.receives.at(i) !== b.receives.at(i + shift)) return false;
   }
@@ -136,9 +139,10 @@ function shareSteps(a: Track, one: TrackRun, b: Track, other: TrackRun): boolean
 }
 
 function areIncompatible(a: Group, b: Group): boolean {
-  return haveDifferentIds(a, b) || a.some((one) => b.some((other) => overlap(one, other)));
+  return haveDifferentIds(a, b) || a.some((ofA) => b.some((ofB) => overlap(ofA, ofB)));
 }
 
+/** Whether `later` was bootstrapped after `earlier` had committed entries, which one cluster cannot do. */
 function isFoundedAfter(later: Group, earlier: Group): boolean {
   const foundedAt = Math.min(...later.map((incarnation) => incarnation.foundedAt));
   return foundedAt < Infinity && earlier.some(({ committedAt }) => committedAt < foundedAt);
@@ -152,29 +156,36 @@ function replicationPairs(
   incarnations: readonly Incarnation[],
   keys: number,
 ): readonly (readonly [Incarnation, Incarnation])[] {
-  const SEVERAL = -1;
-  /** For each message key, the position of its sender in `incarnations` plus 1. */
-  const senders = new Int32Array(keys);
-  incarnations.forEach(({ runs, track }, i) => {
-    const from = track.sentBefore(runs[0].first);
-    const to = track.sentBefore(runs[runs.length - 1].afterLast);
-    for (let sent = from; sent < to; sent++) {
-      const key = track.sends.at(sent);
-      senders[key] = senders[key] === 0 || senders[key] === i + 1 ? i + 1 : SEVERAL;
-    }
-  });
-  return incarnations.flatMap((incarnation) => {
-    const { runs, track: { receives, tags } } = incarnation;
+  const senders = soleSendersOf(incarnations, keys);
+  return incarnations.flatMap((follower) => {
+    const { runs, track: { receives, tags } } = follower;
     const leaders = new Set<number>();
     for (let step = runs[0].first; step < runs[runs.length - 1].afterLast; step++) {
       if (REPLICATION.includes(tags.at(step))) leaders.add(senders[receives.at(step)]);
     }
-    return [...leaders].filter((sender) => sender > 0).map((sender) =>
-      [incarnations[sender - 1], incarnation] as const
+    return [...leaders].filter((position) => position >= 0).map((position) =>
+      [incarnations[position], follower] as const
     );
   });
 }
 
+const NO_SENDER = -1;
+const SEVERAL_SENDERS = -2;
+
+/** For each message key, the position in `incarnations` of the only one that has sent it, or one of the values above. */
+function soleSendersOf(incarnations: readonly Incarnation[], keys: number): Int32Array {
+  const senders = new Int32Array(keys).fill(NO_SENDER);
+  for (const [position, { runs, track }] of incarnations.entries()) {
+    const end = track.sentBefore(runs[runs.length - 1].afterLast);
+    for (let sent = track.sentBefore(runs[0].first); sent < end; sent++) {
+      const key = track.sends.at(sent);
+      senders[key] = senders[key] === NO_SENDER || senders[key] === position ? position : SEVERAL_SENDERS;
+    }
+  }
+  return senders;
+}
+
+/** One track for each node of a cluster. Throws if two of a node's incarnations overlap in time. */
 function tracksOf(group: Group): readonly Track[] {
   return Array.from(groupBy(group, ({ track }) => track.node).values(), (unsorted) => {
     const incarnations = unsorted.toSorted(byStart);
@@ -197,7 +208,9 @@ export function duplicateError({ node, runs }: Track): RecordingError {
 function replacementsIn(second: Group, first: Group): readonly Replacement[] {
   const replacements = second.filter(({ runs }) => beginsEmpty(runs[0]))
     .map(({ from, to, track: { node } }) => ({ node, from, to }));
-  const isIndependent = replacements.some((one) => first.some((incarnation) => wasActive(one, incarnation)));
+  const isIndependent = replacements.some((replacement) =>
+    first.some((incarnation) => wasActive(replacement, incarnation))
+  );
   return isFoundedAfter(second, first) && !isIndependent ? replacements : [];
 }
 
@@ -205,8 +218,8 @@ function replacementsIn(second: Group, first: Group): readonly Replacement[] {
 function wasActive({ from, node, to }: Replacement, { runs, track }: Incarnation): boolean {
   return runs.some((run) => {
     for (let step = run.first; step < run.afterLast; step++) {
-      const isOwn = track.node === node || (track.senders.at(step) === node && track.tags.at(step) !== IGNORED);
-      if (isOwn && dateOf(track, run, step) > from && dateOf(track, run, step) < to) return true;
+      const usesId = track.node === node || (track.senders.at(step) === node && track.tags.at(step) !== IGNORED);
+      if (usesId && dateOf(track, run, step) > from && dateOf(track, run, step) < to) return true;
     }
     return false;
   });

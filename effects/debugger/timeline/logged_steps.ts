@@ -24,6 +24,7 @@ export interface LoggedStep {
   readonly label: string | null;
   readonly cause: number | null;
   readonly deliveries: Delivery[];
+  /** What the log has shown of the node's state after this step. */
   known: KnownState;
   /** Whether a trace line gave the state. */
   isExact: boolean;
@@ -46,6 +47,7 @@ function isNode(id: NodeId, { format, nameOf }: CheckedGroup): boolean {
   return id !== 0 && (format !== "tinykv" || nameOf(id) !== "0");
 }
 
+/** Pass it the events of a log in order. */
 export class StepBuilder {
   readonly steps: LoggedStep[] = [];
   readonly byNode = new Map<NodeId, LoggedStep[]>();
@@ -58,7 +60,8 @@ export class StepBuilder {
   take({ at, happened, line, node }: LogEvent, group: CheckedGroup): void {
     if (!isNode(node, group)) return;
     this.#group = group;
-    if (at !== null && !(at < this.#at)) this.#at = at;
+    // The time never goes back. It is NaN until the first timestamp.
+    if (at !== null && (Number.isNaN(this.#at) || at > this.#at)) this.#at = at;
     switch (happened.kind) {
       case "message": {
         const { message } = happened;
@@ -104,12 +107,15 @@ export class StepBuilder {
     }
   }
 
+  /** A trace line gives the exact state after the node's latest step. */
   #addTrace(traced: TracedStep): void {
     const { after, afterLine, node } = traced;
     const step = this.#stepsOf(node).at(-1);
     if (step === undefined) return;
     const { commit, role, term, vote } = after;
-    const lead = role === "leader" ? node : term === step.known.term && role === "follower" ? step.known.lead : 0;
+    const keepsLeader = role === "follower" && term === step.known.term;
+    const knownLeader = keepsLeader ? step.known.lead : 0;
+    const lead = role === "leader" ? node : knownLeader;
     step.known = { role, term, vote, lead, commit, last: lastEntry(after) ?? { index: after.last, term: 0 } };
     step.isExact = true;
     this.byLine.set(afterLine, step.number);
@@ -186,6 +192,7 @@ function latestPossibleSender({ term, type }: PeerMessage, recent: readonly Logg
   return type in TIMERS && step === recent.at(-1) ? undefined : step;
 }
 
+/** Whether the numbers in `message` match the input of a step. */
 function fits(message: PeerMessage, { message: input, known }: LoggedStep): boolean {
   if (message.type === "AppendResponse" && input.type === "Append" && O.isNone(message.hint)) {
     return message.index === input.prev.index + input.entries.length;

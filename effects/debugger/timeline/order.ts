@@ -3,13 +3,13 @@
 //
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `logs/join/` need no common clock, only an order in which the rules can be checked.
-import { pushTo } from "../../base/collections/push_to.ts";
 import type { OrderedPlace } from "../../recording/mod.ts";
 import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
-import { supersededAppends } from "./superseded.ts";
 import type { Track } from "./track.ts";
 import { MIN_UNIX_MS } from "./index/steps.ts";
 import { sharedTimes, TIME_TOLERANCE_MS } from "./shared_times.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
+import { supersededAppends } from "./superseded.ts";
 
 /** All steps in one order. */
 export interface StepOrder {
@@ -37,7 +37,7 @@ export function orderSteps(tracks: readonly Track[], keys: number): StepOrder {
   const isExact = tracks.every(({ runs }) => runs.every((run) => run.isExact));
   const times = sharedTimes(tracks, sends, { isExact, keys });
   const toleranceMs = isExact ? TIME_TOLERANCE_MS.exact : TIME_TOLERANCE_MS.coarse;
-  return new TrackMerger(tracks, sends, times, sends.matched(times, toleranceMs)).run();
+  return new TrackMerger(tracks, sends, times, sends.matched(times, toleranceMs)).byTimeAndCause();
 }
 
 /** Orders the steps by their position in a single file. */
@@ -55,7 +55,7 @@ export function orderByPlaces(tracks: readonly Track[], keys: number): StepOrder
   return new TrackMerger(tracks, sends, times, sends.matched(positions, 0)).along(sequence);
 }
 
-/** A k-way merge of the tracks. */
+/** A k-way merge of the tracks. `t` is the index of a track. */
 class TrackMerger {
   readonly #track: Uint16Array<ArrayBuffer>;
   readonly #local: Int32Array<ArrayBuffer>;
@@ -88,11 +88,12 @@ class TrackMerger {
     this.#heads = tracks.map(() => 0);
   }
 
-  run(): StepOrder {
+  byTimeAndCause(): StepOrder {
     while (this.#count < this.#track.length) this.#take(this.#next());
     return this.#ordered();
   }
 
+  /** Merges in a given order. `sequence` has the track of each step. */
   along(sequence: ArrayLike<number>): StepOrder {
     while (this.#count < this.#track.length) this.#take(sequence[this.#count]);
     return this.#ordered();
@@ -108,7 +109,8 @@ class TrackMerger {
     if (first < MIN_UNIX_MS) {
       for (let i = 0; i < at.length; i++) at[i] -= first;
     }
-    return { track, local, at, numbers, ...this.#fates() };
+    const order = { track, local, at, numbers };
+    return { ...order, ...deliveriesIn(order, this.#tracks, this.#sends, this.#messages) };
   }
 
   /**
@@ -136,7 +138,7 @@ class TrackMerger {
     return this.#times[t][this.#heads[t]];
   }
 
-  /** The track that has yet to send the message that track `t` receives next, or -1. */
+  /** The track that has yet to send the message that track `t` receives next, or `NONE`. */
   #awaitedTrack(t: number): number {
     const message = this.#messages[t][this.#heads[t]];
     if (message === NO_MESSAGE) return NONE;
@@ -153,39 +155,63 @@ class TrackMerger {
     const time = this.#times[t][local];
     this.#at[number - 1] = number === 1 ? time : Math.max(time, this.#at[number - 2]);
   }
+}
 
-  /** Computes the delivery outcomes once all steps are numbered. */
-  #fates(): Pick<StepOrder, "cause" | "fates" | "late"> {
-    const { bases, count } = this.#sends;
-    const cause = new Int32Array(this.#count);
-    const received = new Int32Array(count);
-    const sent = new Int32Array(count);
-    for (let message = 0; message < count; message++) {
-      sent[message] = this.#numbers[this.#sends.trackOf(message)][this.#sends.localOf(message)];
+/** Works out what happened to each message, once all steps are numbered. `receipts` has each step's message, by track. */
+function deliveriesIn(
+  { local, numbers, track }: Pick<StepOrder, "local" | "numbers" | "track">,
+  tracks: readonly Track[],
+  sends: SendIndex,
+  receipts: readonly Int32Array[],
+): Pick<StepOrder, "cause" | "fates" | "late"> {
+  const { bases, count } = sends;
+  const sent = new Int32Array(count);
+  for (let message = 0; message < count; message++) {
+    sent[message] = numbers[sends.trackOf(message)][sends.localOf(message)];
+  }
+
+  const cause = new Int32Array(track.length);
+  const received = new Int32Array(count);
+  const duplicates = new Map<number, number[]>();
+  const late = new Set<number>();
+  const arrivals = new ArrivalOrder(tracks.length);
+  for (let step = 1; step <= track.length; step++) {
+    const receiver = track[step - 1];
+    const message = receipts[receiver][local[step - 1]];
+    if (message === NO_MESSAGE || sent[message] >= step) continue;
+    cause[step - 1] = sent[message];
+    if (received[message] === 0) received[message] = step;
+    else pushTo(duplicates, message, step);
+    const sender = sends.trackOf(message);
+    const kind = tracks[sender].waits.at(message - bases[sender]) === 1 ? "afterWrite" : "immediate";
+    if (arrivals.add(sender, receiver, message, kind) === "late") late.add(step);
+  }
+
+  const superseded = new Uint8Array(count);
+  for (const [t, sender] of tracks.entries()) {
+    for (const i of supersededAppends(sender)) {
+      if (received[bases[t] + i] === 0) superseded[bases[t] + i] = 1;
     }
-    const duplicates = new Map<number, number[]>();
-    const late = new Set<number>();
-    const { length } = bases;
-    // Per link: the latest message received, and the latest one that waited for an fsync.
-    const arrived = new Int32Array(length * length).fill(NONE);
-    const waited = new Int32Array(length * length).fill(NONE);
-    for (let i = 0; i < this.#count; i++) {
-      const message = this.#messages[this.#track[i]][this.#local[i]];
-      if (message === NO_MESSAGE || sent[message] > i) continue;
-      cause[i] = sent[message];
-      if (received[message] === 0) received[message] = i + 1;
-      else pushTo(duplicates, message, i + 1);
-      const sender = this.#sends.trackOf(message);
-      const link = this.#track[i] * length + sender;
-      const waits = this.#tracks[sender].waits.at(message - bases[sender]) === 1;
-      if (message <= (waits ? waited : arrived)[link]) late.add(i + 1);
-      arrived[link] = Math.max(arrived[link], message);
-      if (waits) waited[link] = Math.max(waited[link], message);
-    }
-    const superseded = new Uint8Array(count);
-    this.#tracks.forEach((track, t) => {
-      for (const i of supersededAppends(track)) superseded[bases[t] + i] = Number(received[bases[t] + i] === 0);
-    });
-    return { cause, late, fates: { received, sent, superseded, duplicates, bases } };
+  }
+  return { cause, late, fates: { received, sent, superseded, duplicates, bases } };
+}
+
+/** Detects overtaken messages. A message that waits for a write is late only if another such message has overtaken it. */
+class ArrivalOrder {
+  /** For each link, the highest message number that has arrived, and the highest of those that waited for a write. */
+  readonly #latest: Int32Array;
+  readonly #latestAfterWrite: Int32Array;
+
+  constructor(readonly trackCount: number) {
+    this.#latest = new Int32Array(trackCount * trackCount).fill(NONE);
+    this.#latestAfterWrite = this.#latest.slice();
+  }
+
+  add(sender: number, receiver: number, message: number, kind: "afterWrite" | "immediate"): "late" | "inOrder" {
+    const link = receiver * this.trackCount + sender;
+    const latest = kind === "afterWrite" ? this.#latestAfterWrite[link] : this.#latest[link];
+    this.#latest[link] = Math.max(this.#latest[link], message);
+    if (kind === "afterWrite") this.#latestAfterWrite[link] = Math.max(latest, message);
+    return message <= latest ? "late" : "inOrder";
   }
 }

@@ -4,15 +4,10 @@
 // (`block.ts`), and a block is replayed when one of its steps is asked for. Below, `t` is the index of a track, `local` is a
 // step's position in its track, and `position` is its position in the timeline, which is its number minus 1.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Outbox } from "../../../core/outbox.ts";
-import type { Step } from "../../../core/step.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import type { Place } from "../../recording/mod.ts";
 import { countUpTo, lastUpTo } from "../../base/collections/binary_search.ts";
-import { forEachSent } from "../../../core/message_origin.ts";
 import { BlockReplayer } from "./block.ts";
 import type { ClusterTracks } from "./clusters.ts";
 import { restartedStates } from "./index/disruptions.ts";
@@ -20,8 +15,6 @@ import type { PlacedDisruptions } from "./logged_disruptions.ts";
 import { NodeUptime, type UptimeOptions } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
 import type {
-  Delivery,
-  Fate,
   Replacement,
   Timeline,
   TimelineColumns,
@@ -29,37 +22,18 @@ import type {
   TimelineRun,
   TimelineStep,
 } from "./timeline.ts";
-import type { PackedTrack, Track, TrackRun } from "./track.ts";
+import type { Track, TrackRun } from "./track.ts";
 import { columnsOf, evidenceOf, markWithheld } from "./columns.ts";
+import { type LocatedStep, PackedStep, type TimelineParts } from "./packed_step.ts";
 
 /** The number of replayed blocks cached per node. */
 const MAX_CACHED_BLOCKS = 2;
-
-export interface TimelineParts {
-  readonly tracks: readonly PackedTrack[];
-  readonly ordered: StepOrder;
-  readonly uptime: NodeUptime;
-  readonly columns: TimelineColumns;
-  readonly evidence: TimelineEvidence;
-  readonly replacements: readonly Replacement[];
-  readonly duplicateId?: Timeline["duplicateId"];
-  readonly disruptions: Timeline["disruptions"];
-  /** Whether times are recorded. */
-  readonly timed: boolean;
-  readonly step: (node: Node, message: Message) => Step;
-}
-
-/** A step and the block that contains it. */
-interface LocatedStep {
-  readonly block: BlockReplayer;
-  /** The step's position in the block. */
-  readonly at: number;
-}
 
 interface AssemblyOptions extends Pick<TimelineParts, "duplicateId" | "step">, Omit<UptimeOptions, "losses"> {
   readonly stated?: PlacedDisruptions | undefined;
 }
 
+/** Derives everything else that a timeline offers from its tracks and from the order of their steps. */
 export function assembleTimeline(
   { replacements, tracks }: ClusterTracks,
   ordered: StepOrder,
@@ -86,16 +60,22 @@ export function assembleTimeline(
   });
 }
 
-/** A closed run has all its steps, so a message that no step explains, long after its end, comes from a later run. */
+/**
+ * Marks the nodes that ran again after the end of their recording. A run that was closed has recorded all its sends, so a
+ * message from that node without a recorded send, long afterwards, must come from a later run.
+ */
 function markOutlived(tracks: readonly Track[], { at, cause, local, numbers, track }: StepOrder): void {
   const ignored = MESSAGE_TYPES.code("MessageIgnored");
   tracks.forEach(({ node, runs }, t) => {
     const run = runs[runs.length - 1];
     const last = numbers[t].at(-1);
     if (run.end !== "closed" || last === undefined) return;
-    for (let i = at.length - 1; at[i] > at[last - 1] + THRESHOLDS.totalDelayMs && !run.isOutlived; i--) {
-      const { senders, tags } = tracks[track[i]];
-      run.isOutlived = cause[i] === 0 && senders.at(local[i]) === node && tags.at(local[i]) !== ignored;
+    const longAfterEnd = at[last - 1] + THRESHOLDS.totalDelayMs;
+    for (let position = at.length - 1; at[position] > longAfterEnd && !run.isOutlived; position--) {
+      const { senders, tags } = tracks[track[position]];
+      const isFromNode = senders.at(local[position]) === node && tags.at(local[position]) !== ignored;
+      const hasRecordedSend = cause[position] !== 0;
+      run.isOutlived = isFromNode && !hasRecordedSend;
     }
   });
 }
@@ -150,16 +130,16 @@ class PackedTimeline implements Timeline {
     const { ordered: { numbers }, tracks } = this.#parts;
     const states = new Map<NodeId, Node>();
     for (const node of this.nodes) {
-      let latest = 0;
-      tracks.forEach((track, t) => {
-        if (track.node !== node) return;
-        const count = countUpTo(numbers[t].length, (i) => numbers[t][i], number);
-        const last = count === 0 ? 0 : numbers[t][count - 1];
-        if (states.has(node) && last <= latest) return;
-        latest = last;
-        const state = count === 0 ? track.runs[0].state : this.#stateAfter(t, count - 1);
-        states.set(node, state);
-      });
+      // Several tracks may have one id. The one with the latest step up to `number` has the node's state.
+      let latestStep: number | null = null;
+      for (const [t, track] of tracks.entries()) {
+        if (track.node !== node) continue;
+        const stepsTaken = countUpTo(numbers[t].length, (i) => numbers[t][i], number);
+        const lastStep = stepsTaken === 0 ? 0 : numbers[t][stepsTaken - 1];
+        if (latestStep !== null && lastStep <= latestStep) continue;
+        latestStep = lastStep;
+        states.set(node, stepsTaken === 0 ? track.runs[0].state : this.#stateAfter(t, stepsTaken - 1));
+      }
     }
     return new Map([...states, ...restartedStates(this, number)]);
   }
@@ -202,14 +182,14 @@ class PackedTimeline implements Timeline {
   }
 
   #blockAt(t: number, local: number): LocatedStep {
-    const open = this.#cachedBlocks[t];
-    const found = open.find(({ block: { first, length } }) => local >= first && local < first + length);
+    const cached = this.#cachedBlocks[t];
+    const found = cached.find(({ block: { first, length } }) => local >= first && local < first + length);
     if (found !== undefined) return { block: found, at: local - found.block.first };
     const { step, tracks } = this.#parts;
     const { blocks } = tracks[t];
     const block = new BlockReplayer(blocks[lastUpTo(blocks.length, (i) => blocks[i].first, local)], step);
-    open.unshift(block);
-    if (open.length > MAX_CACHED_BLOCKS) open.pop();
+    cached.unshift(block);
+    if (cached.length > MAX_CACHED_BLOCKS) cached.pop();
     return { block, at: local - block.block.first };
   }
 
@@ -221,92 +201,6 @@ class PackedTimeline implements Timeline {
 
   #outOfRange(number: number): RangeError {
     return new RangeError(`There is no step ${number}: the steps are numbered from 1 to ${this.length}.`);
-  }
-}
-
-class PackedStep implements TimelineStep {
-  readonly number: number;
-  readonly node: NodeId;
-  readonly run: number;
-  readonly step: number;
-  readonly at: number | null;
-  readonly cause: number | null;
-  readonly place: Place;
-
-  readonly #parts: TimelineParts;
-  readonly #position: number;
-  readonly #locate: (position: number) => LocatedStep;
-
-  constructor(parts: TimelineParts, position: number, locate: (position: number) => LocatedStep) {
-    this.#parts = parts;
-    this.#position = position;
-    this.#locate = locate;
-    const { ordered, timed, tracks } = parts;
-    const track = tracks[ordered.track[position]];
-    const local = ordered.local[position];
-    const { places, recordFirsts, runs } = track;
-    const run = runs[lastUpTo(runs.length, (i) => runs[i].first, local)];
-    this.number = position + 1;
-    this.node = track.node;
-    this.run = run.run;
-    this.step = run.before + local - run.first + 1;
-    this.at = timed ? ordered.at[position] : null;
-    this.cause = ordered.cause[position] === 0 ? null : ordered.cause[position];
-    this.place = places[lastUpTo(recordFirsts.length, (i) => recordFirsts[i], local)];
-  }
-
-  get message(): Message {
-    const { at, block } = this.#locate(this.#position);
-    return block.message(at);
-  }
-
-  get outbox(): Outbox {
-    const { at, block } = this.#locate(this.#position);
-    return block.outbox(at);
-  }
-
-  get deliveries(): readonly Delivery[] {
-    const { ordered: { fates, local, track }, tracks } = this.#parts;
-    const { bases, superseded } = fates;
-    const t = track[this.#position];
-    let next = bases[t] + tracks[t].sendsBefore[local[this.#position]];
-    const deliveries: Delivery[] = [];
-    forEachSent(this.outbox, (sent) => {
-      const message = next++;
-      const received = fates.received[message];
-      const duplicates = fates.duplicates.get(message) ?? [];
-      const isSuperseded = superseded[message] === 1;
-      const to = "to" in sent ? sent.to : this.node;
-      if (received === 0 && sent.type === "Persisted") return;
-      if (isSuperseded) {
-        deliveries.push({ message: sent, to, fate: "unknown", received: null, duplicates, isSuperseded });
-        return;
-      }
-      const ignored = this.#ignoredIn(received);
-      deliveries.push(
-        ignored === null
-          ? { message: sent, to, fate: this.#fateOf(to, message), received: received || null, duplicates }
-          : { message: sent, to, fate: "lost", received: null, duplicates, ignored },
-      );
-    });
-    return deliveries;
-  }
-
-  /** Checks the column first, because reading a step's message may replay its block. */
-  #ignoredIn(step: number): Delivery["ignored"] | null {
-    if (step === 0 || this.#parts.columns.message[step - 1] !== MESSAGE_TYPES.code("MessageIgnored")) return null;
-    const { at, block } = this.#locate(step - 1);
-    const message = block.message(at);
-    if (message.type !== "MessageIgnored") return null;
-    const { moveReason, reason } = message;
-    return { step, reason, ...moveReason && { moveReason } };
-  }
-
-  #fateOf(to: NodeId, message: number): Fate {
-    const { ordered: { fates, late }, uptime } = this.#parts;
-    const received = fates.received[message];
-    if (received !== 0) return late.has(received) ? "late" : "received";
-    return uptime.fateOfUnreceived(this.node, to, message);
   }
 }
 

@@ -1,4 +1,8 @@
-// A track stores one node's steps in columns, with enough data to merge them with other tracks and to replay any step.
+// A track is one node's steps, as they are read from its recording and before they are merged with those of other nodes.
+//
+// It stores them in columns, with one element for each step or for each sent message. A "key" is a number that stands for
+// the content of a message (`MessageKeys`), by which `sends.ts` later matches receipts to sends. The messages themselves are
+// kept in blocks (`block.ts`), from which any step can be replayed.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -192,14 +196,7 @@ export class Track {
     const arrived = message.type === "MessageIgnored" ? message.message : message;
     this.receives.push(isSent(arrived) ? this.#keys.of(arrived, this.node) : NO_KEY);
     this.sendsBefore.push(this.sends.length);
-    const shell = shellOf(run.state);
-    forEachSent(outbox, (sent, waits) => {
-      this.repeats.push(Number(this.#repetitions.mayWithhold(shell, after, sent)));
-      this.sends.push(this.#keys.of(sent, this.node));
-      this.receivers.push("to" in sent ? sent.to : 0);
-      this.waits.push(waits ? 1 : 0);
-      this.appendKinds.push(appendKindOf(sent));
-    });
+    this.#addSends(outbox, after, run);
     this.senders.push("from" in arrived && arrived.from !== this.node ? arrived.from : 0);
     this.unapplied.push(after.log.last.index - after.applied);
     this.unappliedKib.push(unappliedKibOf(after));
@@ -212,12 +209,21 @@ export class Track {
     run.afterLast = this.length;
   }
 
+  #addSends(outbox: Outbox, sender: Node, run: TrackRun): void {
+    const shell = shellOf(run.state);
+    forEachSent(outbox, (sent, waits) => {
+      this.repeats.push(this.#repetitions.mayWithhold(shell, sender, sent) ? 1 : 0);
+      this.sends.push(this.#keys.of(sent, this.node));
+      this.receivers.push("to" in sent ? sent.to : 0);
+      this.waits.push(waits ? 1 : 0);
+      this.appendKinds.push(appendKindOf(sent));
+    });
+  }
+
   /** The positions of the steps before which the node may have taken unrecorded ones. */
   get resumptions(): readonly number[] {
-    return this.runs.filter(({ afterLast, before, first, followsMissing }) =>
-      afterLast > first && (followsMissing || before > 0)
-    )
-      .map(({ first }) => first);
+    const withSteps = this.runs.filter(({ afterLast, first }) => afterLast > first);
+    return withSteps.filter(({ before, followsMissing }) => followsMissing || before > 0).map(({ first }) => first);
   }
 
   /** Whether a receipt with this key may belong to a send with another one. */
@@ -241,6 +247,7 @@ export class Track {
     return joined;
   }
 
+  /** Appends one run of another track. */
   #copy(source: Track, run: TrackRun): void {
     const { afterLast, first } = run;
     const shift = this.length - first;

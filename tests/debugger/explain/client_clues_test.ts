@@ -19,7 +19,7 @@ Deno.test("every Redis and HTTP error of a node is classified", () => {
     [{ type: "Rejected", reason: "Overloaded", leader: O.none }, "no", null],
   ];
   for (const [error, executed, index] of errors) {
-    const redis = withDiagnostics(proposeError(error, true, () => O.none), SOURCE);
+    const redis = withDiagnostics(proposeError(error, "write", () => O.none), SOURCE);
     const http = JSON.stringify({ error: withFailureLocation(nodeProblem(error, "write"), SOURCE).error });
     for (const text of [redis.text, http]) {
       const clues = extractClues(text);
@@ -27,7 +27,7 @@ Deno.test("every Redis and HTTP error of a node is classified", () => {
       assertEquals(clues.time?.text, "2026-12-18T00:46:17.586Z", text);
     }
   }
-  const read = withDiagnostics(proposeError({ type: "Timeout" }, false, () => O.none), SOURCE);
+  const read = withDiagnostics(proposeError({ type: "Timeout" }, "read", () => O.none), SOURCE);
   assertEquals(extractClues(read.text).isRead, true, read.text);
 });
 

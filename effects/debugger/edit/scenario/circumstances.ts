@@ -50,6 +50,7 @@ function circumstancesOfNode(
 ): readonly string[] {
   const firstLine = Math.min(lastLine, ...quoted);
   const labels: string[] = [];
+  // Of these three kinds of label, only the latest of each counts.
   const latest = { start: "first start", snapshot: "no snapshot", role: "follower" };
   const apply: LatestApply = { index: 0, isFresh: false };
   let previousInput: string | null = null;

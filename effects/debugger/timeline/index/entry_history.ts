@@ -4,10 +4,11 @@ import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Timeline, TimelineStep } from "../timeline.ts";
-import { type SentDelivery, sentIn } from "./steps.ts";
+import { commitAfter, type SentDelivery, sentIn } from "./steps.ts";
 
+const BEFORE_RECORDING = 0;
 /**
- * One node's copy of the entry. Each event is a step number: 0 if it precedes the recording, null if it never happened.
+ * One node's copy of the entry. Each event is a step number, `BEFORE_RECORDING`, or null if it never happened.
  */
 export interface EntryCopy {
   readonly node: NodeId;
@@ -54,12 +55,15 @@ export function indexHistory(timeline: Timeline, index: number): IndexHistory {
   const collector = new HistoryCollector(index);
   for (const node of timeline.nodes) collector.begin(timeline.state(0).get(node));
   for (let number = 1; number <= timeline.length; number++) {
-    if (timeline.columns.commit[number - 1] < index && timeline.after(number).log.last.index + 1 < index) continue;
+    // The column is checked first, because reading the state may replay steps.
+    const isFarBelowIndex = commitAfter(timeline, number) < index && timeline.after(number).log.last.index + 1 < index;
+    if (isFarBelowIndex) continue;
     collector.step(timeline.step(number), timeline.before(number), timeline.after(number));
   }
   return collector;
 }
 
+/** Compares each node's entry at one index before and after every step. */
 class HistoryCollector implements IndexHistory {
   readonly entries: EntryHistory[] = [];
   readonly covered: { node: NodeId; step: number }[] = [];
@@ -199,7 +203,7 @@ const NO_EVENTS = {
 
 /** The copy that a node holds at the start of a run. */
 function initialCopy({ applied, commit, id, stable }: Node, index: number): EntryCopy {
-  const done = (upTo: number): number | null => upTo >= index ? 0 : null;
+  const done = (upTo: number): number | null => upTo >= index ? BEFORE_RECORDING : null;
   return {
     ...NO_EVENTS,
     node: id,

@@ -12,7 +12,7 @@ import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
 import { hasStopped, runAt, unrecordedMembers } from "./runs.ts";
 import { unrecordedPeriodsOf } from "./unrecorded.ts";
-import { findStep, nodeAt, oncePerTimeline, type StepRange, stepsWhere, timeAt } from "./steps.ts";
+import { findStep, nodeAt, oncePerTimeline, type StepRange, stepsWhere, termAfter, timeAt } from "./steps.ts";
 
 /** A change of a node's role, term or leader. */
 export interface RoleChange extends Omit<RoleChanged, "reason" | "type"> {
@@ -157,7 +157,7 @@ function leaderChanges(timeline: Timeline, sightings: readonly Sighting[]): read
 function moveReasonsByTerm(timeline: Timeline): ReadonlyMap<number, string> {
   const reasons = new Map<number, string>();
   for (const step of stepsWhere(timeline, { types: ["OwnStatus"] })) {
-    const term = timeline.columns.term[step - 1];
+    const term = termAfter(timeline, step);
     if (reasons.has(term)) continue;
     const { message } = timeline.step(step);
     if (message.type === "OwnStatus" && message.moveReason !== undefined) reasons.set(term, message.moveReason);

@@ -28,9 +28,29 @@ import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../diagnosis.t
 import { buildRoleSpans } from "../role_spans.ts";
 import { describeFiles, sourcesOf } from "./sources.ts";
 
-/** The recorded timeline, and its forks. */
+/** Recordings up to this size load in about a second and need no preview. */
+const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
+/** The size of the preview of a larger recording. */
+const PREVIEW_BYTES = 1 << 18;
+/** The delay before loading the rest, during which the page can request its first step. */
+const BACKGROUND_LOAD_DELAY_MS = 150;
+/** The minimum polling interval. Polls are also at least `POLL_BACKOFF` times the last load time apart. */
+const POLL_MS = 500;
+const POLL_BACKOFF = 2;
+
+const KNOWN_LOGS = "Open a log of the playground, raftfold, TinyKV, etcd, raft-rs or hashicorp/raft.";
+
+// Each source of recordings gets a worker of its own, so the module's variables describe the one that is open.
+
+/** The timeline of each branch: first the recorded one, and then its forks. */
 const timelines: Timeline[] = [];
+/** The files that the user has dropped on the page. Empty if the recordings come from the server. */
+let localFiles: readonly File[] = [];
+/** Whether the server's recordings are still growing. */
 let live = false;
+/** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
+let lastSources = "";
+/** The safety check, if the source is a message log. */
 let report: LogReport | undefined;
 /** Whether the report is about the joined logs of several processes. */
 let isRenumbered = false;
@@ -46,8 +66,6 @@ interface ForeignLog {
   /** The reducer's run of one test's messages, or of all. Forks start from it. */
   readonly illustrate: (test?: string) => Promise<E.Either<TimelineError, Timeline>>;
 }
-
-let localFiles: readonly File[] = [];
 
 /** The worker's global scope, or the port that `client.ts` attaches when this script runs in the page. */
 const port: Pick<MessagePort, "onmessage" | "postMessage"> =
@@ -86,7 +104,7 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
 }
 
 async function open({ allowsPreview }: { readonly allowsPreview: boolean }): Promise<WorkerResponse> {
-  for (;;) {
+  while (true) {
     const served = localFiles.length > 0 ? await describeFiles(localFiles) : await fetchSources();
     if (served === null) return { type: "static" };
     live = served.live;
@@ -130,15 +148,7 @@ function sizeOf({ sources }: ServedSources): number {
   return sources.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** The delay before loading the rest, during which the page can request its first step. */
-const BACKGROUND_LOAD_DELAY_MS = 150;
-/** Recordings up to this size load in about a second and need no preview. */
-const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
-/** The size of the preview of a larger recording. */
-const PREVIEW_BYTES = 1 << 18;
-
-const KNOWN_LOGS = "Open a log of the playground, raftfold, TinyKV, etcd, raft-rs or hashicorp/raft.";
-
+/** Builds the recorded timeline from the first `share` of the bytes, and sets the variables that describe its source. */
 async function load(served: ServedSources, share = 1): Promise<E.Either<string, Timeline>> {
   const total = sizeOf(served);
   let done = 0;
@@ -174,15 +184,9 @@ async function load(served: ServedSources, share = 1): Promise<E.Either<string, 
   }
 }
 
-/** The minimum polling interval. Polls are also at least `POLL_BACKOFF` times the last load time apart. */
-const POLL_MS = 500;
-const POLL_BACKOFF = 2;
-/** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
-let lastSources = "";
-
 /** Loads the complete recordings in the background, and keeps polling live ones. */
 async function refresh(): Promise<void> {
-  const began = performance.now();
+  const startedAt = performance.now();
   try {
     const served = await fetchSources();
     const now = JSON.stringify(served);
@@ -198,7 +202,7 @@ async function refresh(): Promise<void> {
     }
   }
   post({ id: null, news: { type: "progress", done: 1, total: 1 } });
-  if (live) setTimeout(refresh, Math.max(POLL_MS, POLL_BACKOFF * (performance.now() - began)));
+  if (live) setTimeout(refresh, Math.max(POLL_MS, POLL_BACKOFF * (performance.now() - startedAt)));
 }
 
 async function reloadSources(served: ServedSources): Promise<void> {
@@ -222,8 +226,8 @@ function search({ backwards, branch, from, text }: Extract<Request, { readonly t
   const timeline = timelines[branch];
   const next = find(timeline, text, { from, backwards });
   // Wrap around at the end.
-  const isOver = E.isRight(next) && next.right === null;
-  const found = isOver ? find(timeline, text, { from: backwards ? timeline.length + 1 : 0, backwards }) : next;
+  const hasReachedEnd = E.isRight(next) && next.right === null;
+  const found = hasReachedEnd ? find(timeline, text, { from: backwards ? timeline.length + 1 : 0, backwards }) : next;
   return E.isLeft(found)
     ? { type: "found", number: null, problem: found.left }
     : { type: "found", number: found.right, problem: null };
