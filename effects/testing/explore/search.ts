@@ -37,6 +37,12 @@ const CUSTOM_INVARIANT = "The given invariant";
 /** The invariant that the option `recovery` adds. */
 const RECOVERY_INVARIANT = "The cluster can always make progress";
 
+const DEFAULT_MAX_STATES = 50_000_000;
+const DEFAULT_MAX_BYTES = 2 ** 32;
+
+/** The number of the initial state, and of its parent. */
+const INITIAL_STATE = 0;
+const NO_PARENT = -1;
 /** The number of states between progress reports and memory checks. */
 const PROGRESS_INTERVAL = 1 << 15;
 
@@ -49,7 +55,7 @@ export class Search {
   readonly #rules: HostRules;
   readonly #transitions: Transitions;
   readonly #space: StateSpace;
-  readonly #first: readonly Host[];
+  readonly #initialHosts: readonly Host[];
   readonly #symmetry: Symmetry;
   readonly applications = new ApplyGraph();
   readonly #maxStates: number;
@@ -58,21 +64,21 @@ export class Search {
   readonly #parents = new IntList();
   readonly #actions = new IntList();
   readonly #goals: Goal[];
-  readonly #reached = new Map<string, number>();
+  readonly #stateOfGoal = new Map<string, number>();
   readonly #recovery: RecoveryCheck | null;
   readonly #recovered = new Fingerprints();
   #level = new IntList();
   #nextLevel = new IntList();
-  #count = 0;
+  #stateCount = 0;
   #depth = 0;
   #transitionCount = 0;
-  #full = false;
-  #found: { readonly state: number; readonly action: number; readonly violation: Violation } | null = null;
+  #isAtLimit = false;
+  #failure: { readonly state: number; readonly action: number; readonly violation: Violation } | null = null;
 
   constructor(readonly limits: Limits, readonly options: ExploreOptions) {
     const { nodes, spares, settings, delayedWrites, delayedApplies } = limits;
-    this.#maxStates = options.maxStates ?? 50_000_000;
-    this.#maxBytes = options.maxBytes ?? 2 ** 32;
+    this.#maxStates = options.maxStates ?? DEFAULT_MAX_STATES;
+    this.#maxBytes = options.maxBytes ?? DEFAULT_MAX_BYTES;
     this.#rules = {
       step: options.step ?? PRODUCTION_REDUCER.step,
       start: options.start ?? PRODUCTION_REDUCER.start,
@@ -93,9 +99,9 @@ export class Search {
       (_, i) => options.proposals?.[i] ?? proposal(Uint8Array.of(i + 1)),
     );
     this.#space = new StateSpace(limits, proposals, this.#transitions);
-    this.#first = Array.from({ length: nodes + spares }, (_, i) => initialHost(i + 1, this.#rules));
+    this.#initialHosts = Array.from({ length: nodes + spares }, (_, i) => initialHost(i + 1, this.#rules));
     this.#symmetry = new Symmetry(
-      this.#first,
+      this.#initialHosts,
       limits.changes > 0 ? limits.alphabet : [],
       this.#transitions,
       this.#space.ghosts,
@@ -107,9 +113,9 @@ export class Search {
   }
 
   async run(): Promise<Exploration> {
-    const began = this.options.now?.() ?? 0;
-    this.#space.begin(this.#first);
-    this.#visit(-1, 0);
+    const startedAt = this.options.now?.() ?? 0;
+    this.#space.begin(this.#initialHosts);
+    this.#visit(NO_PARENT, 0);
     let countAtLastReport = 0;
     let state = 0;
     while (this.#nextLevel.length > 0 && !this.#isOver()) {
@@ -118,14 +124,18 @@ export class Search {
       const { length } = this.#level;
       for (let at = 0; at < length && !this.#isOver(); state++) {
         at = this.#expand(at, state);
-        if (this.#count - countAtLastReport < PROGRESS_INTERVAL) continue;
-        countAtLastReport = this.#count;
-        await this.options.progress?.({ states: this.#count, frontier: this.#count - state, depth: this.#depth });
-        this.#full ||= this.#bytes() >= this.#maxBytes;
+        if (this.#stateCount - countAtLastReport < PROGRESS_INTERVAL) continue;
+        countAtLastReport = this.#stateCount;
+        await this.options.progress?.({
+          states: this.#stateCount,
+          frontier: this.#stateCount - state,
+          depth: this.#depth,
+        });
+        this.#isAtLimit ||= this.#bytes() >= this.#maxBytes;
       }
       if (this.#nextLevel.length > 0) this.#depth++;
     }
-    return this.#exploration(!this.#isOver(), (this.options.now?.() ?? 0) - began);
+    return this.#exploration(!this.#isOver(), (this.options.now?.() ?? 0) - startedAt);
   }
 
   /** The options for a second exploration if the reducer violates an assumption of the reductions, otherwise null. */
@@ -155,36 +165,36 @@ export class Search {
     if (space.violation === null) {
       const renaming = this.#symmetry.choose(space.next, space.length);
       if (!this.#seen.add(space.next, space.length)) return;
-      if (this.#count === this.#maxStates) {
-        this.#full = true; // the state space exceeds the limit
+      if (this.#stateCount === this.#maxStates) {
+        this.#isAtLimit = true; // the state space exceeds the limit
         return;
       }
       this.#parents.push(parent);
       this.#actions.push(action);
-      const number = this.#count++;
+      const number = this.#stateCount++;
       this.#nextLevel.push(space.length);
       this.#nextLevel.append(space.next, space.length);
       space.checkLogs(this.#symmetry.renamings[renaming]);
       space.checkLeases();
       this.#checkGoalsAndInvariant(number);
-      this.#recover();
+      this.#checkRecovery();
     }
-    if (space.violation !== null) this.#found ??= { state: parent, action, violation: space.violation };
+    if (space.violation !== null) this.#failure ??= { state: parent, action, violation: space.violation };
   }
 
   #checkGoalsAndInvariant(number: number): void {
     const { invariant } = this.options;
-    if (invariant === undefined && this.#goals.length === this.#reached.size) return;
+    if (invariant === undefined && this.#goals.length === this.#stateOfGoal.size) return;
     const view = viewOf(this.#space, this.#space.next, this.#space.length);
     for (const { name, holds } of this.#goals) {
-      if (!this.#reached.has(name) && holds(view)) this.#reached.set(name, number);
+      if (!this.#stateOfGoal.has(name) && holds(view)) this.#stateOfGoal.set(name, number);
     }
     const sentence = invariant === undefined ? null : invariant(view);
     if (sentence !== null) this.#space.violation ??= new Violation(CUSTOM_INVARIANT, sentence);
   }
 
   // Recovery depends only on the hosts, so one check covers many states.
-  #recover(): void {
+  #checkRecovery(): void {
     const { next, nodes, transitions } = this.#space;
     if (this.#recovery === null || !this.#recovered.add(next, nodes)) return;
     const why = this.#recovery.failureOf(Array.from({ length: nodes }, (_, i) => transitions.hosts.at(next[i])));
@@ -192,7 +202,7 @@ export class Search {
   }
 
   #isOver(): boolean {
-    return this.#full || this.#found !== null;
+    return this.#isAtLimit || this.#failure !== null;
   }
 
   #bytes(): number {
@@ -206,7 +216,7 @@ export class Search {
     if (recovery) invariants.push(RECOVERY_INVARIANT);
     return {
       limits: this.limits,
-      states: this.#count,
+      states: this.#stateCount,
       transitions: this.#transitionCount,
       depth: this.#depth,
       exhausted,
@@ -216,12 +226,12 @@ export class Search {
       recoveries: this.#recovered.size,
       keptUseless: this.options.keepUseless ?? false,
       symmetries: this.#symmetry.renamings.length,
-      bytesPerState: Math.round(this.#bytes() / this.#count),
+      bytesPerState: Math.round(this.#bytes() / this.#stateCount),
       collisionProbability: this.#seen.collisionProbability,
       ms,
       invariants,
       goals: this.#goals.map(({ name }): ReachedGoal => {
-        const state = this.#reached.get(name);
+        const state = this.#stateOfGoal.get(name);
         return { name, trace: state === undefined ? null : this.#trace(state, null) };
       }),
       counterexample: this.#counterexample(),
@@ -229,8 +239,8 @@ export class Search {
   }
 
   #counterexample(): Counterexample | null {
-    if (this.#found === null) return null;
-    const { state, action, violation } = this.#found;
+    if (this.#failure === null) return null;
+    const { state, action, violation } = this.#failure;
     const trace = this.#trace(state, action);
     // Symmetry reduction permuted the node IDs, so describe the violation again with the trace's IDs.
     const { check, sentence } = this.#currentViolation() ?? violation;
@@ -251,27 +261,29 @@ export class Search {
   // The actions from the first state to `state`, followed by `last`. Afterwards `space.next` is the last state of the trace.
   #trace(state: number, last: number | null): Trace {
     const actions = last === null ? [] : [last];
-    for (let at = state; this.#parents.items[at] >= 0; at = this.#parents.items[at]) {
+    for (let at = state; at > INITIAL_STATE; at = this.#parents.items[at]) {
       actions.push(this.#actions.items[at]);
     }
     const space = this.#space;
     const symmetry = this.#symmetry;
-    space.begin(this.#first);
-    let chosen = space.next.slice(0, space.length);
-    let previous = chosen;
+    space.begin(this.#initialHosts);
+    // The search has stored each action under the node IDs of a canonical state. So this follows two paths at once: the
+    // canonical one, and a concrete one in which every node keeps its ID.
+    let canonical = space.next.slice(0, space.length);
+    let concrete = canonical;
     let names = symmetry.renamings[0]; // maps IDs in the canonical state to IDs in the trace
     const traced = actions.reverse().map((action): TracedAction => {
       const { node, input, mode } = decodeAction(action);
       const permuted = permuteInput(names, this.#transitions.inputs.at(input));
       const tracedAction = { node: permuted.type === "time" ? 0 : names[node] - 1, input: permuted, mode };
-      this.#follow(chosen, action);
+      this.#follow(canonical, action);
       names = composePermutations(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
-      chosen = space.next.slice(0, space.length);
-      this.#follow(previous, encodeAction(this.#transitions.inputNumber(permuted), tracedAction.node, MODE[mode]));
-      previous = space.next.slice(0, space.length);
+      canonical = space.next.slice(0, space.length);
+      this.#follow(concrete, encodeAction(this.#transitions.inputNumber(permuted), tracedAction.node, MODE[mode]));
+      concrete = space.next.slice(0, space.length);
       return tracedAction;
     });
-    return traceOf(this.#first, traced, this.#rules);
+    return traceOf(this.#initialHosts, traced, this.#rules);
   }
 
   // Makes `space.next` the successor of the state `words` by one action.

@@ -27,6 +27,8 @@ import type { RunMode, Transitions } from "./transitions.ts";
 /** In place of the position of the message that leaves the network. */
 const NO_DELIVERY = -1;
 const NO_HOST = -1;
+const NO_INPUT = -1;
+const NO_LINK = -1;
 /**
  * Called for each successor. `space.next` and `space.length` hold the state, and `action` is the action that led to it.
  */
@@ -47,7 +49,7 @@ export class StateSpace {
   violation: Violation | null = null;
   readonly #spontaneousInputs: readonly number[];
   readonly #timeout: number;
-  /** The input that lets time pass, or -1 if no node makes promises. */
+  /** The input that lets time pass, or `NO_INPUT` if no node makes promises. */
   readonly #time: number;
   readonly #historyAfter = new PairTable();
   readonly #matchingLogs = new PairTable();
@@ -60,13 +62,13 @@ export class StateSpace {
   ) {
     this.nodes = limits.nodes + limits.spares;
     this.budgets = new Budgets(limits, proposals, (input) => transitions.inputNumber(input));
-    const free: Input[] = [{ type: "timeout" }];
-    if (limits.settings.some(needsIdleAction)) free.push({ type: "idle" });
-    if (limits.delayedWrites) free.push({ type: "flush" });
-    if (limits.delayedApplies) free.push({ type: "apply" });
+    const spontaneous: Input[] = [{ type: "timeout" }];
+    if (limits.settings.some(needsIdleAction)) spontaneous.push({ type: "idle" });
+    if (limits.delayedWrites) spontaneous.push({ type: "flush" });
+    if (limits.delayedApplies) spontaneous.push({ type: "apply" });
     this.#timeout = transitions.inputNumber({ type: "timeout" });
-    this.#spontaneousInputs = free.map((input) => transitions.inputNumber(input));
-    this.#time = limits.settings.some(makesPromises) ? transitions.inputNumber({ type: "time" }) : -1;
+    this.#spontaneousInputs = spontaneous.map((input) => transitions.inputNumber(input));
+    this.#time = limits.settings.some(makesPromises) ? transitions.inputNumber({ type: "time" }) : NO_INPUT;
   }
 
   /** Writes the initial state to `next`. */
@@ -85,7 +87,7 @@ export class StateSpace {
     if (this.#isStopped) return;
     if (this.limits.disconnects === "seen") this.#visitResets(words, length, visit);
     if (this.#isStopped) return;
-    if (this.#time >= 0 && this.#passTime(words, length)) visit(encodeAction(this.#time, 0, MODE.plain));
+    if (this.#time !== NO_INPUT && this.#passTime(words, length)) visit(encodeAction(this.#time, 0, MODE.plain));
     if (this.#isStopped) return;
     const mayCrash = this.budgets.spend(words[this.nodes + 1], "crashes") !== EXHAUSTED;
     if (mayCrash && !this.limits.delayedWrites) this.#visitInterruptions(words, length, visit);
@@ -98,9 +100,9 @@ export class StateSpace {
   // Each message in flight may be lost, arrive, or arrive and also stay in flight.
   #visitDeliveries(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const { nodes } = this;
-    const left = words[nodes + 1];
-    const duplicated = this.budgets.spend(left, "duplicates");
-    const dropped = this.budgets.spend(left, "drops");
+    const budgets = words[nodes + 1];
+    const duplicated = this.budgets.spend(budgets, "duplicates");
+    const dropped = this.budgets.spend(budgets, "drops");
     for (let at = nodes + 2; at < length; at++) {
       const message = words[at];
       if (at > nodes + 2 && words[at - 1] === message) continue; // a second copy has the same successors
@@ -109,7 +111,7 @@ export class StateSpace {
         this.#dropMessage(words, length, at, dropped);
         visit(encodeAction(message, node, MODE.drop));
       }
-      if (!this.#buildSuccessor(words, length, node, message, MODE.plain, at, left)) continue;
+      if (!this.#buildSuccessor(words, length, node, message, MODE.plain, at, budgets)) continue;
       visit(encodeAction(message, node, MODE.plain));
       if (this.#isStopped) return;
       if (duplicated !== EXHAUSTED) {
@@ -122,17 +124,17 @@ export class StateSpace {
   // The inputs that are not messages: timeouts, completed work, requests and faults.
   #visitLocalInputs(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const { nodes } = this;
-    const left = words[nodes + 1];
-    const timedOut = this.budgets.spend(left, "timeouts");
+    const budgets = words[nodes + 1];
+    const timedOut = this.budgets.spend(budgets, "timeouts");
     for (let node = 0; node < nodes; node++) {
       for (const input of this.#spontaneousInputs) {
-        const after = input === this.#timeout ? timedOut : left;
+        const after = input === this.#timeout ? timedOut : budgets;
         if (after === EXHAUSTED) continue;
         if (!this.#buildSuccessor(words, length, node, input, MODE.plain, NO_DELIVERY, after)) continue;
         visit(encodeAction(input, node, MODE.plain));
         if (this.#isStopped) return;
       }
-      for (const offer of this.budgets.enabledInputs(left)) {
+      for (const offer of this.budgets.enabledInputs(budgets)) {
         if (!this.#isEnabled(words[node], offer)) continue;
         if (!this.#buildSuccessor(words, length, node, offer.input, MODE.plain, NO_DELIVERY, offer.left, offer.read)) {
           continue;
@@ -146,19 +148,19 @@ export class StateSpace {
   // Visits the states after a reset between a leader and each other node. The leader sends no message in response.
   #visitResets(words: Int32Array, length: number, visit: SuccessorVisitor): void {
     const { nodes, transitions } = this;
-    const left = this.budgets.spend(words[nodes + 1], "unreachable");
-    if (left === EXHAUSTED) return;
+    const budgets = this.budgets.spend(words[nodes + 1], "unreachable");
+    if (budgets === EXHAUSTED) return;
     for (let leader = 0; leader < nodes; leader++) {
       if (transitions.leads.items[words[leader]] === 0) continue;
       for (let follower = 0; follower < nodes; follower++) {
         if (follower === leader) continue;
         const input = transitions.inputNumber({ type: "reset", leader: leader + 1, follower: follower + 1 });
-        if (!this.#buildSuccessor(words, length, follower, input, MODE.plain, NO_DELIVERY, left)) continue;
+        if (!this.#buildSuccessor(words, length, follower, input, MODE.plain, NO_DELIVERY, budgets)) continue;
         const transition = transitions.of(words[leader], input, MODE.plain);
         this.next[leader] = transitions.next.items[transition];
         this.#updateHistory(transition);
         visit(encodeAction(input, follower, MODE.plain));
-        if (this.violation !== null) return;
+        if (this.#isStopped) return;
       }
     }
   }
@@ -182,15 +184,15 @@ export class StateSpace {
   // Any input may be followed by a crash before its write is durable. If no message has left the node by then, the result is
   // the same as after a crash alone, with the input message still in flight.
   #visitInterruptions(words: Int32Array, length: number, visit: SuccessorVisitor): void {
-    const left = words[this.nodes + 1];
-    const crashed = this.budgets.spend(left, "crashes");
+    const budgets = words[this.nodes + 1];
+    const crashed = this.budgets.spend(budgets, "crashes");
     for (let at = this.nodes + 2; at < length; at++) {
       const message = words[at];
       if (at > this.nodes + 2 && words[at - 1] === message) continue;
       const node = this.transitions.to.items[message];
       if (!this.#buildSuccessor(words, length, node, message, MODE.interrupted, at, crashed)) continue;
       visit(encodeAction(message, node, MODE.interrupted));
-      if (this.violation !== null) return;
+      if (this.#isStopped) return;
     }
     for (let node = 0; node < this.nodes; node++) {
       for (const input of this.#spontaneousInputs) {
@@ -199,7 +201,7 @@ export class StateSpace {
           after === EXHAUSTED || !this.#buildSuccessor(words, length, node, input, MODE.interrupted, NO_DELIVERY, after)
         ) continue;
         visit(encodeAction(input, node, MODE.interrupted));
-        if (this.violation !== null) return;
+        if (this.#isStopped) return;
       }
       for (const offer of this.budgets.enabledInputs(crashed)) {
         if (offer.read > 0 || !this.#isEnabled(words[node], offer)) continue;
@@ -207,7 +209,7 @@ export class StateSpace {
           continue;
         }
         visit(encodeAction(offer.input, node, MODE.interrupted));
-        if (this.violation !== null) return;
+        if (this.#isStopped) return;
       }
     }
   }
@@ -216,7 +218,7 @@ export class StateSpace {
     return !leadersOnly || this.transitions.leads.items[host] === 1;
   }
 
-  // Writes to `next` the state after host `node` has taken `input`. The message at `deliveredAt` leaves the network, `left` are
+  // Writes to `next` the state after host `node` has taken `input`. The message at `deliveredAt` leaves the network, `budgets` are
   // the new budgets, and `read` is the number of a read that starts. Returns false if nothing changes or a bound is exceeded.
   #buildSuccessor(
     words: Int32Array,
@@ -225,7 +227,7 @@ export class StateSpace {
     input: number,
     mode: RunMode,
     deliveredAt: number,
-    left: number,
+    budgets: number,
     read = 0,
   ): boolean {
     const { transitions, nodes, next } = this;
@@ -233,12 +235,9 @@ export class StateSpace {
     const transition = transitions.of(host, input, mode);
     // With an `inFlight` limit, delivering a message that has no effect still frees a slot on its link.
     const makesRoom = deliveredAt !== NO_DELIVERY && this.limits.inFlight !== Infinity;
-    if (
-      !makesRoom &&
-      (transitions.isIdle(transition) || (mode === MODE.interrupted && !transitions.hasVisibleEffect(transition)))
-    ) {
-      return false;
-    }
+    const hasNoEffect = transitions.isIdle(transition) ||
+      (mode === MODE.interrupted && !transitions.hasVisibleEffect(transition));
+    if (hasNoEffect && !makesRoom) return false;
     const after = transitions.next.items[transition];
     if (transitions.nodeTerm.items[after] > this.limits.terms) return false;
     for (let i = 0; i < nodes; i++) next[i] = words[i];
@@ -246,17 +245,17 @@ export class StateSpace {
     next[nodes] = words[nodes];
     if (read > 0) next[nodes] = this.ghosts.intern(withRead(this.ghosts.at(words[nodes]), read));
     if (transitions.special[transition] !== null) this.#updateHistory(transition);
-    next[nodes + 1] = left;
+    next[nodes + 1] = budgets;
     this.changed = node;
     this.length = this.#merge(words, length, deliveredAt, node, after, transition);
     return true;
   }
 
-  #dropMessage(words: Int32Array, length: number, at: number, left: number): void {
+  #dropMessage(words: Int32Array, length: number, at: number, budgets: number): void {
     const { next, nodes } = this;
     for (let i = 0; i < at; i++) next[i] = words[i];
     for (let i = at + 1; i < length; i++) next[i - 1] = words[i];
-    next[nodes + 1] = left;
+    next[nodes + 1] = budgets;
     this.changed = NO_HOST;
     this.length = length - 1;
   }
@@ -275,13 +274,16 @@ export class StateSpace {
     let from = transitions.sentFrom.items[transition];
     const until = transitions.sentFrom.items[transition + 1];
     const to = transitions.to.items;
-    const moved = after !== words[node];
-    const link = this.limits.ordered && deliveredAt !== NO_DELIVERY ? transitions.link.items[words[deliveredAt]] : -1;
+    const hasHostChanged = after !== words[node];
+    const link = this.limits.ordered && deliveredAt !== NO_DELIVERY
+      ? transitions.link.items[words[deliveredAt]]
+      : NO_LINK;
     let out = nodes + 2;
     for (let at = nodes + 2; at < length; at++) {
       const message = words[at];
-      if (at === deliveredAt || (at < deliveredAt && transitions.link.items[message] === link)) continue; // delivered or overtaken
-      if (moved && to[message] === node && transitions.isStale(message, after)) continue;
+      const isOvertaken = at < deliveredAt && transitions.link.items[message] === link; // a FIFO link then loses it
+      if (at === deliveredAt || isOvertaken) continue;
+      if (hasHostChanged && to[message] === node && transitions.isStale(message, after)) continue;
       next[out++] = message;
     }
     while (from < until) out = this.#insertMessage(out, sent[from++]);
@@ -340,7 +342,7 @@ export class StateSpace {
   /** Checks that no lease overlaps a later leader, and records any violation. */
   checkLeases(): void {
     const { next, nodes, transitions } = this;
-    if (this.#time < 0) return;
+    if (this.#time === NO_INPUT) return;
     try {
       assertOneLease(
         Array.from({ length: nodes }, (_, i) => this.#withBindingLease(transitions.hosts.at(next[i]).node)),
@@ -371,10 +373,10 @@ export class StateSpace {
     for (let i = 0; i < nodes; i++) {
       const other = transitions.log.items[next[i]];
       if (other === log || this.#matchingLogs.get(log, other) !== UNKNOWN) continue;
-      const one = transitions.hosts.at(next[changed]);
-      const another = transitions.hosts.at(next[i]);
+      const host = transitions.hosts.at(next[changed]);
+      const otherHost = transitions.hosts.at(next[i]);
       try {
-        assertLogsMatch(one.id, one.node.log, another.id, another.node.log);
+        assertLogsMatch(host.id, host.node.log, otherHost.id, otherHost.node.log);
       } catch (error) {
         if (!(error instanceof Violation)) throw error;
         this.violation = error;

@@ -20,7 +20,8 @@ import {
   shortestTimeoutOf,
   withFacts,
 } from "./stall/healthy_period.ts";
-import { findReplicationStall, leadershipOf } from "./stall/replication.ts";
+import { findReplicationStall } from "./stall/replication.ts";
+import { leadershipOf } from "./stall/leadership.ts";
 
 /** Only the latest terms are searched, because each needs a pass over the run. */
 const MAX_TERMS = 20;

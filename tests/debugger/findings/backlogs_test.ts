@@ -17,7 +17,7 @@ function isOverloaded(entries: number, kib: number, commitsPerSecond: number, is
     unapplied: column((second) => isInBursts && second % 1 > 0 ? 0 : entries),
     unappliedKib: column(() => kib),
   };
-  const cluster = { steps, timeline: { columns, nodes: [1] }, timeoutMs: 1_000 };
+  const cluster = { steps, timeline: { columns, length: columns.at.length, nodes: [1] }, timeoutMs: 1_000 };
   return [...backlogs(cluster as unknown as RecordedCluster)].length > 0;
 }
 
