@@ -1,6 +1,11 @@
 // What a follower does about a leader that is worse than itself (`comparison.ts`). Once that is confirmed, it asks for
 // leadership as an operator would. A leader that is slow towards a majority may be unable to complete the transfer. That
 // majority then stops listening to it, and holds an election.
+//
+// Each tick compares the leader with this node. A *verdict* says that it is worse, and names its *defect* and the *allies*:
+// the other followers that do better too. The leader is then a *suspect*. Once it has been worse for `CONFIRM_MS`, this
+// node complains, and asks to lead. Two things protect the leader: a higher priority, and a load that has slowed its
+// predecessors too.
 import type { Option } from "fp-ts/lib/Option.js";
 import { isVoter } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
@@ -88,16 +93,16 @@ export interface Contender extends Omit<TrackRecord, "appliedEarlier"> {
 
 /** Compares the leader with this node for one tick. */
 export function tickChallenge(before: Challenge, view: LeadershipView, self: Contender): Decided<Challenge> {
-  const challenge = age(before, view);
+  const challenge = afterTick(before, view);
   const { configuration, following, id, now } = view;
-  const suspect = O.filter(({ worseAt }: Suspect) => now - worseAt <= SUSPICION_MS)(challenge.suspect);
+  const suspect = pipe(challenge.suspect, O.filter(({ worseAt }) => now - worseAt <= SUSPICION_MS));
   // A slow leader counts its own replacement too. Otherwise it would take over from a successor that has the same load.
   if (O.isSome(view.leading)) return [{ ...challenge, suspect: isSlow(view) ? O.some(newSuspect(view)) : suspect }, []];
   if (O.isNone(following) || !isVoter(configuration, id)) return [challenge, []];
-  const [verdict, tests] = compare(view, following.value, { ...self, appliedEarlier: challenge.appliedEarlier });
-  if (O.isNone(verdict)) return [{ ...challenge, suspect }, tests];
+  const [verdict, linkTests] = compare(view, following.value, { ...self, appliedEarlier: challenge.appliedEarlier });
+  if (O.isNone(verdict)) return [{ ...challenge, suspect }, linkTests];
   const [after, actions] = confirm(challenge, view, self, { ...verdict.value, leader: following.value });
-  return [after, [...tests, ...actions]];
+  return [after, [...linkTests, ...actions]];
 }
 
 /** Stops listening to the current leader, once in a term. */
@@ -120,7 +125,7 @@ export function isPending({ suspect }: Challenge, view: LeadershipView): boolean
 }
 
 /** Notes the applied index, counts a suspect whose term is over as replaced, and forgets what is too old. */
-function age(challenge: Challenge, { condition, now, term }: LeadershipView): Challenge {
+function afterTick(challenge: Challenge, { condition, now, term }: LeadershipView): Challenge {
   const isOld = ({ at }: { readonly at: number }): boolean => at <= now - LAG_MS;
   const aged = {
     ...challenge,
@@ -133,6 +138,7 @@ function age(challenge: Challenge, { condition, now, term }: LeadershipView): Ch
   return now > challenge.forgetAt ? { ...aged, replaced: 0 } : aged;
 }
 
+/** Whether this leader lacks a majority of prompt links. */
 function isSlow(view: LeadershipView): boolean {
   return !isQuorum(view, (id) => id === view.id || linkTo(view, id).medianMs <= view.timing.lateMs);
 }
@@ -190,17 +196,19 @@ function maySucceed({ canWork, priority }: Rank, view: LeadershipView, leader: N
   return priority >= rankOf(view, leader).priority || (canWork && cannotRunWork(view, leader));
 }
 
+/** Moves a confirmed suspect to the phase that its defect allows. */
 function escalate(suspect: Suspect, { now, timing }: LeadershipView, verdict: Verdict): Suspect {
   if (suspect.phase.type === "Deposing") return suspect;
   const deposing: Phase = { type: "Deposing", ignoreAt: now + timing.electionMs };
-  return { ...suspect, phase: hasMajority(verdict) ? deposing : { type: "Asking" } };
+  return { ...suspect, phase: isSeenByMajority(verdict) ? deposing : { type: "Asking" } };
 }
 
 /** The majority must act together. A follower that ignores the leader alone only cuts itself off. */
-function hasMajority({ defect }: Verdict): boolean {
+function isSeenByMajority({ defect }: Verdict): boolean {
   return defect === "SlowToMajority" || defect === "WorkInterrupted";
 }
 
+/** Complains about the leader, asks to lead, and ignores the leader once a transfer has had its chance. */
 function replace(
   challenge: Challenge,
   suspect: Suspect,
@@ -211,7 +219,7 @@ function replace(
   const { allies, defect: reason, leader } = verdict;
   const [asking, requests] = askToLead(suspect, view, self, verdict);
   const asked = { ...challenge, suspect: O.some(asking) };
-  const isDue = suspect.phase.type === "Deposing" && view.now >= suspect.phase.ignoreAt && hasMajority(verdict);
+  const isDue = suspect.phase.type === "Deposing" && view.now >= suspect.phase.ignoreAt && isSeenByMajority(verdict);
   const [after, ignoring] = isDue ? ignoreLeader(asked, view, reason, allies) : [asked, []];
   return [after, [{ type: "Complain", leader, reason }, ...requests, ...ignoring]];
 }

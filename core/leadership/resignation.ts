@@ -1,4 +1,9 @@
 // When a leader resigns, and which voters may take over. The reducer picks one of them (`../succession.ts`).
+//
+// A leader that stays in the cluster resigns if it cannot run the application or its job, or if it holds up a rollout. During a
+// rollout, a *reader* is a voter whose release can read the state, and a *writer* is one that runs the older `appVersion`.
+//
+// A leader that leaves first *polls* the voters: it probes them, and resigns in favor of those that answer and stay.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
@@ -38,6 +43,7 @@ export interface Resignation {
   readonly yieldsToWriters: boolean;
   /** False while this release fails to migrate the state. The node is not eligible then. */
   readonly canReadState: boolean;
+  /** Whether this node has resigned because the log was compacted past a member's snapshot while it made that. */
   readonly wasOutrun: boolean;
   /** Whether this leaver has resigned although no voter was healthy. */
   readonly hasUsedLastResort: boolean;

@@ -3,6 +3,10 @@
 //
 // A mark shows that two states differ, but not which of them is right. So the guard repairs nothing by itself. It stops
 // the node, whose snapshot and log stay as they are, so that the old code can still rebuild the old state.
+//
+// A *mark* is a hash of the state at a log index (`mark.ts`). A *verdict* is the proof, from the peers' marks, that this node is
+// outvoted or that no state has a majority (`peers.ts`). A *choice* is an operator's order to keep the state of one node, the
+// *donor* (`choice.ts`). The *trail* is the stored hashes of the node's last replies.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
@@ -64,6 +68,7 @@ export interface Unverified {
   readonly until: Option<number>;
 }
 
+/** What the node may do now. A start passes through the first three that apply, in this order. */
 export type Standing =
   /** The replay from entry `first` has yet to reach `mark`. The node answers nothing. */
   | { readonly type: "Checking"; readonly first: number; readonly mark: Mark; readonly next: Standing }

@@ -26,18 +26,12 @@ import type { LocalNode } from "./transport/transport.ts";
 import { withInheritedRecord } from "./node/leadership/promise_record.ts";
 import { watchHeap } from "./node/state/heap_watch.ts";
 import { NodeHandle } from "./node/api.ts";
-import { SUPPORTED_VERSION } from "./node/state/cluster_record.ts";
+import { SUPPORTED_VERSION } from "./node/state/cluster_versions.ts";
 import { formingConfig } from "./node/forming/discovery.ts";
 import { type CommandReader, OPAQUE_COMMANDS } from "./node/forming/node_view.ts";
 import { REPLACE_NODE_ADVICE, StartFailure } from "./node/contract/failures.ts";
-import {
-  identify,
-  loadMetadata,
-  type NodeMetadata,
-  saveMetadata,
-  withRecord,
-  withStart,
-} from "./node/state/metadata.ts";
+import { loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./node/state/metadata.ts";
+import { identify } from "./node/state/identity.ts";
 import type { RecoveredNode } from "./node/components.ts";
 import { RunningNode } from "./node/node.ts";
 import { describeFailedDepartures } from "./node/status.ts";

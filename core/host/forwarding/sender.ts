@@ -28,13 +28,17 @@ import { countUncertain, seenResults, startWatch, type Watch, withResults } from
 export interface SenderState extends Learned {
   /** Unique across restarts (FWD-4). */
   readonly id: string;
+  /** The number of the last message. Each new batch gets the next one. */
   readonly lastNumber: number;
   /** The batches whose place in a leader's log is known. They and `proposing` all have the same term. */
   readonly appended: Q.Queue<Appended>;
+  /** The one batch that waits for the leader's answer. Its `watch` follows the log, in case that answer is lost. */
   readonly proposing: (Unanswered<ProposeBatch> & { readonly watch: Watch }) | null;
   /** The batches that have provably had no effect, and must be proposed again. */
   readonly returned: Q.Queue<Batch>;
+  /** The one batch of reads that waits for its index. */
   readonly reading: Unanswered<ReadBatch> | null;
+  /** The measured delay of the link to the leader, which decides when to repeat a message. */
   readonly link: repeat.Link;
 }
 
@@ -236,6 +240,7 @@ function advance(state: SenderState, view: View, results: Results): SenderStep {
   return andThen(settled, (next) => returnStaleRead(next, view));
 }
 
+/** Ends the appended commands whose entries are applied, oldest first. It returns the same state if there are none. */
 function settleAppended(state: SenderState, { applied }: View, results: Results): SenderStep {
   const effects: SenderEffect[] = [];
   let { appended } = state;

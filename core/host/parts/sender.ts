@@ -163,6 +163,7 @@ function maySendWhole({ maxMessageBytes, waiting, windowSize }: PartSender): boo
   return sizes.every((size) => size <= maxMessageBytes) && sizes.reduce((sum, size) => sum + size, 0) <= maxTotal;
 }
 
+/** The number of waiting messages that the next transfer carries. It is at least one. */
 function countJoined(waiting: readonly string[]): number {
   let length = 0;
   for (const [i, json] of waiting.entries()) {
@@ -186,6 +187,7 @@ function fillWindow(state: PartSender, transfer: Transfer): SenderStep {
   return sendParts(state, { ...transfer, next, inFlight: [...inFlight, ...parts] }, parts);
 }
 
+/** The small first part takes no place in the window. */
 function countInWindow(parts: readonly SentPart[]): number {
   return parts[0]?.start === 0 ? parts.length - 1 : parts.length;
 }
@@ -240,7 +242,8 @@ function tick(state: PartSender, receivers: number): SenderStep {
   const silentTicks = ticks - transfer.movedAt;
   if (silentTicks >= MAX_SILENT_TIMEOUTS * electionTick) return cancel(state);
   // PART-4. While the link pauses, nothing is overtaken, so only the first part is repeated, and ever more rarely.
-  const wait = Math.min(Math.max(REPEAT_FACTOR * (delay + 1), silentTicks / 2), transfer.distance + electionTick);
+  const backoff = Math.max(REPEAT_FACTOR * (delay + 1), silentTicks / 2);
+  const wait = Math.min(backoff, transfer.distance + electionTick);
   const due = transfer.inFlight.filter((part, i) => (i === 0 || part.isOvertaken) && ticks - part.lastSentAt >= wait);
   const inFlight = transfer.inFlight.map((part) => due.includes(part) ? { ...part, lastSentAt: ticks } : part);
   return sendParts(state, { ...transfer, inFlight }, due);

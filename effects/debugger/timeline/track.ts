@@ -10,7 +10,7 @@ import type { Effect, Outbox } from "../../../core/outbox.ts";
 import type { MessageKeys } from "../../wire/message_keys.ts";
 import type { Payloads } from "../../wire/payload.ts";
 import type { Place, ReplayedStep } from "../../recording/mod.ts";
-import { recordUpdateIn } from "../../runtime/node/state/cluster_record.ts";
+import { recordUpdateIn } from "../../runtime/node/state/record_codec.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../../../core/message_origin.ts";

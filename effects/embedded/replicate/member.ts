@@ -21,7 +21,7 @@ import { describeStop } from "../../runtime/node/contract/failures.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import { moveAside, startUntilPlaced } from "../../runtime/node/forming/start_over.ts";
 import type { StateReader } from "../../runtime/node/peers/record_updates.ts";
-import { MIN_PEER_VERSION } from "../../runtime/node/state/cluster_record.ts";
+import { MIN_PEER_VERSION } from "../../runtime/node/state/cluster_versions.ts";
 import { loadMonitor, startDecodedNode } from "../../runtime/start_node.ts";
 import type { StateMachine } from "../../machine/state_machine.ts";
 import { Problem } from "../../base/problem.ts";

@@ -16,7 +16,7 @@ import { errorFields } from "../../base/logging/error_fields.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { counterOf } from "../../base/logging/recurring.ts";
 import { NODE_DEFAULTS } from "../../runtime/node/contract/option_table.ts";
-import { supports } from "../../runtime/node/state/cluster_record.ts";
+import { supports } from "../../runtime/node/state/cluster_versions.ts";
 import type {
   MemberStatus,
   ProposalRejected,

@@ -7,7 +7,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
-import { TIE_BREAKER_APP_VERSION } from "../../runtime/node/state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../../runtime/node/state/cluster_versions.ts";
 import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { FenceMachine, isFenceSnapshot } from "./fence.ts";
 import { type ClusterMember, Member, type Start, startMember } from "./member.ts";

@@ -71,13 +71,15 @@ export class Driver {
   readonly #catchUp: CatchUp;
   /** The committed entries that wait for a pause between copies. */
   #unapplied: readonly Entry[] = [];
+  /** Whether the node has ever been a member. If it no longer is, it was removed, and is not waiting to be added. */
   #wasMember: boolean;
+  /** Lengthens the election timeout while elections are slower than it (`core/election_pace.ts`). */
   #pace: ElectionPace = NORMAL_PACE;
 
   constructor(node: Node, { copies, identities, network, replica, settings, stored, warn }: DriverParts) {
     this.node = node;
     this.copies = copies;
-    const arrayFields = identities.arrayFields;
+    const { arrayFields } = identities;
     this.arrayFields = arrayFields;
     this.replica = replica;
     this.#settings = settings;
@@ -139,6 +141,7 @@ export class Driver {
     this.stalls.heardFrom(this.node, message.from);
     this.#pace = paceMessage(this.#pace, this.node, message);
     this.arrayFields.heard(message.from, identity.keepsFields);
+    // While a cluster is being founded, a vote is held back until all founders have answered.
     const [outbox = []] = this.#founders.admit(this.node, message).map((admitted) => this.give(admitted));
     this.#identities.learn(this.node, message, identity);
     return outbox;
@@ -265,7 +268,10 @@ export class Driver {
     }
   }
 
-  /** The first leader puts the entry of machine/initial.ts before all commands. */
+  /**
+   * The first leader of a new cluster logs `EXACT_INITIAL` before all commands. A log without that entry is from an older
+   * release, and replays from a copy of `initial` that has passed through JSON (`machine/initial.ts`).
+   */
   #beginExactlyIfNew(): void {
     const { log } = this.node;
     if (!this.replica.hasOldInitial || !this.arrayFields.areKept) return;
@@ -273,6 +279,7 @@ export class Driver {
     this.#reports.push({ type: "Propose", ticket: OWN_TICKET, entries: [proposal(EXACT_INITIAL)] });
   }
 
+  /** Passes a message to the node itself or to the network, unless it must wait or is not worth sending. */
   #route(message: PeerMessage | Persisted): void {
     if (message.type === "Persisted" || message.to === this.node.id) {
       this.#reports.push(message);
@@ -315,6 +322,7 @@ export class Driver {
     this.give(compact);
   }
 
+  /** Takes a snapshot and discards the applied entries, because they may not rebuild the state that the guard has accepted. */
   readonly #replaceLog = (): void => {
     this.#storeSnapshot(this.snapshots.save());
     this.snapshots.restored();

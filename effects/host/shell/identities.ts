@@ -21,7 +21,9 @@ import type { WholeMessage } from "./shell_messages.ts";
 
 /** The fields that a host adds to its messages. A network may drop them. */
 export interface Identity {
+  /** The id of each member's storage, as far as the sender knows them (`id_list.ts`). */
   readonly storageIds: string;
+  /** See `KnownStorages`. */
   readonly isRenewed?: boolean;
   /** See array_fields.ts. */
   readonly keepsFields?: boolean;

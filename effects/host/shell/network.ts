@@ -135,8 +135,8 @@ export class Network {
     try {
       // On a broadcast channel, messages for other nodes are normal.
       if (isObject(json) && typeof json.to === "number" && json.to !== id) return null;
-      const decoded: t.Validation<PeerMessage | ShellMessage> =
-        (isObject(json) && isShellMessage(json) ? SHELL_MESSAGE : this.#codec).decode(json);
+      const codec = isObject(json) && isShellMessage(json) ? SHELL_MESSAGE : this.#codec;
+      const decoded: t.Validation<PeerMessage | ShellMessage> = codec.decode(json);
       if (E.isLeft(decoded)) return this.#drop(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
       const message = decoded.right;
       if (message.from === id) return this.#drop("Its sender has this node's id.");

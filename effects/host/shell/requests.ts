@@ -72,7 +72,10 @@ export interface Batch {
   bytes: number;
   /** Whether its requests fail while the node's state is in doubt. */
   readonly needsState: boolean;
-  /** Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. */
+  /**
+   * Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. A membership
+   * change is `confirming` once it is applied, while it waits for the entry that follows it.
+   */
   phase: "open" | "closed" | "submitted" | "confirming";
   wait: Wait;
   /** Called when one of its requests has ended. */
@@ -105,13 +108,16 @@ export class Requests {
   readonly #queues: ReadonlyMap<Wait, Map<Batch, Procedure<unknown>>> = new Map(WAITS.map((wait) => [wait, new Map()]));
   /** Each turn visits these, and an array is faster to iterate than a `Map`. */
   readonly #queuesInOrder = [...this.#queues].map(([wait, queue]) => ({ wait, queue }));
+  /** When each signal was first used, and how often, from which forwarding guesses its deadline (`overload.ts`). */
   readonly #signals = new WeakMap<AbortSignal, { readonly firstTick: number; calls: number }>();
   /** The requests that have left their batch, and whose results the guard holds back. */
   readonly #held = new Map<Request, Outcome<unknown>>();
   readonly #defaultTimeoutMs: number;
   readonly #maxBatchBytes: number;
+  /** Requests that are made together with the same limits share this timer. */
   #lastDeadline?: Deadline<Request>;
   #lastTicket = 0;
+  /** The number of requests in all batches, and the size of their commands. */
   #count = 0;
   #bytes = 0;
   #isStopped = false;
@@ -188,7 +194,7 @@ export class Requests {
         if (done) finishAll(batch, value);
         else if (batch.requests.size === 0) continue;
         else if (value !== wait) this.#move(batch, procedure, value);
-        else if (wait !== "next turn") break;
+        else if (wait !== "next turn") break; // the later batches of this queue cannot be ready either
       }
     }
   }
@@ -258,6 +264,10 @@ export class Requests {
     return E.left(sendFailure === earlierFailure ? { type: "Timeout" } : { type: "Timeout", ...sendFailure });
   }
 
+  /**
+   * Adds a request to the batch, and returns the caller's promise. A reply or a read shows the state, so the guard may turn it
+   * into a failure, or hold it back. `finish` then runs a second time, from `releaseHeld` or at the deadline.
+   */
   #wait<A>(batch: Batch, data: Bytes, select: Select | undefined, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
       const finish = (result: Outcome<A>): void => {
@@ -305,6 +315,7 @@ export class Requests {
     if (batch.requests.size === 0) this.#queues.get(batch.wait)?.delete(batch);
   }
 
+  /** Adds to a failure what the caller needs to know: whether it may take effect, the leader, and a message. */
   #complete<A>(outcome: Outcome<A>, phase: Batch["phase"]): E.Either<HostFailure, A> {
     if (E.isRight(outcome)) return outcome;
     const { type, ...details } = phase === "confirming" ? { type: "Unconfirmed" as const } : outcome.left;

@@ -15,7 +15,9 @@ import { EMPTY_PROPOSAL, type Entry, entryAt, isConfChange, NO_BYTES, type NodeI
 import type { Log } from "../../../core/log.ts";
 import { type Clock, dateOf, systemClock } from "../../base/clock/clock.ts";
 import { BadInput, refused } from "../../base/input/bad_input.ts";
-import { FEATURE_VERSIONS, firstTermOfEpoch, memberChange } from "../../runtime/node/state/cluster_record.ts";
+import { firstTermOfEpoch } from "../../runtime/node/state/cluster_record.ts";
+import { memberChange } from "../../runtime/node/state/record_codec.ts";
+import { FEATURE_VERSIONS } from "../../runtime/node/state/cluster_versions.ts";
 import { loadMetadata, saveMetadata } from "../../runtime/node/state/metadata.ts";
 import type { Durability } from "../../machine/state_machine.ts";
 import { SystemState } from "../../runtime/node/state/system_state.ts";

@@ -11,7 +11,7 @@ import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { compressionOf } from "../../base/input/gzip.ts";
 import { attempt, attemptNow, type Problem } from "../../base/problem.ts";
-import { readRecords } from "../node/state/system_state.ts";
+import { readRecords } from "../node/state/snapshot_contents.ts";
 import { hasMagic } from "../storage/file_header.ts";
 import { readChunks, readEnds, type SnapshotEnds } from "../storage/snapshots/snapshot_format.ts";
 

@@ -21,21 +21,18 @@ import { SYSTEM_PATHS } from "../../base/disk/system_paths.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { decodeOptions, type OptionTable } from "../../base/options/decode.ts";
 import { implementing, POSITIVE_INTEGER, RANDOM, required } from "../../base/options/types.ts";
-import { identify, loadMetadata, saveMetadata } from "../node/state/metadata.ts";
-import { readRecords, snapshotContents, SystemState } from "../node/state/system_state.ts";
+import { loadMetadata, saveMetadata } from "../node/state/metadata.ts";
+import { identify } from "../node/state/identity.ts";
+import { SystemState } from "../node/state/system_state.ts";
+import { readRecords, snapshotContents } from "../node/state/snapshot_contents.ts";
 import { attempt, type Problem } from "../../base/problem.ts";
 import type { Random } from "../../base/random/random.ts";
 import { type Address, type OpenStorage, type Storage, StorageFailure } from "../storage/storage.ts";
 import { WireError } from "../../wire/wire_error.ts";
 import { type Backup, isRaftKvBackup } from "./backup_file.ts";
 import { dateOf, systemClock } from "../../base/clock/clock.ts";
-import {
-  type ClusterRecord,
-  EARLIEST_DATE,
-  EMPTY_RECORD,
-  FEATURE_VERSIONS,
-  firstTermOfEpoch,
-} from "../node/state/cluster_record.ts";
+import { type ClusterRecord, EARLIEST_DATE, EMPTY_RECORD, firstTermOfEpoch } from "../node/state/cluster_record.ts";
+import { FEATURE_VERSIONS } from "../node/state/cluster_versions.ts";
 
 /** Options for {@linkcode restoreBackup}. */
 export interface RestoreOptions {

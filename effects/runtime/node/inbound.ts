@@ -43,10 +43,10 @@ import type { PeerRequest, ProbeResponse } from "./peers/peer_requests.ts";
 import type { ProbeReport } from "./peers/probe_report.ts";
 import { SeenRequests } from "./peers/peer_rpc.ts";
 import type { ProposeError, WhyRejected } from "./contract/raft_node.ts";
-import type { ReadIndexResult, ReadRounds } from "./requests/reads.ts";
+import type { ReadIndexResult, ReadRounds } from "./requests/read_rounds.ts";
 import type { ContainedSelfWatch } from "./leadership/self_watch.ts";
 import type { AnyMachineSnapshots } from "./replica/snapshots.ts";
-import type { Stamping } from "./requests/time.ts";
+import type { Stamping } from "./requests/stamping.ts";
 import type { Writes } from "./requests/writes.ts";
 
 interface InboundParts extends NodeContext {

@@ -8,7 +8,7 @@ import { wait } from "../../base/clock/clock.ts";
 import type { NodeForming } from "./forming/node_forming.ts";
 import type { RequestOptions } from "./contract/raft_node.ts";
 import type { NodeContext } from "./state/engine.ts";
-import type { PauseDetector } from "./state/ticker.ts";
+import type { PauseDetector } from "./state/pause_detector.ts";
 
 interface RespiteParts extends Pick<NodeContext, "clock" | "engine" | "settings"> {
   readonly forming: Pick<NodeForming, "isUnsettledSince">;

@@ -4,7 +4,7 @@ import { isLearner, positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { contain } from "../../base/logging/contain.ts";
-import { TIE_BREAKER_APP_VERSION } from "./state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "./state/cluster_versions.ts";
 import { DURABLE_BYTES, TIGHTEST_DISK } from "./contract/disk_reserve.ts";
 import { HAS_LOST_MAJORITY } from "./contract/leaderless.ts";
 import { leaderOf } from "./state/engine.ts";

@@ -1,6 +1,6 @@
 // The cluster version rises once every member supports it, and a member below the minimum is refused.
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import { left, right } from "../../support/either.ts";
 import { landingTest } from "../../support/tiers.ts";
 import { counter, service, startCounters, versionAfterLostDisk } from "./members.ts";

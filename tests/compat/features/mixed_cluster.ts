@@ -5,7 +5,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
 import type { MemoryDisk } from "../../../effects/base/disk/memory_disk.ts";
 import type { RaftNode } from "../../../effects/runtime/node/contract/raft_node.ts";
-import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import type { MemberOptions } from "../../../effects/embedded/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { memoryNetwork } from "../../../effects/runtime/transport/memory/memory_network.ts";

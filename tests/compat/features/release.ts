@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { loadLua } from "../../../effects/kv/lua/mod.ts";
 import * as kv from "../../../effects/kv/mod.ts";
 import * as raft from "../../../effects/mod.ts";
-import { SUPPORTED_VERSION, supports } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { SUPPORTED_VERSION, supports } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import type { PeerIdentity, TransportHandler } from "../../../effects/runtime/transport/transport.ts";
 import * as wire from "../../../effects/wire/mod.ts";
 import { git } from "../releases.ts";

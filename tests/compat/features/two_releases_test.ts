@@ -1,6 +1,6 @@
 // Earlier releases from the Git history run beside the current code, with each of them leading.
 import { assertEquals, assertLess, assertStringIncludes } from "@std/assert";
-import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_record.ts";
+import { MIN_PEER_VERSION } from "../../../effects/runtime/node/state/cluster_versions.ts";
 import type { ClusterMember } from "../../../effects/embedded/mod.ts";
 import { startTieBreaker } from "../../../effects/embedded/replicate/tie_breaker.ts";
 import { right } from "../../support/either.ts";

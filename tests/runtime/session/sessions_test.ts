@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { decodeEnvelope, encodeEnvelope, type Envelope } from "../../../effects/runtime/session/envelope.ts";
-import { Arrivals, LogTime } from "../../../effects/runtime/session/log_time.ts";
+import { LogTime } from "../../../effects/runtime/session/log_time.ts";
+import { Arrivals } from "../../../effects/runtime/session/arrivals.ts";
 import { SESSION_LIMITS, Sessions, type Verdict } from "../../../effects/runtime/session/sessions.ts";
 import { bytes } from "../../support/bytes.ts";
 

@@ -26,7 +26,7 @@ import type { Random } from "../../../base/random/random.ts";
 import type { Address, Identity, OpenStorage, Storage } from "../../storage/storage.ts";
 import type { Transport } from "../../transport/transport.ts";
 import { decodeNodeOptions, STORAGE, TRANSPORT } from "../contract/option_table.ts";
-import { SUPPORTED_VERSION } from "../state/cluster_record.ts";
+import { SUPPORTED_VERSION } from "../state/cluster_versions.ts";
 import { StartFailure } from "../contract/failures.ts";
 import { Search, type SearchOptions, type StartNode } from "./search.ts";
 import { placeOf } from "./start_over.ts";

@@ -11,8 +11,9 @@ import type { Contact } from "../../../../core/forming/observation.ts";
 import type { Probe, ProbeAnswer, ProbeRequest, ProbeResult, Visit } from "../../../../core/forming/probe.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
-import { byNode, NATURAL, parseJson } from "../state/cluster_record.ts";
-import { clusterOf, ROSTER } from "../state/metadata.ts";
+import { byNode, NATURAL, parseJson } from "../state/record_codec.ts";
+import { ROSTER } from "../state/profile.ts";
+import { clusterOf } from "../state/identity.ts";
 import { describeObjection } from "./wording.ts";
 
 const NULLABLE_STRING = t.union([t.string, t.null]);

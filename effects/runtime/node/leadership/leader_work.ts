@@ -13,11 +13,11 @@ import type { Cancel } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import { hasAppliedEarlierTerms, type NodeContext } from "../state/engine.ts";
-import { BASE_VERSION } from "../state/cluster_record.ts";
+import { BASE_VERSION } from "../state/cluster_versions.ts";
 import { datedFence } from "../state/fences.ts";
 import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
-import type { ReadRounds } from "../requests/reads.ts";
+import type { ReadRounds } from "../requests/read_rounds.ts";
 import type { Requests } from "../requests/requests.ts";
 
 interface LeaderWorkParts extends NodeContext {

@@ -39,7 +39,7 @@ import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
 import type { TransferRequest } from "../peers/peer_requests.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
-import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import { deadlineOf, hasAppliedEarlierTerms } from "../state/engine.ts";
 import type { Connections } from "./connections.ts";
 import { hasNews, type LastDecision, leadershipView, type ViewParts } from "./leadership_view.ts";

@@ -10,9 +10,9 @@ import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
-import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import { hasAppliedEarlierTerms, type NodeContext } from "../state/engine.ts";
-import type { PauseDetector } from "../state/ticker.ts";
+import type { PauseDetector } from "../state/pause_detector.ts";
 import type { Delays } from "./delays.ts";
 import type { LeaderWork } from "./leader_work.ts";
 

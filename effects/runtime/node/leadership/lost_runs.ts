@@ -9,7 +9,7 @@ import { instantOf } from "../../../base/clock/clock.ts";
 import { type LostRunsReport, MIN_REPEATS, RECENT_MS, recoveryMsAfter, RETENTION_MS } from "../contract/job_status.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
-import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 
 export interface LostRunsParts extends NodeContext {

@@ -17,7 +17,7 @@ import type { ApplyProgress } from "../replica/apply.ts";
 import { leaderOf } from "../state/engine.ts";
 import { LinkWatch, type LinkWatchParts } from "../peers/link_watch.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
-import { hiddenBlockMs, type PauseDetector } from "../state/ticker.ts";
+import { hiddenBlockMs, type PauseDetector } from "../state/pause_detector.ts";
 import type { Delays } from "./delays.ts";
 import type { Moves } from "./moves.ts";
 

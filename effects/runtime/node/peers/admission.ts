@@ -19,14 +19,10 @@ import type { MachineDeclaration, Presence, Profile } from "../../../../core/for
 import type { NodeEvent } from "../../../../core/forming/observation.ts";
 import { encodeRefusal } from "../../transport/refusal.ts";
 import type { PeerIdentity } from "../../transport/transport.ts";
-import {
-  isFormerMember,
-  MIN_LOGGED_VERSION,
-  type SeenMember,
-  SUPPORTED_VERSION,
-  supports,
-} from "../state/cluster_record.ts";
-import { decodePeer, type Peer } from "../state/metadata.ts";
+import { isFormerMember } from "../state/cluster_record.ts";
+import type { SeenMember } from "../state/planned_update.ts";
+import { MIN_LOGGED_VERSION, SUPPORTED_VERSION, supports } from "../state/cluster_versions.ts";
+import { decodePeer, type Peer } from "../state/profile.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient } from "./peer_rpc.ts";
 import { describeRefusal } from "./refusals.ts";

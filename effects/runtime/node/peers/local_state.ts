@@ -2,7 +2,9 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { type LocalView, rolledBack } from "../../../../core/forming/admission.ts";
 import type { Profile } from "../../../../core/forming/handshake.ts";
-import { isFormerMember, isRelatedName, MIN_PEER_VERSION, SUPPORTED_VERSION } from "../state/cluster_record.ts";
+import { isFormerMember } from "../state/cluster_record.ts";
+import { isRelatedName } from "../state/legacy_records.ts";
+import { MIN_PEER_VERSION, SUPPORTED_VERSION } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { stopReason } from "../contract/failures.ts";
 import { encodeMetadata, type NodeMetadata, saveMetadata, withPeer, withRecord } from "../state/metadata.ts";

@@ -21,11 +21,11 @@ import { isLeaseRevoked } from "../../../../core/lease.ts";
 import { type Instant, instantOf } from "../../../base/clock/clock.ts";
 import { DateJumps } from "../../../base/clock/date_jumps.ts";
 import type { ClusterGuard } from "./admission.ts";
-import { TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient } from "./peer_rpc.ts";
-import { hiddenBlockMs, type PauseDetector } from "../state/ticker.ts";
+import { hiddenBlockMs, type PauseDetector } from "../state/pause_detector.ts";
 import type { ProbeReport } from "./probe_report.ts";
 
 interface PeerProbesParts extends NodeContext {

@@ -9,14 +9,10 @@ import { dateOf } from "../../../base/clock/clock.ts";
 import { randomName } from "../../../base/random/random.ts";
 import { managedOf } from "../../../machine/managed.ts";
 import { tableLimitsOf } from "../../session/sessions.ts";
-import {
-  BASE_VERSION,
-  isRedeclared,
-  memberChange,
-  planUpdate,
-  type RecordUpdate,
-  supports,
-} from "../state/cluster_record.ts";
+import type { RecordUpdate } from "../state/cluster_record.ts";
+import { isRedeclared, planUpdate } from "../state/planned_update.ts";
+import { memberChange } from "../state/record_codec.ts";
+import { BASE_VERSION, supports } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
 import { MAX_COUNTED_TERM } from "../state/fences.ts";
 import type { ClusterGuard } from "./admission.ts";

@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Refusal } from "../../../../core/forming/admission.ts";
 import type { VersionGap } from "../../../../core/forming/reasons.ts";
-import { MIN_PEER_VERSION } from "../state/cluster_record.ts";
+import { MIN_PEER_VERSION } from "../state/cluster_versions.ts";
 
 const REPLACE_PEER_ADVICE = "Remove it from the cluster, then add it under a new id with an empty data directory.";
 

@@ -16,7 +16,7 @@ import type { MachineVersions } from "../../../machine/managed.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { AnyApplier } from "../replica/apply.ts";
-import type { ClusterClock } from "../requests/time.ts";
+import type { ClusterClock } from "../requests/cluster_clock.ts";
 import { hasAppliedEarlierTerms, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { TrialGuard } from "./trial_guard.ts";
 

@@ -21,7 +21,9 @@ import type { SystemState } from "../state/system_state.ts";
 type Plan =
   /** The entry is the next of the batch's commands, and gets the next reply. */
   | { readonly type: "Reply" }
+  /** The entry is a retry, and gets the cached reply. The first attempt may be in this same batch. */
   | { readonly type: "Repeat"; readonly kept: CachedReply }
+  /** The outcome does not depend on the state machine. */
   | { readonly type: "Settled"; readonly outcome: EntryOutcome<never> };
 
 const REPLY: Plan = { type: "Reply" };
@@ -32,7 +34,9 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
   readonly #system: SystemState;
   readonly #skip: readonly number[];
   readonly #entries: Entry[] = [];
+  /** One for each entry. */
   readonly #plans: Plan[] = [];
+  /** The places in the session table that wait for the reply to the command at `position`. */
   readonly #kept: { readonly kept: CachedReply; readonly position: number }[] = [];
   readonly #commands: Command[] = [];
   readonly #indexes: number[] = [];
@@ -105,11 +109,11 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
 
   /** Adds the next entry, which must not be a configuration change. */
   add(entry: Entry): void {
-    const first = this.#entries.length === 0;
+    const isFirst = this.#entries.length === 0;
     this.#entries.push(entry);
     this.#bytes += entry.data.length;
-    const data = first && isStamped(entry.data) ? this.#advanceTime(entry) : entry.data;
-    if (first) this.#time = this.#system.time.now;
+    const data = isFirst && isStamped(entry.data) ? this.#advanceTime(entry) : entry.data;
+    if (isFirst) this.#time = this.#system.time.now;
     const plan = data.length === 0 || this.#skip.includes(entry.index) ? NOTHING : this.#plan(entry, data);
     this.#plans.push(plan);
     if (plan.type !== "Reply" && data.length > 0) this.#unchanged.push(entry.index);

@@ -1,4 +1,7 @@
 // Measures this node's volume, collects the peers' free space from their probes, and reports what `core/disk/` decides.
+//
+// Each node keeps a *reserve* free (docs/reference/disk-space.md). A voter below it is *full*, and blocks writes that add data.
+// If a majority has ample room without it, the voter is *excused* instead: it falls behind, and the writes continue.
 import * as O from "fp-ts/lib/Option.js";
 import { isLearner } from "../../../../core/configuration.ts";
 import {
@@ -54,6 +57,7 @@ export class DiskWatch {
   snapshotBytes = 0;
   /** Whether the node can apply nothing until it has room for a snapshot. Entries would only take that room. */
   waitsForSnapshotRoom = false;
+  /** Notices if the data directory is deleted or replaced. */
   readonly directory: DirectoryWatch;
   readonly #parts: DiskWatchParts;
   #verdict: DiskVerdict = noVerdict();
@@ -281,7 +285,8 @@ export class DiskWatch {
     const { excused, full } = this.#verdict;
     const wasFull = before.full.length > 0;
     const newlyExcused = excused.filter((id) => !before.excused.includes(id));
-    const isFreed = full.length === 0 && (wasFull || (before.excused.length > 0 && excused.length === 0));
+    const haveExcusesEnded = before.excused.length > 0 && excused.length === 0;
+    const isFreed = full.length === 0 && (wasFull || haveExcusesEnded);
     if (isFreed) logger.log("info", "No disk blocks writes any more", { code: "DiskFreed" });
     for (const member of newlyExcused) {
       const message = `A voter's disk is nearly full, so it will fall behind until it has room. ` +

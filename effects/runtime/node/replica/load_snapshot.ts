@@ -13,7 +13,8 @@ import { isDiskFull } from "../../storage/health.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
 import { diskOf } from "../contract/disk_reserve.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import { restoreMachine, type SystemState } from "../state/system_state.ts";
+import type { SystemState } from "../state/system_state.ts";
+import { restoreMachine } from "../state/snapshot_contents.ts";
 
 export interface LoadParts<Command, Reply, Query, Answer> {
   readonly machine: StateMachine<Command, Reply, Query, Answer>;

@@ -9,7 +9,7 @@ import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts
 import { reasonOf } from "../../../base/problem.ts";
 import { managedOf } from "../../../machine/managed.ts";
 import type { AnyApplier } from "./apply.ts";
-import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_record.ts";
+import { supports, TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import type { Marks } from "./marks.ts";
 import type { AnyMachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";

@@ -15,7 +15,7 @@ import type { StateMachine } from "../../../machine/state_machine.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { Slab } from "../../../wire/slab.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { supports } from "../state/cluster_record.ts";
+import { supports } from "../state/cluster_versions.ts";
 import { doubtIn, withDoubt } from "../state/metadata.ts";
 import type { AnyApplier } from "./apply.ts";
 import type { ApplyBatch } from "./apply_batch.ts";

@@ -28,7 +28,7 @@ import { deleteSnapshot, storedBytes } from "./load_snapshot.ts";
 import { LogHolds } from "./log_holds.ts";
 import type { PeerNetwork } from "../peers/peer_network.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import { snapshotContents } from "../state/system_state.ts";
+import { snapshotContents } from "../state/snapshot_contents.ts";
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { isUnlinked } from "../../../base/disk/unlinked.ts";

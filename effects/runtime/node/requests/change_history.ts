@@ -12,6 +12,7 @@ import type { Engine } from "../state/engine.ts";
 import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import type { WatchEvent } from "../contract/raft_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
+import { IndexRing, RING_CAPACITY } from "./index_ring.ts";
 
 /** The number of decoded changes to cache, since concurrent watchers read the same entries. */
 const CACHE_SIZE = 1024;
@@ -44,7 +45,9 @@ export class ChangeHistory<Command, Reply> {
   #times: TimePoint[];
   /** Replies for watchers, by index. Null marks an entry that changed nothing. */
   #replies: IndexRing<Reply | null> | null = null;
+  /** What `expiredToWatchers` has returned, by the index of the timestamp. */
   #expired: IndexRing<Reply> | null = null;
+  /** The events that were read last, in the slot `index % CACHE_SIZE`. */
   readonly #recent: (Change<Command, Reply> | undefined)[] = [];
   #waiting: (() => void)[] = [];
 
@@ -127,7 +130,8 @@ export class ChangeHistory<Command, Reply> {
     if (recent?.index === index) return recent;
     const read = this.#read(index);
     const expired = this.#copied(this.#expired?.get(index));
-    const change = read === null || read.type === "Missed" || expired === undefined ? read : { ...read, expired };
+    const hasExpired = read !== null && read.type !== "Missed" && expired !== undefined;
+    const change = hasExpired ? { ...read, expired } : read;
     // Only the codec can copy a command that is an instance of a class, so each watcher decodes its own.
     if (change !== null && this.#copy === undefined) this.#recent[index % CACHE_SIZE] = change;
     return change;
@@ -140,7 +144,7 @@ export class ChangeHistory<Command, Reply> {
   /** Commands and replies can hold views of their entry, which would keep its memory after the log is compacted. */
   #releaseUnreadable(): void {
     const { first } = this;
-    for (let index = Math.max(this.#releasedTo, first - CAPACITY) + 1; index <= first; index++) {
+    for (let index = Math.max(this.#releasedTo, first - RING_CAPACITY) + 1; index <= first; index++) {
       this.#replies?.release(index);
       this.#expired?.release(index);
       if ((this.#recent[index % CACHE_SIZE]?.index ?? Infinity) <= index) this.#recent[index % CACHE_SIZE] = undefined;
@@ -157,7 +161,10 @@ export class ChangeHistory<Command, Reply> {
     // A switch changes the state without a command. Log time is 0 only in a new cluster, which has had no state before.
     if (isConfChange(entry)) return time > 0 && switchIn(entry) !== undefined ? { type: "Missed", index } : null;
     const bytes = stored === null ? null : commandIn(entry.data);
-    if (bytes === null) return due !== undefined && isStamped(entry.data) ? { type: "TimePassed", index, time } : null;
+    if (bytes === null) {
+      const mayExpire = due !== undefined && isStamped(entry.data);
+      return mayExpire ? { type: "TimePassed", index, time } : null;
+    }
     const command = codec.command.decode(bytes);
     if (E.isLeft(command)) return { type: "Missed", index }; // Only an earlier version of the machine knows it.
     const reply = stored === undefined || stored === null ? {} : { reply: this.#copied(stored) };
@@ -174,6 +181,7 @@ export class ChangeHistory<Command, Reply> {
     this.#store(this.#replies ??= new IndexRing(), index, stored);
   }
 
+  /** If the ring evicts older values to make room, the history then begins after them. */
   #store<A extends Reply | null>(ring: IndexRing<A>, index: number, value: A): void {
     const bytes = value === null ? 0 : this.#machine.watchedBytes?.(value as Reply);
     this.#begin = Math.max(this.#begin, ring.set(index, this.#copied(value), bytes));
@@ -186,6 +194,7 @@ export class ChangeHistory<Command, Reply> {
     if (this.#times[half].index <= this.first) this.#times.splice(0, half);
   }
 
+  /** A binary search for the last change of the time at or before `index`. */
   #timeAt(index: number): number {
     let low = 0;
     let high = this.#times.length - 1;
@@ -206,57 +215,4 @@ export function commandIn(data: Bytes): Bytes | null {
   }
   const envelope = data.length === 0 ? null : decodeEnvelope(data);
   return envelope === null || E.isLeft(envelope) || !("command" in envelope.right) ? null : envelope.right.command;
-}
-
-// ---- Index ring ----
-// A ring buffer of values keyed by log index.
-
-const CAPACITY = 16_384;
-const MAX_BYTES = 32 << 20;
-
-/**
- * Keeps the values of the last `CAPACITY` indexes, or fewer if they exceed `MAX_BYTES`. A `Map` would slow down as its
- * oldest keys are deleted.
- */
-export class IndexRing<A> {
-  readonly #indexes = new Float64Array(CAPACITY);
-  readonly #sizes = new Float64Array(CAPACITY);
-  readonly #values = new Array<A | undefined>(CAPACITY);
-  #bytes = 0;
-  /** Eviction by size has visited the slots up to this index. */
-  #sweptTo = 0;
-
-  /** Stores a value and returns the highest index that it evicts, or 0. */
-  set(index: number, value: A, bytes = 0): number {
-    const slot = index % CAPACITY;
-    let evicted = this.#clear(slot);
-    this.#sweptTo = Math.max(this.#sweptTo, index - CAPACITY);
-    while (this.#bytes + bytes > MAX_BYTES && this.#sweptTo < index - 1) {
-      evicted = Math.max(evicted, this.#clear(++this.#sweptTo % CAPACITY));
-    }
-    this.#indexes[slot] = index;
-    this.#values[slot] = value;
-    this.#sizes[slot] = bytes;
-    this.#bytes += bytes;
-    return evicted;
-  }
-
-  get(index: number): A | undefined {
-    const slot = index % CAPACITY;
-    return this.#indexes[slot] === index ? this.#values[slot] : undefined;
-  }
-
-  /** Removes the value at `index`, or an older one in its slot. */
-  release(index: number): void {
-    if (this.#indexes[index % CAPACITY] <= index) this.#clear(index % CAPACITY);
-  }
-
-  #clear(slot: number): number {
-    const index = this.#indexes[slot];
-    this.#bytes -= this.#sizes[slot];
-    this.#indexes[slot] = 0;
-    this.#sizes[slot] = 0;
-    this.#values[slot] = undefined;
-    return index;
-  }
 }

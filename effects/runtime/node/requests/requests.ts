@@ -7,7 +7,7 @@ import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { ClientDirectory } from "../peers/client_directory.ts";
 import { leaderOf, type NodeContext } from "../state/engine.ts";
 import { isFailedCommand } from "../../../machine/failed_command.ts";
-import type { ProposalRejected, ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
+import type { ProposalRejected, ProposeError, WhyRejected } from "../contract/raft_node.ts";
 
 interface RequestsParts extends NodeContext {
   readonly clients: ClientDirectory;
@@ -119,13 +119,13 @@ export class Requests {
   };
 
   /** The id of the session that the entry opened. */
-  readonly session = (outcome: EntryOutcome<unknown>): Either<ProposeError, number> =>
-    outcome.type === "Opened" ? E.right(outcome.session) : E.left(
-      outcome.type === "TooManyKeys"
-        ? this.rejected(outcome.type)
-        : { type: "Unknown", message: "No session was opened." },
-    );
+  readonly session = (outcome: EntryOutcome<unknown>): Either<ProposeError, number> => {
+    if (outcome.type === "Opened") return E.right(outcome.session);
+    if (outcome.type === "TooManyKeys") return E.left(this.rejected(outcome.type));
+    return E.left({ type: "Unknown", message: "No session was opened." });
+  };
 
+  /** Counts a failed write. Unless it was rejected, it is undecided, because it may still be applied. */
   readonly writeFailed = (error: ProposeError): void => {
     if (error.type === "Rejected") return this.readFailed(error);
     this.#failures ??= { refused: {}, undecided: 0, index: null };
@@ -145,93 +145,5 @@ export class Requests {
   reportFailures(): void {
     if (this.#failures !== null) this.#parts.journal.recordOngoing({ type: "FailedRequests", ...this.#failures });
     this.#failures = null;
-  }
-}
-
-// ---- Pending requests ----
-// A pending request. It settles exactly once: with its outcome, at its deadline, on abort, or when the node stops.
-
-/** A request that waits for a value of type `A`. */
-export interface Waiting<A> {
-  /** When the request times out, in monotonic milliseconds. */
-  readonly deadline: number;
-  /** Whether the request is still pending. */
-  readonly waits: boolean;
-  /** Computes the result ahead of time, for `resolve` to deliver. */
-  prepare(answer: A): void;
-  discardPrepared(): void;
-  resolve(answer: A): void;
-  reject(error: ProposeError): void;
-}
-
-/** A request's result, which may be asynchronous. */
-export type Answer<B> = Either<ProposeError, B> | Promise<Either<ProposeError, B>>;
-
-/** Waits for an `A` and resolves with the `B` that `view` derives from it. */
-export class Waiter<A, B = A> implements Waiting<A> {
-  readonly deadline: number;
-  readonly answered: Promise<Either<ProposeError, B>>;
-  readonly #view: (answer: A) => Answer<B>;
-  #resolve: ((answer: Answer<B>) => void) | null = null;
-  #prepared: Answer<B> | null = null;
-  #whenSettled: ((answer: Answer<unknown>) => void) | null = null;
-  #forget: (() => void) | null = null;
-  readonly #failed: ((error: ProposeError) => void) | undefined;
-
-  /** `failed` is called if the request is rejected, but not if its caller aborts it. */
-  constructor(deadline: number, view: (answer: A) => Answer<B>, failed?: (error: ProposeError) => void) {
-    this.deadline = deadline;
-    this.#view = view;
-    this.#failed = failed;
-    this.answered = new Promise((resolve) => this.#resolve = resolve);
-  }
-
-  /** Fails the request with `late()` when the caller's signal aborts. */
-  abortWith({ signal }: RequestOptions, late: () => ProposeError): this {
-    if (signal === undefined) return this;
-    const abort = (): void => {
-      if (this.waits) this.#settle(E.left(late()));
-    };
-    if (signal.aborted) abort();
-    else signal.addEventListener("abort", abort, { once: true });
-    this.#forget = () => signal.removeEventListener("abort", abort);
-    return this;
-  }
-
-  /** Registers a callback that runs on settlement, before the caller resumes. */
-  whenSettled(settled: (answer: Answer<unknown>) => void): void {
-    this.#whenSettled = settled;
-  }
-
-  get waits(): boolean {
-    return this.#resolve !== null;
-  }
-
-  prepare(answer: A): void {
-    if (this.#resolve !== null) this.#prepared = this.#view(answer);
-  }
-
-  discardPrepared(): void {
-    this.#prepared = null;
-  }
-
-  resolve(answer: A): void {
-    if (this.#resolve !== null) this.#settle(this.#prepared ?? this.#view(answer));
-  }
-
-  reject(error: ProposeError): void {
-    if (this.#resolve === null) return;
-    this.#failed?.(error);
-    this.#settle(E.left(error));
-  }
-
-  #settle(answer: Answer<B>): void {
-    const resolve = this.#resolve;
-    this.#resolve = null;
-    this.#prepared = null;
-    this.#forget?.();
-    this.#forget = null;
-    this.#whenSettled?.(answer);
-    resolve?.(answer);
   }
 }

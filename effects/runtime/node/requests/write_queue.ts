@@ -1,14 +1,15 @@
-// Proposals that are not submitted: admission limits, merging and order. Those that wait for another attempt come first.
+// The queue of proposals that this node has accepted from its callers, but not yet submitted to a leader.
+//
+// It encodes each command, and rejects it at once if the node is overloaded or cannot serve it. `writes.ts` takes the queue as
+// one batch. Proposals of an earlier batch that must be tried again are in `waiting`, and leave before the new ones.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { type Bytes, EMPTY_PROPOSAL, type Proposal, proposal } from "../../../../core/entry.ts";
+import { type Bytes, type Proposal, proposal } from "../../../../core/entry.ts";
 import { lacksSpace } from "../../../../core/writes/waiting.ts";
 import { type Clock, turnTime } from "../../../base/clock/clock.ts";
 import { describeFutileWork, FutileWorkWatch } from "../../../base/futile_work.ts";
-import { reasonOf } from "../../../base/problem.ts";
-import { isInstance } from "../../../base/realm.ts";
-import { decodeEnvelope, encodeEnvelope, type InSession } from "../../session/envelope.ts";
-import type { Arrivals, LocalArrival } from "../../session/log_time.ts";
+import { encodeEnvelope, type InSession } from "../../session/envelope.ts";
+import type { Arrivals, LocalArrival } from "../../session/arrivals.ts";
 import type { ProposalTrace } from "../../telemetry/trace.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
@@ -16,10 +17,13 @@ import type { DiskUse } from "../../../../core/disk/writes.ts";
 import { diskUseIn } from "../contract/disk_reserve.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { ProposeError, RequestOptions, WhyRejected } from "../contract/raft_node.ts";
-import { type Answer, type Requests, Waiter, type Waiting } from "./requests.ts";
-import type { Codec, CommandMerging, StateMachine } from "../../../machine/state_machine.ts";
+import type { Requests } from "./requests.ts";
+import { type Answer, Waiter } from "./waiter.ts";
+import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import { WaitingProposals } from "./waiting_proposals.ts";
+import { encodeAndVerify } from "./undecodable_commands.ts";
+import { Merger, type OutcomeWaiter } from "./merger.ts";
 
 /** Derives a client's result from an entry's outcome. */
 export type ReplyOf<Reply, A> = (outcome: EntryOutcome<Reply>) => Either<ProposeError, A>;
@@ -52,6 +56,7 @@ export class WriteQueue<Command, Reply> {
   #pendingCount = 0;
   #isClosed = false;
   readonly #futileWork = new FutileWorkWatch();
+  /** One function for all waiters, which saves a closure for each proposal. */
   readonly #settled = (answer: Answer<unknown>): void => {
     this.#pendingCount--;
     if (!("left" in answer)) this.#futileWork.hasReplied = true;
@@ -107,12 +112,13 @@ export class WriteQueue<Command, Reply> {
   ): Promise<Either<ProposeError, Reply>> {
     const { machine: { merging }, requests: { rejected, writeFailed }, settings: { tracer } } = this.#parts;
     const merger = this.#merger;
-    if (options.idempotencyKey !== undefined && options[IN_SESSION] === undefined) {
+    const isInSession = options[IN_SESSION] !== undefined;
+    if (options.idempotencyKey !== undefined && !isInSession) {
       return this.#addKeyed(command, options.idempotencyKey, options, replyOf);
     }
-    const isPlain = options[IN_SESSION] === undefined;
-    // A trace follows one entry, so traced commands get their own.
-    const bytes = isPlain && tracer === undefined ? merging?.sizeOf(command) ?? null : null;
+    // A session and a trace each follow one entry, so their commands are not merged.
+    const mayMerge = !isInSession && tracer === undefined;
+    const bytes = mayMerge ? merging?.sizeOf(command) ?? null : null;
     if (merger === null || bytes === null) {
       const data = this.#envelope(command, options);
       if (E.isLeft(data)) return Promise.resolve(data);
@@ -129,8 +135,9 @@ export class WriteQueue<Command, Reply> {
   }
 
   /**
-   * The replicas reject a delayed command if an earlier attempt could have been forgotten. If this node has evicted no
-   * key that recent, there was no such attempt, and the command starts over with a new arrival.
+   * Queues a command with an idempotency key. The entry says when the command arrived, and the replicas reject it with
+   * `SessionExpired` if it took so long that they could have forgotten an earlier attempt. If the session table still
+   * reaches back to that arrival, there was no such attempt, so the command is proposed again with a new arrival.
    */
   #addKeyed(
     command: Command,
@@ -160,7 +167,9 @@ export class WriteQueue<Command, Reply> {
     // Configuration changes do not count as failed client writes.
     const waiter = this.#waiter(options, replyOf, entry.type === "normal" ? writeFailed : undefined);
     let pending: PendingProposal<Reply> | null = null;
-    waiter.abortWith(options, () => pending !== null && pending.term > 0 ? { type: "Timeout" } : rejected("Aborted"));
+    // A submitted proposal may still commit, so its outcome is unknown.
+    const isSubmitted = (): boolean => pending !== null && pending.term > 0;
+    waiter.abortWith(options, () => isSubmitted() ? { type: "Timeout" } : rejected("Aborted"));
     if (!this.#admit(waiter, entry.data.length)) return waiter.answered;
     const trace = tracer?.proposal();
     if (trace !== undefined) void waiter.answered.then((result) => endTrace(trace, result));
@@ -176,14 +185,11 @@ export class WriteQueue<Command, Reply> {
       ? this.#entries
       : [...this.waiting.all.map(({ pending }) => pending), ...this.#entries];
     const taken = queued.filter(({ waiter }) => waiter.waits);
-    let bytes = 0;
-    const end = taken.findIndex(({ proposal }, i) => {
-      bytes += proposal.data.length;
-      return bytes > maxBytes && i > 0;
-    });
-    const firstKept = end < 0 ? Infinity : taken.splice(end)[0].order;
+    const kept = taken.splice(countWithin(taken, maxBytes));
+    const firstKept = kept.at(0)?.order ?? Infinity;
     if (queued !== this.#entries) this.waiting.remove(({ pending }) => pending.order < firstKept);
-    this.#replace(end < 0 ? [] : this.#entries.filter(({ order, waiter }) => order >= firstKept && waiter.waits));
+    const isKept = ({ order, waiter }: PendingProposal<Reply>): boolean => order >= firstKept && waiter.waits;
+    this.#replace(kept.length === 0 ? [] : this.#entries.filter(isKept));
     for (const pending of taken) pending.term = term;
     return taken;
   }
@@ -294,6 +300,16 @@ export class WriteQueue<Command, Reply> {
   }
 }
 
+/** The number of leading proposals that fit into `maxBytes`. The first one always counts, so that no size blocks the queue. */
+function countWithin<Reply>(proposals: readonly PendingProposal<Reply>[], maxBytes: number): number {
+  let bytes = 0;
+  for (let i = 0; i < proposals.length; i++) {
+    bytes += proposals[i].proposal.data.length;
+    if (bytes > maxBytes && i > 0) return i;
+  }
+  return proposals.length;
+}
+
 const DIRECTORY_REMEDY = "Keep the node running, because it may have the only copy of the data. Move its data " +
   "directory back, or take a backup. See docs/guides/troubleshooting.md#the-data-directory-was-deleted.";
 
@@ -317,153 +333,4 @@ export interface PendingProposal<Reply> {
   term: number;
   /** When the proposal first waited for disk space. */
   lacksSpaceSince?: number;
-}
-
-// ---- Merging ----
-// Merges adjacent queued commands into one log entry, using a hook of the state machine.
-
-const MAX_COMMANDS = 256;
-const MAX_BYTES = 65_536;
-
-/** Merged commands share the first one's deadline, so theirs must be this close to it. */
-const MAX_DEADLINE_SPREAD_MS = 50;
-
-/** The part of a waiter that a queued entry needs. */
-export type OutcomeWaiter<Reply> = Pick<Waiting<EntryOutcome<Reply>>, "deadline" | "waits" | "resolve" | "reject">;
-
-interface MergerParts<Command, Reply> {
-  readonly merging: CommandMerging<Command, Reply>;
-  /** Encodes a command as the data of an entry. */
-  readonly encode: (command: Command) => Either<ProposeError, Bytes>;
-  /** Adds an entry to the proposal queue. */
-  readonly emit: (data: Bytes, waiter: OutcomeWaiter<Reply>) => void;
-}
-
-/** The run of mergeable commands at the end of the proposal queue. */
-class Merger<Command, Reply> {
-  readonly #parts: MergerParts<Command, Reply>;
-  #commands: Command[] = [];
-  #waiters: OutcomeWaiter<Reply>[] = [];
-  #bytes = 0;
-
-  constructor(parts: MergerParts<Command, Reply>) {
-    this.#parts = parts;
-  }
-
-  get isEmpty(): boolean {
-    return this.#commands.length === 0;
-  }
-
-  /** Whether a waiter's command is not yet part of an entry, and can still be withdrawn. */
-  holds(waiter: OutcomeWaiter<Reply>): boolean {
-    return this.#waiters.includes(waiter);
-  }
-
-  add(command: Command, bytes: number, waiter: OutcomeWaiter<Reply>): void {
-    const isFull = this.#commands.length === MAX_COMMANDS || this.#bytes + bytes > MAX_BYTES;
-    if (!this.isEmpty && (isFull || Math.abs(waiter.deadline - this.#waiters[0].deadline) > MAX_DEADLINE_SPREAD_MS)) {
-      this.seal();
-    }
-    this.#commands.push(command);
-    this.#waiters.push(waiter);
-    this.#bytes += bytes;
-  }
-
-  /** Ends the run and emits it as one entry. If that fails, each command is emitted or rejected on its own. */
-  seal(): void {
-    if (this.isEmpty) return;
-    const { emit, encode, merging } = this.#parts;
-    const commands = this.#commands.filter((_, i) => this.#waiters[i].waits);
-    const waiters = this.#waiters.filter(({ waits }) => waits);
-    this.#commands = [];
-    this.#waiters = [];
-    this.#bytes = 0;
-    if (commands.length > 1) {
-      const merged = E.flattenW(E.tryCatch(() => encode(merging.merge(commands)), reasonOf));
-      if (E.isRight(merged)) {
-        return emit(
-          merged.right,
-          new MergedWaiter(waiters, (reply) => merging.split(reply, commands)),
-        );
-      }
-    }
-    commands.forEach((command, i) => {
-      const encoded = encode(command);
-      if (E.isLeft(encoded)) waiters[i].reject(encoded.left);
-      else emit(encoded.right, waiters[i]);
-    });
-  }
-}
-
-/** Distributes the outcome of a merged entry to its clients. */
-class MergedWaiter<Reply> implements OutcomeWaiter<Reply> {
-  readonly deadline: number;
-  readonly #waiters: readonly OutcomeWaiter<Reply>[];
-  readonly #split: (reply: Reply) => readonly Reply[];
-
-  constructor(waiters: readonly OutcomeWaiter<Reply>[], split: (reply: Reply) => readonly Reply[]) {
-    this.deadline = waiters[0].deadline;
-    this.#waiters = waiters;
-    this.#split = split;
-  }
-
-  get waits(): boolean {
-    return this.#waiters.some(({ waits }) => waits);
-  }
-
-  resolve(outcome: EntryOutcome<Reply>): void {
-    if (outcome.type !== "Replied") return this.#waiters.forEach((waiter) => waiter.resolve(outcome));
-    try {
-      const replies = this.#split(outcome.reply);
-      if (replies.length !== this.#waiters.length) {
-        throw new Error(`it must return ${this.#waiters.length} replies, got ${replies.length}.`);
-      }
-      this.#waiters.forEach((waiter, i) => waiter.resolve({ type: "Replied", reply: replies[i] }));
-    } catch (error) {
-      this.reject({
-        type: "Unknown",
-        message: `The command was applied, but \`merging.split\` failed: ${reasonOf(error)}`,
-      });
-    }
-  }
-
-  reject(error: ProposeError): void {
-    for (const waiter of this.#waiters) waiter.reject(error);
-  }
-}
-
-// ---- Undecodable commands ----
-// Keeps undecodable commands out of the log. Such an entry would stop every node, again after each restart, so commands
-// are decoded once before they are proposed.
-
-/** Encodes `command` and checks that it decodes. Returns the codec's error otherwise. */
-function encodeAndVerify<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
-  try {
-    const bytes = codec.encode(command);
-    if (!isInstance(bytes, Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
-    if (codec.readsWhatItWrites) return E.right(bytes);
-    const readBack = codec.decode(bytes);
-    return E.isLeft(readBack) ? readBack : E.right(bytes);
-  } catch (error) {
-    return E.left(reasonOf(error));
-  }
-}
-
-/**
- * Replaces an undecodable forwarded command with an empty entry, so that the rest of its batch keeps the positions that
- * the follower expects.
- */
-export function emptyIfUndecodable<Command>(codec: Codec<Command>, forwarded: Proposal): Proposal {
-  if (codec.readsWhatItWrites) return forwarded;
-  const envelope = decodeEnvelope(forwarded.data);
-  if (E.isLeft(envelope) || !("command" in envelope.right)) return forwarded;
-  return isDecodable(codec, envelope.right.command) ? forwarded : EMPTY_PROPOSAL;
-}
-
-function isDecodable<Command>(codec: Codec<Command>, command: Bytes): boolean {
-  try {
-    return E.isRight(codec.decode(command));
-  } catch {
-    return false;
-  }
 }

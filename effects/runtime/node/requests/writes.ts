@@ -25,28 +25,29 @@ import {
   proposal,
 } from "../../../../core/entry.ts";
 import { decideWaits } from "../../../../core/writes/waiting.ts";
-import type { Cancel, Clock } from "../../../base/clock/clock.ts";
 import { entryTagger } from "../../session/envelope.ts";
 import type { ClusterGuard } from "../peers/admission.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
 import type { DiskWatch } from "../replica/disk_space.ts";
 import type { HeldReplies } from "../replica/reply_check.ts";
-import { type AppendResult, type Engine, leaderOf, type NodeContext } from "../state/engine.ts";
+import { type AppendResult, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
 import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../../machine/values/format.ts";
-import { supports } from "../state/cluster_record.ts";
+import { supports } from "../state/cluster_versions.ts";
 import { AppendedProposals } from "./appended_proposals.ts";
 import { type Batch, type Forward, ForwardedProposals } from "./forwarded_proposals.ts";
 import { commandIn } from "./change_history.ts";
 import { switchesIn } from "../state/switch_entries.ts";
 import type { Requests } from "./requests.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
-import type { Stamping } from "./time.ts";
-import { emptyIfUndecodable, LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
+import type { Stamping } from "./stamping.ts";
+import { LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
+import { emptyIfUndecodable } from "./undecodable_commands.ts";
+import { BatchWindow } from "./batch_window.ts";
 
 interface WritesParts<Command, Reply> extends NodeContext {
   readonly releases: { holdsCommands(): boolean } | undefined;
@@ -458,46 +459,3 @@ const RETRYABLE: ReadonlySet<WhyRejected> = new Set([
   "NotAMember",
   "Replaced",
 ]);
-
-// ---- Batch window ----
-// Decides when a leader starts its next batch. Every batch costs each node an fsync and several messages, so the next
-// one accumulates until the previous one has committed.
-
-/** Batches overlap if a commit takes longer, so that a slow network or disk delays a write by at most this much. */
-const MAX_WAIT_MS = 5;
-
-class BatchWindow {
-  readonly #engine: Pick<Engine, "node" | "wake">;
-  readonly #clock: Pick<Clock, "after" | "now">;
-  /** The last index and the end of the wait for the previous batch. */
-  #previous = { index: 0, until: 0 };
-  #cancelTimer: Cancel | null = null;
-
-  constructor(engine: Pick<Engine, "node" | "wake">, clock: Pick<Clock, "after" | "now">) {
-    this.#engine = engine;
-    this.#clock = clock;
-  }
-
-  /** Call when the leader has appended a batch. */
-  appended(): void {
-    this.stop();
-    this.#previous = { index: this.#engine.node.log.last.index, until: this.#clock.now() + MAX_WAIT_MS };
-  }
-
-  /** Whether the next batch must wait. If so, the engine is woken when the wait times out. */
-  isClosed(): boolean {
-    const { index, until } = this.#previous;
-    const remainingMs = this.#engine.node.commit < index ? until - this.#clock.now() : 0;
-    if (remainingMs <= 0) return false;
-    this.#cancelTimer ??= this.#clock.after(remainingMs, () => {
-      this.#previous.until = 0;
-      this.#engine.wake();
-    });
-    return true;
-  }
-
-  stop(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
-  }
-}

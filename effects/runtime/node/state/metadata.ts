@@ -1,36 +1,15 @@
 // A node's durable, unreplicated knowledge of itself and its peers. Admission depends on it before the log has been
 // replayed, so it is stored beside the log, as one JSON row in the storage's peer table.
-import * as E from "fp-ts/lib/Either.js";
-import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
-import { createHash } from "node:crypto";
 import type { NodeId } from "../../../../core/entry.ts";
-import {
-  type Handshake,
-  type KnownPeer,
-  knownPeer,
-  type Profile,
-  type Remembered,
-} from "../../../../core/forming/handshake.ts";
-import type { Roster } from "../../../../core/forming/probe.ts";
+import { type KnownPeer, knownPeer, type Remembered } from "../../../../core/forming/handshake.ts";
 import type { GaveWay, Stored } from "../../../../core/forming/state.ts";
 import { Problem } from "../../../base/problem.ts";
-import { type Random, randomName } from "../../../base/random/random.ts";
-import type { Address, Found, Identity, Incarnation, OpenStorage } from "../../storage/storage.ts";
-import type { PeerIdentity } from "../../transport/transport.ts";
-import {
-  BASE_VERSION,
-  byNode,
-  type ClusterRecord,
-  EMPTY_RECORD,
-  legacyStartCount,
-  LINEAGE,
-  MIN_PEER_VERSION,
-  NATURAL,
-  parseJson,
-  readLegacyMetadata,
-} from "./cluster_record.ts";
+import type { Address, Found, Incarnation, OpenStorage } from "../../storage/storage.ts";
+import { type ClusterRecord, EMPTY_RECORD } from "./cluster_record.ts";
+import { legacyStartCount, readLegacyMetadata } from "./legacy_records.ts";
+import { byNode, LINEAGE, NATURAL, parseJson } from "./record_codec.ts";
 
 /** The metadata of one data directory. */
 export interface NodeMetadata extends Remembered, Pick<Stored, "minTerm" | "unconfirmed"> {
@@ -247,105 +226,4 @@ export function withRecord(metadata: NodeMetadata, record: ClusterRecord, applie
     appVersion: Math.max(metadata.appVersion, record.appVersion),
     peers,
   };
-}
-
-// ---- Profiles ----
-// The profile: the state that a node reports to a peer in each handshake, and again when it changes. It travels as JSON,
-// so transports need not understand it and later versions can add fields.
-
-/** A peer's handshake in decoded form. */
-export type Peer = Omit<PeerIdentity, "profile"> & Handshake;
-
-const IDS = t.readonlyArray(NATURAL);
-
-export const ROSTER: t.Type<Roster, unknown> = t.type({ from: NATURAL, voters: IDS, members: IDS, highestId: NATURAL });
-
-const PRESENCE = t.intersection([
-  t.type({ isYoung: t.boolean, isLeaving: t.boolean, dead: IDS }),
-  t.partial({ isLongRunning: t.boolean }),
-]);
-
-const MACHINE = t.intersection([
-  t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }),
-  t.partial({ failedAt: NATURAL, hasPassed: t.boolean, trial: t.type({ index: NATURAL, time: t.number }) }),
-]);
-
-const PROFILE: t.Type<Profile, unknown> = t.intersection([
-  t.type({
-    version: NATURAL,
-    appVersion: NATURAL,
-    lineage: LINEAGE,
-    identifiedAt: NATURAL,
-    applied: NATURAL,
-    isEmpty: t.boolean,
-    isRecorded: t.boolean,
-    rolledBack: t.boolean,
-    starts: NATURAL,
-    startTokens: t.readonlyArray(t.string),
-    refusedToken: t.union([t.string, t.null]),
-    recipientRemoved: t.boolean,
-    foundedAt: t.number,
-    term: NATURAL,
-    cluster: t.string,
-  }),
-  t.partial({ ephemeralExpect: NATURAL }),
-  t.partial({ presence: PRESENCE, roster: ROSTER, missesFounders: t.boolean, hasMarks: t.boolean }),
-  t.partial({ machine: MACHINE }),
-]);
-
-/** Decodes a peer's profile. Returns undefined if it is malformed. */
-export function decodePeer({ profile: json, ...peer }: PeerIdentity): Peer | undefined {
-  const profile = json === undefined ? undefined : parseJson(PROFILE, json);
-  if (profile !== undefined) return { ...peer, profile, version: profile.version, starts: profile.starts };
-  // The profile of an old release lacks fields. Admission refuses such a peer as outdated, and says what to do.
-  const version = json === undefined ? BASE_VERSION : parseJson(t.type({ version: NATURAL }), json)?.version;
-  return version !== undefined && version < MIN_PEER_VERSION ? { ...peer, version, starts: 0 } : undefined;
-}
-
-// ---- Identity ----
-// Creates a node's identity, or checks its settings against the stored one.
-
-/** The identity that a node's settings claim. */
-export interface Claim {
-  readonly id: NodeId;
-  /** The initial members of the cluster. */
-  readonly members: ReadonlyMap<NodeId, Address>;
-  /** Whether the node joins later instead of being an initial member. */
-  readonly join: boolean;
-}
-
-/** The cluster name: a hash of the initial members, as 16 hex digits. The unique id is in the cluster record. */
-export function clusterOf(members: ReadonlyMap<NodeId, Address>): string {
-  const list = [...members].sort(([a], [b]) => a - b).map(([id, address]) => `${id}=${address}`).join(",");
-  return createHash("sha256").update(`raftfold cluster ${list}`).digest("hex").slice(0, 16);
-}
-
-/** Returns the stored identity, a new one for an empty data directory, or an error message on the left. */
-export function identify(claim: Claim, found: Found, random: Random): Either<string, Identity> {
-  const { id, join, members } = claim;
-  if (members.size === 0) return E.left("Cannot start: `cluster` must list at least one initial member.");
-  if (O.isSome(found.identity)) return checkStored(claim, found.identity.value);
-  if (join && members.has(id)) {
-    return E.left(`Cannot join as node ${id}: it is an initial member. Start it without join.`);
-  }
-  if (!join && !members.has(id)) {
-    return E.left(
-      `Cannot start node ${id}: it is not an initial member. Start it with join, and add it to the cluster.`,
-    );
-  }
-  // Peers that have seen this directory ask for its id must recognize it as a member.
-  const incarnation = loadMetadata(found).incarnation ?? randomName(random);
-  return E.right({ cluster: clusterOf(members), id, incarnation, members });
-}
-
-/** After the first start, the settings must match the stored identity. */
-function checkStored({ id, members }: Claim, stored: Identity): Either<string, Identity> {
-  if (stored.id !== id) return E.left(`Cannot start node ${id}: the data directory belongs to node ${stored.id}.`);
-  if (stored.cluster === clusterOf(members)) return E.right(stored);
-  const list = [...stored.members].map(([id, address]) => `${id}=${address}`).join(",");
-  return E.left(
-    `Cannot start node ${id}: the data directory belongs to the cluster that began with ${list}. ` +
-      "Pass these initial members as the cluster. Later membership and address changes are stored in the log. " +
-      "To start a new cluster without this data, as in development, use another data directory or delete this one.",
-  );
 }

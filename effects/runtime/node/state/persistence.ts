@@ -8,7 +8,7 @@ import type { Persist } from "../../../../core/outbox.ts";
 import { THRESHOLDS } from "../../findings/thresholds.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Engine, NodeContext } from "./engine.ts";
-import { hiddenBlockMs, type PauseDetector } from "./ticker.ts";
+import { hiddenBlockMs, type PauseDetector } from "./pause_detector.ts";
 
 interface PersistenceParts extends NodeContext {
   /** Its clock excludes process pauses, so that they are not blamed on the disk. */

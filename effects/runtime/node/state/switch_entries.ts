@@ -4,7 +4,8 @@ import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import type { TableLimits } from "../../session/sessions.ts";
-import { type MachineSwitch, type RecordUpdate, recordUpdateIn } from "./cluster_record.ts";
+import type { MachineSwitch, RecordUpdate } from "./cluster_record.ts";
+import { recordUpdateIn } from "./record_codec.ts";
 
 export function switchIn(entry: Entry): MachineSwitch | undefined {
   return updateIn(entry).machineSwitch;

@@ -1,14 +1,11 @@
 import { assertEquals, assertGreater, assertMatch, assertRejects } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
-import {
-  firstTermOfEpoch,
-  memberChange,
-  readLegacyMetadata,
-  recordUpdateIn,
-  SUPPORTED_VERSION,
-} from "../../../../effects/runtime/node/state/cluster_record.ts";
-import { decodePeer } from "../../../../effects/runtime/node/state/metadata.ts";
+import { firstTermOfEpoch } from "../../../../effects/runtime/node/state/cluster_record.ts";
+import { readLegacyMetadata } from "../../../../effects/runtime/node/state/legacy_records.ts";
+import { memberChange, recordUpdateIn } from "../../../../effects/runtime/node/state/record_codec.ts";
+import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_versions.ts";
+import { decodePeer } from "../../../../effects/runtime/node/state/profile.ts";
 import { StartFailure } from "../../../../effects/runtime/node/contract/failures.ts";
 import { writeAddresses } from "../../../../effects/wire/configuration.ts";
 import { Writer } from "../../../../effects/wire/writer.ts";

@@ -9,12 +9,12 @@ import { seededRandom, StartFailure } from "../../../../effects/mod.ts";
 import { NodeView, type NodeViewParts } from "../../../../effects/runtime/node/forming/node_view.ts";
 import { reportOpened } from "../../../../effects/runtime/node/forming/start_over.ts";
 import { LocalState } from "../../../../effects/runtime/node/peers/local_state.ts";
+import { EMPTY_RECORD } from "../../../../effects/runtime/node/state/cluster_record.ts";
 import {
-  EMPTY_RECORD,
   FEATURE_VERSIONS,
   MIN_PEER_VERSION,
   SUPPORTED_VERSION,
-} from "../../../../effects/runtime/node/state/cluster_record.ts";
+} from "../../../../effects/runtime/node/state/cluster_versions.ts";
 import {
   encodeMetadata,
   loadMetadata,

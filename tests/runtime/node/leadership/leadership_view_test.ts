@@ -6,7 +6,7 @@ import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import { Leadership } from "../../../../effects/runtime/node/leadership/leadership.ts";
 import { connectedMembers, leadershipView } from "../../../../effects/runtime/node/leadership/leadership_view.ts";
-import { TIE_BREAKER_APP_VERSION } from "../../../../effects/runtime/node/state/cluster_record.ts";
+import { TIE_BREAKER_APP_VERSION } from "../../../../effects/runtime/node/state/cluster_versions.ts";
 import { START, successor, table, TIMING, viewOf, WITH_LEARNERS } from "../../../core/leadership/views.ts";
 import { entry, follower, leader, peer } from "../../../core/nodes.ts";
 

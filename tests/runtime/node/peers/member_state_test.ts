@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
 import { Log } from "../../../../core/log.ts";
-import { clusterOf, identify } from "../../../../effects/runtime/node/state/metadata.ts";
+import { clusterOf, identify } from "../../../../effects/runtime/node/state/identity.ts";
 import { chunksOf, decodeRecords, SystemState } from "../../../../effects/runtime/node/state/system_state.ts";
 import { seededRandom } from "../../../../effects/base/random/random.ts";
 import type { Found } from "../../../../effects/runtime/storage/storage.ts";

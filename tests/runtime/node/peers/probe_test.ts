@@ -3,7 +3,7 @@ import { describe, it } from "@std/testing/bdd";
 import { spy } from "@std/testing/mock";
 import { NO_BYTES } from "../../../../core/entry.ts";
 import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_codec.ts";
-import { Arrivals } from "../../../../effects/runtime/session/log_time.ts";
+import { Arrivals } from "../../../../effects/runtime/session/arrivals.ts";
 import type { TransportHandler } from "../../../../effects/runtime/transport/transport.ts";
 import { right } from "../../../support/either.ts";
 import { withCluster } from "../cluster.ts";

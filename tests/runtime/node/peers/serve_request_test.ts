@@ -4,7 +4,7 @@ import * as O from "fp-ts/lib/Option.js";
 import * as t from "io-ts";
 import { proposal } from "../../../../core/entry.ts";
 import { decodeResponse, encodeRequest } from "../../../../effects/runtime/node/peers/peer_codec.ts";
-import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_record.ts";
+import { SUPPORTED_VERSION } from "../../../../effects/runtime/node/state/cluster_versions.ts";
 import { jsonCodec } from "../../../../effects/machine/json_codec.ts";
 import type { Profile } from "../../../../core/forming/handshake.ts";
 import { systemRandom } from "../../../../effects/base/random/random.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertGreater, assertLess } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { majorityDate } from "../../../../effects/runtime/node/requests/time.ts";
+import { majorityDate } from "../../../../effects/runtime/node/requests/cluster_clock.ts";
 import type { Batch } from "../../../../effects/machine/state_machine.ts";
 import { LogTime } from "../../../../effects/runtime/session/log_time.ts";
 import { right } from "../../../support/either.ts";

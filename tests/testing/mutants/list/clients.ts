@@ -132,7 +132,7 @@ export const CLIENTS: readonly Mutant[] = [
     find: "Math.max(this.#now, time);",
     replace: "time;",
     also: [{
-      file: "effects/runtime/node/requests/time.ts",
+      file: "effects/runtime/node/requests/cluster_clock.ts",
       find: "Math.max(date, previous + elapsedMs * SLEW_RATE)",
       replace: "date",
     }],

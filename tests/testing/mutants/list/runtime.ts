@@ -338,7 +338,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "log-time-from-one-clock",
     area: "shell",
-    file: "effects/runtime/node/requests/time.ts",
+    file: "effects/runtime/node/requests/cluster_clock.ts",
     find: "return Math.floor(date);",
     replace: "return instant.date;",
     description: "Log time follows the leader's clock alone, so one wrong clock expires keys early.",
@@ -349,7 +349,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "reads-expired-keys",
     area: "shell",
-    file: "effects/runtime/node/requests/time.ts",
+    file: "effects/runtime/node/requests/expiry_barrier.ts",
     find: "if (machine.due === undefined) return 0;",
     replace: "if (machine.due !== null) return 0;",
     description: "Linearizable reads do not wait for keys that expired during an outage.",

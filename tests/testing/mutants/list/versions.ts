@@ -8,7 +8,7 @@ export const VERSIONS: readonly Mutant[] = [
     name: "version-of-the-newest-member",
     area: "shell",
     description: "The cluster version rises although a member lacks it, so that member is locked out.",
-    file: "effects/runtime/node/state/cluster_record.ts",
+    file: "effects/runtime/node/state/planned_update.ts",
     find: "Math.min(...members.map((member) => member.version))",
     replace: "Math.max(...members.map((member) => member.version))",
     detector: { by: "tests", file, filter: "waits for the last old member" },
