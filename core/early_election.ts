@@ -118,8 +118,8 @@ export function isRival(node: Node, request: RequestPreVote): node is PreCandida
 export function outranks(node: Node, { from, last }: RequestPreVote): boolean {
   if (last.index !== node.log.last.index || last.term !== node.log.last.term) return false;
   const theirs = node.election.peers.find(({ peer }) => peer === from)?.priority ?? 0;
-  const lead = isFirstRound(node) ? claimedPriority(node) - theirs : 0;
-  return lead === 0 ? node.id < from : lead > 0;
+  const advantage = isFirstRound(node) ? claimedPriority(node) - theirs : 0;
+  return advantage === 0 ? node.id < from : advantage > 0;
 }
 
 /** Whether a pre-candidate that has a majority still waits for the support of a connected voter. */

@@ -1,4 +1,7 @@
 // Stores a node's writes in one file. A write is appended to it, unless it has a snapshot and so replaces the file.
+//
+// A snapshot is written to `PATH.new`, which is then renamed to `PATH`. A new file cannot inherit a group or an ACL. If the
+// old one grants such access, it is kept under a second link, gets the snapshot too, and is renamed back to `PATH`.
 import { formatValue } from "../../../core/arguments/format_value.ts";
 import type { Bytes } from "../../../core/entry.ts";
 import { O } from "../../../core/fp_ts.ts";

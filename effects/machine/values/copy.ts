@@ -71,6 +71,7 @@ interface Unfinished {
   readonly copy: object;
   /** Null for an instance. */
   readonly kind: Kind | null;
+  /** The result of `keysOf`, which is null for an array without holes and named fields. */
   readonly keys: readonly string[] | null;
 }
 

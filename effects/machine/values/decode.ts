@@ -149,6 +149,7 @@ class Unpacker {
     return object;
   }
 
+  /** Adds the members from `packed[from]` on. A later line can continue a collection in this way. */
   #addMembers(target: object, packed: readonly unknown[], from: number, depth: number): void {
     let at = from;
     const next = (): unknown => this.#unpack(packed[at++], depth);

@@ -38,6 +38,7 @@ export function findUnkept(subject: Subject, root: unknown): string | null {
 /** Like `findUnkept`, in steps. `root` may change between them, and the search may then miss what has moved. */
 export function* searchUnkept(subject: Subject, root: unknown): Generator<void, string | null> {
   const seen = new ObjectMap<true>();
+  // The stack is the path to the current value. Its first item only wraps the root, so `pathOf` gets the rest.
   const stack = [new Members([root], "Array")];
   for (let steps = 1; stack.length > 0; steps++) {
     if (steps % VALUES_PER_STEP === 0) yield;
@@ -47,7 +48,8 @@ export function* searchUnkept(subject: Subject, root: unknown): Generator<void, 
       continue;
     }
     const value = parent.next();
-    if (Object(value) !== value && typeof value !== "symbol") continue;
+    const isKeptPrimitive = Object(value) !== value && typeof value !== "symbol";
+    if (isKeptPrimitive) continue;
     const object = value as object;
     const kind = typeof value === "object" ? kindOf(object) : null;
     if (kind === null) return `${pathOf(subject, stack.slice(1))} is ${describeKind(value)}`;
@@ -79,8 +81,11 @@ function* searchAccessor(object: object, keys: readonly string[]): Generator<voi
 /** Whether the shortest path to some object in `root` has more than `levels` steps. */
 export function isDeeperThan(levels: number, root: unknown): boolean {
   const seen = new Set<unknown>();
-  const isNewObject = (value: unknown): value is object =>
-    typeof value === "object" && value !== null && seen.size < seen.add(value).size;
+  const isNewObject = (value: unknown): value is object => {
+    if (typeof value !== "object" || value === null || seen.has(value)) return false;
+    seen.add(value);
+    return true;
+  };
   let objects = [root].filter(isNewObject);
   for (let level = 0; level < levels && objects.length > 0; level++) {
     objects = objects.flatMap((object) => {

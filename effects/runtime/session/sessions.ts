@@ -2,19 +2,17 @@
 // replica evicts the same sessions at the same index. An idempotency key is stored as a session with one command.
 //
 // Evicting a key would let a retry apply twice, so nothing is evicted within the retention period. Before the log has
-// time (`log_time.ts`), only the entry and session counts apply.
+// time (`log_time.ts`), only the entry and session counts apply. An *age* is a reading of `LogTime.age`, which follows
+// log time, but makes no large jumps.
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
-import { Reader } from "../../wire/reader.ts";
-import { Slab } from "../../wire/slab.ts";
-import { Writer } from "../../wire/writer.ts";
 import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
 import type { Retention } from "./stamp.ts";
 import type { SystemRecord } from "../../machine/system_record.ts";
-
-export type { CachedReply };
+import { type CachedReply, decodeSession, encodeSession, type StoredSession } from "./stored_session.ts";
+import { ReplyBudget } from "./reply_budget.ts";
 
 /** When sessions and idempotency keys expire. The leader's values apply, because it writes them to the log. */
 export interface SessionLimits {
@@ -104,6 +102,7 @@ export class Sessions {
   limits: TableLimits;
   readonly #time: LogTime;
   readonly #sessions = new Map<string, StoredSession>();
+  /** The names of the sessions that were stored or deleted since `changes` was last called. */
   readonly #changed = new Set<string>();
   #replies = new ReplyBudget();
   /** The session that was stored last, unless its replies have been measured since. */
@@ -153,14 +152,15 @@ export class Sessions {
     }
   }
 
+  /** Deletes the least recently used sessions while they exceed a limit, and are older than the retention period. */
   #evict(index: number): void {
     let evicted = 0;
     for (const [name, session] of this.#sessions) {
-      const idle = session.used + this.limits.entries < index;
-      if (!idle && this.#sessions.size <= this.limits.sessions) return;
-      if (this.#time.now > 0) {
-        if (!this.#time.isOld(session.time) || ++evicted > MAX_EVICTIONS_PER_ENTRY) return;
-      }
+      const isIdle = session.used + this.limits.entries < index;
+      if (!isIdle && this.#sessions.size <= this.limits.sessions) return;
+      const hasLogTime = this.#time.now > 0;
+      if (hasLogTime && (!this.#time.isOld(session.time) || evicted === MAX_EVICTIONS_PER_ENTRY)) return;
+      evicted++;
       this.#forgottenAge = Math.max(this.#forgottenAge, session.time);
       this.#delete(name);
     }
@@ -277,12 +277,14 @@ export class Sessions {
   #mayHaveForgotten(arrival: Arrival, index: number): boolean {
     const since = this.#time.unretainedAge(arrival.time);
     if (since === null) return false;
+    // Nothing was evicted if the table stays within its limits even with one more session for each entry since the arrival.
     const maxSizeSince = this.#sessions.size + index - arrival.index;
     if (maxSizeSince <= Math.min(this.limits.sessions, this.limits.entries)) return false;
     const [oldest] = this.#sessions.values(); // Nothing that was used after it has been evicted.
     return oldest === undefined || oldest.time >= since;
   }
 
+  /** Applies a command only at the first use of its sequence number. */
   #once(name: string, session: StoredSession, sequence: number, command: Bytes): Verdict {
     if (sequence <= session.acknowledged) return { type: "AlreadyAcknowledged" };
     const known = session.replies.get(sequence);
@@ -339,97 +341,4 @@ function acknowledgeOldest(session: StoredSession): void {
 /** A 48-bit hash, never 0. */
 function digestOf(command: Bytes): number {
   return createHash("sha256").update(command).digest().readUIntBE(0, 6) || 1;
-}
-
-// ---- Reply budget ----
-// Tracks the total size of cached replies, so that the oldest can be dropped without scanning the session table.
-
-class ReplyBudget {
-  /** Sessions with cached replies, least recently used first. */
-  readonly #measured = new Map<string, { readonly session: StoredSession; readonly bytes: number }>();
-  /** Sessions used since the last `takeExcess`. Their replies are filled in after use, so they are measured later. */
-  readonly #unmeasured = new Map<string, StoredSession>();
-  #totalBytes = 0;
-
-  used(name: string, session: StoredSession): void {
-    this.delete(name);
-    this.#unmeasured.set(name, session);
-  }
-
-  delete(name: string): void {
-    this.#totalBytes -= this.#measured.get(name)?.bytes ?? 0;
-    this.#measured.delete(name);
-    this.#unmeasured.delete(name);
-  }
-
-  /** Removes and returns the least recently used sessions until the replies of the rest fit into `maxBytes`. */
-  takeExcess(maxBytes: number): readonly (readonly [string, StoredSession])[] {
-    for (const [name, session] of this.#unmeasured) {
-      let bytes = 0;
-      for (const { reply } of session.replies.values()) bytes += reply.length;
-      if (bytes > 0) this.#measured.set(name, { session, bytes });
-      this.#totalBytes += bytes;
-    }
-    this.#unmeasured.clear();
-    const excess: [string, StoredSession][] = [];
-    for (const [name, { session }] of this.#measured) {
-      if (this.#totalBytes <= maxBytes) break;
-      this.delete(name);
-      excess.push([name, session]);
-    }
-    return excess;
-  }
-}
-
-interface CachedReply {
-  readonly name: string;
-  readonly sequence: number;
-  /** The encoded reply, once there is one. */
-  reply: Bytes;
-}
-
-interface StoredSession {
-  /** The index of the last entry that used the session. */
-  used: number;
-  /** `LogTime.age` at that entry. */
-  time: number;
-  /** A hash of a key's command. It is 0 for sessions, and for keys stored by older releases. */
-  readonly digest: number;
-  acknowledged: number;
-  readonly replies: Map<number, CachedReply>;
-}
-
-/** Shared, to avoid an allocation per session. */
-const WRITER = new Writer();
-const SLAB = new Slab();
-
-/** `time` and `digest` are optional trailing fields, which older releases ignore. */
-function encodeSession({ used, time, digest, acknowledged, replies }: StoredSession): Bytes {
-  const writer = WRITER;
-  writer.reset();
-  writer.varint(used);
-  writer.varint(acknowledged);
-  writer.varint(replies.size);
-  for (const { sequence, reply } of replies.values()) {
-    writer.varint(sequence);
-    writer.bytes(reply);
-  }
-  if (time > 0 || digest > 0) writer.varint(time);
-  if (digest > 0) writer.varint(digest);
-  return SLAB.copy(writer.view());
-}
-
-function decodeSession(name: string, value: Bytes): StoredSession {
-  const reader = new Reader(value);
-  const used = reader.varint();
-  const acknowledged = reader.varint();
-  const count = reader.varint();
-  const replies = new Map<number, CachedReply>();
-  for (let i = 0; i < count; i++) {
-    const sequence = reader.varint();
-    replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });
-  }
-  const time = reader.rest > 0 ? reader.varint() : 0;
-  const digest = reader.rest > 0 ? reader.varint() : 0;
-  return { used, time, digest, acknowledged, replies };
 }

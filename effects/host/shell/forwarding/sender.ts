@@ -61,6 +61,7 @@ export class ForwardingSender {
     while (true) yield "proposals settled"; // the reducer's effects end the requests
   }
 
+  /** Reads locally while this node leads, and otherwise asks the leader for an index. A new leader starts it over. */
   *read(batch: Batch): Procedure<unknown> {
     const driver = this.#driver;
     while (true) {
@@ -136,7 +137,8 @@ export class ForwardingSender {
     const { view } = this.#driver;
     if (!mayPropose(this.#state, view, batch.ticket)) return false;
     refuseUnreadable(this.#driver, batch);
-    if (typeof routeOf(view, this.#state) === "number") this.#shedder.prepare(batch);
+    const isForwarded = typeof routeOf(view, this.#state) === "number"; // the route is then the leader's id
+    if (isForwarded) this.#shedder.prepare(batch);
     if (batch.requests.size === 0) return true;
     batch.phase = "submitted";
     const commands = this.#register(batch).requests.map(({ data }) => data);
@@ -152,6 +154,7 @@ export class ForwardingSender {
     return yield* answerReads(this.#driver, batch);
   }
 
+  /** Links the batch to its ticket, so that effects find it, and tells the reducer when its last request has ended. */
   #register(batch: Batch): Submission {
     const submission: Submission = { batch, requests: [...batch.requests] };
     this.#submissions.set(batch.ticket, submission);

@@ -1,0 +1,64 @@
+// A session or an idempotency key in the session table, and its form in a snapshot.
+//
+// ```text
+// used · acknowledged · number of replies · (sequence · reply)… · time? · digest?
+// ```
+import type { Bytes } from "../../../core/entry.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Slab } from "../../wire/slab.ts";
+import { Writer } from "../../wire/writer.ts";
+
+/** The reply to the command with the number `sequence`, in the session with this `name`. */
+export interface CachedReply {
+  readonly name: string;
+  readonly sequence: number;
+  /** The encoded reply, once there is one. */
+  reply: Bytes;
+}
+
+export interface StoredSession {
+  /** The index of the last entry that used the session. */
+  used: number;
+  /** `LogTime.age` at that entry. */
+  time: number;
+  /** A hash of a key's command. It is 0 for sessions, and for keys stored by older releases. */
+  readonly digest: number;
+  /** The client has the replies up to this sequence number, so they are no longer cached. */
+  acknowledged: number;
+  readonly replies: Map<number, CachedReply>;
+}
+
+/** Shared, to avoid an allocation per session. */
+const WRITER = new Writer();
+const SLAB = new Slab();
+
+/** `time` and `digest` are optional trailing fields, which older releases ignore. */
+export function encodeSession({ used, time, digest, acknowledged, replies }: StoredSession): Bytes {
+  const writer = WRITER;
+  writer.reset();
+  writer.varint(used);
+  writer.varint(acknowledged);
+  writer.varint(replies.size);
+  for (const { sequence, reply } of replies.values()) {
+    writer.varint(sequence);
+    writer.bytes(reply);
+  }
+  if (time > 0 || digest > 0) writer.varint(time);
+  if (digest > 0) writer.varint(digest);
+  return SLAB.copy(writer.view());
+}
+
+export function decodeSession(name: string, value: Bytes): StoredSession {
+  const reader = new Reader(value);
+  const used = reader.varint();
+  const acknowledged = reader.varint();
+  const count = reader.varint();
+  const replies = new Map<number, CachedReply>();
+  for (let i = 0; i < count; i++) {
+    const sequence = reader.varint();
+    replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });
+  }
+  const time = reader.rest > 0 ? reader.varint() : 0;
+  const digest = reader.rest > 0 ? reader.varint() : 0;
+  return { used, time, digest, acknowledged, replies };
+}
