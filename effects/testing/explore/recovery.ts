@@ -1,19 +1,15 @@
-// A liveness check: from any state, after dropping all messages, the cluster must serve again. It is checked with every
-// node running, and with each set of nodes that stays down while the others are a quorum.
+// A liveness check: from any explored state, after all messages are dropped, the cluster must serve again. It is checked
+// with every node running, and with each set of nodes that stays down while the others are a quorum.
 //
-// The bounded search runs out of terms, so this check runs one fixed schedule instead: nodes that hear no leader
-// campaign in turn, most up-to-date log first, and messages arrive in order. The property tests check the same with real
-// timeouts. The hosts do only what the contract in docs/reference/reducer.md requires.
+// To serve means: without any further request, a leader brings every healthy member up to date, answers its pending reads
+// and finishes its membership change. Every healthy member then serves a read and applies a write.
 //
-// Corrupt nodes stay corrupt, and lost entries stay lost. Raft then needs a quorum of intact voters, and no more.
+// The bounded search runs out of terms, so this check runs one fixed schedule instead. Each node that hears no leader gets
+// three turns to campaign, most up-to-date log first, and messages arrive in order. The hosts do only what the contract in
+// docs/reference/reducer.md requires. Corrupt nodes stay corrupt, and lost entries stay lost. Membership changes are live
+// only with the option `exchangeCommit` (docs/reference/reducer.md#membership-changes).
 //
-// Each node that hears no leader gets three turns to campaign.
-//
-// Without any further request, a leader must bring every healthy member up to date, answer its pending reads and finish
-// its membership change. Every healthy member must then serve a read and apply a write.
-//
-// `tests/core/properties/progress.ts` checks this from the last state of each random schedule. Membership changes are
-// live only with the option `exchangeCommit` (docs/reference/reducer.md#membership-changes).
+// `tests/core/properties/progress.ts` checks the same with real timeouts, from the last state of each random schedule.
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../core/campaign.ts";
 import { isVoter } from "../../../core/configuration.ts";
@@ -92,6 +88,7 @@ export class RecoveryCheck {
   readonly #served = new Map<string, string | null>();
   /** The search passes the same few hosts in many combinations, and computing a host's key is slow. */
   readonly #hostNumbers = new Map<Host, number>();
+  /** The state of the schedule: each node's host and the messages in flight, as their numbers in `#transitions`. */
   #hosts: number[] = [];
   #inFlight: number[] = [];
   #answeredReads = 0;
@@ -147,8 +144,11 @@ export class RecoveryCheck {
       const { id } = this.#running().sort((a, b) => logRank(b) - logRank(a) || a.id - b.id)[attempt % count];
       const highest = Math.max(...this.#running().map(({ term }) => term));
       // The node campaigns until it reaches a term in which nobody can have voted yet, or stops advancing.
-      for (let before = -1; why !== null && before < this.#node(id).term && this.#node(id).term <= highest;) {
-        before = this.#node(id).term;
+      let termBefore = -1;
+      while (why !== null) {
+        const { term } = this.#node(id);
+        if (term <= termBefore || term > highest) break;
+        termBefore = term;
         this.#campaign(id);
         why = this.#whyNoService();
       }
@@ -161,10 +161,17 @@ export class RecoveryCheck {
     const running = this.#running();
     const silent = running.filter((node) => !running.some((leader) => hears(node, leader))).map(({ id }) => id);
     for (const other of silent) {
-      while (isPromised(this.#node(other)) && this.#applyInput(other, this.#inputId(INPUTS.time)));
+      this.#outwaitPromise(other);
       this.#run(other, INPUTS.idle);
     }
     if (silent.includes(id)) this.#run(id, INPUTS.timeout);
+  }
+
+  /** Lets time pass until the node's promise to a leaseholder has expired, or time changes nothing more. */
+  #outwaitPromise(id: NodeId): void {
+    while (isPromised(this.#node(id))) {
+      if (!this.#applyInput(id, this.#inputId(INPUTS.time))) return;
+    }
   }
 
   #whyNoService(): string | null {
@@ -179,7 +186,7 @@ export class RecoveryCheck {
     return why;
   }
 
-  // The cluster must settle while it is idle, because a request would hide work that is stuck. Requests leave no trace.
+  // The cluster must settle while it is idle, because a request would hide stuck work. The requests are undone afterwards.
   #probe(): string | null {
     const why = this.#whyUnsettled();
     const leader = this.#leader();
@@ -250,12 +257,14 @@ export class RecoveryCheck {
   // Completes all pending writes and applies.
   #settle(id: NodeId): void {
     const { delayedWrites, delayedApplies } = this.#transitions.rules;
-    for (let moved = delayedWrites || delayedApplies; moved;) {
-      const flushed = delayedWrites && this.#applyInput(id, this.#inputId(INPUTS.flush));
-      moved = (delayedApplies && this.#applyInput(id, this.#inputId(INPUTS.apply))) || flushed;
+    while (true) {
+      const hasFlushed = delayedWrites && this.#applyInput(id, this.#inputId(INPUTS.flush));
+      const hasApplied = delayedApplies && this.#applyInput(id, this.#inputId(INPUTS.apply));
+      if (!hasFlushed && !hasApplied) return;
     }
   }
 
+  /** Applies one numbered input, and queues the messages that it sends. Returns whether it had any effect. */
   #applyInput(id: NodeId, input: number): boolean {
     const transitions = this.#transitions;
     const transition = transitions.of(this.#hosts[id - 1], input, MODE.plain);

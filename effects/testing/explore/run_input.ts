@@ -1,4 +1,9 @@
-// Applies one input to a host from `effects/host/pure_host.ts`, checking invariants after each reducer step.
+// Applies one input of the model checker to a host from `effects/host/pure_host.ts`, and checks invariants after each
+// reducer step.
+//
+// An input is coarser than a message of the reducer, which keeps the state space small. A "timeout", for example, is as many
+// ticks as it takes to campaign. Where a real host has a choice, such as how fast its clock runs, the input takes the one
+// that is worst for safety. A "promise" is a follower's promise to a leaseholder not to vote for some time.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
@@ -83,7 +88,8 @@ class InputRun {
   readonly #committed: Committed[] = [];
   readonly #reads: ReadAnswer[] = [];
   readonly #applied: MachineOperation[] = [];
-  #elected = 0;
+  /** The term in which the node was elected during this input, or 0. */
+  #electedTerm = 0;
   violation: Violation | null = null;
 
   constructor(
@@ -165,7 +171,7 @@ class InputRun {
     return {
       host,
       sent: this.#sent,
-      elected: this.#elected,
+      elected: this.#electedTerm,
       committed: this.#committed,
       reads: this.#reads,
       applied: this.#applied,
@@ -188,7 +194,9 @@ class InputRun {
       assertLeaseStaysRevoked(before, message, after);
     }
     if (after.commit > before.commit) this.#noteCommits(before, after);
-    if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) this.#elected = after.term;
+    if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) {
+      this.#electedTerm = after.term;
+    }
     this.#route(runEffects(this.#host, outbox));
   }
 
@@ -218,10 +226,11 @@ class InputRun {
 
   #deliver(message: PeerMessage): void {
     if (message.type === "HeartbeatResponse" && this.#host.node.role === "leader") this.#reportPromiseOf(message.from);
-    // The worst case for a lease is that ticks outrun time. An ignored request equals one that is never delivered.
+    // The worst case for a lease is that ticks outrun time, so that only the node's promise still stops its vote. The ticks
+    // can always come first, because a request that the node would ignore without them equals one that is never delivered.
     const isVoteRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
     const { election: { early }, lead, options } = this.#host.node;
-    // Such a node has forgotten its leader already, and ticks would end its early election or start a campaign.
+    // A node that has forgotten its leader needs no ticks, and they would end its early election or start a campaign.
     const mayCampaign = O.isNone(lead) && (early !== undefined || this.rules.hasLongTimeout);
     if (isVoteRequest && makesPromises(options) && !mayCampaign) this.#idle();
     this.#step(message);
@@ -305,6 +314,7 @@ class InputRun {
     }
   }
 
+  /** Lets an election timeout pass on a leader. Its snapshots in flight fail. */
   #leaderTimeout(): void {
     const { node } = this.#host;
     if (node.role !== "leader") return;
@@ -313,6 +323,7 @@ class InputRun {
     for (let tick = 0; tick < node.options.electionTick; tick++) this.#step({ type: "Tick", random: 0 });
   }
 
+  /** Lets an election timeout pass without a campaign, so that the node no longer counts on its leader. */
   #idle(): void {
     const { options: { electionTick, checkQuorum }, role } = this.#host.node;
     if (!checkQuorum || role === "leader") return;
@@ -376,7 +387,7 @@ function startFromDisk(
   machine: Machine,
   rules: HostRules,
 ): readonly [Host, Outbox] {
-  const begun = bootHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
-  if (E.isLeft(begun)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(begun.left)}`);
-  return begun.right;
+  const booted = bootHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
+  if (E.isLeft(booted)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(booted.left)}`);
+  return booted.right;
 }

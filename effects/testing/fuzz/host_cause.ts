@@ -14,7 +14,8 @@ import {
   hintKindOf,
   type Mistake,
 } from "../../logs/mod.ts";
-import { entryTermsIn, findHostMistake, hasOverwrite } from "./host_evidence.ts";
+import { findHostMistake } from "./host_evidence.ts";
+import { entryTermsIn, hasOverwrite } from "./broken_promises.ts";
 import type { ObservedRun } from "./observed_run.ts";
 import type { Reason } from "./reason.ts";
 

@@ -1,24 +1,12 @@
 // Searches a whole fuzz run for what a correct host of the reducer never does. Such a mistake may show long before the failure,
 // and at another node.
 //
-// A "promise" is what a message commits its sender to remember: its term, its vote, or the entries that it acknowledges. The host
-// must store a promise before sending it, and restore it after a crash.
-import * as O from "fp-ts/lib/Option.js";
-import type { EntryId } from "../../../core/entry.ts";
-import {
-  acknowledgedBy,
-  hasArrived,
-  highest,
-  isCampaign,
-  isNewer,
-  isReplication,
-  isResponse,
-  type NodeEvent,
-  type Transit,
-} from "../../checks/mod.ts";
-import { entryOf } from "../../base/collections/entry_of.ts";
+// A "promise" is what a message commits its sender to remember: its term, its vote, or the entries that it acknowledges. The
+// host must store a promise before sending it, which this file checks, and restore it after a crash (`broken_promises.ts`).
+import { acknowledgedBy, hasArrived, highest, isReplication, type NodeEvent, type Transit } from "../../checks/mod.ts";
 import type { Observation, Quote } from "../../logs/mod.ts";
 import { lineOf, type ObservedRun } from "./observed_run.ts";
+import { findBrokenPromise } from "./broken_promises.ts";
 
 export interface FoundMistake {
   readonly mistake: Observation;
@@ -32,7 +20,7 @@ export function findHostMistake(run: ObservedRun): FoundMistake | null {
   return findEarlyPromise(run) ?? findBrokenPromise(run);
 }
 
-/** A host may broadcast, if the other nodes drop the message. */
+/** A message that went to the wrong node instead of its receiver, or that the wrong node answered. A broadcast is allowed. */
 function findMisdelivery({ requests, responses, strayAnswers, strays }: ObservedRun): FoundMistake | null {
   const sent = new Set([...requests, ...responses].map(({ from, term, to }) => `${from} ${to} ${term}`));
   for (const { message: { from, term, to, type }, sentTo } of strays) {
@@ -46,16 +34,18 @@ function findMisdelivery({ requests, responses, strayAnswers, strays }: Observed
   return { mistake: { kind: "stray-answered", node: answer.message.from }, quotes: [[lineOf(answer), "its response"]] };
 }
 
-/** An early message does harm only if a crash follows it. */
+/** A response that left before its promise was written. That does harm only if a crash follows it. */
 function findEarlyPromise(run: ObservedRun): FoundMistake | null {
   if (!run.cluster.usesStore) return null;
   const lastCrash = highest(run.ids.map((node) => run.lastCrashOf(node)));
   const writes = new Map(run.ids.map((node) => [node, run.eventsOf("write", node)]));
-  const early = run.responses.filter((response) => {
-    const cause = response.sentBy < lastCrash ? firstRequestFor(run, response) : null;
+  const isEarly = (response: Transit): boolean => {
+    const request = firstRequestFor(run, response);
+    if (request === null) return false;
     // A write at the same instant counts, because no crash can come between the two.
-    return cause && !writes.get(response.from)?.some(({ ms = 0 }) => ms >= cause.arrivedMs && ms <= response.sentMs);
-  });
+    return !writes.get(response.from)?.some(({ ms = 0 }) => ms >= request.arrivedMs && ms <= response.sentMs);
+  };
+  const early = run.responses.filter((response) => response.sentBy < lastCrash && isEarly(response));
   const crashAfter = ({ from, sentBy }: Transit): NodeEvent | undefined => {
     const next = run.eventsOf(["crash", "write"], from).find(({ at }) => at > sentBy);
     return next?.kind === "crash" ? next : undefined;
@@ -92,139 +82,4 @@ function firstRequestFor({ requests }: ObservedRun, response: Transit): Transit 
     (request.type === "RequestVote" ? other.type === "RequestVote" : isReplication(other) && other.end.index >= index)
   );
   return earlierRequests.reduce((a, b) => b.at < a.at ? b : a, request);
-}
-
-/** A promise that a node has broken, and the message that breaks it. */
-interface Breach {
-  readonly promise: "term" | "vote" | "entries";
-  readonly made: Transit;
-  readonly broken: Transit;
-}
-
-function findBrokenPromise(run: ObservedRun): FoundMistake | null {
-  const breaches = run.ids.flatMap((node) => breachesOf(run, node));
-  const [first] = breaches.sort((a, b) => a.broken.sentBy - b.broken.sentBy);
-  if (first === undefined) return null;
-  const { broken, made, promise } = first;
-  const node = broken.from;
-  const crash = run.eventsOf("crash", node).find(({ at }) => at > made.sentBy && at < broken.sentBy);
-  const hasLost = (...promises: readonly Breach["promise"][]): boolean =>
-    breaches.some((other) => promises.includes(other.promise));
-  return {
-    mistake: {
-      kind: "promise-broken",
-      node,
-      promise,
-      hasRestarted: crash !== undefined,
-      losesHardState: hasLost("term", "vote"),
-      losesEntries: hasLost("entries"),
-      isEmpty: (isResponse(broken) ? hintIn(broken) : broken.position.index) === 0,
-      hasOverwrite: hasOverwrite(run, node),
-    },
-    quotes: [
-      [lineOf(made), "the promise"],
-      [crash?.line ?? 0, "it crashes"],
-      [lineOf(broken), "it breaks the promise"],
-    ],
-  };
-}
-
-/** Follows what the node has promised in its messages, in the order of sending. */
-function breachesOf(run: ObservedRun, node: number): readonly Breach[] {
-  const messages = [...run.requests.filter(isCampaign), ...run.responses].filter(({ from }) => from === node)
-    .sort((a, b) => a.sentBy - b.sentBy);
-  const crashes = run.eventsOf("crash", node);
-  const promises = new PromiseTracker(run);
-  for (const message of messages) {
-    // A host may send a stored message again after a restart.
-    const mayBeResent = message.isRepeat && crashes.some(({ at }) => at < message.sentBy);
-    if (!mayBeResent) promises.observe(message);
-  }
-  return promises.breaches;
-}
-
-/** The strongest promises that one node has made so far, and the messages that break them. */
-class PromiseTracker {
-  readonly breaches: Breach[] = [];
-  /** The message that has promised the highest term. */
-  #term: Transit | null = null;
-  readonly #votesByTerm = new Map<number, { readonly candidate: number; readonly made: Transit }>();
-  #entries: { readonly last: EntryId; readonly made: Transit } | null = null;
-
-  constructor(readonly run: ObservedRun) {}
-
-  observe(message: Transit): void {
-    this.#checkTerm(message);
-    if (this.#entries !== null && showsLoss(this.run, message, this.#entries.last, this.#entries.made)) {
-      this.breaches.push({ promise: "entries", made: this.#entries.made, broken: message });
-    }
-
-    const isVote = isResponse(message)
-      ? message.request?.type === "RequestVote" && message.isPositive
-      : message.type === "RequestVote";
-    const isAcknowledgement = message.type === "AppendResponse" && message.isPositive;
-    if (!isVote && !isAcknowledgement) return;
-    if (isVote) this.#addVote(message);
-    if (message.term > (this.#term?.term ?? 0)) this.#term = message;
-    this.#addEntries(message);
-  }
-
-  #checkTerm(message: Transit): void {
-    // The response to a pre-vote need not carry its sender's term, and the request carries the next one.
-    if (this.#term === null || (isResponse(message) && message.request?.type === "RequestPreVote")) return;
-    const term = message.type === "RequestPreVote" ? message.term - 1 : message.term;
-    if (term < this.#term.term) this.breaches.push({ promise: "term", made: this.#term, broken: message });
-  }
-
-  #addVote(message: Transit): void {
-    const isCampaigning = !isResponse(message);
-    const candidate = isCampaigning ? message.from : message.to;
-    const vote = entryOf(this.#votesByTerm, message.term, () => ({ candidate, made: message }));
-    if (vote.candidate === candidate) return;
-    // A campaign begins a new term, so it shows that the node has lost the term and not only its vote.
-    this.breaches.push({ promise: isCampaigning ? "term" : "vote", made: vote.made, broken: message });
-  }
-
-  #addEntries(message: Transit): void {
-    const { request, term } = message;
-    const index = acknowledgedBy(message);
-    if (request?.type !== "Append" || request.end.index !== index) return;
-    const known = this.#entries;
-    const isLater = known === null || term > known.made.term || (term === known.made.term && index > known.last.index);
-    if (isLater) this.#entries = { last: request.end, made: message };
-  }
-}
-
-/** Whether the message shows that its sender lacks `last`, although no later leader can have replaced it. */
-function showsLoss({ requests }: ObservedRun, message: Transit, last: EntryId, made: Transit): boolean {
-  if (isResponse(message)) {
-    const isLater = (message.request?.at ?? 0) > made.sentBy;
-    return isLater && message.term === made.term && message.request?.term === made.term &&
-      hintIn(message) < last.index;
-  }
-  return isNewer(last, message.position) &&
-    !requests.some((other) =>
-      other.to === message.from && isReplication(other) && other.term > made.term &&
-      other.at < message.sentBy
-    );
-}
-
-/** The index at which a rejection says that the leader should retry, or infinity. */
-function hintIn({ message }: Transit): number {
-  return message.type === "AppendResponse" && O.isSome(message.hint) ? message.hint.value.index : Infinity;
-}
-
-/** By index, the terms of the entries in these appends. */
-export function entryTermsIn(requests: readonly Transit[]): ReadonlyMap<number, ReadonlySet<number>> {
-  const terms = new Map<number, Set<number>>();
-  for (const { entries } of requests) {
-    for (const { index, term } of entries) entryOf(terms, index, () => new Set()).add(term);
-  }
-  return terms;
-}
-
-/** Whether the node has sent or received two different entries for one index. */
-export function hasOverwrite({ requests }: ObservedRun, node: number): boolean {
-  const own = requests.filter(({ at, from, to }) => from === node || (to === node && at < Infinity));
-  return [...entryTermsIn(own).values()].some(({ size }) => size > 1);
 }

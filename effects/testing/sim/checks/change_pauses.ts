@@ -2,6 +2,9 @@
 // bug that this catches: a leader that loses its vote without a transfer steps down, and the others then wait for their
 // election timeout. Only plans with `STRICT_CHANGES` have this check.
 //
+// The limit is one heartbeat, and eight times the plan's longest delay and fsync. A change in which no voter keeps its vote
+// gets ten election timeouts.
+//
 // Any other fault can explain a pause, so a change during one is counted as excused and not measured. A crash or a
 // partition excuses changes until twenty election timeouts after its end, and other faults for the rest of the run.
 // A test that wants a slow member without that excuse sets `impaired`. It may also watch a transfer, as an empty change.

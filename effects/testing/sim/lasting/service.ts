@@ -2,12 +2,22 @@
 //
 // The cluster gets a grace period, the "bound" of `BOUND_TIMEOUTS`, to work around the faults. After it, service is "due":
 // every request must succeed in time, leader work must run, and the leader must stay. The check then watches for
-// `OBSERVED_TIMEOUTS`. `phase.ts` computes the time limits (`ServiceTerms`), and `operator.ts` those of membership changes.
+// `OBSERVED_TIMEOUTS`, in which the membership must also be changeable.
 //
 // A faulty leader is the exception, because no node can predict how a fault will develop. If such a leader has served so
 // far, it may still be replaced later, and the bound then starts again. If its fault comes and goes, requests may fail
 // while it leads, but never for longer than the bound. raftfold's own tests override the protected members with stricter
 // rules.
+//
+// `phase.ts` and `operator.ts` compute the time limits:
+// - A request may take two election timeouts. While links carry large commands, or a member joins beside a narrow link,
+//   it may take as long as the bound. If all nodes are slow, it also gets the time of six of their slow operations.
+// - Leader work may pause for one election timeout, because a step of the wall clock ends a lease. It gets the same
+//   extensions as a request.
+// - A membership change may take twice the bound, plus three times any slow stage of making, sending or loading a
+//   snapshot. The new member then has the bound once more to catch up.
+//
+// In this phase, all priorities are 0, only one node has faulty links, and there are no Redis clients.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
