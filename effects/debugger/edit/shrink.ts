@@ -1,4 +1,5 @@
-// Finds a minimal script that violates a property, by first removing lines and then simplifying them.
+// Finds a minimal script (`script.ts`) that violates a property. It alternates between removing lines, by delta debugging,
+// and simplifying the values in the remaining lines (`simpler.ts`), until neither makes the script smaller.
 import { step as coreStep } from "../../../core/step.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, FUNCTION, NON_NEGATIVE } from "../../base/options/types.ts";
@@ -40,6 +41,7 @@ export function shrink(script: Script, property: AnyProperty, options: ShrinkOpt
   if (first === null) return null;
   const tries = new Tries(limits);
   let objection = first;
+  // Returns the lines of `candidate` up to its violation, or null if it has none.
   const attempt = (candidate: Script): Script | null => {
     const found = objectionTo(candidate, property, step);
     if (found === null) return null;
@@ -55,7 +57,8 @@ export function shrink(script: Script, property: AnyProperty, options: ShrinkOpt
     break;
   }
 
-  for (let size = Infinity; size > sizeOf(best) && !tries.over;) {
+  let size = Infinity;
+  while (sizeOf(best) < size && !tries.over) {
     size = sizeOf(best);
     const script = best;
     const fewerLines = minimizeWith(script.lines, (lines) => attempt({ ...script, lines })?.lines ?? null, tries);
@@ -105,7 +108,8 @@ function simplifyScript(script: Script, attempt: (candidate: Script) => Script |
     let hasImproved = true;
     while (hasImproved) hasImproved = improve(candidates());
   };
-  for (let before: Script | null = null; before !== best && !tries.over;) {
+  let before: Script | null = null;
+  while (before !== best && !tries.over) {
     before = best;
     improveFully(() => simplerScripts(best));
     // An improvement may also remove later lines.

@@ -42,12 +42,10 @@ export interface KeyWrites {
   readonly leftOut: number;
 }
 
+const ALL_KEYS = Infinity;
 /** A match between an entry and the requested key. */
 interface KeyMatch {
-  /**
-   * The rank of the matching interpretation of the typed key (0 is the likeliest); `Infinity` for commands that affect
-   * all keys.
-   */
+  /** The rank of the reading that matches, where 0 is the likeliest. `ALL_KEYS` for a command that affects every key. */
   readonly reading: number;
   readonly key: string;
   readonly what: string;
@@ -78,16 +76,21 @@ export function findKeyWrites(
     leftOut++;
     return null;
   });
-  const likeliest = found.reduce((min, { match }) => Math.min(min, match.reading), Infinity);
-  const named = found.find(({ match }) => match.reading === likeliest && likeliest < Infinity);
+  const likeliest = found.reduce((min, { match }) => Math.min(min, match.reading), ALL_KEYS);
+  const named = found.find(({ match }) => match.reading === likeliest && likeliest !== ALL_KEYS);
+  // A command that affects every key is listed only if some other command names this one.
   const matching = named === undefined
     ? []
-    : found.filter(({ match }) => [likeliest, Infinity].includes(match.reading));
+    : found.filter(({ match }) => [likeliest, ALL_KEYS].includes(match.reading));
   const writes = matching.map(({ id, match: { what }, outcome, step }): KeyWrite => {
     const failure = id === null && outcome !== null ? whyNotAppended(outcome) : null;
     return { what, id, step, at: step === null ? null : timeline.step(step).at, failure };
-  }).sort((a, b) => (b.step ?? 0) - (a.step ?? 0) || (b.id?.index ?? 0) - (a.id?.index ?? 0));
+  }).sort(newestFirst);
   return { key: named?.match.key ?? quoted(UTF_8.encode(texts[0] ?? "")), writes, leftOut };
+}
+
+function newestFirst(a: KeyWrite, b: KeyWrite): number {
+  return (b.step ?? 0) - (a.step ?? 0) || (b.id?.index ?? 0) - (a.id?.index ?? 0);
 }
 
 /** Returns up to `limit` recorded keys that resemble `typed`. */
@@ -134,7 +137,7 @@ class KeyMatcher {
   }
 
   #matchCommand(command: KvCommand): KeyMatch | null {
-    let best = { reading: Infinity, key: "" };
+    let best = { reading: ALL_KEYS, key: "" };
     const part = partAffectingKey(command, (key) => {
       const text = keyText(key);
       const reading = this.#readings.findIndex((candidate) => isReadingOf(candidate, text));

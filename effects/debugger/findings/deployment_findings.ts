@@ -69,14 +69,16 @@ function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: 
   for (const number of stepsWhere(timeline, stepsDuring(timeline, span))) {
     const { message, outbox } = timeline.step(number);
     data.stepped(message, timeline.after(number), outbox, number);
-    if (message.type === "Tick") found = data.finish() ?? (to === null ? null : found);
+    if (message.type !== "Tick") continue;
+    // For a symptom that has ended, a stall at any tick counts. An ongoing one must still be stalled at the last tick.
+    const isOngoing = to === null;
+    found = data.finish() ?? (isOngoing ? null : found);
   }
   if (found === null || (cause.type === "Behind" && !found.peers.includes(cause.node))) return null;
   // If the first message has arrived after all, it was only slow.
   const [peer] = found.peers;
-  if (timeline.step(found.sentAt).deliveries.every((delivery) => delivery.to !== peer || delivery.received !== null)) {
-    return null;
-  }
+  const toPeer = timeline.step(found.sentAt).deliveries.filter(({ to }) => to === peer);
+  if (toPeer.every(({ received }) => received !== null)) return null;
   const what = withCauses(describeUndelivered(found, "its"), diagnoseUndelivered(found));
   const ms = cause.type === "WritesWaited" ? cause.slowestMs : undefined;
   return {
@@ -87,7 +89,7 @@ function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: 
   };
 }
 
-/** Closing a busy cluster also ends each log during a write, which is no incident. */
+/** A write or an apply that a process never finished. A write that is cut off by the final shutdown is no incident. */
 function workThatStops(cluster: RecordedCluster): Work | null {
   const ends = endsOf(cluster);
   const work = unfinishedWork(ends);
@@ -95,16 +97,20 @@ function workThatStops(cluster: RecordedCluster): Work | null {
   return work?.type === "UnfinishedWrite" && isAtEnd ? null : work;
 }
 
+/** The last state of each process, and what happened after it. */
 function endsOf({ timeline, timeoutMs, uptimes }: RecordedCluster): readonly ProcessEnd[] {
   const end = timeAt(timeline, timeline.length);
   return [...uptimes.values()].flatMap((runs) =>
     runs.flatMap(({ run, to }, i): readonly ProcessEnd[] => {
-      const sequel = i < runs.length - 1 ? "restart" : end - to >= timeoutMs ? "othersContinue" : "none";
-      return run.end === "gap" ? [] : [{ state: timeline.after(run.last), at: run.last, sequel }];
+      if (run.end === "gap") return [];
+      const ifFinal = end - to >= timeoutMs ? "othersContinue" : "none";
+      const sequel = i < runs.length - 1 ? "restart" : ifFinal;
+      return [{ state: timeline.after(run.last), at: run.last, sequel }];
     })
   );
 }
 
+/** The longest time for which a state machine has blocked its process, which shows as a gap before its `Applied`. */
 function longestApply(timeline: Timeline): Work | null {
   let longest: Work | null = null;
   for (const run of timeline.runs) {

@@ -12,7 +12,7 @@ import { nextSteps } from "../../runtime/findings/next_steps.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
-import { hasTicks, lastStepUpTo } from "../timeline/index/steps.ts";
+import { hasTicks, lastStepUpTo, stepsWhere, timeAt } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { findingOfDuplicateId, withDeploymentFindings } from "./deployment_findings.ts";
 import { withMembership } from "./member_facts.ts";
@@ -22,6 +22,7 @@ import { fullDisks, invalidInputs, transfers } from "./reported_facts.ts";
 import { hungSyncs, slowApplies, slowSyncs, withBusyProcesses } from "./disk_facts.ts";
 import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
 import { indexCluster, type RecordedCluster } from "./recorded_cluster.ts";
+import { entryOf } from "../../base/collections/entry_of.ts";
 
 /** Returns the incidents in a timeline, the most important first. */
 export function findingsOf(timeline: Timeline): readonly Finding[] {
@@ -68,6 +69,7 @@ function withoutUnknownPeriods(
         fact(cause, part)
       );
     }
+    // Slow writes still count if one recorded leader was running for their whole duration.
     const isRecorded = uptimes.get(cause.node)?.some((run) => run.from <= from && Math.min(to, span.to) <= run.to);
     return isRecorded && leaderAt(from) === cause.node && leaderAt(to) === cause.node ? [observed] : [];
   });
@@ -75,32 +77,29 @@ function withoutUnknownPeriods(
 
 /** The next steps for the findings that are still ongoing when the recordings end. */
 export function nextStepsOf(timeline: Timeline, findings: readonly Finding[]): readonly string[] {
-  const { columns: { at }, length, runs } = timeline;
   const voters = votersOf(timeline);
-  const hasLeader = runs.some(({ last, node }) =>
-    last > 0 && voters.includes(node) && at[length - 1] - at[last - 1] < SHUTDOWN_MS &&
-    O.isSome(timeline.after(last).lead)
-  );
+  const endsAt = timeAt(timeline, timeline.length);
+  const hasLeader = timeline.runs.some(({ last, node }) => {
+    const isRunningAtEnd = last > 0 && endsAt - timeAt(timeline, last) < SHUTDOWN_MS;
+    return isRunningAtEnd && voters.includes(node) && O.isSome(timeline.after(last).lead);
+  });
   return nextSteps(findings, { voters, hasLeader });
 }
 
 /** Looks up the voters at a time. That replays steps, so it is done once for each period without a change. */
 function votersByTime(timeline: Timeline): (at: number) => readonly NodeId[] {
-  const changes = timeline.runs.map(({ first }) => first);
-  for (const [i, marks] of timeline.columns.marks.entries()) if (marks & MARKS.configuration) changes.push(i + 1);
-  changes.sort((a, b) => a - b);
-  const known = new Map<number, readonly NodeId[]>();
+  const runStarts = timeline.runs.map(({ first }) => first);
+  const changes = [...runStarts, ...stepsWhere(timeline, { marks: MARKS.configuration })].sort((a, b) => a - b);
+  const votersByStep = new Map<number, readonly NodeId[]>();
   return (at) => {
-    const next = changes.at(countUpTo(changes.length, (i) => changes[i], lastStepUpTo(timeline, at)));
-    const step = next === undefined ? timeline.length : next - 1;
-    const voters = known.get(step) ?? votersOf(timeline, step);
-    known.set(step, voters);
-    return voters;
+    const nextChange = changes.at(countUpTo(changes.length, (i) => changes[i], lastStepUpTo(timeline, at)));
+    const endOfPeriod = nextChange === undefined ? timeline.length : nextChange - 1;
+    return entryOf(votersByStep, endOfPeriod, () => votersOf(timeline, endOfPeriod));
   };
 }
 
 /** The voters after a step, according to the node that has committed the most. */
 function votersOf(timeline: Timeline, step: number = timeline.length): readonly NodeId[] {
-  return [...timeline.state(step).values()].reduce((a, b) => b.commit > a.commit ? b : a).configuration
-    .voters;
+  const mostAdvanced = [...timeline.state(step).values()].reduce((a, b) => b.commit > a.commit ? b : a);
+  return mostAdvanced.configuration.voters;
 }

@@ -6,7 +6,7 @@ import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import type { Ways } from "../../runtime/findings/finding.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
-import { typeAt } from "../timeline/index/steps.ts";
+import { nodeAt, timeAt, typeAt } from "../timeline/index/steps.ts";
 
 /**
  * The messages from one node to another, in sending order. `sent` and `received` omit messages that waited for an
@@ -23,13 +23,16 @@ export interface Link {
   readonly arrivals: readonly number[];
 }
 
+/** The link in the form in which a fact names it. */
 export function waysOf({ from, to }: Link): Ways {
   return { senders: [from], receivers: [to], bothWays: false };
 }
 
 /** How long each message took that was sent during `span`; NaN if it never arrived. */
 export function delaysOf({ received, sent }: Link, { from, to }: Span): readonly number[] {
-  const [first, end] = [from - 1, to].map((at) => countUpTo(sent.length, (i) => sent[i], at));
+  const sentUpTo = (at: number): number => countUpTo(sent.length, (i) => sent[i], at);
+  const first = sentUpTo(from - 1);
+  const end = sentUpTo(to);
   return received.slice(first, end).map((at, i) => at - sent[first + i]);
 }
 
@@ -44,33 +47,42 @@ export function hasPromptMessage(link: Link, sentDuring: Span): boolean {
 /** The links between recorded nodes. */
 export function linksOf({ steps, timeline }: RecordedCluster): readonly Link[] {
   const { received, sent, superseded, to, waits } = steps.messages;
-  const { columns: { at, node }, nodes } = timeline;
-  const links = new Map<number, { from: NodeId; to: NodeId; sent: number[]; received: number[]; arrivals: number[] }>();
-  const positions = new Map(nodes.map((id, i) => [id, i]));
+  const positions = new Map(timeline.nodes.map((id, position) => [id, position]));
+  const links = new Map<number, GrowingLink>();
   for (let i = 0; i < sent.length; i++) {
-    const from = node[sent[i] - 1];
-    const receiver = positions.get(to[i]);
-    if (receiver === undefined || receiver === from || superseded?.[i] === 1) continue;
-    const linkKey = from * nodes.length + receiver;
-    const link = entryOf(
-      links,
-      linkKey,
-      () => ({ from: nodes[from], to: to[i], sent: [], received: [], arrivals: [] }),
-    );
-    const arrival = received[i] === 0 ? NaN : at[received[i] - 1];
-    if (!Number.isNaN(arrival)) link.arrivals.push(arrival);
+    const from = nodeAt(timeline, sent[i]);
+    const receiverPosition = positions.get(to[i]);
+    if (receiverPosition === undefined || to[i] === from || superseded?.[i] === 1) continue;
+    // The key is a number, because a recording may have millions of messages.
+    const key = timeline.columns.node[sent[i] - 1] * positions.size + receiverPosition;
+    const link = entryOf(links, key, () => ({ from, to: to[i], sent: [], received: [], arrivals: [] }));
+    const arrivedAt = received[i] === 0 ? NaN : timeAt(timeline, received[i]);
+    const hasArrived = !Number.isNaN(arrivedAt);
+    if (hasArrived) link.arrivals.push(arrivedAt);
+
+    const hasWaitedForWrite = waits[i] === 1;
     // A heartbeat response makes the reducer repeat an `Append`, which the node does not send while it is in flight.
-    if (waits[i] === 1 || (Number.isNaN(arrival) && typeAt(timeline, sent[i]) === "HeartbeatResponse")) continue;
-    // Nodes merge the messages of one turn, so a message that is missing beside one that arrived was not lost.
-    const sentAt = at[sent[i] - 1];
-    const last = link.sent.length - 1;
-    const isSameTurn = link.sent[last] === sentAt;
-    if (isSameTurn && Number.isNaN(link.received[last])) link.received[last] = arrival;
-    else if (!isSameTurn || !Number.isNaN(arrival)) {
-      link.sent.push(sentAt);
-      link.received.push(arrival);
-    }
+    const mayBeWithheld = !hasArrived && typeAt(timeline, sent[i]) === "HeartbeatResponse";
+    if (!hasWaitedForWrite && !mayBeWithheld) addMessage(link, timeAt(timeline, sent[i]), arrivedAt);
   }
   for (const { arrivals } of links.values()) arrivals.sort((a, b) => a - b);
   return [...links.values()];
+}
+
+interface GrowingLink extends Link {
+  readonly sent: number[];
+  readonly received: number[];
+  readonly arrivals: number[];
+}
+
+/** Nodes merge the messages that they send at one time, so one that is missing beside one that arrived was not lost. */
+function addMessage({ received, sent }: GrowingLink, sentAt: number, arrivedAt: number): void {
+  const previous = sent.length - 1;
+  const isAtSameTime = sent[previous] === sentAt;
+  if (isAtSameTime && Number.isNaN(received[previous])) {
+    received[previous] = arrivedAt;
+  } else if (!isAtSameTime || !Number.isNaN(arrivedAt)) {
+    sent.push(sentAt);
+    received.push(arrivedAt);
+  }
 }

@@ -76,8 +76,9 @@ export class ForkedView implements Timeline {
     const deliveries: Delivery[] = [];
     forEachSent(outbox, (sent) => {
       if (sent.type === "Persisted") return;
-      const received = this.#received.get(`${number} ${deliveries.length}`) ?? null;
-      const fate = received !== null ? "received" : this.#isLoss(number, sent) ? "lost" : "unknown";
+      const received = this.#received.get(sendIdOf(number, deliveries.length)) ?? null;
+      const fateIfMissing = received === null && this.#isLoss(number, sent) ? "lost" : "unknown";
+      const fate = received === null ? fateIfMissing : "received";
       deliveries.push({ message: sent, to: sent.to, fate, received, duplicates: [] });
     });
     const place = { file: "fork", at: number, unit: "line" as const };
@@ -155,7 +156,7 @@ export class ForkedView implements Timeline {
       forEachSent(step.outbox, (message) => {
         if (message.type === "Persisted") return;
         const key = messageKey(message);
-        pushTo(sent, key, `${number} ${nth++}`);
+        pushTo(sent, key, sendIdOf(number, nth++));
       });
     });
     return causes;
@@ -185,7 +186,7 @@ export class ForkedView implements Timeline {
     let lost = false;
     forEachSent(outbox, (message) => {
       if (message.type === "Persisted") return;
-      if (!this.#received.has(`${number} ${nth++}`) && this.#isLoss(number, message)) lost = true;
+      if (!this.#received.has(sendIdOf(number, nth++)) && this.#isLoss(number, message)) lost = true;
     });
     return lost;
   }
@@ -228,6 +229,10 @@ export class ForkedView implements Timeline {
     });
     return result;
   }
+}
+
+function sendIdOf(step: number, nth: number): string {
+  return `${step} ${nth}`;
 }
 
 /** The step in a send id. */

@@ -5,7 +5,13 @@ import type { EntryId } from "../../../core/entry.ts";
 import { acknowledgedBy, isCampaign, isNewer, isReplication, isResponse, type Transit } from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { lineOf, type ObservedRun } from "./observed_run.ts";
-import type { FoundMistake } from "./host_evidence.ts";
+import type { Observation, Quote } from "../../logs/mod.ts";
+
+/** A mistake of a host, and the log lines that show it. */
+export interface FoundMistake {
+  readonly mistake: Observation;
+  readonly quotes: readonly Quote[];
+}
 
 /** A promise that a node has broken, and the message that breaks it. */
 interface Breach {

@@ -4,14 +4,8 @@
 // A "promise" is what a message commits its sender to remember: its term, its vote, or the entries that it acknowledges. The
 // host must store a promise before sending it, which this file checks, and restore it after a crash (`broken_promises.ts`).
 import { acknowledgedBy, hasArrived, highest, isReplication, type NodeEvent, type Transit } from "../../checks/mod.ts";
-import type { Observation, Quote } from "../../logs/mod.ts";
 import { lineOf, type ObservedRun } from "./observed_run.ts";
-import { findBrokenPromise } from "./broken_promises.ts";
-
-export interface FoundMistake {
-  readonly mistake: Observation;
-  readonly quotes: readonly Quote[];
-}
+import { findBrokenPromise, type FoundMistake } from "./broken_promises.ts";
 
 /** A message that leaves too early comes before a broken promise, because it explains why the promise was not stored. */
 export function findHostMistake(run: ObservedRun): FoundMistake | null {

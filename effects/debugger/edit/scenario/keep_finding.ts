@@ -1,8 +1,9 @@
-// Shrinks the run of a message log to one that still has what `replay` found in the original, and nothing else.
+// Shrinks the run of a message log to one that still has what `replay` found in the original (the "target"), and no other
+// finding. It supplies the judge for `shrink_scenario.ts`.
 //
-// The same words are not enough. Removing a report would create a hint about a missing one, and a restart that has lost
-// entries because of a snapshot would also lose them without the snapshot. A test of the host would pass on both logs.
-// So the hint must come from the same recorded line, and its node must have been through the same things.
+// A shorter log with the same hint may have it for another reason. For example, removing a host's report creates a hint
+// about a missing report, although the real host never left one out. A test of the host would then pass on that log. So the
+// hint must come from the same recorded line, and its node must have been in the same circumstances (`circumstances.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import { step } from "../../../../core/step.ts";
 import { findingsIn, lineOf } from "../../../logs/mod.ts";

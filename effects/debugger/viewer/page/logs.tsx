@@ -1,7 +1,8 @@
 // The logs side by side, as in Figure 7 of the paper: a row for each node, a column for each index, the terms in the cells.
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import type { NodeView, StepDetails } from "../step_details.ts";
+import type { StepDetails } from "../step_details.ts";
+import type { NodeView } from "../node_view.ts";
 import { branch, nodeName, selectedDetails } from "./store.ts";
 import { displayedRole, RoleIcon } from "./role_icon.tsx";
 

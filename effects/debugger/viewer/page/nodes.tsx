@@ -1,6 +1,6 @@
 // The table of node states, with the selected step's changes highlighted.
 import type { JSX } from "preact";
-import type { NodeView } from "../step_details.ts";
+import type { NodeView } from "../node_view.ts";
 import { displayedRole, RoleIcon, roleName } from "./role_icon.tsx";
 import { isLogged, nodeName, selectedDetails } from "./store.ts";
 

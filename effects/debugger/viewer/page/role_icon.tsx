@@ -1,6 +1,6 @@
 // The icon for a role, matching its shape in the lanes.
 import type { JSX } from "preact";
-import type { NodeView } from "../step_details.ts";
+import type { NodeView } from "../node_view.ts";
 
 /** A role, or the marker for a node that is down or has no recording of that time. */
 export type DisplayedRole = NodeView["role"] | "down" | "unrecorded";
