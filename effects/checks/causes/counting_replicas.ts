@@ -1,19 +1,18 @@
-// Why a leader commits an index that no majority has acknowledged.
+// Finds the bugs that may explain why a leader commits an index that no majority has acknowledged.
 //
-// Each mistake in counting would add certain followers to the replicas. It is possible if the leader had received their
-// responses when it committed, and if the leaders of the run do not otherwise behave as if it were absent.
+// Each mistake in counting, a `Miscount`, would add certain followers to the replicas. The mistake is possible if the
+// leader had received their responses when it committed, and if the leaders of the run do not otherwise behave as if it
+// were absent (see `leader_habits.ts`). `nextIndex` and `matchIndex` are the leader's variables in the Raft paper.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
-import { countUpTo } from "../../base/collections/binary_search.ts";
 import { type BugId, type Suspect, suspect, unless } from "./bugs.ts";
-import { endOf, highest, type History, isRefusal, type MessageOf, ofType, sendersOf, type Transit } from "./history.ts";
+import { highest, type History, isRefusal, type MessageOf, ofType, sendersOf, type Transit } from "./history.ts";
 import type { Inquiry } from "./inquiry.ts";
+import { indexOfEnd, isPipelined, matchOffsetOf, type Moment, momentsOf, type Progress } from "./leader_habits.ts";
 
 type Ack = Transit<MessageOf<"AppendResponse">>;
 
-/** The terms that are searched for a counterexample, counted from the latest. */
-const MAX_TERMS = 20;
-
+/** A leader commits the index `commit` in `term`. */
 export interface Commit {
   readonly node: NodeId;
   readonly term: number;
@@ -28,24 +27,38 @@ interface Miscount {
   readonly note: (response: Ack["message"]) => string;
 }
 
-/** What a leader knows at one moment. */
-interface Progress {
-  /** The highest index that it has sent. */
-  readonly last: number;
-  /** For each follower that has answered: its highest acknowledgement, and the leader's last index at its latest one. */
-  readonly followers: readonly { readonly acked: number; readonly lastAtAck: number }[];
-}
-
-/** When the leader committed, and what it had received by then. */
-export function commitOf(history: History, { commit, node, term }: Omit<Commit, "quorum">): {
+/** When a leader committed an index, and what it had received by then. */
+interface CommitTiming {
+  /** The latest time at which it can have committed. */
   readonly by: number;
+  /** The earliest time at which it can have begun to lead. */
   readonly ledSince: number;
   readonly responses: readonly Ack[];
   /** The followers that had acknowledged the index in this term. */
   readonly holders: ReadonlySet<NodeId>;
   /** Whether it committed in the step of a response, and not at some later tick. */
   readonly isPrompt: boolean;
-} {
+}
+
+/** Everything that the suspects of one commit are judged by. */
+interface CommitCase extends Commit, CommitTiming {
+  readonly history: History;
+  readonly indexOffset: number;
+  /** The number of replicas that the leader lacked. */
+  readonly missing: number;
+  /** The leader's appends in this term. */
+  readonly appends: readonly Transit<MessageOf<"Append">>[];
+  /** The acknowledgements of earlier terms, from the followers that are not `holders`. */
+  readonly oldAcks: readonly Ack[];
+  /** The responses of this term from those followers. */
+  readonly currentResponses: readonly Ack[];
+  /** The latest acknowledgement of each among them, which is short of the index. */
+  readonly shortAcks: readonly Ack[];
+  /** The moments that can refute a suspected rule for committing. */
+  readonly moments: readonly Moment[];
+}
+
+export function commitOf(history: History, { commit, node, term }: Omit<Commit, "quorum">): CommitTiming {
   const first = history.firstAsLeader(node, term);
   const ledSince = first?.trigger?.at ?? history.campaignOf(node, term).after;
   const announced = history.sentBy(node)
@@ -53,193 +66,209 @@ export function commitOf(history: History, { commit, node, term }: Omit<Commit, 
   const applies = history.eventsOf("apply", node, { after: ledSince, by: announced?.sentBy ?? Infinity });
   const applied = applies.find(({ index }) => index >= commit);
   const by = applied?.at ?? announced?.sentBy ?? Infinity;
+
   const responses = ofType(history.receivedBy(node, history.lifeUntil(node, by)), "AppendResponse");
-  const acks = responses.filter(({ message }) => !isRefusal(message) && message.term === term);
+  const holders = sendersOf(acksOfIndex(responses, term, commit));
   const latest = responses.at(-1)?.at ?? -Infinity;
+  // Between the latest response and a prompt application, the log has nothing but other applications.
   const isPrompt = applied === undefined
     ? announced?.trigger?.at === latest
     : applied.at - latest === applies.filter(({ at }) => at > latest && at <= applied.at).length;
-  return { by, ledSince, responses, holders: sendersOf(acks.filter((one) => one.message.index >= commit)), isPrompt };
+  return { by, ledSince, responses, holders, isPrompt };
 }
 
-export function causesOfCommit({ history, indexOffset }: Inquiry, made: Commit): readonly Suspect[] {
-  const { commit, node, quorum, term } = made;
-  const { by, holders, isPrompt, ledSince, responses } = commitOf(history, made);
-  const missing = Math.max(1, quorum - 1 - holders.size);
-  const lacking = responses.filter(({ message }) => !holders.has(message.from));
-  const old = lacking.filter(({ message }) => !isRefusal(message) && message.term < term);
-  const current = lacking.filter(({ message }) => message.term === term);
-  const isLate = ({ at }: Ack): boolean => at > ledSince || !history.knows.hasExactArrivals;
-  const appends = ofType(history.sentBy(node), "Append").filter(({ message }) => message.term === term);
+/** The suspects for a commit without a majority. Those with specific evidence come before the general ones. */
+export function causesOfCommit(inquiry: Inquiry, commit: Commit): readonly Suspect[] {
+  const commitCase = caseOf(inquiry, commit);
+  const staleAcks = suspectStaleAcks(commitCase);
+  const ownLog = suspectOwnLog(commitCase);
+  // A stale acknowledgement would raise nextIndex too.
+  const showsJump = staleAcks.length === 0 && showsNextIndexJump(commitCase);
+
+  const specific = [
+    ...suspectOverstatedAcks(commitCase),
+    ...staleAcks,
+    ...suspectLastResponse(commitCase),
+    suspect("match-sorted-as-strings", commitsWithStringSort(commitCase)),
+  ];
+  if (showsJump) specific.push(...ownLog);
+  const general = [suspect("commit-quorum-too-small", !refutesSmallQuorum(commitCase)), ...ownLog];
+  if (waitedForShortAck(commitCase)) general.unshift(...ownLog);
+
+  return [
+    ...specific,
+    // A leader that pipelines only at times makes the jump of nextIndex uncertain.
+    ...showsJump ? general : unless(specific, ...general),
+    ...unless([...specific, ...ownLog], suspect("match-index-without-ack", true)),
+    ...unless(specific, suspect("ack-of-own-length", mayHaveSkippedMatch(commitCase))),
+  ];
+}
+
+function caseOf({ history, indexOffset }: Inquiry, commit: Commit): CommitCase {
+  const { node, quorum, term } = commit;
+  const timing = commitOf(history, commit);
+  const fromOthers = timing.responses.filter(({ message }) => !timing.holders.has(message.from));
+  const currentResponses = fromOthers.filter(({ message }) => message.term === term);
+  return {
+    ...commit,
+    ...timing,
+    history,
+    indexOffset,
+    missing: Math.max(1, quorum - 1 - timing.holders.size),
+    appends: ofType(history.sentBy(node), "Append").filter(({ message }) => message.term === term),
+    oldAcks: fromOthers.filter(({ message }) => !isRefusal(message) && message.term < term),
+    currentResponses,
+    shortAcks: latestOfEach(currentResponses.filter(({ message }) => !isRefusal(message))),
+    moments: timing.isPrompt && history.knows.hasAllSends ? momentsOf(history) : [],
+  };
+}
+
+/** The mistakes that have enough responses to make up for the missing replicas. */
+function suspectsAmong({ missing }: CommitCase, ...miscounts: readonly Miscount[]): Suspect[] {
+  return miscounts.filter(({ responses }) => responses.length >= missing).map(({ id, note, responses }) =>
+    suspect(id, true, responses.slice(-missing).map(({ line, message }) => ({ line, note: note(message) })))
+  );
+}
+
+/** The leader counts acknowledgements of an earlier term, which arrive late or which it has kept. */
+function suspectStaleAcks(commitCase: CommitCase): readonly Suspect[] {
+  const { appends, commit, history, node, oldAcks, term } = commitCase;
   const ledBy = history.firstAsLeader(node, term)?.sentBy ?? Infinity;
-
-  // nextIndex usually follows the match index, so the next append to a follower shows what the leader believes about it.
-  const nextAppend = ({ message: { from } }: Ack): Transit<MessageOf<"Append">> | undefined =>
-    appends.find(({ message, sentAfter }) => message.to === from && sentAfter >= by);
-  const short = latestOfEach(current.filter(({ message }) => !isRefusal(message)));
-  const jumped = short.filter((ack) => (nextAppend(ack)?.message.prev.index ?? commit) >= commit);
-  const moments = isPrompt && history.knows.hasAllSends ? momentsOf(history) : [];
-  /** Whether some leader does not commit an entry of its term that it would commit by this rule. */
-  const isRefuted = (rule: (progress: Progress) => number): boolean =>
-    moments.some(({ announced, firstOwn, progress }) => rule(progress) >= Math.max(firstOwn, announced + 1));
-  const isOwnLogRefuted = isRefuted(({ followers, last }) =>
-    nthHighest([last, ...followers.map(({ lastAtAck }) => lastAtAck)], quorum)
+  const covering = oldAcks.filter(({ message }) => message.index >= commit);
+  const late = arrivedWhileLeading(commitCase, covering);
+  const suspects = suspectsAmong(
+    commitCase,
+    { id: "old-ack-counted", responses: latestOfEach(late), note: describeOldAck },
+    {
+      id: "match-index-not-reset",
+      responses: latestOfEach(covering.filter(({ at }) => at <= ledBy)),
+      note: describeOldAck,
+    },
   );
-  const isQuorumRefuted = isRefuted(({ followers, last }) =>
-    holders.size === 0
-      ? Math.min(last, highest(followers.map(({ lastAtAck }) => lastAtAck)))
-      : nthHighest([last, ...followers.map(({ acked }) => acked)], holders.size + 1)
-  );
-
-  const oldAck: Miscount["note"] = ({ from, index, term }) =>
-    `node ${node} gets the acknowledgement of index ${index} that node ${from} sent in term ${term}`;
-  const covering = old.filter(({ message }) => message.index >= commit);
-  const isEnough = ({ responses }: Miscount): boolean => responses.length >= missing;
-  const toSuspect = ({ id, note, responses }: Miscount): Suspect =>
-    suspect(id, true, responses.slice(-missing).map(({ line, message }) => ({ line, note: note(message) })));
-  const stale = ([
-    { id: "old-ack-counted", responses: latestOfEach(covering.filter(isLate)), note: oldAck },
-    { id: "match-index-not-reset", responses: latestOfEach(covering.filter(({ at }) => at <= ledBy)), note: oldAck },
-  ] as const).filter(isEnough).map(toSuspect);
   // If nextIndex had jumped to an old acknowledgement before that arrived again, the leader had kept it.
-  const wasKept = covering.filter(isLate).some(({ at, message: { from, index } }) =>
+  const wasKept = late.some(({ at, message: { from, index } }) =>
     appends.some(({ message, sentBy }) => message.to === from && message.prev.index === index && sentBy < at)
   );
-  if (wasKept) stale.reverse();
-  const ownLog = ([{
+  return wasKept ? suspects.reverse() : suspects;
+}
+
+/** At each acknowledgement, the leader sets matchIndex to the end of its own log. */
+function suspectOwnLog(commitCase: CommitCase): readonly Suspect[] {
+  const commitByOwnLog = ({ followers, last }: Progress): number =>
+    nthHighest([last, ...followers.map(({ lastAtAck }) => lastAtAck)], commitCase.quorum);
+  if (refutesRule(commitCase, commitByOwnLog)) return [];
+  return suspectsAmong(commitCase, {
     id: "match-index-from-own-log",
-    responses: isOwnLogRefuted ? [] : short,
+    responses: commitCase.shortAcks,
     note: ({ from, index }) => `node ${from} acknowledges up to index ${index}`,
-  }] satisfies Miscount[]).filter(isEnough).map(toSuspect);
-
-  // A response counts only up to the end of its append, but the leader may have believed the index that it reports.
-  const matchOffset = matchOffsetOf(history) ?? -indexOffset;
-  const overstated = ([{
-    id: "ack-of-own-length",
-    responses: latestOfEach(
-      current.filter(({ isPositive, request }) =>
-        isPositive && (request?.reply?.match ?? -Infinity) - matchOffset >= commit
-      ),
-    ),
-    note: ({ from, index }) => `node ${from} reports a match beyond index ${index}, at which the append ends`,
-  }] satisfies Miscount[]).filter(isEnough).map(toSuspect);
-
-  // These mistakes are rare, and the responses that they need are common. So the last response must be one of them.
-  const holding = responses.filter(({ message }) =>
-    !isRefusal(message) && message.term === term && message.index >= commit
-  );
-  const decisive = ([{
-    id: "old-ack-counted",
-    responses: latestOfEach(old.filter(isLate)),
-    note: oldAck,
-  }, {
-    id: "rejection-counted",
-    responses: latestOfEach(current.filter(({ message }) => isRefusal(message))),
-    note: ({ from }) => `node ${from} rejects an append`,
-  }, {
-    id: "duplicate-ack-counted",
-    responses: holding.filter((one) => holding.find(({ message }) => message.from === one.message.from) !== one),
-    note: ({ from }) => `node ${from} acknowledges that index again`,
-  }] satisfies Miscount[]).filter((one) => isEnough(one) && one.responses.at(-1) === responses.at(-1)).map(toSuspect);
-
-  const last = Math.max(commit, highest(appends.filter((one) => one.sentAfter <= by).map(indexOfEnd)));
-  const matches = [...groupBy(responses, ({ message }) => message.from).values()].map((some) =>
-    highest([0, ...some.map(({ message }) => isRefusal(message) || message.term < term ? 0 : message.index)])
-  );
-  const asStrings = [last, ...matches].map((index) => String(index - indexOffset)).sort().reverse();
-  const isSorted = Number(asStrings[quorum - 1] ?? -Infinity) + indexOffset >= commit;
-
-  // A stale acknowledgement would raise nextIndex too.
-  const showsJump = stale.length === 0 && jumped.length >= missing &&
-    jumped.some((ack) => nextAppend(ack) !== undefined) && !isPipelined(history);
-  const shown = [
-    ...overstated,
-    ...stale,
-    ...decisive,
-    suspect("match-sorted-as-strings", isSorted),
-    ...showsJump ? ownLog : [],
-  ];
-  // A quorum that is too small would have been complete at an earlier acknowledgement, and not waited for a short one.
-  const sentAt = appends.find((one) => indexOfEnd(one) >= commit)?.sentBy ?? Infinity;
-  const hasWaited = isPrompt && short.at(-1) === responses.at(-1) &&
-    responses.slice(0, -1).some(({ at, message }) => at > sentAt && message.term === term && !isRefusal(message));
-  const general = [...hasWaited ? ownLog : [], suspect("commit-quorum-too-small", !isQuorumRefuted), ...ownLog];
-  // A skipped response can have reported the index only if its sender's own log may be that long.
-  const longer = new Set(
-    [...sendersOf(history.all)].filter((id) =>
-      id !== node && !holders.has(id) && history.newestPossibleEntry(id, by).index >= commit
-    ),
-  );
-  return [
-    ...shown,
-    // A leader that pipelines only at times makes the jump of nextIndex uncertain.
-    ...showsJump ? general : unless(shown, ...general),
-    ...unless([...shown, ...ownLog], suspect("match-index-without-ack", true)),
-    ...unless(shown, suspect("ack-of-own-length", history.knows.hasSkippedMatches === true && longer.size >= missing)),
-  ];
-}
-
-/** The least by which a reported match index exceeds the end of its append, which is the field's convention. */
-function matchOffsetOf(history: History): number | null {
-  const offsets = history.all.flatMap(({ end, entries, reply }) =>
-    entries.length > 0 && reply?.isPositive && typeof reply.match === "number" ? reply.match - end.index : []
-  );
-  return offsets.length === 0 ? null : offsets.reduce((a, b) => Math.min(a, b));
-}
-
-/** Whether some leader advances nextIndex as it sends, before any response. */
-function isPipelined(history: History): boolean {
-  const links = groupBy(
-    ofType(history.all, "Append"),
-    ({ message }) => `${message.from} ${message.to} ${message.term}`,
-  );
-  return [...links.values()].slice(-MAX_TERMS).some((unsorted) => {
-    const appends = unsorted.toSorted((a, b) => a.sentBy - b.sentBy);
-    const { from, to } = appends[0].message;
-    const answers = history.receivedBy(from).flatMap(({ at, message }) => message.from === to ? at : []);
-    const countBy = (time: number): number => countUpTo(answers.length, (i) => answers[i], time);
-    return appends.slice(1).some(({ message, sentBy }, i) =>
-      message.prev.index > appends[i].message.prev.index && countBy(sentBy) === countBy(appends[i].sentAfter)
-    );
   });
 }
 
-function indexOfEnd({ message }: Transit<MessageOf<"Append">>): number {
-  return endOf(message).index;
+/** A response counts only up to the end of its append, but the leader may have believed the index that it reports. */
+function suspectOverstatedAcks(commitCase: CommitCase): readonly Suspect[] {
+  const { commit, currentResponses, history, indexOffset } = commitCase;
+  const matchOffset = matchOffsetOf(history) ?? -indexOffset;
+  const reportsIndex = ({ isPositive, request }: Ack): boolean =>
+    isPositive === true && (request?.reply?.match ?? -Infinity) - matchOffset >= commit;
+  return suspectsAmong(commitCase, {
+    id: "ack-of-own-length",
+    responses: latestOfEach(currentResponses.filter(reportsIndex)),
+    note: ({ from, index }) => `node ${from} reports a match beyond index ${index}, at which the append ends`,
+  });
+}
+
+/** These mistakes are rare, and the responses that they need are common. So the last response must be one of them. */
+function suspectLastResponse(commitCase: CommitCase): readonly Suspect[] {
+  const { commit, currentResponses, oldAcks, responses, term } = commitCase;
+  const acks = acksOfIndex(responses, term, commit);
+  const miscounts: readonly Miscount[] = [{
+    id: "old-ack-counted",
+    responses: latestOfEach(arrivedWhileLeading(commitCase, oldAcks)),
+    note: describeOldAck,
+  }, {
+    id: "rejection-counted",
+    responses: latestOfEach(currentResponses.filter(({ message }) => isRefusal(message))),
+    note: ({ from }) => `node ${from} rejects an append`,
+  }, {
+    id: "duplicate-ack-counted",
+    responses: acks.filter((ack) => acks.find(({ message }) => message.from === ack.message.from) !== ack),
+    note: ({ from }) => `node ${from} acknowledges that index again`,
+  }];
+  return suspectsAmong(commitCase, ...miscounts.filter((miscount) => miscount.responses.at(-1) === responses.at(-1)));
+}
+
+/** nextIndex usually follows matchIndex, so the next append to a follower shows what the leader believes about it. */
+function showsNextIndexJump({ appends, by, commit, history, missing, shortAcks }: CommitCase): boolean {
+  const nextAppends = shortAcks.map((ack) =>
+    appends.find(({ message, sentAfter }) => message.to === ack.message.from && sentAfter >= by)
+  );
+  const mayHaveJumped = nextAppends.filter((append) => append === undefined || append.message.prev.index >= commit);
+  return mayHaveJumped.length >= missing && mayHaveJumped.some((append) => append !== undefined) &&
+    !isPipelined(history);
+}
+
+/** Whether the commit follows from sorting the match indexes as strings, as JavaScript's `sort` does by default. */
+function commitsWithStringSort({ appends, by, commit, indexOffset, quorum, responses, term }: CommitCase): boolean {
+  const last = Math.max(commit, highest(appends.filter(({ sentAfter }) => sentAfter <= by).map(indexOfEnd)));
+  const matchOf = ({ message }: Ack): number => isRefusal(message) || message.term < term ? 0 : message.index;
+  const byFollower = groupBy(responses, ({ message }) => message.from);
+  const matches = [...byFollower.values()].map((acks) => highest([0, ...acks.map(matchOf)]));
+  const descending = [last, ...matches].map((index) => String(index - indexOffset)).sort().reverse();
+  return Number(descending[quorum - 1] ?? -Infinity) + indexOffset >= commit;
+}
+
+/** Whether some leader has waited although it had as many replicas as this one. */
+function refutesSmallQuorum(commitCase: CommitCase): boolean {
+  const replicas = commitCase.holders.size + 1;
+  return refutesRule(
+    commitCase,
+    ({ followers, last }) =>
+      replicas === 1
+        ? Math.min(last, highest(followers.map(({ lastAtAck }) => lastAtAck)))
+        : nthHighest([last, ...followers.map(({ acked }) => acked)], replicas),
+  );
+}
+
+/** Whether some leader does not commit an entry of its term that it would commit by this rule. */
+function refutesRule({ moments }: CommitCase, commitIndexOf: (progress: Progress) => number): boolean {
+  return moments.some(({ announced, firstOwn, progress }) =>
+    commitIndexOf(progress) >= Math.max(firstOwn, announced + 1)
+  );
+}
+
+/** A quorum that is too small would have been complete at an earlier acknowledgement, and not waited for a short one. */
+function waitedForShortAck({ appends, commit, isPrompt, responses, shortAcks, term }: CommitCase): boolean {
+  if (!isPrompt || shortAcks.at(-1) !== responses.at(-1)) return false;
+  const sentAt = appends.find((append) => indexOfEnd(append) >= commit)?.sentBy ?? Infinity;
+  return responses.slice(0, -1).some(({ at, message }) => at > sentAt && message.term === term && !isRefusal(message));
+}
+
+/** A response that the reader skipped can have reported the index only if its sender's own log may be that long. */
+function mayHaveSkippedMatch({ by, commit, history, holders, missing, node }: CommitCase): boolean {
+  if (history.knows.hasSkippedMatches !== true) return false;
+  const others = [...sendersOf(history.all)].filter((id) => id !== node && !holders.has(id));
+  return others.filter((id) => history.newestPossibleEntry(id, by).index >= commit).length >= missing;
+}
+
+/** The responses that may have arrived after the node began to lead. */
+function arrivedWhileLeading({ history, ledSince }: CommitCase, responses: readonly Ack[]): readonly Ack[] {
+  return history.knows.hasExactArrivals ? responses.filter(({ at }) => at > ledSince) : responses;
+}
+
+function acksOfIndex(responses: readonly Ack[], term: number, index: number): readonly Ack[] {
+  return responses.filter(({ message }) => !isRefusal(message) && message.term === term && message.index >= index);
+}
+
+function describeOldAck({ from, index, term, to }: Ack["message"]): string {
+  return `node ${to} gets the acknowledgement of index ${index} that node ${from} sent in term ${term}`;
 }
 
 /** The latest response of each follower, in the order of arrival. */
 function latestOfEach(responses: readonly Ack[]): readonly Ack[] {
-  const latest = new Map(responses.map((one) => [one.message.from, one]));
+  const latest = new Map(responses.map((ack) => [ack.message.from, ack]));
   return [...latest.values()].sort((a, b) => a.at - b.at);
 }
 
 function nthHighest(indexes: readonly number[], n: number): number {
   return indexes.toSorted((a, b) => b - a)[n - 1] ?? 0;
-}
-
-/** What each leader knew whenever it announced its commit index. `firstOwn` is the first entry of its term. */
-function momentsOf(history: History): readonly { progress: Progress; announced: number; firstOwn: number }[] {
-  const terms = groupBy(ofType(history.all, "Append"), ({ message }) => `${message.from} ${message.term}`);
-  return [...terms.values()].slice(-MAX_TERMS).flatMap((appends) => {
-    const { from: leader, term } = appends[0].message;
-    const acks = ofType(history.receivedBy(leader), "AppendResponse")
-      .filter(({ message }) => message.term === term && !isRefusal(message));
-    const followers = new Map<NodeId, Progress["followers"][number]>();
-    let last = 0;
-    let firstOwn = Infinity;
-    let next = 0;
-    return appends.toSorted((a, b) => a.sentBy - b.sentBy).flatMap((append) => {
-      for (; next < acks.length && acks[next].at <= append.sentBy; next++) {
-        const { from, index } = acks[next].message;
-        followers.set(from, { acked: Math.max(index, followers.get(from)?.acked ?? 0), lastAtAck: last });
-      }
-      const { commit: announced, entries } = append.message;
-      const moment = { progress: { last, followers: [...followers.values()] }, announced, firstOwn };
-      last = Math.max(last, indexOfEnd(append));
-      firstOwn = Math.min(firstOwn, entries.find((entry) => entry.term === term)?.index ?? Infinity);
-      // A leader may limit the commit index in an append to its last entry, or send it before it counts a response.
-      return announced < indexOfEnd(append) && append.trigger === undefined ? [moment] : [];
-    });
-  });
 }

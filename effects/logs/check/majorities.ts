@@ -53,7 +53,7 @@ export class Majorities {
     const { appointedTerm, membershipChangeLine: changeLine } = survey;
     const lastStatement = events.findLast(({ happened }) => happened.kind === "voters");
     const lastStated = lastStatement?.happened.kind === "voters" ? lastStatement.happened.voters : undefined;
-    const stated = lastStatement === undefined ? null : new StatedVoters(events, !isReordered);
+    const stated = lastStatement === undefined ? null : new StatedVoters(events, { isOrdered: !isReordered });
     const needsAssumption = stated === null && header === undefined;
     const assumed = needsAssumption ? new AssumedVoters(events, appointedTerm, changeLine) : null;
 

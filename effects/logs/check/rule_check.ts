@@ -1,5 +1,9 @@
 // Applies the safety rules to the messages of one group, and collects the violations. `native_check.ts` and
 // `foreign_check.ts` extend it with the events and the gaps of their kind of log.
+//
+// The rules read and update the `evidence`, which is what the messages so far prove about each node. A gap is a reason
+// to think that lines are missing. It turns off the rules that argue from a message's absence. A violation is reported
+// only if nothing innocent explains it: lost lines, a smaller set of voters, or a peer that the test itself plays.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -47,6 +51,17 @@ export const FOLD_RULES: readonly SafetyRule[] = [...COMPLETE_LOG_RULES, "contra
 
 const STATE_THE_START = " If the nodes start empty, print the line `raftfold: voters A B C` before the first message.";
 
+/** A check of one message, which can be repeated with weaker evidence. */
+type Check = (evidence: Evidence) => CheckResult;
+
+/** A violation that fewer voters would explain. */
+interface DoubtedViolation {
+  readonly violation: FoundViolation;
+  /** Its place in `violations`, if it turns out to be reported. */
+  readonly position: number;
+}
+
+/** Call `take` for each event in order, then `finish`, then `result`. */
 export abstract class RuleCheck {
   readonly skippedRules: SkippedRules[] = [];
   readonly notes: string[] = [];
@@ -63,10 +78,11 @@ export abstract class RuleCheck {
   protected readonly sends = new LatestSends();
   protected evidence: Evidence;
   readonly #surveyed: SurveyedEvents;
-  /** The violations that fewer voters would explain, each with the number of violations before it. */
-  readonly #doubted: (readonly [FoundViolation, number])[] = [];
+  readonly #doubted: DoubtedViolation[] = [];
   readonly #omissions: string[] = [];
+  /** The descriptions of the violations so far. */
   readonly #reported = new Set<string>();
+  /** The lines of the messages that a test has made up, in the role of a peer. */
   readonly #playedLines = new Set<number>();
   #hasCreditedStart = false;
   /** The peer message that is being checked. */
@@ -74,7 +90,7 @@ export abstract class RuleCheck {
 
   constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
     const { format, isReordered, origin } = options;
-    const { followerGap, gap, survey, voters } = surveyed;
+    const { gap, survey, voters } = surveyed;
     const foreign = origin.kind === "foreign" ? origin : null;
     const driven = foreign?.driven;
     this.#surveyed = surveyed;
@@ -89,13 +105,8 @@ export abstract class RuleCheck {
       allowsOutsiders: foreign?.allowsOutsiders ?? false,
     });
     this.majorities = majorities;
-    // A log that only states what is applied has no messages for these rules to miss.
-    if (events.every(isStatement)) {
-      this.notes.push("Where no message is logged, only the applied commands are compared.");
-    } else if (this.gap !== null) {
-      const lacksStates = this.gap.kind === "noHeader" || this.gap.kind === "noStepAfterHeader";
-      this.skip(lacksStates ? FOLD_RULES : COMPLETE_LOG_RULES, this.gap, true);
-    } else if (majorities.gap !== null) this.skip(MAJORITY_RULES, majorities.gap);
+    this.#skipRulesForGaps(events);
+
     const evidence = survey.evidence(this.gap === null, foreign?.exactTerms ?? true, majorities.voters);
     this.evidence = {
       ...evidence,
@@ -104,11 +115,24 @@ export abstract class RuleCheck {
       trustsAppends: !FORMATS[format].hidesLostAppends && !(format === "raftfold" && driven !== undefined),
       checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
     };
-    if (gap === null && followerGap !== null) this.skip(FOLLOWER_RULES, followerGap, true);
     this.fold = new LogFold(
       origin.kind === "foreign" ? "instant" : origin.disk,
       options.step ?? withQuickCampaigns(coreStep),
     );
+  }
+
+  #skipRulesForGaps(events: Events): void {
+    const { followerGap, gap } = this.#surveyed;
+    // A log that only states what is applied has no messages for these rules to miss.
+    if (events.every(isStatement)) {
+      this.notes.push("Where no message is logged, only the applied commands are compared.");
+    } else if (gap !== null) {
+      const lacksStates = gap.kind === "noHeader" || gap.kind === "noStepAfterHeader";
+      this.skip(lacksStates ? FOLD_RULES : COMPLETE_LOG_RULES, gap, { isPartial: true });
+    } else if (this.majorities.gap !== null) {
+      this.skip(MAJORITY_RULES, this.majorities.gap);
+    }
+    if (gap === null && followerGap !== null) this.skip(FOLLOWER_RULES, followerGap, { isPartial: true });
   }
 
   protected get nodes(): ReadonlyMap<NodeId, Node> {
@@ -145,14 +169,20 @@ export abstract class RuleCheck {
     this.majorities.afterEvent(event);
   }
 
+  /** Settles the doubted violations, and adds those that were found among the `applied` commands. */
   finish(applied: readonly FoundViolation[]): void {
     const { violations } = this;
     // No set of voters makes a run correct that has such a violation anyway.
-    if (applied.length > 0 || violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule))) {
-      for (const [found, at] of this.#doubted.toReversed()) {
-        violations.splice(at, 0, this.majorities.withAssumption(found));
+    const isFaultyAnyway = applied.length > 0 ||
+      violations.some(({ rule }) => rule === "two-leaders" || MAJORITY_RULES.includes(rule));
+    if (isFaultyAnyway) {
+      for (const { position, violation } of this.#doubted.toReversed()) {
+        violations.splice(position, 0, this.majorities.withAssumption(violation));
       }
-    } else if (this.#doubted.length > 0) this.hints.push(this.majorities.hintFor(this.#doubted[0][0]));
+    } else if (this.#doubted.length > 0) {
+      this.hints.push(this.majorities.hintFor(this.#doubted[0].violation));
+    }
+
     violations.push(...applied);
     if (applied.length > 0 && !this.options.isReordered) violations.sort((a, b) => a.line - b.line);
   }
@@ -193,45 +223,46 @@ export abstract class RuleCheck {
   }
 
   /** Runs a check of what `node` did in `term`. */
-  protected check(node: NodeId, term: number, line: number, check: (evidence: Evidence) => CheckResult): void {
+  protected check(node: NodeId, term: number, line: number, check: Check): void {
     const before = this.evidence;
     const [after, violations] = check({ ...before, line });
-    if (
-      violations.length > 0 && (this.#creditMissingStart(violations, line, check) || this.allowForLostLines(violations))
-    ) {
-      return this.check(node, term, line, check);
-    }
+    const hasWeakenedEvidence = violations.length > 0 &&
+      (this.#creditMissingStart(violations, line, check) || this.allowForLostLines(violations));
+    if (hasWeakenedEvidence) return this.check(node, term, line, check);
+
     this.evidence = after;
     if (nodeFacts(after, node, term).hasLed && !nodeFacts(before, node, term).hasLed) {
       this.leaders.push({ term, node, line });
     }
-    const holdsWithFewestVoters = (found: FoundViolation): boolean => {
+
+    const holdsWithFewestVoters = ({ rule }: FoundViolation): boolean => {
       const [, remaining] = check({ ...before, line, votersFor: this.majorities.fewestVotersFor });
-      return remaining.some(({ rule }) => rule === found.rule);
+      return remaining.some((other) => other.rule === rule);
     };
-    for (const found of violations) {
-      const isMadeUp = [found, ...found.evidence].some(({ line }) => this.#playedLines.has(line));
-      if (FOLLOWER_RULES.includes(found.rule) && this.#skipIfDoubtful(found)) continue;
-      if (isMadeUp || this.isExcused(found, node)) continue;
-      const isDoubted = MAJORITY_RULES.includes(found.rule) && !holdsWithFewestVoters(found);
-      if (!isDoubted) this.report(this.majorities.withAssumption(found));
-      else if (this.#doubted.length < MAX_VIOLATIONS) this.#doubted.push([found, this.violations.length]);
+    for (const violation of violations) {
+      if (FOLLOWER_RULES.includes(violation.rule) && this.#skipIfDoubtful(violation)) continue;
+      if (this.#restsOnPlayedLine(violation) || this.isExcused(violation, node)) continue;
+      if (!MAJORITY_RULES.includes(violation.rule) || holdsWithFewestVoters(violation)) {
+        this.report(this.majorities.withAssumption(violation));
+      } else if (this.#doubted.length < MAX_VIOLATIONS) {
+        this.#doubted.push({ violation, position: this.violations.length });
+      }
     }
   }
 
+  #restsOnPlayedLine(violation: FoundViolation): boolean {
+    return [violation, ...violation.evidence].some(({ line }) => this.#playedLines.has(line));
+  }
+
   /** Weakens the evidence once a violation may be due to missing first lines. Returns whether it did so now. */
-  #creditMissingStart(
-    found: readonly FoundViolation[],
-    line: number,
-    check: (evidence: Evidence) => CheckResult,
-  ): boolean {
+  #creditMissingStart(found: readonly FoundViolation[], line: number, check: Check): boolean {
     if (this.#hasCreditedStart || !found.some(({ rule }) => COMPLETE_LOG_RULES.includes(rule))) return false;
     const { describeLine, origin } = this.options;
     if (!this.survey.mayLackStart(this.trustsStates())) return false;
     this.#hasCreditedStart = true;
     this.evidence = this.survey.creditMissingStart(this.evidence);
     const [, remaining] = check({ ...this.evidence, line });
-    const excused = found.find(({ rule }) => !remaining.some((one) => one.rule === rule));
+    const excused = found.find(({ rule }) => !remaining.some((other) => other.rule === rule));
     if (excused !== undefined && !this.#playedLines.has(line)) {
       const remedy = origin.kind === "foreign" ? STATE_THE_START : "";
       this.omit(
@@ -256,12 +287,13 @@ export abstract class RuleCheck {
     this.evidence = { ...this.evidence, assumptions: { ...this.evidence.assumptions, ...change } };
   }
 
+  /** Notes that a part of the log was not checked, which makes the verdict incomplete. */
   protected omit(note: string): void {
     this.notes.push(note);
     this.#omissions.push(note);
   }
 
-  protected skip(rules: readonly SafetyRule[], gap: Gap, isPartial: boolean = false): void {
+  protected skip(rules: readonly SafetyRule[], gap: Gap, { isPartial = false } = {}): void {
     this.skippedRules.push({ rules, gap, isPartial });
   }
 
@@ -278,12 +310,13 @@ export abstract class RuleCheck {
     violations.push({ ...violation, ...reducer !== null && { reducer } });
   }
 
+  /** What the reducer sends instead of the logged message. Null if that is unknown, or the same. */
   #describeAlternative(logged: PeerMessage): string | null {
     const sender = this.nodes.get(logged.from);
     if (sender === undefined || !this.survey.receivers.has(sender.id)) return null;
     const sent = this.sends.counterpart(logged)?.message;
     if (sent !== undefined && addressed(sent) === addressed(logged)) return null;
-    // An illustration's state is a guess, so only its answer to the same request is worth showing.
+    // The replayed state of a foreign node is a guess, so only its answer to the same request is worth showing.
     const isAnswer = logged.type.endsWith("Response") && sent?.term === logged.term;
     return isAnswer || this.options.origin.kind !== "foreign"
       ? this.sends.describe(logged, sender, this.options.describeLine)

@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import { type Gap, Survey } from "../../checks/mod.ts";
 import type { LoggedState } from "../fold/log_fold.ts";
-import { appointmentIn } from "./voters.ts";
+import { appointmentIn } from "./appointment.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";
 import { nodesOf } from "../events/event_nodes.ts";
@@ -57,7 +57,7 @@ function createSurvey(events: Events, { format, gap, isReordered, origin }: Grou
   const first = isFromRecorder(origin) ? events.get(0).happened : null;
   const startsAlone = first?.kind === "state" && first.state.configuration.voters.length === 1;
   const hasStart = startsAlone || survey.hasStart;
-  const appointment = hasWholeCalls || hasStart ? appointmentIn(events, hasStart) : null;
+  const appointment = hasWholeCalls || hasStart ? appointmentIn(events, { hasStart }) : null;
   if (appointment !== null) survey.appoint(appointment.term, appointment.index);
   return survey;
 }

@@ -1,56 +1,16 @@
-// Decides whose votes and acknowledgements a leader needs: those of the voters that the log states, or else those of the
-// nodes that take part in its elections.
+// Decides whose votes and acknowledgements a leader needs, for `majorities.ts`.
+//
+// A program can print its voters with the line `raftfold: voters A B C`, which is called a statement. `StatedVoters`
+// follows those lines. Without them, `AssumedVoters` takes the nodes that appear in elections. Both err on the side of
+// the leader: a `Claim`, which is an election or a commit, is a violation only if no possible set of voters supports
+// it.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Append, PeerMessage } from "../../../core/message.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import type { Claim, VoterSet } from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { isFromLeader } from "../../../core/message_origin.ts";
 import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../events/log_event.ts";
-
-/** A first leader that took office without an election. The entries up to `index` need no acknowledgement. */
-export interface Appointment {
-  readonly term: number;
-  readonly index: number;
-}
-
-/**
- * A log that begins with a leader is usually an excerpt. It is whole if no message comes from that leader's election or
- * from before it, and every follower gets the log from its start. Unless `hasStart` says so, it must also look like a
- * cluster, and not like a test that calls a handler with made-up requests.
- */
-export function appointmentIn(events: Events, hasStart: boolean): Appointment | null {
-  let first: PeerMessage | undefined;
-  let opening: Append | undefined;
-  /** For each follower of the first leader, the lowest previous index that it was sent. */
-  const starts = new Map<NodeId, number>();
-  const campaigns = new Set<number>();
-  for (const event of events) {
-    const message = peerMessageOf(event);
-    if (message === null || message.type.includes("PreVote")) continue;
-    first ??= message;
-    const { from, term, to, type } = message;
-    // An empty refusal has term 0, whichever election it belongs to.
-    const isEarlyVote = type === "RequestVoteResponse" && term <= first.term && (term > 0 || campaigns.size === 0);
-    if (!isFromLeader(first) || (isEarlyVote && to === first.from)) return null;
-    if (type === "RequestVote" && term <= first.term && from === first.from) return null;
-    if (type === "RequestVote") campaigns.add(term);
-    if (isFromLeader(message) && term !== first.term && (term < first.term || !(hasStart || campaigns.has(term)))) {
-      return null;
-    }
-    if (term !== first.term) continue;
-    if (type === "InstallSnapshot") starts.set(to, 0);
-    if (type === "Append") {
-      opening ??= message;
-      starts.set(to, Math.min(message.prev.index, starts.get(to) ?? Infinity));
-    }
-    const maxStart = hasStart ? opening?.prev.index ?? 0 : 1;
-    if (type === "AppendResponse" && O.isNone(message.hint) && (starts.get(from) ?? 0) > maxStart) return null;
-  }
-  if (first === undefined || (!hasStart && (starts.size < 2 || Math.min(...starts.values()) > 1))) return null;
-  const { commit = "commit" in first ? first.commit : 0, entries = [], prev = { index: 0 } } = opening ?? {};
-  return { term: first.term, index: Math.max(commit, prev.index + (hasStart ? 0 : entries.length), Number(!hasStart)) };
-}
 
 /** For each term and candidate, the candidate and the nodes that its vote requests reach. */
 class Campaigns {
@@ -69,6 +29,7 @@ class Campaigns {
 interface Membership extends Required<VoterSet> {
   /** The commit index at its first statement. Nodes use a change before they commit and print it. */
   readonly firstIndex: number;
+  /** Whether the check has reached its statement. */
   isStated: boolean;
   /** An index that the entry which replaces it does not exceed. */
   endIndex: number;
@@ -82,43 +43,56 @@ export class StatedVoters {
   readonly #campaigns = new Campaigns();
 
   /** `isOrdered` is false in a merged log, where the place of a statement says nothing. */
-  constructor(events: Events, isOrdered: boolean) {
+  constructor(events: Events, { isOrdered }: { readonly isOrdered: boolean }) {
     let commit = 0;
     let lastIndex = 0;
     const responders = new Set<NodeId>();
     for (const event of events) {
       const { happened, line } = event;
+      if (happened.kind === "voters") {
+        this.#addStatement(happened.voters, line, { commit, maxChangeIndex: isOrdered ? lastIndex + 1 : Infinity });
+      }
       const message = isOrdered ? peerMessageOf(event) : null;
-      if (happened.kind === "voters") this.#state(happened.voters, line, commit, isOrdered ? lastIndex + 1 : Infinity);
       if (message === null) continue;
+
       if (message.type === "RequestVote") this.#campaigns.add(message);
       if (message.type === "Append") lastIndex = Math.max(lastIndex, message.prev.index + message.entries.length);
       if ("commit" in message) commit = Math.max(commit, message.commit);
-      if (message.type !== "AppendResponse" || O.isSome(message.hint) || responders.has(message.from)) continue;
-      // A leader may let a new node catch up before it appends the change.
-      responders.add(message.from);
-      for (const one of this.#memberships.values()) {
-        if (!one.voters.includes(message.from)) one.endIndex = Math.max(one.endIndex, lastIndex);
+      if (message.type === "AppendResponse" && O.isNone(message.hint) && !responders.has(message.from)) {
+        responders.add(message.from);
+        this.#allowCatchUp(message.from, lastIndex);
       }
     }
   }
 
-  #state(voters: readonly NodeId[], line: number, commit: number, endIndex: number): void {
+  /** A leader may let a new node catch up before it appends the change, so the sets without that node last longer. */
+  #allowCatchUp(node: NodeId, lastIndex: number): void {
+    for (const membership of this.#memberships.values()) {
+      if (!membership.voters.includes(node)) membership.endIndex = Math.max(membership.endIndex, lastIndex);
+    }
+  }
+
+  /** `maxChangeIndex` is the highest index that the entry with these voters can have. */
+  #addStatement(
+    voters: readonly NodeId[],
+    line: number,
+    { commit, maxChangeIndex }: { readonly commit: number; readonly maxChangeIndex: number },
+  ): void {
     const known = this.#memberships.get(voters.join());
     // The cluster may have returned to these voters, or a lagging node is applying an old change.
     if (known !== undefined) {
       known.endIndex = Infinity;
       return;
     }
-    for (const one of this.#memberships.values()) {
-      if (one.voters.some((id) => voters.includes(id))) one.endIndex = Math.min(one.endIndex, endIndex);
+    for (const earlier of this.#memberships.values()) {
+      const isSameCluster = earlier.voters.some((id) => voters.includes(id));
+      if (isSameCluster) earlier.endIndex = Math.min(earlier.endIndex, maxChangeIndex);
     }
-    const isStated = this.#memberships.size === 0 || endIndex === Infinity;
     this.#memberships.set(voters.join(), {
       voters,
       line,
       firstIndex: Math.max(1, commit),
-      isStated,
+      isStated: this.#memberships.size === 0 || maxChangeIndex === Infinity,
       endIndex: Infinity,
       leftIn: new Map(),
     });
@@ -133,17 +107,18 @@ export class StatedVoters {
   take(event: LogEvent): void {
     const { line } = event;
     const message = peerMessageOf(event);
-    for (const one of this.#memberships.values()) {
-      one.isStated ||= one.line === line;
-      if (message?.type !== "Append" || message.commit < one.endIndex) continue;
+    for (const membership of this.#memberships.values()) {
+      membership.isStated ||= membership.line === line;
+      if (message?.type !== "Append" || message.commit < membership.endIndex) continue;
       const isAccepted = handlerReplyOf(event)?.isPositive &&
-        message.prev.index + message.entries.length >= one.endIndex;
+        message.prev.index + message.entries.length >= membership.endIndex;
       for (const node of isAccepted ? [message.from, message.to] : [message.from]) {
-        one.leftIn.set(node, Math.min(message.term, one.leftIn.get(node) ?? Infinity));
+        membership.leftIn.set(node, Math.min(message.term, membership.leftIn.get(node) ?? Infinity));
       }
     }
   }
 
+  /** The sets that the claim's leader may have used. Stated ones come first, and the latest first among those. */
   setsFor(claim: Claim): readonly VoterSet[] {
     const possible = [...this.#memberships.values()].filter(({ firstIndex, isStated, leftIn }) =>
       (isStated || claim.lastIndex >= firstIndex) && claim.term < (leftIn.get(claim.leader) ?? Infinity)
@@ -151,9 +126,8 @@ export class StatedVoters {
     // A candidate asks its own voters.
     const asked = claim.kind === "election" ? this.#campaigns.askedBy(claim) : [];
     const fitting = possible.filter(({ voters }) => asked.every((id) => voters.includes(id)));
-    return (fitting.some(({ isStated }) => isStated) ? fitting : possible).reverse().sort((a, b) =>
-      Number(b.isStated) - Number(a.isStated)
-    );
+    const chosen = fitting.some(({ isStated }) => isStated) ? fitting : possible;
+    return chosen.reverse().sort((a, b) => Number(b.isStated) - Number(a.isStated));
   }
 }
 
@@ -167,7 +141,8 @@ export class AssumedVoters {
   /** The nodes that first appear when a leader with committed entries contacts them. */
   readonly #newcomers = new Set<NodeId>();
   /** The lowest and the highest index of the entries that may change the membership. */
-  #changes: readonly [first: number, last: number] = [Infinity, 0];
+  #firstChange = Infinity;
+  #lastChange = 0;
   /** The highest term among them. */
   #changeTerm = 0;
   /** The nodes that take part in an election after all of those. One that only gets entries may be a learner by then. */
@@ -185,29 +160,36 @@ export class AssumedVoters {
       if (happened.kind === "possibleChange") this.#addChange(happened.possibleChange, line);
       if (message === null) continue;
       const { from, term, to, type } = message;
-      const commit = "commit" in message ? message.commit : type === "InstallSnapshot" ? message.snapshot.index : null;
-      if (type === "RequestVote" || (term === appointedTerm && commit === 0)) {
-        this.#campaigns.add(message);
-        for (const id of [from, to]) this.#firstTerms.set(id, Math.min(term, this.#firstTerms.get(id) ?? term));
-      }
+      const commit = commitIndexIn(message);
+      // An appointed leader has no election, so its first appends stand in for its vote requests.
+      if (type === "RequestVote" || (term === appointedTerm && commit === 0)) this.#addCampaign(message);
+      if (term === appointedTerm && commit !== null) this.#firstTerms.set(from, term);
+
       if (!seen.has(to) && commit !== null && commit > 0) {
         this.#newcomers.add(to);
         this.changeLine ||= line;
       }
       seen.add(from).add(to);
-      if (term === appointedTerm && commit !== null) this.#firstTerms.set(from, term);
-      if (type === "RequestVote" && message.last.index > this.#changes[1] && message.last.term >= this.#changeTerm) {
-        this.#remaining.add(from).add(to);
-      }
+      if (type === "RequestVote" && this.#followsAllChanges(message.last)) this.#remaining.add(from).add(to);
     }
   }
 
+  #addCampaign(request: PeerMessage): void {
+    const { from, term, to } = request;
+    this.#campaigns.add(request);
+    for (const id of [from, to]) this.#firstTerms.set(id, Math.min(term, this.#firstTerms.get(id) ?? term));
+  }
+
   #addChange({ index, term }: EntryId, line: number): void {
-    const [first, last] = this.#changes;
     this.changeLine ||= line;
     this.#remaining.clear();
     this.#changeTerm = Math.max(term, this.#changeTerm);
-    this.#changes = [Math.min(first, index), Math.max(last, index)];
+    this.#firstChange = Math.min(index, this.#firstChange);
+    this.#lastChange = Math.max(index, this.#lastChange);
+  }
+
+  #followsAllChanges({ index, term }: EntryId): boolean {
+    return index > this.#lastChange && term >= this.#changeTerm;
   }
 
   get voters(): readonly NodeId[] {
@@ -216,7 +198,7 @@ export class AssumedVoters {
 
   /** Whether some entry may change the membership. */
   get hasChanges(): boolean {
-    return this.#changes[1] > 0;
+    return this.#lastChange > 0;
   }
 
   /** Call after an event is checked. */
@@ -229,7 +211,6 @@ export class AssumedVoters {
   /** The smallest set of voters that fits the log. */
   fewestFor(claim: Claim): VoterSet {
     const { kind, lastIndex, leader, term } = claim;
-    const [first, last] = this.#changes;
     const hasJoined = (id: NodeId): boolean =>
       (this.#firstTerms.get(id) ?? 0) <= term || !(this.hasChanges || this.#newcomers.has(id));
     // A node that falls silent may be partitioned, so only an entry suggests a removal.
@@ -237,11 +218,18 @@ export class AssumedVoters {
     const asked = this.#campaigns.askedBy(claim);
     // A node may already campaign because of a change that this leader has not received.
     const isKnown = (id: NodeId): boolean => hasJoined(id) && (!this.#newcomers.has(id) || asked.includes(id));
-    if (lastIndex < first) return { voters: this.voters.filter(isKnown) };
+    if (lastIndex < this.#firstChange) return { voters: this.voters.filter(isKnown) };
     if (kind === "election") return { voters: asked };
-    const isSettled = (this.#commits.get(term) ?? 0) >= last && term >= this.#changeTerm;
+    // Until the changes are committed, they may have removed every other node.
+    const isSettled = (this.#commits.get(term) ?? 0) >= this.#lastChange && term >= this.#changeTerm;
     return { voters: isSettled ? this.voters.filter((id) => this.#remaining.has(id)) : [leader] };
   }
+}
+
+/** The commit index that a leader's message announces. Null for any other message. */
+function commitIndexIn(message: PeerMessage): number | null {
+  if ("commit" in message) return message.commit;
+  return message.type === "InstallSnapshot" ? message.snapshot.index : null;
 }
 
 /** The nodes that send only a leader's messages, and never get a request. A test may have made them up. */
@@ -250,9 +238,11 @@ export function outsidersIn(events: Events): ReadonlySet<NodeId> {
   const members = new Set<NodeId>();
   for (const event of events) {
     const message = peerMessageOf(event);
-    if (event.happened.kind === "voters") { for (const id of event.happened.voters) members.add(id); }
+    if (event.happened.kind === "voters") event.happened.voters.forEach((id) => members.add(id));
     if (message === null || message.type.endsWith("Response")) continue;
-    (isFromLeader(message) && members.size > 0 ? leaders : members).add(message.from);
+    // The sender of the very first request is a member in any case.
+    if (isFromLeader(message) && members.size > 0) leaders.add(message.from);
+    else members.add(message.from);
     members.add(message.to);
   }
   return new Set([...leaders].filter((id) => !members.has(id)));

@@ -9,7 +9,9 @@
 //   5. Wrapped lines of `recordLog` are joined.
 //   6. The bytes of a character that was split are decoded.
 //
-// Where a step finds that something is missing, it passes on an interruption instead.
+// A collector is a program that stores a process's output, such as Docker's log driver or journald. Where a step finds
+// that something is missing, it passes on an interruption instead: a "loss" if lines are certainly missing there, and a
+// "seam" if they may be, as at a rotation.
 import { withoutEscapes } from "../../base/input/escaped_bytes.ts";
 import { splitLines } from "../../base/input/text_lines.ts";
 import { timeOf, TIMESTAMP } from "../foreign/formats/timestamp.ts";
@@ -22,7 +24,7 @@ import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
 import { EXACT_MARKER } from "../../recorder/mod.ts";
 import { orNull } from "../../base/or_null.ts";
 
-/** Compose may show the times of a container whose program writes records. */
+/** How deeply collectors may be nested. For example, Compose adds a name and a time to a line that is itself a record. */
 const MAX_COLLECTORS = 4;
 
 // This file also runs in browsers, which lack `stripVTControlCharacters`.
@@ -48,7 +50,11 @@ const NO_PREFIX = /^\s*(?:#|\/[/*]|\{|[\s,[]*$)/;
 /** The parts of a prefix that change from line to line: a line number, and a time in seconds or finer units. */
 const COUNTER = /^\s*\d+[:\t]|\d{10,}(?:\.\d+)?|\d+\.\d{3,}\b(?!\.)/g;
 
-/** The parts of a line so far. */
+/** The text before the next element of an array, and the text after the last one. */
+const BEFORE_ELEMENT = /[\s,[]*(?=["{])/y;
+const AFTER_ELEMENTS = /^[\s,[\]]*$/;
+
+/** The parts so far of a line that a collector has split. */
 interface SplitLine {
   readonly first: SavedLine;
   readonly parts: string[];
@@ -58,6 +64,7 @@ interface SplitLine {
   seam?: "open" | "torn" | undefined;
 }
 
+/** Takes the lines of a saved log one by one, and passes the restored lines to a callback. */
 export class LineRestorer {
   /** The number of the latest line. */
   line = 0;
@@ -71,6 +78,7 @@ export class LineRestorer {
   #isInArray = false;
   /** Whether the lines of `recordLog` have a prefix that no collector is known to write. Null before the first. */
   #hasOwnPrefix: boolean | null = null;
+  /** Whether the current file continues another one, and has had no text yet. */
   #isAtSeam = false;
 
   /** A line of `maxChars` characters may have been truncated. */
@@ -84,12 +92,13 @@ export class LineRestorer {
     return this.#hasOwnPrefix !== null;
   }
 
-  /** Call before each file but the first. */
-  continueIn(cause: string, isLoss: boolean): void {
+  /** Call before each file but the first. The kind is "loss" if a file is missing before this one. */
+  continueIn(cause: string, kind: "loss" | "seam"): void {
     // The parts on both sides of a missing file belong to different lines.
-    if (isLoss) this.#split.clear();
+    if (kind === "loss") this.#split.clear();
     for (const split of this.#split.values()) split.seam ??= "open";
-    this.#wrapped.push((isLoss ? lossAt : seamAt)(plainLine("", this.line + 1), cause));
+    const place = plainLine("", this.line + 1);
+    this.#wrapped.push(kind === "loss" ? lossAt(place, cause) : seamAt(place, cause));
     this.#previous = "";
     this.#isInArray = false;
     this.#isAtSeam = true;
@@ -98,8 +107,10 @@ export class LineRestorer {
   push(raw: string): void {
     const line = plainLine(raw, ++this.line);
     if (raw.length >= this.#maxChars) return this.#wrapped.push(this.#tooLong(line));
-    // Nearly all lines of a long log are clean steps.
-    if (this.#hasOwnPrefix === false && !this.#isAtSeam && raw.startsWith('{"node":') && raw.endsWith("}}")) {
+
+    // Nearly all lines of a long log are clean, and take one of these two shortcuts.
+    const isCleanSoFar = this.#hasOwnPrefix === false && !this.#isAtSeam;
+    if (isCleanSoFar && raw.startsWith('{"node":') && raw.endsWith("}}")) {
       this.#previous = raw;
       return this.#wrapped.pushStep(line);
     }
@@ -107,6 +118,7 @@ export class LineRestorer {
       this.#previous = raw;
       return this.#wrapped.pushWhole(line);
     }
+
     const text = raw.replace(LEADING_MARKS, "");
     if (raw.startsWith("\0") && this.line > 1) this.#wrapped.push(seamAt(line, "the file has zero bytes"));
     this.#takeElements({ ...line, text });
@@ -119,6 +131,7 @@ export class LineRestorer {
     this.#wrapped.flush();
   }
 
+  /** Step 6. */
   #decoded(line: SavedLine): SavedLine {
     const prefix = withoutEscapes(line.prefix);
     const text = withoutEscapes(line.text);
@@ -130,33 +143,32 @@ export class LineRestorer {
     return { ...lossAt(origin, cause), isTooLong: true };
   }
 
+  /** Step 1. */
   #takeElements(line: SavedLine): void {
     const { text } = line;
     if (this.#previous === "") this.#isInArray = ARRAY_OF_STRINGS.test(text) && !isPrintedList(text);
     const isArray = ARRAY_OF_OBJECTS.test(text) && !UNFINISHED.test(this.#previous.slice(-80));
     if (!isArray && !this.#isInArray) return this.#unwrap(line, 0);
-    const next = /[\s,[]*(?=["{])/y;
-    let end = 0;
-    let numbered = 0;
-    while (next.test(text)) {
-      const start = next.lastIndex;
-      const elementEnd = valueEnd(text, start);
-      if (elementEnd === null) break;
-      end = elementEnd;
-      next.lastIndex = end;
-      const element = text.slice(start, next.lastIndex);
+
+    const { elements, rest } = splitElements(text);
+    let hasUsedLineNumber = false;
+    for (const element of elements) {
       const string = element.startsWith('"') ? orNull((): string => JSON.parse(element)) : null;
       // The checks of tests and of hosts compare line numbers, so each of their lines gets its own.
-      if ((string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) && numbered++ > 0) this.line++;
+      if (string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) {
+        if (hasUsedLineNumber) this.line++;
+        hasUsedLineNumber = true;
+      }
       this.#unwrap(plainLine(string ?? element, this.line), 0);
     }
-    const rest = text.slice(end);
-    if (/^[\s,[\]]*$/.test(rest)) return;
+
+    if (AFTER_ELEMENTS.test(rest)) return;
     // The elements span several lines, so the readers must join them.
     this.#isInArray &&= !rest.includes("{");
     this.#unwrap({ ...line, text: rest }, 0);
   }
 
+  /** Step 2. `depth` is the number of collectors that have been removed from the line. */
   #unwrap(line: SavedLine, depth: number): void {
     const text = withoutColors(line.text);
     const collected = depth < MAX_COLLECTORS ? this.#records.read(text) ?? withoutPrefix(text) : null;
@@ -167,18 +179,12 @@ export class LineRestorer {
     this.#takeWhole(text === line.text ? line : { ...line, text });
   }
 
+  /** Step 3. */
   #takeCollected(outer: SavedLine, collected: Collected, depth: number): void {
-    const { at, isPartial, isRelayed = false, parts: added, prefix, source, stream } = collected;
-    const line: SavedLine = {
-      text: "",
-      line: outer.line,
-      prefix: outer.prefix + prefix,
-      source: (outer.source ?? "") + source,
-      certainSource: (outer.certainSource ?? "") + (collected.mayBeOwn ? "" : source),
-      at: outer.at ?? at,
-      isRelayed: outer.isRelayed || isRelayed,
-    };
+    const { isPartial, parts: added, stream } = collected;
+    const line = originOf(outer, collected);
     if (added === null) return this.#wrapped.push(lossAt(line, "journalctl has left out a line, which --all shows"));
+
     const key = `${depth} ${stream} ${line.source}`;
     const split = this.#split.get(key) ?? { first: line, parts: [], chars: 0 };
     // The parts of a line are written within a millisecond, so a later one may belong to another line.
@@ -190,9 +196,13 @@ export class LineRestorer {
     split.isStripped ||= collected.isStripped;
     if (isPartial) {
       this.#split.set(key, split);
-      return;
+    } else {
+      this.#split.delete(key);
+      this.#joinParts(split, depth);
     }
-    this.#split.delete(key);
+  }
+
+  #joinParts(split: SplitLine, depth: number): void {
     const { chars, first, parts } = split;
     if (chars >= this.#maxChars) return this.#wrapped.push(this.#tooLong(first));
     if (split.seam === "torn") return this.#wrapped.push(lossAt(first, "the log was rotated within a long line"));
@@ -202,16 +212,19 @@ export class LineRestorer {
     const text = split.isStripped ? joinJournalParts(parts) : parts.join("");
     if (text === null) return this.#wrapped.push(lossAt(first, STRIPPED_SPACES));
     // A terminal adds a carriage return, and journald keeps a message of several lines in one record.
-    for (const one of splitLines(text.replace(/\r+$/, ""))) this.#unwrap({ ...first, text: one }, depth + 1);
+    for (const inner of splitLines(text.replace(/\r+$/, ""))) this.#unwrap({ ...first, text: inner }, depth + 1);
   }
 
+  /** Passes a line on to step 5, after any interruption that its text reveals. */
   #takeWhole(whole: SavedLine): void {
     const line = this.#withoutOwnPrefix(whole);
     const { source, text } = line;
     const isAtSeam = this.#isAtSeam;
     this.#isAtSeam &&= text === "";
-    if (isRecordedLine(text)) this.#hasOwnPrefix ??= false;
-    else if (source !== null && SUPPRESSION.test(text)) {
+
+    if (isRecordedLine(text)) {
+      this.#hasOwnPrefix ??= false;
+    } else if (source !== null && SUPPRESSION.test(text)) {
       this.#wrapped.push(lossAt({ ...line, source: null }, "journald has suppressed lines, because of its rate limit"));
     } else if (this.#hasOwnPrefix !== null && !this.#wrapped.isWithinLine) {
       if (isAtSeam && isEndOfObject(text)) return this.#wrapped.push(lossAt(line, "the file begins within a line"));
@@ -221,12 +234,13 @@ export class LineRestorer {
     this.#wrapped.push(line);
   }
 
+  /** Step 4. The prefix comes from the program's own logger, and tells the processes of one file apart. */
   #withoutOwnPrefix(line: SavedLine): SavedLine {
     if (this.#hasOwnPrefix === false) return line;
     const { source, text } = line;
-    const header = this.#hasOwnPrefix || endsLikeRecordedHeader(text) ? text.search(RECORDED_HEADER) : -1;
-    const step = this.#hasOwnPrefix ? text.search(RECORDED_STEP) : -1;
-    const prefix = text.slice(0, Math.max(0, step < 0 ? header : step));
+    const prefix = this.#hasOwnPrefix
+      ? textBefore(text, RECORDED_STEP) ?? textBefore(text, RECORDED_HEADER) ?? ""
+      : prefixOfHeader(text);
     if (NO_PREFIX.test(prefix)) return line;
     this.#hasOwnPrefix = true;
     return {
@@ -239,6 +253,43 @@ export class LineRestorer {
   }
 }
 
+/** The text before the first match of the pattern, or null if there is none. */
+function textBefore(text: string, pattern: RegExp): string | null {
+  const start = text.search(pattern);
+  return start < 0 ? null : text.slice(0, start);
+}
+
+/** The text before a header of `recordLog`. Empty if the line has no header. */
+function prefixOfHeader(text: string): string {
+  return endsLikeRecordedHeader(text) ? textBefore(text, RECORDED_HEADER) ?? "" : "";
+}
+
+/** The complete strings and objects at the start of a part of a JSON array, and the text after them. */
+function splitElements(text: string): { readonly elements: readonly string[]; readonly rest: string } {
+  const elements: string[] = [];
+  let offset = 0;
+  while (true) {
+    BEFORE_ELEMENT.lastIndex = offset;
+    const end = BEFORE_ELEMENT.test(text) ? valueEnd(text, BEFORE_ELEMENT.lastIndex) : null;
+    if (end === null) return { elements, rest: text.slice(offset) };
+    elements.push(text.slice(BEFORE_ELEMENT.lastIndex, end));
+    offset = end;
+  }
+}
+
+/** A line without text, which has what the collectors so far say about its source and its time. */
+function originOf(outer: SavedLine, { at, isRelayed = false, mayBeOwn, prefix, source }: Collected): SavedLine {
+  return {
+    text: "",
+    line: outer.line,
+    prefix: outer.prefix + prefix,
+    source: (outer.source ?? "") + source,
+    certainSource: (outer.certainSource ?? "") + (mayBeOwn ? "" : source),
+    at: outer.at ?? at,
+    isRelayed: outer.isRelayed || isRelayed,
+  };
+}
+
 export function withoutColors(text: string): string {
   return text.includes("\x1b") ? text.replace(COLOR, "") : text;
 }
@@ -246,7 +297,7 @@ export function withoutColors(text: string): string {
 /** Whether a line is an array that the program itself has printed, such as its arguments, or a time and a message. */
 function isPrintedList(text: string): boolean {
   const list = text.length > MAX_LIST_CHARS ? null : orNull((): unknown[] => JSON.parse(text));
-  return list !== null && (list.some((one) => typeof one !== "string") || !/[ {]/.test(list.join()));
+  return list !== null && (list.some((element) => typeof element !== "string") || !/[ {]/.test(list.join()));
 }
 
 function collectedAt({ at, prefix }: SavedLine): number {

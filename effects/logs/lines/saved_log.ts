@@ -147,7 +147,7 @@ export class SavedLog {
       if (!wantsMore) break;
       this.#offsets[i] = restorer.line;
       const cause = followsGap ? "the rotated file before it is missing" : "the log was rotated";
-      if (i > 0) restorer.continueIn(cause, followsGap);
+      if (i > 0) restorer.continueIn(cause, followsGap ? "loss" : "seam");
       // Only a log of `recordLog` is harmed by a repeated line. In any other, it looks like a duplicated message.
       if (restorer.isRecorded) repeats.beginFile();
       yield {

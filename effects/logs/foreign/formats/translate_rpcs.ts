@@ -1,4 +1,8 @@
-// Replaces the logged RPCs of one test by the messages of the reducer, once the conventions of the log are known.
+// The last step of `resolve_rpcs.ts`: replaces the RPCs that another Raft has logged by the messages of raftfold's
+// reducer, which the safety rules understand. By now, the conventions of the log are known.
+//
+// A line may show a request, a response, or a whole call with both. Besides its messages, it can yield remarks, such as
+// a gap where the pairing of a response is uncertain. A "position" is an index into the list of the test's RPCs.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
@@ -23,9 +27,19 @@ import { withPreVotesMarked } from "./pre_votes.ts";
 import { withUntypedMarked } from "./untyped_responses.ts";
 import { isGroupedByNode, rpcOf, type Rpcs } from "./rpc_lists.ts";
 
+/** The hint of a rejected append. A foreign log does not say where the follower's log ends. */
+const REJECTED = O.some({ index: 0, term: 0 });
+
+/** The node of an event that concerns no node in particular. */
+const NO_NODE = 0;
+
+/** Makes an event with the time and the line of the RPC that is being translated. */
+type MakeEvent = (node: number, happened: Happened) => LogEvent;
+
 /** The events of one test, with its RPCs replaced by messages. */
 export class Translation {
   readonly events: Events;
+  /** Whether some positive response has a term in which no such request was sent. */
   hasInexactTerms = false;
   readonly #rpcs: Rpcs;
   readonly #lines: LazyList<number>;
@@ -35,8 +49,9 @@ export class Translation {
   readonly #responses: Int32Array;
   /** The first line on which each message with an id is sent. */
   readonly #sends = new Map<string, number>();
-  /** The kinds of request on each link in each term. */
+  /** The requests that were made, as `from to term isVote`. */
   readonly #asked = new Set<string>();
+  /** By position, the entries that may change the membership. */
   readonly #changes: ReadonlyMap<number, readonly EntryId[]>;
 
   constructor(logged: Events, base: IndexBase, packer: EventPacker) {
@@ -53,10 +68,12 @@ export class Translation {
     this.#changes = possibleChanges(this.#rpcs);
     this.#responses = new Int32Array(events.length).fill(-1);
     this.#rpcs.forEach((rpc, at) => this.#index(rpc, at));
-    let next = 0;
+
+    let position = 0;
     const start = packer.events.length;
     for (const event of logged) {
-      for (const one of event.happened.kind === "rpc" ? this.#translate(event, next++) : [event]) packer.push(one);
+      if (event.happened.kind !== "rpc") packer.push(event);
+      else for (const translated of this.#translate(event, position++)) packer.push(translated);
     }
     this.events = packer.events.slice(start);
   }
@@ -78,53 +95,60 @@ export class Translation {
   }
 
   #translate({ at: time, line }: LogEvent, at: number): readonly LogEvent[] {
+    const { request, response } = this.#rpcs.get(at);
+    const event: MakeEvent = (node, happened) => ({ node, at: time, line, happened });
+    if (request !== null) return [...this.#translateRequest(at, request, event), ...this.#remarksOn(at, event)];
+    return response === null ? [] : this.#translateResponse(at, response, event);
+  }
+
+  /** The events of a request, and of its response if that is on the same line. */
+  #translateRequest(at: number, request: RpcRequest, event: MakeEvent): readonly LogEvent[] {
     const rpc = this.#rpcs.get(at);
-    const { from, gap, isIncomplete, isSequential, request, response, stage, to } = rpc;
-    const event = (node: number, happened: Happened): LogEvent => ({ node, at: time, line, happened });
-    if (request === null) return response === null ? [] : this.#translateResponse(at, response, event);
-    const isAfterCall = (stage === "failed" || stage === "returned") && !isSequential;
-    const gapKind = isAfterCall ? "afterCall" : gap;
-    const remarks = [
-      ...(this.#changes.get(at) ?? []).map((possibleChange) => event(0, { kind: "possibleChange", possibleChange })),
-      ...isIncomplete ? [unreadable(line)] : [],
-      ...gapKind === undefined ? [] : [event(0, { kind: "gap", gap: gapKind })],
-    ];
-    if (stage === "sent") return [event(from, { kind: "sent", sent: request }), ...remarks];
+    const { from, response, stage, to } = rpc;
+    if (stage === "sent") return [event(from, { kind: "sent", sent: request })];
     if (stage === "failed") {
       return [
         event(from, { kind: "sent", sent: request }),
         event(from, { kind: "remark", remark: { type: "unreachable", peer: to } }),
-        ...remarks,
       ];
     }
+
     const answer = response ?? (this.#responses[at] < 0 ? null : this.#rpcs.get(this.#responses[at]).response);
-    const happened: Happened = answer === null
+    const delivery: Happened = answer === null
       ? { kind: "message", message: request }
-      : { kind: "message", message: request, reply: replyOf(request, answer, response !== null) };
-    if (response === null) return [{ node: to, at: time, line, happened, causeLine: this.#sendOf(rpc) }, ...remarks];
+      : { kind: "message", message: request, reply: replyOf(request, answer, { isOnSameLine: response !== null }) };
+    if (response === null) return [Object.assign(event(to, delivery), { causeLine: this.#sendOf(rpc) })];
+
+    // The receiver has written this line, so the response may not have arrived.
+    const byReceiver = (node: number, happened: Happened): LogEvent =>
+      Object.assign(event(node, happened), { writer: to });
     return [
-      event(to, happened),
-      {
-        node: from,
-        at: time,
-        line,
-        happened: { kind: "message", message: answerTo(request, response, rpc.isChunk) },
-        writer: to,
-      },
-      ...checkTerms(request, response, line).map((found) => ({ ...event(to, found), writer: to })),
-      ...remarks,
+      event(to, delivery),
+      byReceiver(from, { kind: "message", message: answerTo(request, response, rpc.isChunk) }),
+      ...checkTerms(request, response, this.#lines.get(at)).map((violation) => byReceiver(to, violation)),
     ];
   }
 
+  /** What the line of a request shows besides its messages. */
+  #remarksOn(at: number, event: MakeEvent): readonly LogEvent[] {
+    const { gap, isIncomplete, isSequential, stage } = this.#rpcs.get(at);
+    const changes = this.#changes.get(at) ?? [];
+    const remarks = changes.map((possibleChange) => event(NO_NODE, { kind: "possibleChange", possibleChange }));
+    if (isIncomplete) remarks.push(unreadable(this.#lines.get(at)));
+
+    const isAfterCall = (stage === "failed" || stage === "returned") && !isSequential;
+    const gapKind = isAfterCall ? "afterCall" : gap;
+    if (gapKind !== undefined) remarks.push(event(NO_NODE, { kind: "gap", gap: gapKind }));
+    return remarks;
+  }
+
+  /** The line on which the message with this id was sent. */
   #sendOf(rpc: LoggedRpc): number | undefined {
     return rpc.id === undefined || this.#sends.size === 0 ? undefined : this.#sends.get(keyOf(rpc));
   }
 
-  #translateResponse(
-    at: number,
-    response: RpcResponse,
-    event: (node: number, happened: Happened) => LogEvent,
-  ): readonly LogEvent[] {
+  /** The events of a response that has a line of its own. */
+  #translateResponse(at: number, response: RpcResponse, event: MakeEvent): readonly LogEvent[] {
     const rpc = this.#rpcs.get(at);
     const pairing = this.#pairings[at];
     const { from, stage, to } = rpc;
@@ -136,32 +160,38 @@ export class Translation {
       : answerTo(request, response, paired?.isChunk, pairing?.index);
     if (message === null) return [unreadable(this.#lines.get(at))];
     if (stage === "sent") return [event(from, { kind: "sent", sent: message })];
+
     const causeLine = this.#sendOf(rpc) ?? (asked < 0 ? undefined : this.#lines.get(asked));
-    const possibleVotes = rpc.id !== undefined && request !== null ? [] : response.mayVoteIn ?? [];
-    const isUnsure = pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint);
-    return [
-      Object.assign(event(to, { kind: "message", message }), { causeLine }),
-      ...request === null ? [] : checkTerms(request, response, this.#lines.get(at)).map((one) => event(to, one)),
-      ...possibleVotes.map((term) => ({
-        ...event(to, { kind: "possibleVote", possibleVote: { from, to, term } }),
-        writer: to,
-      })),
-      ...isUnsure
-        ? [event(0, { kind: "gap", gap: pairing.isOrphan ? "orphan" : "unpaired", keepsMajorityRules: true })]
-        : [],
-      ...this.#possibleDuplicates.has(at) ? [event(0, { kind: "gap", gap: "possibleDuplicate" })] : [],
-    ];
+    const events: LogEvent[] = [Object.assign(event(to, { kind: "message", message }), { causeLine })];
+    if (request !== null) {
+      for (const violation of checkTerms(request, response, this.#lines.get(at))) events.push(event(to, violation));
+    }
+    const isPairedById = rpc.id !== undefined && request !== null;
+    for (const term of isPairedById ? [] : response.mayVoteIn ?? []) {
+      events.push({ ...event(to, { kind: "possibleVote", possibleVote: { from, to, term } }), writer: to });
+    }
+
+    if (pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint)) {
+      events.push(
+        event(NO_NODE, { kind: "gap", gap: pairing.isOrphan ? "orphan" : "unpaired", keepsMajorityRules: true }),
+      );
+    }
+    if (this.#possibleDuplicates.has(at)) events.push(event(NO_NODE, { kind: "gap", gap: "possibleDuplicate" }));
+    return events;
   }
 
+  /** The message for a response whose request is unknown. Null for a vote without a verdict. */
   #unpairedAnswer(
     { from, to }: LoggedRpc,
     { answers, term, verdict }: RpcResponse,
     pairing: Pairing | undefined,
   ): PeerMessage | null {
-    const wasAsked = (isVote: boolean): boolean => this.#asked.has(`${to} ${from} ${term} ${isVote}`);
     const header = { from, to, term };
-    const kind = answers ?? (wasAsked(true) && !wasAsked(false) && !pairing?.isOrphan ? "vote" : "append");
-    if (verdict && kind !== "preVote") this.hasInexactTerms ||= !wasAsked(kind !== "append");
+    const hadVoteRequest = this.#asked.has(`${to} ${from} ${term} true`);
+    const hadAppend = this.#asked.has(`${to} ${from} ${term} false`);
+    const kind = answers ?? (hadVoteRequest && !hadAppend && !pairing?.isOrphan ? "vote" : "append");
+    if (verdict && kind !== "preVote") this.hasInexactTerms ||= kind === "vote" ? !hadVoteRequest : !hadAppend;
+
     if (kind !== "append") {
       const type = kind === "vote" ? "RequestVoteResponse" : "RequestPreVoteResponse";
       return verdict === null ? null : { type, ...header, granted: verdict };
@@ -200,26 +230,25 @@ function possibleChanges(rpcs: Rpcs): ReadonlyMap<number, readonly EntryId[]> {
     })
   );
   const types = new Set([...found.values()].map(({ kind }) => kind).filter((kind) => kind !== "change"));
+  const hasOnlyTypes0And1 = types.size > 1 && [...types].every((type) => type <= 1);
   const changes = new Map<number, EntryId[]>();
   for (const { at, entry, kind } of found.values()) {
-    if (kind === "change" || kind > 1 || (types.size > 1 && ![...types].some((type) => type > 1))) {
-      pushTo(changes, at, entry);
-    }
+    if (kind === "change" || kind > 1 || hasOnlyTypes0And1) pushTo(changes, at, entry);
   }
   return changes;
 }
 
-const REJECTED = O.some({ index: 0, term: 0 });
-
+/** Identifies a message with an id, so that its delivery can be matched with its sending. */
 function keyOf({ from, id, request, response, to }: LoggedRpc): string {
   return `${from} ${to} ${id} ${request === null} ${(request ?? response)?.term}`;
 }
 
+/** A response without a verdict, like that to a snapshot, is positive unless it has a higher term. */
 function isPositive(request: RpcRequest, { term, verdict }: RpcResponse): boolean {
   return verdict ?? term <= request.term;
 }
 
-function replyOf(request: RpcRequest, response: RpcResponse, isOnSameLine: boolean): Reply {
+function replyOf(request: RpcRequest, response: RpcResponse, { isOnSameLine }: { isOnSameLine: boolean }): Reply {
   const match = response.index?.isMatch ? response.index.value : null;
   return { term: response.term, isPositive: isPositive(request, response), match, isOnSameLine };
 }
