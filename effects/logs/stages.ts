@@ -1,6 +1,9 @@
-// Takes the given files through the stages, up to the prepared logs that `replay_files.ts` checks.
+// The top level of `raftfold replay`: reads the given files, divides them into sets that belong to one run, prepares
+// each set, and passes it to `replay_files.ts` for checking.
 //
-// README.md follows a numbered line through this file. What only other lines need is in `unnumbered_logs.ts`.
+// The functions are generators of type `Passes`, which yield whenever they need to read the files again. A check "on
+// trial" is one whose result only decides how to read the files, and is never shown. README.md follows a numbered line
+// through this file. What only other lines need is in `unnumbered_logs.ts`.
 import { groupBy } from "../base/group_by.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import type { Reducer } from "../recording/mod.ts";
@@ -50,6 +53,7 @@ export interface ReadLogOptions {
   readonly onProgress?: (events: number) => void;
 }
 
+/** Reads and checks the named files, and returns one result for each set of files that belong together. */
 export function* passesOver(
   fileNames: readonly string[],
   hooksFor: HooksFor,
@@ -79,9 +83,11 @@ function* checkLogs(
   const hasSeveralRuns = sets.filter(({ isIsolated }) => !isIsolated).length > 1;
   const replayed: ReplayedLog[] = [];
   for (const set of sets) {
+    // An incomplete set may really belong to another one, so checking it apart can hide a violation.
     const isApart = hasSeveralRuns && !set.isIsolated && set.isIncomplete === true;
     const prepared = yield* prepare(set, unnumbered.names, isApart);
-    const remarks = [...set === sets[0] ? notes : [], ...describeMissingFiles(unnumbered, prepared.files, emptyFiles)];
+    const generalNotes = set === sets[0] ? notes : [];
+    const remarks = [...generalNotes, ...describeMissingFiles(unnumbered, prepared.files, emptyFiles)];
     replayed.push(yield* replayFiles(prepared, (lines) => ({ step, ...hooksFor(lines) }), { isApart, remarks }));
   }
   return replayed;
@@ -122,6 +128,7 @@ function joinRecorded(
   const { files: { describe }, spans } = numbered;
   const processes = combined(numbered.parsed.flatMap((file) => file.numbered ?? []));
   const marked = markRuns(processes, combined(unnumberedProcesses(unnumbered, numbered)), spans, hooks);
+
   const byLog = groupBy(files, ({ log }) => log.index);
   const join = ({ excerpts, logs }: ProcessLogs, notes: readonly Note[]): FileSets => ({
     sets: joinLogs(logs, excerpts, hooks).map((set) => ({
@@ -134,25 +141,26 @@ function joinRecorded(
   const parallel = findParallelTests(processes.logs, marked, spans);
   if (parallel === null) return joinInSequence();
 
+  // Tests have run in parallel, so their lines are mixed and must be separated by recorder.
   const separate = new SeparateRecorders(parallel, marked, spans, hooks);
-  const whole = parallel.areSeparable ? join(separate.withAllLines(), []) : joinInSequence();
+  const withAllLines = parallel.areSeparable ? join(separate.withAllLines(), []) : joinInSequence();
   // If lines may be attributed to the wrong test, a pass still counts, but a finding must hold without those lines.
   const isExact = parallel.areSeparable && !parallel.hasStatements;
-  if (isExact || !whole.sets.some((set) => hasFindingOnTrial(set, unnumbered.names, hooks))) return whole;
+  if (isExact || !withAllLines.sets.some((set) => hasFindingOnTrial(set, unnumbered.names, hooks))) return withAllLines;
   return join(separate.withoutAmbiguousLines(), [describeInseparableTests(parallel, describe)]);
 }
 
 function hasFindingOnTrial(set: FileSet, names: NodeNames, { onMerged, step }: JoinHooks): boolean {
   if (!set.files.some(hasNumbers)) return false;
   const { log } = prepareNumbered(set, names, false);
-  const hooks = { step, onEvent: regularly(() => onMerged(0)) };
+  const hooks = { step, onEvent: everySoManyEvents(() => onMerged(0)) };
   return log.sections.some((section) =>
     checkEvents({ ...log, sections: [section] }, hooks).groups.some(({ result }) => hasFinding(result))
   );
 }
 
 /** Returns a function to call for each event, which calls `action` for some of them. */
-function regularly(action: () => void): () => void {
+function everySoManyEvents(action: () => void): () => void {
   let events = 0;
   return () => {
     if (++events % EVENTS_PER_CALL === 0) action();
@@ -184,19 +192,24 @@ function* checkOnTrial(
   options: ReadLogOptions,
 ): Passes<LogReport["violations"]> {
   const onProgress = (): void => options.onProgress?.(0);
-  const onEvent = regularly(onProgress);
+  const onEvent = everySoManyEvents(onProgress);
   const hooksFor: HooksFor = () => ({ defersCauses: true, onEvent });
   const replayed = yield* checkLogs(numbered, unnumbered, hooksFor, { ...options, onProgress });
   return replayed.map(requireMessages).flatMap(({ report }) => report.violations);
 }
 
+/** Returns the log, or throws `BadInput` if nothing in it could be read. */
 export function requireMessages(replayed: ReplayedLog): ReplayedLog {
-  const { report: { file, isIllustration, messages, tests, violations }, story: { disruptions, groups } } = replayed;
+  if (!hasContent(replayed)) throw noMessagesError(replayed.report.file);
+  return replayed;
+}
+
+function hasContent({ hasSwappedStatements, report, story }: ReplayedLog): boolean {
+  if (report.messages > 0 || report.violations.length > 0) return true;
+  if (report.tests.some(({ assertions }) => assertions.length > 0)) return true;
+  if (report.isIllustration && story.groups.length > 0) return true;
   // A test cluster can be saved before its first step.
-  if (disruptions !== undefined) return replayed;
-  const hasFailure = tests.some(({ assertions }) => assertions.length > 0);
-  if (messages + violations.length > 0 || hasFailure || (isIllustration && groups.length > 0)) return replayed;
+  if (story.disruptions !== undefined) return true;
   // A log of nothing but swapped statements needs their note, not a list of formats.
-  if (replayed.hasSwappedStatements) return replayed;
-  throw noMessagesError(file);
+  return hasSwappedStatements;
 }

@@ -1,5 +1,10 @@
-// Checks a native log. The reducer repeats its steps, so the messages are also compared with the reducer's, and the host
-// with its contract.
+// Checks a native log, which is one in raftfold's own format. Besides applying the safety rules, it replays every step
+// with the reducer, and passes the steps to three other checks: `ReducerCheck` compares the logged messages with the
+// reducer's, `HostCheck` compares the host with its contract, and `DeploymentCheck` looks for mistakes in the setup.
+//
+// A "joined" run was merged from the logs of several processes. One of those may have lost its last steps when it was
+// killed. A message from such a step is "unconfirmed", and the evidence is weakened so that no node is blamed for it. A
+// "stray" message is one that nobody sent and that no loss explains.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
@@ -26,7 +31,7 @@ import {
 import { JointRestart } from "./joint_restart.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
-import type { LoggedState } from "../fold/log_fold.ts";
+import type { LoggedState, LogStep } from "../fold/log_fold.ts";
 import { LostSteps } from "../fold/host_contract/lost_steps.ts";
 import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
 import { describeStray } from "./describe_stray.ts";
@@ -44,13 +49,15 @@ export class NativeCheck extends RuleCheck {
   readonly #unsent: UnsentMessages;
   /** The leaders that the reducer elects, whether or not a message of theirs arrives. */
   readonly #elected: GroupLeader[] = [];
+  /** The nodes that have taken a step. */
   readonly #stepped = new Set<NodeId>();
+  /** A message that arrived before its sender's reducer had sent it. `finish` reports it if it is never sent. */
   #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
   /** In a joined run, the highest term in which the log of each node has lost steps. */
   readonly #lostStepTerms = new Map<NodeId, number>();
   /** The nodes whose lost steps the report already accounts for. */
   readonly #explained = new Set<NodeId>();
-  /** The latest line with a message from such a step. */
+  /** The latest line with a message from a lost step, or 0. */
   #unconfirmedLine = 0;
   readonly #electionReview = new ElectionReview();
   // These are the fields of the same names in `GroupResult`.
@@ -140,20 +147,22 @@ export class NativeCheck extends RuleCheck {
     if (this.options.unfolded !== undefined) this.#checkUnfolded(this.options.unfolded);
     if (violations.length === 0) this.#reducerCheck.noteUnproven();
     if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
+
     if (!this.#reducerCheck.hasWrongStart) this.#hostHints = this.#hostCheck?.finish() ?? [];
     this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
     if (this.#deployment !== null) this.#finishDeployment(this.#deployment);
-    for (const node of this.#lostSteps?.doubted ?? []) {
-      this.omit(
-        node === this.#duplicateId?.node
-          ? `Two processes seem to have run as node ${node} at once, so its restarts were not checked.`
-          : `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
-            "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.",
-      );
-    }
+    for (const node of this.#lostSteps?.doubted ?? []) this.omit(this.#describeUncheckedRestarts(node));
+
     super.finish(applied);
     this.#reportUnexplained();
     if (isFromRecorder(this.#origin)) this.#traceStray();
+  }
+
+  #describeUncheckedRestarts(node: NodeId): string {
+    return node === this.#duplicateId?.node
+      ? `Two processes seem to have run as node ${node} at once, so its restarts were not checked.`
+      : `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
+        "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.";
   }
 
   #finishDeployment(deployment: DeploymentCheck): void {
@@ -183,13 +192,14 @@ export class NativeCheck extends RuleCheck {
     const stray = proven ?? this.#unsent.firstUnexplained();
     this.#stray = stray;
     if (stray === undefined) return;
-    if (proven === undefined) this.omit(describeStray(stray, describeLine));
-    else {
+    if (proven === undefined) {
+      this.omit(describeStray(stray, describeLine));
+    } else {
       const i = violations.findIndex(({ line }) => line >= stray.line);
       if (i >= 0) violations[i] = withOriginal(violations[i], stray, describeLine);
     }
     if (!isNumbered || hasLostNumbers) return;
-    skippedRules.forEach((one, i) => skippedRules[i] = withStrayAsReason(one, stray));
+    skippedRules.forEach((skipped, i) => skippedRules[i] = withStrayAsReason(skipped, stray));
   }
 
   /** Returns whether the report has a better explanation for an unsent message than omitted inputs. */
@@ -215,7 +225,7 @@ export class NativeCheck extends RuleCheck {
     violations.sort((a, b) => a.line - b.line);
   }
 
-  /** The rules that argue from no missing message need neither states nor an order. */
+  /** Checks the messages of steps that could not be replayed, by the rules that need neither states nor an order. */
   #checkUnfolded(events: Events): void {
     if (events.length === 0) return;
     this.skip(FOLD_RULES, { kind: "unfolded", line: events.get(0).line });
@@ -231,40 +241,42 @@ export class NativeCheck extends RuleCheck {
   #listRivalLeaders(): void {
     const byTerm = groupBy([...this.leaders, ...this.#elected], ({ term }) => term);
     const listed = new Set(this.leaders.map(({ node, term }) => `${node} ${term}`));
-    for (const one of this.#elected) {
-      if (listed.has(`${one.node} ${one.term}`) || !byTerm.get(one.term)?.some(({ node }) => node !== one.node)) {
-        continue;
-      }
-      listed.add(`${one.node} ${one.term}`);
-      this.leaders.push(one);
+    for (const leader of this.#elected) {
+      const key = `${leader.node} ${leader.term}`;
+      const hasRival = byTerm.get(leader.term)?.some(({ node }) => node !== leader.node);
+      if (listed.has(key) || !hasRival) continue;
+      listed.add(key);
+      this.leaders.push(leader);
     }
     this.leaders.sort((a, b) => a.line - b.line);
   }
 
+  /** Replays the event with the reducer. */
   #apply(event: LogEvent): void {
     const steps = this.fold.take(event);
-    for (const step of steps) {
-      this.sends.add(step);
-      if (!this.#stepped.has(event.node)) {
-        this.#stepped.add(event.node);
-        this.#unsent.addFirstState(step.before);
-      }
-      this.#reducerCheck.stepped(step);
-      // A message of unknown origin may contradict a node whose host has made no mistake.
-      if (this.#unsent.hasUnexplained && isFromPeer(step.message) && hasObjection(step)) this.#hostCheck?.stop();
-      this.#hostCheck?.stepped(step);
-      this.#deployment?.stepped(step);
-      const { configuration, id, role, term } = step.after;
-      if (role === "leader" && step.before.role !== "leader") {
-        this.#elected.push({ term, node: id, line: step.line });
-      }
-      if (configuration !== step.before.configuration) {
-        this.majorities.addConfiguration(configuration);
-      }
-    }
+    for (const step of steps) this.#takeStep(event.node, step);
     const isExact = !this.#reducerCheck.hasWrongStart;
     this.#hasObjection ||= isExact && steps.some(hasObjection);
     this.options.onEvent?.(event, steps, isExact);
+  }
+
+  #takeStep(node: NodeId, step: LogStep): void {
+    const { after, before, line, message } = step;
+    this.sends.add(step);
+    if (!this.#stepped.has(node)) {
+      this.#stepped.add(node);
+      this.#unsent.addFirstState(before);
+    }
+    this.#reducerCheck.stepped(step);
+    // A message of unknown origin may contradict a node whose host has made no mistake.
+    if (this.#unsent.hasUnexplained && isFromPeer(message) && hasObjection(step)) this.#hostCheck?.stop();
+    this.#hostCheck?.stepped(step);
+    this.#deployment?.stepped(step);
+
+    if (after.role === "leader" && before.role !== "leader") {
+      this.#elected.push({ term: after.term, node: after.id, line });
+    }
+    if (after.configuration !== before.configuration) this.majorities.addConfiguration(after.configuration);
   }
 
   #takeDelivery(message: Message, line: number): void {
@@ -318,6 +330,7 @@ export class NativeCheck extends RuleCheck {
     }
   }
 
+  /** The event delivers a message that its sender's log does not show, so that log may have lost steps. */
   #allowForUnconfirmed(event: LogEvent): void {
     const message = peerMessageOf(event);
     this.#unconfirmedLine = event.line;
@@ -348,11 +361,9 @@ export class NativeCheck extends RuleCheck {
   #noteLostSteps(node: NodeId, line: number): void {
     if (this.#explained.has(node)) return;
     this.#explained.add(node);
-    // The report says where such steps are.
-    if (
-      this.options.hasLostNumbers ||
-      this.options.unfolded?.some((event) => event.node === node)
-    ) return;
+    // Another note already says where lines are lost, or which steps could not be replayed.
+    const { hasLostNumbers, unfolded } = this.options;
+    if (hasLostNumbers || unfolded?.some((event) => event.node === node)) return;
     // A host that steps old states forgets steps that its log has.
     if (this.#hostCheck?.hasOldState) return;
     this.#nodesWithLostSteps.push(node);

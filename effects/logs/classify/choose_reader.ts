@@ -13,7 +13,7 @@ import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
 import { statementOf } from "../events/statements.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { TestReader } from "../foreign/test_output/test_reader.ts";
-import { isTraceLine } from "../foreign/test_output/trace_reader.ts";
+import { isTraceLine } from "../foreign/test_output/trace_line.ts";
 import { isDamagedMessage, isUnreadable, type LogEvent, NodeNames } from "../events/log_event.ts";
 import {
   EMBEDDED_HEADER,

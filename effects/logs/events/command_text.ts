@@ -7,7 +7,7 @@
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { type AppliedCommand, type Events, type LogEvent, peerMessageOf } from "./log_event.ts";
-import { trailingFields, withoutFields } from "./statements.ts";
+import { trailingFields, withoutFields } from "./trailing_fields.ts";
 import { digestOf } from "../../checks/mod.ts";
 
 /** How Python, Ruby, Go and Java print an object's address, which differs between nodes. */

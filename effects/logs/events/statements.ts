@@ -1,4 +1,5 @@
-// The grammar of the lines with which a program states what its messages do not show.
+// Parses statements: the lines that a program prints to tell the checker what its messages do not show, namely who the
+// voters are and which commands each node applies. A logger may add a prefix and fields, or wrap the line in a record.
 //
 //   line      = PREFIX statement FIELD…  |  a logger's record with such a line as a string
 //   statement = "raftfold: voters" list  |  "raftfold: applied" NODE INDEX TEXT
@@ -8,6 +9,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { cached } from "../../base/collections/cached.ts";
 import { detached, type Happened, type LogEvent } from "./log_event.ts";
+import { unescaped, withoutFields } from "./trailing_fields.ts";
 
 export const STATEMENT_FORMS = "`raftfold: voters NODE NODE…` or `raftfold: applied NODE INDEX TEXT`";
 
@@ -17,8 +19,11 @@ const MAX_PREFIX_CHARS = 4_000;
 /** A container's record may wrap a logger's. */
 const MAX_WRAPPERS = 2;
 
+// Patterns for the text around a statement.
+
 /** A string, with its closing quote if it has one. An apostrophe within a word opens none. */
 const STRING = /("|`|(?<!\w\w|\d)')((?:(?!\1)[^\\]|\\.){0,99999})(\1)?/gs;
+/** The key of a logger's message, and any other key, just before a string. */
 const MESSAGE_KEY = /\b(?:msg|message)"?[:=] ?$/;
 const ANY_KEY = /(?:["']: ?|\w=)$/;
 /** A string after these words is a client's data. */
@@ -28,26 +33,27 @@ const SOURCE_CODE = /[(,<] ?[f$]?$/;
 /** Threads that print at the same time can lose a line break. */
 const NEXT_LINE = /raftfold: (?:voters|applied) |"request": ?\{"/;
 
+/** The end of a message in JSON, just before the keyword. */
+const END_OF_MESSAGE = /["']term["']:.*\}$/i;
+
+// Patterns for the text after the keyword.
+
+/** The node, the index and the command. */
 const APPLIED = /^(\S{1,255})\s+(\d{1,15})(?:\s+(.*))?$/s;
 const MAX_VOTERS_CHARS = 10_000;
+/** A list or a set, as JavaScript, Python, Go, Rust or Clojure prints it. */
 const COLLECTION = /^(?:Set\(\d+\) |(?:frozen|hash)?set|dict_keys|list|vector|\[\][\w.]+|#)?[[({](.*)[\])}]$/is;
 /** Brackets belong to a name only as in `[::1]:80` or `Node(1)`. */
 const NAME = /^(?:[^[\](){}]*\[[\w:.%]+\](?=:))?[^[\](){}]*[^[\](){}:](?:[[({][^[\](){}]+[\])}])?$/;
 /** In `applied node 1 7 …` or `applied index 7 …`, the first word is a label, unless a node has that name. */
 const LABELLED = /^(?:(?:node|server|peer):?\s+\d+\s+(?:\d+\s|index\b|at\b)|(?:index|entry|at|by|on):?\s)/i;
+/** A word of a sentence, or punctuation, in place of a node's name. */
 const PROSE = /^(?:and|are|is|now|of|for|in|nodes?|peers|ids|initial|\P{Alphabetic}(?<!\d)\W*)$/iu;
 
-/** What loggers append: `key=value`, `, key: value`, a flat JSON object, or a remark in brackets. */
-const LAST_FIELD =
-  /(?:\s([\w.@-]+)=(?:"(?:[^"\\]|\\.)*"|[^\s"]*)|, ([\w.-]+): [^\s,{}]+|\s(\{ ?"?\w+"?:)[^{}]*\}|\s([[(][^[\]()]+[\])]))$/;
-/** The usual keys of loggers. The last is the shape of a source position, such as `(raft.py:12)`. */
-const LOGGER_KEY = /^\W*(?:node|server|peer|thread|pid|host|time|ts\b|level|logger|caller|module|_\._:_)/i;
-const MAX_FIELD_CHARS = 300;
-const MAX_FIELDS = 16;
-
-/** Every node applies the same text. */
+/** Every node applies the same commands, so equal texts share one string to save memory. */
 const sharedText = cached(detached);
 
+/** A line that is meant as a statement. */
 export interface Statement {
   /** The text before it, which may be the title of a test. */
   readonly prefix: string;
@@ -63,40 +69,43 @@ export interface Statement {
   readonly mayHoldMessage?: boolean;
 }
 
-/** Returns null if the line is not meant as a statement. */
-export function statementOf(line: string, idOf: (name: string) => NodeId, depth = 0): Statement | null {
+/** Returns null if the line is not meant as a statement. `idOf` gives a node's name its id. */
+export function statementOf(line: string, idOf: (name: string) => NodeId): Statement | null {
+  return parseStatement(line, idOf, MAX_WRAPPERS);
+}
+
+function parseStatement(line: string, idOf: (name: string) => NodeId, maxWrappers: number): Statement | null {
   if (!/raftfold/i.test(line)) return null;
-  const found = KEYWORD.exec(line) ?? MISSPELLED.exec(line);
-  if (found === null || found.index > MAX_PREFIX_CHARS) return null;
-  const prefix = line.slice(0, found.index);
+  const match = KEYWORD.exec(line) ?? MISSPELLED.exec(line);
+  if (match === null || match.index > MAX_PREFIX_CHARS) return null;
+  const prefix = line.slice(0, match.index);
   const refused = { prefix, happened: null, mayHoldMessage: true };
-  const string = stringAround(line, found.index);
+
+  const string = stringAround(line, match.index);
   if (string !== null) {
     const before = line.slice(0, string.start);
-    const isWrapped = MESSAGE_KEY.test(before) || (ANY_KEY.test(before) && !PAYLOAD.test(before));
-    if (!isWrapped) return PAYLOAD.test(before) || SOURCE_CODE.test(before) ? null : refused;
-    return depth < MAX_WRAPPERS && string.isClosed ? statementOf(unescaped(string.text), idOf, depth + 1) : refused;
+    const isPayload = PAYLOAD.test(before);
+    const isInRecord = MESSAGE_KEY.test(before) || (ANY_KEY.test(before) && !isPayload);
+    if (!isInRecord) return isPayload || SOURCE_CODE.test(before) ? null : refused;
+    return maxWrappers > 0 && string.isClosed ? parseStatement(unescaped(string.text), idOf, maxWrappers - 1) : refused;
   }
-  const rest = line.slice(found.index + found[0].length).replaceAll("\u00a0", " ").trim();
-  const followsMessage = /["']term["']:.*\}$/i.test(prefix);
-  if (found[1] === undefined || followsMessage || NEXT_LINE.test(rest)) return refused;
-  return { prefix, ...found[1].toLowerCase() === "voters" ? votersOf(rest, idOf) : appliedOf(rest, idOf) };
+
+  const [matched, keyword] = match;
+  const rest = line.slice(match.index + matched.length).replaceAll("\u00a0", " ").trim();
+  const isMisspelled = keyword === undefined;
+  if (isMisspelled || END_OF_MESSAGE.test(prefix) || NEXT_LINE.test(rest)) return refused;
+  const statement = keyword.toLowerCase() === "voters" ? votersOf(rest, idOf) : appliedOf(rest, idOf);
+  return { prefix, ...statement };
 }
 
+/** The quoted string that contains the offset `at`, if any. */
 function stringAround(line: string, at: number): { start: number; text: string; isClosed: boolean } | null {
-  for (const { 0: whole, 2: text, 3: end, index: start } of line.matchAll(STRING)) {
-    if (start > at) break;
-    if (start + whole.length > at) return { start, text, isClosed: end !== undefined };
+  for (const match of line.matchAll(STRING)) {
+    const [whole, , text, closingQuote] = match;
+    if (match.index > at) break;
+    if (match.index + whole.length > at) return { start: match.index, text, isClosed: closingQuote !== undefined };
   }
   return null;
-}
-
-function unescaped(text: string): string {
-  try {
-    return JSON.parse(`"${text}"`);
-  } catch {
-    return text; // Escapes that JSON lacks are the same on every node.
-  }
 }
 
 function appliedOf(rest: string, idOf: (name: string) => NodeId): Omit<Statement, "prefix"> {
@@ -109,7 +118,7 @@ function appliedOf(rest: string, idOf: (name: string) => NodeId): Omit<Statement
   };
 }
 
-/** `isNode` recognizes the names that look like a field, such as `YQ==`. */
+/** Parses the text after `raftfold: voters`. `isNode` recognizes the names that look like a field, such as `YQ==`. */
 export function votersOf(
   rest: string,
   idOf: (name: string) => NodeId,
@@ -119,6 +128,7 @@ export function votersOf(
   // In `id=1 id=2`, both words are names.
   const { keys, text } = withoutFields(rest, ({ field, key }) => !rest.startsWith(`${key}=`) && !isNode(field.trim()));
   const unwrapped = (list: string): string => COLLECTION.exec(list)?.[1] ?? list;
+  // A set may be printed around a list, as in `set([1, 2])`.
   const names = unwrapped(unwrapped(text)).match(/[^\s,"'\\]+/g);
   if (names === null || !names.every((name) => NAME.test(name))) return { happened: null };
   return {
@@ -128,53 +138,10 @@ export function votersOf(
   };
 }
 
-interface TrailingField {
-  readonly key: string;
-  /** As printed, with its separator. */
-  readonly field: string;
-  readonly before: string;
-}
-
-/** Yields what look like fields at the end of a line, the last one first. */
-export function* trailingFields(line: string): Generator<TrailingField> {
-  const keys = new Set<string>();
-  let before = line.trimEnd();
-  while (keys.size < MAX_FIELDS) {
-    const found = LAST_FIELD.exec(before.slice(-MAX_FIELD_CHARS));
-    if (found === null) return;
-    let key = found[1] ?? found[2] ?? found[3] ?? found[4].replace(/\w+/g, "_");
-    // A repeated key counts as another one, because only the last field of `add node=4 node=1` is the logger's.
-    while (keys.has(key)) key += "'";
-    keys.add(key);
-    before = before.slice(0, -found[0].length).trimEnd();
-    yield { key, field: found[0], before };
-  }
-}
-
-/** Removes the fields at the end of a line, for as long as `isField` accepts them. */
-export function withoutFields(
-  line: string,
-  isField: (candidate: TrailingField) => boolean,
-): { readonly text: string; readonly keys: readonly string[] } {
-  const keys: string[] = [];
-  let text = line.trimEnd();
-  for (const candidate of trailingFields(line)) {
-    if (!isField(candidate)) break;
-    keys.push(candidate.key);
-    text = candidate.before;
-  }
-  return { text, keys };
-}
-
-/** The keys of a logger's fields at the end of a line, or at the end of the line that a container's record wraps. */
-export function fieldsOf(line: string, hasMessage: boolean): readonly string[] {
-  const wrapped = /^\{.*?"(?:log|message)": ?"((?:[^"\\]|\\.){0,99999})"/i.exec(line)?.[1];
-  // A message may itself look like fields. Any other line may end with a command, such as `x=1`.
-  const isField = ({ before, key }: TrailingField): boolean => hasMessage ? /term/i.test(before) : LOGGER_KEY.test(key);
-  return withoutFields(wrapped === undefined ? line : unescaped(wrapped), isField).keys;
-}
-
-/** A voter may be down for the whole run, and have any name. Only prose, or a word among numbers, is a stray word. */
+/**
+ * Whether a word in a list of voters can name a node. A voter may be down for the whole run, so it need not be `known`
+ * from the messages. Only prose, or a word among numbers, is rejected.
+ */
 export function mayBeVoter(name: string, known: readonly string[]): boolean {
   const isNumber = (text: string): boolean => /^\d+$/.test(text);
   return known.includes(name) || (!PROSE.test(name) && (isNumber(name) || !known.every(isNumber)));

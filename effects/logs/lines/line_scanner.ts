@@ -1,6 +1,10 @@
-// Finds the numbered lines in a program's output: after any prefix, before any suffix, inside JSON strings, CSV or XML,
-// and spread over several lines. The checksum decides whether a line was found whole, so nothing here knows any
-// logger.
+// Finds the numbered lines of `recordLog` in a program's output: after any prefix, before any suffix, inside JSON
+// strings, CSV or XML, and spread over several lines. The checksum decides whether a line was found whole, so nothing
+// here knows any logger.
+//
+// A numbered line is a JSON object whose first key, the "marker", is `"raftfold"`. The scanner looks for that key. If
+// it is inside a string, the scanner unquotes the string and scans it again. If the object does not end on its line, it
+// becomes a "fragment", to which the next lines from the same source are added.
 import { splitLines } from "../../base/input/text_lines.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { withoutColors } from "./restore_lines.ts";
@@ -31,7 +35,10 @@ export interface ScanListener {
   unrelated?(): void;
 }
 
-/** The first of these decides what a line is. Any later one is a part of a command. */
+/**
+ * An unquoted marker, an applied command, a line of `recordLog` without a number, or a marker in any quoting. The first
+ * match decides what a line is. Any later one is a part of a command.
+ */
 const KEYWORD = new RegExp(
   [
     /(?<marker>"raftfold" ?(?:: ?(?:"|$)|$))/,
@@ -57,14 +64,26 @@ const MAX_NESTED_STRINGS = 4;
 /** Another process may write this many lines between two parts of a line in the same pipe. */
 const MAX_INTERVENING_LINES = 1_000;
 
+const UNKNOWN_QUOTING = "is quoted in another way than in JSON, CSV or XML";
+
+interface KeywordInString {
+  /** The offset of the string's opening quote. */
+  readonly start: number;
+  readonly keywordAt: number;
+  /** The keyword, if it is that of an applied command. */
+  readonly applied: string | undefined;
+}
+
 /** A numbered line whose object is still open. */
 interface Fragment {
   readonly saved: SavedLine;
   readonly parts: SplitLine;
-  /** If it is instead the rest of a record from the string that holds the line: the number of strings around that record. */
+  /**
+   * Null if the parts are the numbered line itself. Otherwise they are a logger's record with the line in a string, which
+   * is scanned again once it is whole, and this is the number of strings around that record.
+   */
   readonly depth: number | null;
-  /** The number of intact lines before it. */
-  readonly position: number;
+  readonly intactLinesBefore: number;
 }
 
 export class LineScanner {
@@ -86,8 +105,9 @@ export class LineScanner {
 
   take(saved: SavedLine): void {
     const { text } = saved;
-    if (this.quoting === null || !text.includes("raftfold: ") || ANY_MARKER.test(text)) this.#scan(text, saved, 0);
-    else for (const line of this.quoting(text)) this.#scan(line, saved, 1);
+    const mayBeStatement = text.includes("raftfold: ") && !ANY_MARKER.test(text);
+    if (this.quoting === null || !mayBeStatement) return this.#scan(text, saved, 0);
+    for (const line of this.quoting(text)) this.#scan(line, saved, 1);
   }
 
   /** Call after the last line. */
@@ -95,15 +115,22 @@ export class LineScanner {
     for (const source of this.#fragments.keys()) this.#abandon(source);
   }
 
+  /** Scans a line, or the contents of a string that is nested `depth` strings deep in it. */
   #scan(text: string, saved: SavedLine, depth: number): void {
     const exact = readExact(text);
     if (exact !== null) return this.#addIntact(exact, saved, "");
+
     let rest: string | null = text;
-    for (let match; rest !== null && (match = KEYWORD.exec(rest)) !== null;) {
+    while (rest !== null) {
+      const match = KEYWORD.exec(rest);
+      if (match === null) break;
       if (match.groups?.unnumbered === undefined && precedesCommand(rest.slice(0, match.index))) break;
       rest = this.#takeKeyword(rest, match, saved, depth);
     }
-    if (rest !== text) return;
+    if (rest === text) this.#takeLineWithoutKeyword(text, saved);
+  }
+
+  #takeLineWithoutKeyword(text: string, saved: SavedLine): void {
     const test = TEST_LINE.exec(text);
     if (test === null || precedesCommand(text.slice(0, test.index))) return this.#continueFragment(text, saved);
     this.#listener.test?.(test[1].trim(), saved);
@@ -114,42 +141,69 @@ export class LineScanner {
   #takeKeyword(text: string, { groups = {}, index }: RegExpExecArray, saved: SavedLine, depth: number): string | null {
     const { applied, marker, unnumbered } = groups;
     if (unnumbered !== undefined) this.#listener.unnumbered?.(saved);
-    // A killed process may have left half a line before a marker.
     if (marker !== undefined || unnumbered !== undefined) {
-      for (const object of text.split(MARKER_FIELD).slice(1).map((part) => `{"raftfold"${part}`)) {
-        if (!this.#close(object, saved)) this.#open(object, saved, null);
-      }
+      this.#takeObjects(text, saved);
       return null;
     }
-    const quoting = depth < MAX_NESTED_STRINGS ? quotingOf(text.slice(index)) : null;
+
+    const mayUnquote = depth < MAX_NESTED_STRINGS;
+    const quoting = mayUnquote ? quotingOf(text.slice(index)) : null;
     if (quoting !== null) {
       this.#takeQuoted(text, quoting, saved, depth);
       return null;
     }
-    const start = depth < MAX_NESTED_STRINGS ? startOfString(text, index) : -1;
-    const requoted = start < 0 ? null : readWithEscapedQuotes(text, start);
+
+    const start = mayUnquote ? startOfString(text, index) : null;
+    if (start === null) {
+      if (applied !== undefined) this.#listener.applied?.(text.slice(index), saved);
+      else this.#addDamaged(text, saved, UNKNOWN_QUOTING);
+      return null;
+    }
+    return this.#takeString(text, { start, keywordAt: index, applied }, saved, depth);
+  }
+
+  /** Takes each object that begins with a marker. A killed process may have left half a line before one. */
+  #takeObjects(text: string, saved: SavedLine): void {
+    for (const afterMarker of text.split(MARKER_FIELD).slice(1)) {
+      const object = `{"raftfold"${afterMarker}`;
+      if (!this.#close(object, saved)) this.#open(object, saved, null);
+    }
+  }
+
+  /** Scans the JSON string around a keyword. Returns the text after it, or null if it is not a valid string. */
+  #takeString(
+    text: string,
+    { applied, keywordAt, start }: KeywordInString,
+    saved: SavedLine,
+    depth: number,
+  ): string | null {
+    const requoted = readWithEscapedQuotes(text, start);
     if (requoted !== null) {
       this.#addIntact(requoted, saved, "");
       return null;
     }
-    const end = start < 0 ? null : valueEnd(text, start);
-    const string = end === null || end < index ? null : parseString(text.slice(start, end));
-    if (string !== null) {
-      for (const line of splitLines(withoutColors(string))) this.#scan(line, saved, depth + 1);
-      return text.slice(Number(end));
+    const end = valueEnd(text, start);
+    if (end === null) {
+      this.#open(`{ ${text.slice(start)}`, saved, depth);
+      return null;
     }
-    const isUnclosed = start >= 0 && end === null;
-    if (isUnclosed) this.#open(`{ ${text.slice(start)}`, saved, depth);
-    else if (applied !== undefined) this.#listener.applied?.(start < 0 ? text.slice(index) : applied, saved);
-    else this.#addDamaged(text, saved, "is quoted in another way than in JSON, CSV or XML");
-    return null;
+
+    const string = end < keywordAt ? null : parseString(text.slice(start, end));
+    if (string === null) {
+      if (applied !== undefined) this.#listener.applied?.(applied, saved);
+      else this.#addDamaged(text, saved, UNKNOWN_QUOTING);
+      return null;
+    }
+    for (const line of splitLines(withoutColors(string))) this.#scan(line, saved, depth + 1);
+    return text.slice(end);
   }
 
+  /** Scans a line that is quoted as in CSV or XML. */
   #takeQuoted(text: string, quoting: Unquote, saved: SavedLine, depth: number): void {
-    const known = this.#intactLines;
+    const intactBefore = this.#intactLines;
     const earlier = this.#fragments.get(saved.source);
     for (const line of quoting(text)) this.#scan(line, saved, depth + 1);
-    if (depth === 0 && this.#intactLines > known) this.quoting = quoting;
+    if (depth === 0 && this.#intactLines > intactBefore) this.quoting = quoting;
     // A cell or an element may have ended an applied command early.
     this.hasBrokenLines = true;
     const opened = this.#fragments.get(saved.source);
@@ -160,6 +214,7 @@ export class LineScanner {
     this.#open(text.slice(start), saved, depth);
   }
 
+  /** Begins a fragment, in place of any earlier one from the same source. */
   #open(text: string, saved: SavedLine, depth: number | null): void {
     this.#abandon(saved.source);
     this.hasBrokenLines = true;
@@ -168,7 +223,7 @@ export class LineScanner {
     const isApplied = KEYWORD.exec(text)?.groups?.applied !== undefined;
     const before = isApplied ? "" : saved.text.slice(0, Math.max(0, saved.text.indexOf("raftfold") - 2));
     const parts = new SplitLine(text, before);
-    this.#fragments.set(saved.source, { saved, parts, depth, position: this.#intactLines });
+    this.#fragments.set(saved.source, { saved, parts, depth, intactLinesBefore: this.#intactLines });
   }
 
   /** Returns false if the object at the start of `text` does not end in it. */
@@ -185,16 +240,25 @@ export class LineScanner {
     // A console that wraps a line does not repeat its prefix.
     const source = saved.source ?? this.#latestSource;
     const fragment = this.#fragments.get(source);
-    if (fragment === undefined) return /[^\s{[\]]/.test(text) ? this.#listener.unrelated?.() : undefined;
+    if (fragment === undefined) {
+      // Brackets alone may belong to an indented record or array.
+      if (/[^\s{[\]]/.test(text)) this.#listener.unrelated?.();
+      return;
+    }
     const { parts } = fragment;
-    const isStale = this.#intactLines - fragment.position > MAX_INTERVENING_LINES;
+    const isStale = this.#intactLines - fragment.intactLinesBefore > MAX_INTERVENING_LINES;
     if (isStale || parts.chars + text.length >= this.#maxChars) return this.#abandon(source);
-    const closed = parts.add(text);
-    const isOnlyWay = parts.isClosed && closed.length === 1 && closed[0] === parts.whole.text;
-    const joined = isOnlyWay ? closed[0] : closed.find((one) => this.#isConfirmed(one, fragment));
-    if (joined === undefined) return parts.isClosed ? this.#abandon(source) : undefined;
-    this.#fragments.delete(source);
-    this.#takeJoined(joined, fragment);
+
+    // The parts can be joined in several ways, with or without a prefix. Then the checksum decides.
+    const candidates = parts.add(text);
+    const isOnlyWay = parts.isClosed && candidates.length === 1 && candidates[0] === parts.whole.text;
+    const joined = isOnlyWay ? candidates[0] : candidates.find((candidate) => this.#isConfirmed(candidate, fragment));
+    if (joined !== undefined) {
+      this.#fragments.delete(source);
+      this.#takeJoined(joined, fragment);
+    } else if (parts.isClosed) {
+      this.#abandon(source);
+    }
   }
 
   #takeJoined(text: string, { depth, saved }: Fragment): void {
@@ -208,6 +272,7 @@ export class LineScanner {
     return trial.#intactLines > 0;
   }
 
+  /** Gives up waiting for more parts of the source's fragment, and reports what it has. */
   #abandon(source: string | null): void {
     const fragment = this.#fragments.get(source);
     this.#fragments.delete(source);
@@ -237,12 +302,13 @@ function precedesCommand(text: string): boolean {
   return COMMAND_KEY.test(text) || (RAFT_WORD.test(text) && ENTRIES_KEY.test(text));
 }
 
-/** The position of the quote that opens the JSON string around the position `at`, or -1. */
-function startOfString(text: string, at: number): number {
+/** The position of the quote that opens the JSON string around the position `at`, or null. */
+function startOfString(text: string, at: number): number | null {
   let start = text.lastIndexOf('"', at);
   while (start > 0 && text[start - 1] === "\\") start = text.lastIndexOf('"', start - 1);
+  if (start < 0) return null;
   // After any other character, the quote ends a string of the prefix.
-  return start <= 0 || /[\s:=,[(]/.test(text[start - 1]) ? start : -1;
+  return start === 0 || /[\s:=,[(]/.test(text[start - 1]) ? start : null;
 }
 
 function parseString(json: string): string | null {

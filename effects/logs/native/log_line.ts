@@ -1,4 +1,8 @@
-// The codecs of a message log's header and event lines.
+// The syntax of the lines in a native message log, which is a file of JSON objects. The first line is a header with the
+// initial cluster. Each later line is an event: a message that a node receives, or a state in which it starts.
+//
+// The codecs decode such lines for `log_reader.ts`. The patterns after them recognize, without parsing, the lines that
+// `recordLog` has written.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
@@ -104,7 +108,7 @@ const options: JsonCodec<Options> = mapCodec(
   (value) => ({ ...DEFAULT_OPTIONS, ...value }),
 );
 
-const list: JsonCodec<readonly unknown[]> = new t.Type<readonly unknown[], unknown>(
+const nodeList: JsonCodec<readonly unknown[]> = new t.Type<readonly unknown[], unknown>(
   "nodes",
   (value): value is readonly unknown[] => Array.isArray(value),
   (value, context) => Array.isArray(value) ? t.success(value) : t.failure(value, context, INVALID_NODES),
@@ -113,7 +117,7 @@ const list: JsonCodec<readonly unknown[]> = new t.Type<readonly unknown[], unkno
 
 export const headerCodec: JsonCodec<HeaderLine> = struct<HeaderLine>("the first line", {
   version: optional(version, LOG_VERSION),
-  nodes: required(list),
+  nodes: required(nodeList),
   options: optional(options, DEFAULT_OPTIONS),
   disk: optional<DiskMode | null>(t.union([t.keyof({ instant: null, logged: null }), t.null]), null),
 });
@@ -164,7 +168,7 @@ export const REPEATED_HEADER_END = '"repeated":true,"disk":"logged"}';
 export const RECORDED_HEADER: RegExp = /\{"version":"1\.\d+","nodes":\[/;
 export const RECORDED_STEP: RegExp = /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|state":\{)/;
 
-/** That header anywhere in a line, also in a string of an unknown logger. */
+/** The header of `recordLog` anywhere in a line, also in a string of an unknown logger. */
 export const EMBEDDED_HEADER: RegExp = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;
 
 /** What a handwritten step rarely has: a host's report, a tick with a real random number, or a date. */
@@ -177,7 +181,7 @@ export function isRecordedLine(line: string): boolean {
   return RECORDED_LINE.test(line);
 }
 
-/** Where a header of `recordLog` begins that ends this line, or -1. It may follow half a line of a killed process. */
+/** Where a header of `recordLog` begins that ends this line, or -1. The header may follow half a line of a killed process. */
 export function recordedHeaderStart(text: string): number {
   const start = Math.max(0, text.lastIndexOf(RECORDED_HEADER_START));
   return headerIn(text.slice(start))?.disk === "logged" ? start : -1;
@@ -199,7 +203,10 @@ export function decodeLine<A>(codec: JsonCodec<A>, value: unknown): Either<strin
   return pipe(codec.decode(value), E.mapLeft(describeForWriter));
 }
 
-/** The codecs see a message after the paper's names were replaced, so their error may name a field that the line lacks. */
+/**
+ * Describes an error in the terms of the line's author. The codecs see a message after the field names of the Raft
+ * paper were replaced, so their error may name a field that the line lacks.
+ */
 function describeForWriter(errors: t.Errors): string {
   const error = deepestError(errors);
   const root = error.context[0]?.actual;

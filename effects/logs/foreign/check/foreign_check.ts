@@ -1,4 +1,8 @@
-// Checks the log of another Raft implementation. Only its lines are evidence, and the reducer merely illustrates them.
+// Applies the safety rules to the log of another Raft implementation, such as etcd, TinyKV or a student's lab.
+//
+// Only the logged lines are evidence. raftfold's reducer is stepped alongside, but its states merely illustrate the
+// run. Where lines may be lost (an unreadable line, or a rotation, which is called a seam), the evidence is credited
+// with whatever those lines could have shown, so that a correct node is never blamed.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../../core/message.ts";
 import {
@@ -28,15 +32,18 @@ const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-lo
 
 const MAX_DEVIATIONS_PER_KIND = 100;
 
-/** A lost request or acknowledgement is missed within a few rounds of messages. */
+/** A request or an acknowledgement that is lost at a seam causes its violation within this many deliveries. */
 const SEAM_DELIVERIES = 50;
 
 export class ForeignCheck extends RuleCheck {
   #steps = new StepChecker();
+  /** Whether the log has whole steps, with the states before and after them. */
   readonly #isTraced: boolean;
+  /** The number of deviations and mistakes in traced steps so far, by kind. */
   readonly #deviationCounts = new Map<string, number>();
   /** The peers that TinyKV has destroyed. It may create them again, empty, under the same id. */
   readonly #removed = new Set<NodeId>();
+  /** Whether a reader has reported that the log may be incomplete or out of order from here on. */
   #isInDoubt = false;
   /**
    * For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to.
@@ -133,17 +140,21 @@ export class ForeignCheck extends RuleCheck {
     return true;
   }
 
+  /** Fills `#lostTerms`. */
   #findLostTerms(events: Events): void {
     // An unreadable last line is only a truncated file.
     const end = this.options.isReordered
       ? events.length
       : events.findLastIndex((event) => peerMessageOf(event) !== null) + 1;
-    const lost = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
-    if (lost.length === 0) return;
-    const relevant = events.slice(0, end).filter((event) => isUnreadable(event) || peerMessageOf(event) !== null);
-    termsOfLostMessages(relevant.map(peerMessageOf)).forEach((term, i) =>
-      this.#lostTerms.set(lost.get(i), { line: events.get(lost.get(i)).line, term })
+    const unreadablePositions = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
+    if (unreadablePositions.length === 0) return;
+    const messagesAndUnreadable = events.slice(0, end).filter((event) =>
+      isUnreadable(event) || peerMessageOf(event) !== null
     );
+    termsOfLostMessages(messagesAndUnreadable.map(peerMessageOf)).forEach((term, i) => {
+      const position = unreadablePositions.get(i);
+      this.#lostTerms.set(position, { line: events.get(position).line, term });
+    });
   }
 
   /** Lists the rules that unreadable lines turn off for a part of the log. */
@@ -156,12 +167,14 @@ export class ForeignCheck extends RuleCheck {
     if (this.options.isReordered) this.#creditLost(term);
   }
 
+  /** Credits the nodes with any vote or acknowledgement up to `term` that an unreadable line may have held. */
   #creditLost(term: number): void {
     if (term <= this.#lostTerm || this.gap !== null) return;
     this.evidence = this.survey.creditLostMessages(this.evidence, this.#lostTerm, term);
     this.#lostTerm = term;
   }
 
+  /** Steps the reducer, for the illustration. */
   #apply(event: LogEvent): void {
     const steps = this.fold.take(event);
     for (const step of steps) this.sends.add(step);
@@ -184,6 +197,7 @@ export class ForeignCheck extends RuleCheck {
     this.checkMessage(message, line);
   }
 
+  /** A line on which a node reports its role or its vote counts like a message that shows the same. */
   #checkStatus(node: NodeId, { role, term = 0, vote = 0 }: NodeStatus, line: number): void {
     if (term === 0) return;
     if (role === "leader") {
@@ -202,26 +216,36 @@ export class ForeignCheck extends RuleCheck {
 
   #checkStep(step: TracedStep): void {
     const { deviations, violations } = this.#steps.check(step);
-    const countOf = (kind: string): number => {
-      const count = (this.#deviationCounts.get(kind) ?? 0) + 1;
-      this.#deviationCounts.set(kind, count);
-      return count;
-    };
-    this.deviations.push(...deviations.filter(({ kind }) => countOf(kind) <= MAX_DEVIATIONS_PER_KIND));
-    for (const found of violations) {
-      if ("mistake" in found.facts && countOf(found.facts.mistake) === 1) this.report(found);
+    for (const deviation of deviations) {
+      if (this.#increment(deviation.kind) <= MAX_DEVIATIONS_PER_KIND) this.deviations.push(deviation);
     }
+    for (const violation of violations) {
+      if ("mistake" in violation.facts && this.#increment(violation.facts.mistake) === 1) this.report(violation);
+    }
+  }
+
+  /** Counts one more finding of this kind, and returns their number. */
+  #increment(kind: string): number {
+    const count = (this.#deviationCounts.get(kind) ?? 0) + 1;
+    this.#deviationCounts.set(kind, count);
+    return count;
   }
 }
 
-/** Decodes eraftpb's `ConfChange`: field 1 is 1 for a removal, and field 2 is the peer as a varint. */
+/** How eraftpb's `ConfChange` begins if it removes a peer: field 1 with the value 1, and the tag of field 2. */
+const REMOVAL_PREFIX = [0x08, 0x01, 0x10];
+const MAX_PEER_ID_BYTES = 4;
+
+/** The peers that the membership changes in a message remove. */
 function removedPeers(message: Message): readonly NodeId[] {
-  return (message.type === "Append" ? message.entries : []).flatMap(({ data, type }) => {
-    if (type === "normal" || data[0] !== 0x08 || data[1] !== 1 || data[2] !== 0x10) return [];
-    const varint = [...data.subarray(3, 7)];
-    return varint.slice(0, varint.findIndex((byte) => byte < 128) + 1).reduceRight(
-      (id, byte) => id * 128 + byte % 128,
-      0,
-    );
-  });
+  if (message.type !== "Append") return [];
+  return message.entries
+    .filter(({ data, type }) => type !== "normal" && REMOVAL_PREFIX.every((byte, i) => data[i] === byte))
+    .map(({ data }) => readVarint(data.subarray(REMOVAL_PREFIX.length, REMOVAL_PREFIX.length + MAX_PEER_ID_BYTES)));
+}
+
+/** Decodes the protobuf varint at the start of `bytes`. Returns 0 if it does not end within them. */
+function readVarint(bytes: Uint8Array): number {
+  const length = bytes.findIndex((byte) => byte < 128) + 1;
+  return bytes.subarray(0, length).reduceRight((value, byte) => value * 128 + byte % 128, 0);
 }

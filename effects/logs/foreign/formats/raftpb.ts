@@ -1,4 +1,9 @@
-// Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages.
+// Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages. The input
+// is the `Fields` that were parsed from one line, whose names are in lower case and without underscores.
+//
+// Most printers of protobuf omit a field whose value is zero, so a missing field usually means 0. If the line may
+// instead be damaged, or use an unknown name for the field, it is refused as malformed: a wrong guess could blame a
+// correct node.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
 import {
@@ -60,7 +65,7 @@ const TYPES = { etcd: typeTableOf(RAFTPB), tinykv: typeTableOf(ERAFTPB) };
 
 /** The name that a dialect gives to the type with this number. */
 export function typeNameOf(dialect: "etcd" | "tinykv", number: number): string | undefined {
-  return (dialect === "etcd" ? RAFTPB : ERAFTPB).find(([own]) => own === number)?.[1];
+  return (dialect === "etcd" ? RAFTPB : ERAFTPB).find(([known]) => known === number)?.[1];
 }
 
 /** The named types that have no bearing on safety. Any other unknown name may be a damaged one. */
@@ -93,38 +98,56 @@ export function translateMessage(
   fields: Fields,
   idOf: (text: string) => NodeId,
 ): { readonly node: NodeId; readonly message: Message } | null {
-  const [name = "0", second] = fields.get("msgtype") ?? fields.get("type") ?? [];
-  const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(String(name));
-  // A second type belongs to a second message on the line.
-  if (/^Msg/.test(String(second)) || (type === undefined && !IGNORED_TYPES.test(String(name)))) throw MALFORMED;
-  if (type === undefined) return null;
+  const type = messageTypeOf(fields);
+  if (type === null) return null;
   const from = idOf(textField(fields, "from") ?? "0");
   const to = idOf(textField(fields, "to") ?? "0");
+
+  // A local message may name its node in either field.
   const node = to || from;
   if (type === "Campaign" || type === "Beat") return node === 0 ? null : { node, message: { type } };
   if (type === "Propose") {
     const entries = entriesOf(fields).map(({ data, type }) => proposal(data, type));
     return node === 0 ? null : { node, message: { type, ticket: 0, entries } };
   }
+
   // Unit tests of TinyKV and etcd make up messages without a receiver. No node of a cluster gets one.
-  if (to === 0 && (checked(fields, "to").has("to") || from !== 0)) return null;
+  if (to === 0 && (requireReadable(fields, "to").has("to") || from !== 0)) return null;
   if (from === 0 || to === 0) throw MALFORMED;
   return { node, message: peerMessage(type, from, to, fields) };
 }
 
-function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields): Message {
-  const number = (name: string): number => {
-    // A printer may write null for a field that is not set. That means 0 only for the commit index and an empty log.
-    const isNull = (field: string): boolean => fields.get(field)?.length === 0;
-    const mayBeZero = name === "commit" ||
-      (name !== "term" && isNull("index") && isNull("logterm") && type !== "AppendResponse");
-    if (isNull(name) && !mayBeZero) throw MALFORMED;
-    return integerField(checked(fields, name), name);
-  };
-  const term = number("term");
-  const hasVerdict = type === "AppendResponse" || type.endsWith("VoteResponse");
-  const reject = textField(hasVerdict ? checked(fields, "reject") : fields, "reject") ?? "false";
+/** Null for a type that has no bearing on safety. */
+function messageTypeOf(fields: Fields): MessageType | null {
+  const [name = "0", secondName] = fields.get("msgtype") ?? fields.get("type") ?? [];
+  // A second type belongs to a second message on the line.
+  if (/^Msg/.test(String(secondName))) throw MALFORMED;
+  const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(String(name));
+  if (type === undefined && !IGNORED_TYPES.test(String(name))) throw MALFORMED;
+  return type ?? null;
+}
+
+function numberField(type: MessageType, fields: Fields, name: string): number {
+  // A printer may write null for a field that is not set. That means 0 only for the commit index and an empty log.
+  const isNull = (field: string): boolean => fields.get(field)?.length === 0;
+  if (isNull(name) && name !== "commit") {
+    const isEmptyLog = isNull("index") && isNull("logterm") && type !== "AppendResponse";
+    if (name === "term" || !isEmptyLog) throw MALFORMED;
+  }
+  return integerField(requireReadable(fields, name), name);
+}
+
+function isRejection(type: MessageType, fields: Fields): boolean {
+  if (type === "AppendResponse" || type.endsWith("VoteResponse")) requireReadable(fields, "reject");
+  const reject = textField(fields, "reject") ?? "false";
   if (reject !== "true" && reject !== "false") throw MALFORMED;
+  return reject === "true";
+}
+
+function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields): Message {
+  const number = (name: string): number => numberField(type, fields, name);
+  const term = number("term");
+  const isRejected = isRejection(type, fields);
   switch (type) {
     case "Append":
       return {
@@ -133,12 +156,12 @@ function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields
         to,
         term,
         prev: { index: number("index"), term: number("logterm") },
-        entries: entriesOf(checked(fields, "entries")),
+        entries: entriesOf(requireReadable(fields, "entries")),
         commit: number("commit"),
       };
     case "AppendResponse":
       // The other fields of a rejection mean something different in each implementation, and may have underflowed.
-      return reject === "true"
+      return isRejected
         ? {
           type,
           from,
@@ -153,7 +176,7 @@ function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields
       return { type, from, to, term, last: { index: number("index"), term: number("logterm") }, transfer: false };
     case "RequestVoteResponse":
     case "RequestPreVoteResponse":
-      return { type, from, to, term, granted: reject === "false" };
+      return { type, from, to, term, granted: !isRejected };
     case "Heartbeat":
       return { type, from, to, term, commit: number("commit"), read: O.none };
     case "HeartbeatResponse":
@@ -173,20 +196,32 @@ function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields
  * Returns `fields`, unless the field `name` is missing and that may not mean zero: the printer omits no zeros, or an
  * unknown field could be this one under another name.
  */
-function checked(fields: Fields, name: string): Fields {
+function requireReadable(fields: Fields, name: string): Fields {
   if (fields.has(name)) return fields;
-  const couldBe = (value: FieldValue | undefined): boolean =>
-    name === "data" ||
-    (name === "entries" ? value instanceof Map : (name === "reject" ? /^true$/ : /^[1-9]\d*$/).test(String(value)));
-  for (const [other, [value]] of fields) {
+  for (const [otherName, [value]] of fields) {
     // Some printers omit an empty list but not a zero.
     const isZero = name === "entries" ? value === undefined : value === "0" || value === "false";
     if (fields.size >= MIN_FULL_FIELDS && isZero) throw MALFORMED;
-    if (!KNOWN_FIELDS.test(other) && couldBe(value)) throw MALFORMED;
+    if (!KNOWN_FIELDS.test(otherName) && couldBeValueOf(name, value)) throw MALFORMED;
   }
   return fields;
 }
 
+/** Whether the field `name` could have this value, and would then not be zero. */
+function couldBeValueOf(name: string, value: FieldValue | undefined): boolean {
+  switch (name) {
+    case "data":
+      return true;
+    case "entries":
+      return value instanceof Map;
+    case "reject":
+      return String(value) === "true";
+    default:
+      return /^[1-9]\d*$/.test(String(value));
+  }
+}
+
+/** A field of a rejection. One that is not a safe integer reads as 0. */
 function hintField(fields: Fields, name: string): number {
   return /^\d{1,15}$/.test(textField(fields, name) ?? "") ? integerField(fields, name) : 0;
 }
@@ -198,7 +233,7 @@ function entriesOf(fields: Fields): readonly Entry[] {
     if (!(entry instanceof Map)) throw MALFORMED;
     const type = textField(entry, "entrytype") ?? textField(entry, "type") ?? "";
     const content = proposal(
-      bytesOf(checked(entry, "data").get("data") ?? []),
+      bytesOf(requireReadable(entry, "data").get("data") ?? []),
       /^[12]$|ConfChange/.test(type) ? "confChange" : "normal",
     );
     return entryAt(content, integerField(entry, "index"), integerField(entry, "term"));

@@ -1,13 +1,16 @@
-// Decides what only a whole file shows about its statements, and reports those that are not read in full.
+// Reviews the statements of a file (`raftfold: voters …` and `raftfold: applied …`) once the whole file is read.
 //
-// A trailing field is ignored if most lines with messages have it too, or if it names the node that applied the command
-// and the text before it matches the entry in the messages.
+// `statements.ts` parses one line at a time, and has to leave some questions open: whether a trailing `key=value` is
+// the logger's, whether a word is a node or a label, whether the program prints the index before the node, and whether
+// a command continues on the next line. This review answers them from the other lines, and writes notes about the
+// statements that it cannot use in full.
 import { many } from "../../../describe/describe.ts";
 import { ADDRESS } from "../../events/command_text.ts";
 import { depthOf } from "../formats/line_joiner.ts";
 import { namedNodesOf } from "../../events/event_nodes.ts";
 import type { Events, LogEvent, NodeNames } from "../../events/log_event.ts";
-import { fieldsOf, isStatement, type Statement, STATEMENT_FORMS, votersOf } from "../../events/statements.ts";
+import { loggerKeysAfterMessage, loggerKeysAfterText } from "../../events/trailing_fields.ts";
+import { isStatement, type Statement, STATEMENT_FORMS, votersOf } from "../../events/statements.ts";
 import { findSwap, type Swap } from "./swapped_statements.ts";
 import { runnerLineOf } from "./test_runners.ts";
 
@@ -25,8 +28,11 @@ const PADDED_BASE64 = /^(?:[\w+/-]{4})*[\w+/-]{2}[\w+/=-]=$/;
 
 const SWAPPED = "because the index seems to come before the node. Write `raftfold: applied NODE INDEX TEXT`.";
 
+/** Add every line of the file in order, then call `finish`, then read `notes`. */
 export class StatementReview {
+  /** The lines of the malformed statements. */
   readonly #refused: number[] = [];
+  /** The lines of the applied commands that are not printed in full. */
   readonly #incomplete: number[] = [];
   /** By line, the lists of voters that seem to end with fields. */
   readonly #unclearLists = new Map<number, string>();
@@ -35,6 +41,7 @@ export class StatementReview {
   /** The trailing keys of the first lines with a message, and of the first lines without one. */
   readonly #messageFields: (readonly string[])[] = [];
   readonly #otherFields: (readonly string[])[] = [];
+  /** Whether the index comes before the node, and the lines of the applied commands if it may. */
   #swap: Swap = "none";
   #swapped: readonly number[] = [];
   /** The applied commands that are followed by an unrelated line, and those of them where that line is indented. */
@@ -67,15 +74,21 @@ export class StatementReview {
     this.#isNative = true;
   }
 
-  addOtherLine(text: string, line: number, hasMessage: boolean): void {
-    if (hasMessage) this.#lastMessageLine = line;
-    else if (line === this.#lastMessageLine + 1 && mayContinue(text)) this.#followedMessages++;
-    else if (line === this.#lastCommand.line + 1 && mayContinue(text)) {
-      this.#followed.push(line - 1);
-      if (indentOf(text) > this.#lastCommand.indent) this.#followedByIndent.push(line - 1);
+  addMessageLine(text: string, line: number): void {
+    this.#lastMessageLine = line;
+    if (needsSample(this.#messageFields, text)) this.#messageFields.push(loggerKeysAfterMessage(text));
+  }
+
+  /** Adds a line that has neither a statement nor a message. */
+  addOtherLine(text: string, line: number): void {
+    const previous = line - 1;
+    if (previous === this.#lastMessageLine && mayContinue(text)) {
+      this.#followedMessages++;
+    } else if (previous === this.#lastCommand.line && mayContinue(text)) {
+      this.#followed.push(previous);
+      if (indentOf(text) > this.#lastCommand.indent) this.#followedByIndent.push(previous);
     }
-    const samples = hasMessage ? this.#messageFields : this.#otherFields;
-    if (samples.length < MAX_SAMPLES && text.trim() !== "") samples.push(fieldsOf(text, hasMessage));
+    if (needsSample(this.#otherFields, text)) this.#otherFields.push(loggerKeysAfterText(text));
   }
 
   /** Call once, with the events of this file and of `all` files. Returns the former without the refused statements. */
@@ -90,6 +103,7 @@ export class StatementReview {
     return this.#swap === "confirmed" ? events.filter(({ happened }) => happened.kind !== "applied") : events;
   }
 
+  /** The keys of the trailing fields that most sampled lines have. */
   #loggerKeys(): ReadonlySet<string> {
     // Debug output may end with a command such as `x=1`, so lines with messages are the better sample.
     const samples = this.#messageFields.length > 0 ? this.#messageFields : this.#otherFields;
@@ -131,11 +145,7 @@ export class StatementReview {
   }
 
   notes(describeLine: (line: number) => string): readonly string[] {
-    const where = ([first, ...later]: readonly number[]): string => {
-      const listed = later.slice(0, MAX_LINES_LISTED).map(describeLine);
-      const then = later.length === 0 ? "" : `, then ${listed.join(", ")}${later.length > listed.length ? ", …" : ""}`;
-      return `first on ${describeLine(first)}${then}`;
-    };
+    const where = (lines: readonly number[]): string => listLines(lines, describeLine);
     const notes: string[] = [];
     if (this.#refused.length > 0) {
       const count = many(this.#refused.length, "malformed statement");
@@ -151,8 +161,10 @@ export class StatementReview {
       const count = many(this.#swapped.length, "applied command");
       return [...notes, `Ignored ${count}, ${where(this.#swapped)}, ${SWAPPED}`];
     }
-    // Only the commands of two nodes can differ, so a single one needs no note.
+
+    // If messages are as often followed by debug output, only an indented line suggests that a command continues.
     const continued = this.#followed.length > this.#followedMessages ? this.#followed : this.#followedByIndent;
+    // Only the commands of two nodes can differ, so a single one needs no note.
     if (continued.length > 1) {
       notes.push(
         `Compared only one line of ${many(continued.length, "applied command")}, ${where(continued)}. ` +
@@ -182,6 +194,18 @@ function nodeNamesIn(events: Events, nameOf: NodeNames["nameOf"]): ReadonlySet<s
   return named.size === 0 && areNames ? appliers : named;
 }
 
+function listLines([first, ...later]: readonly number[], describeLine: (line: number) => string): string {
+  const listed = later.slice(0, MAX_LINES_LISTED).map(describeLine);
+  if (later.length > listed.length) listed.push("…");
+  const then = listed.length === 0 ? "" : `, then ${listed.join(", ")}`;
+  return `first on ${describeLine(first)}${then}`;
+}
+
+function needsSample(samples: readonly unknown[], text: string): boolean {
+  return samples.length < MAX_SAMPLES && text.trim() !== "";
+}
+
+/** Whether a line can be the continuation of the one before it. */
 function mayContinue(text: string): boolean {
   const plain = text.trimEnd();
   return !SEPARATE_LINE.test(plain) && runnerLineOf(plain) === null;

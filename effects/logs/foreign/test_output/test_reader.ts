@@ -139,7 +139,8 @@ export class TestReader {
     const traced = this.#traces.take(text, origin);
     const events = traced ?? this.#readLine(text);
     if (traced?.at(0)?.line === this.#line) this.#shapes.learn(text, events[0], this.#reader.format);
-    this.statements.addOtherLine(text, this.#line, events.length > 0);
+    if (events.length > 0) this.statements.addMessageLine(text, this.#line);
+    else this.statements.addOtherLine(text, this.#line);
     const section = this.sections[this.sections.length - 1];
     section.driven = withLine(section.driven, text, this.#line, events);
     if (events.some(isUnreadable)) this.#traces.doubtOpenSteps();

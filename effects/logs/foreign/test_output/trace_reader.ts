@@ -1,9 +1,12 @@
-// Reads the trace lines that `docs/guides/tinykv.md` adds to `Step`. Each call prints the state before it together with
-// its input, then each message that it sends, and then the state after it.
-import type { EntryId, NodeId } from "../../../../core/entry.ts";
+// Assembles the trace lines that `docs/guides/tinykv.md` adds to TinyKV's `Step` into one event for each call, which
+// the checks then compare with the reducer's step. `test_reader.ts` offers every line to this reader first.
+//
+// Each call prints the state before it together with its input, then each message that it sends, and then the state
+// after it. `trace_line.ts` has the syntax of those lines.
+import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
-import type { TracedState, TracedStep } from "../../../checks/mod.ts";
+import type { TracedStep } from "../../../checks/mod.ts";
 import {
   detached,
   type EventReader,
@@ -14,15 +17,10 @@ import {
   peerMessageOf,
   unreadable,
 } from "../../events/log_event.ts";
+import { hasGoneBack, parseTraceLine, PrintedStep, splitState, type TraceLine } from "./trace_line.ts";
 
 /** Stands in for node 0 while a line is parsed, because readers refuse a message without both ends. */
 const UNNAMED = 999_999;
-/** By first letter, because solutions rename the roles. */
-const ROLES: Readonly<Record<string, TracedState["role"]>> = { f: "follower", c: "candidate", l: "leader" };
-const TRACE = /raft-(before|sent|after) (?:id=(\d{1,6}) )?/;
-const STATE =
-  /role=(?:State)?([FCL])[\w-]{0,20} term=(\d{1,15}) vote=(\d{1,15})(?: lead=(\d{1,15}))? elapsed=(-?\d{1,15}) commit=(\d{1,20}) last=(\d{1,20}) log=\[([\d/ ]*)\] match=map\[([\d: ]*)\]/iy;
-const INPUT = /MsgType:Msg(\w{1,40}) To:\d+ From:(\d+) Term:\d+ LogTerm:\d+ Index:\d+/;
 
 /** A call of `Step` that has not returned yet. */
 interface OpenStep {
@@ -38,30 +36,8 @@ interface OpenStep {
   nested: number;
 }
 
-/** The parts of a trace line. */
-interface TraceLine {
-  readonly text: string;
-  readonly origin: LineOrigin;
-  readonly kind: "before" | "sent" | "after";
-  /** 0 if the line does not give it. */
-  readonly node: NodeId;
-  /** The offset after the marker and the id. */
-  readonly start: number;
-  /** The start of the message that it has, or "". */
-  readonly input: string;
-  /** Whether that message is local, or from the traced node itself. */
-  readonly isOwnInput: boolean;
-}
-
-function parseTraceLine(text: string, origin: LineOrigin): TraceLine | null {
-  const match = text.includes("raft-") && !text.includes("=== ") ? TRACE.exec(text) : null;
-  if (match === null) return null;
-  const kind = match[1] === "before" || match[1] === "sent" ? match[1] : "after";
-  const node = Number(match[2] ?? 0);
-  const [input = "", type = "", from = "0"] = INPUT.exec(text) ?? [];
-  const isOwnInput = /^(?:Hup|Beat|Propose)$/.test(type) || [0, node].includes(Number(from));
-  return { text, origin, kind, node, start: match.index + match[0].length, input, isOwnInput };
-}
+/** How each kind of line changes the depth of nested calls. */
+const NESTING = { before: 1, sent: 0, after: -1 };
 
 export class TraceReader {
   /** The number of lines that the inner reader counted as messages, although they were sends. */
@@ -82,16 +58,16 @@ export class TraceReader {
   take(text: string, origin: LineOrigin): readonly LogEvent[] | null {
     const trace = parseTraceLine(text, origin);
     if (trace === null) return null;
-    const { input, isOwnInput, kind, node, start } = trace;
+    const { input, isDamaged, isOwnInput, kind, node } = trace;
     const open = this.#steps.get(node);
-    const isDamaged = node === 0 || TRACE.test(text.slice(start)) || INPUT.test(text.slice(0, start));
     if (!isDamaged && open !== undefined) {
       const isNested = kind === "before" ? isOwnInput || input === open.input : open.nested > 0;
       if (isNested) {
-        open.nested += { before: 1, sent: 0, after: -1 }[kind];
+        open.nested += NESTING[kind];
         return this.#skip(origin);
       }
     }
+
     // A step that never ends or never began has lost a line. Only the start of an excerpt may lack one.
     const followsLoss = kind === "before" ? open !== undefined : open === undefined && this.#states.has(node);
     if (isDamaged || followsLoss) {
@@ -121,8 +97,8 @@ export class TraceReader {
     const previous = this.#states.get(node);
     const state = this.#remember(node, printed);
     this.#steps.set(node, { before: state, line, message, input, sent: [], nested: 0 });
-    const isRebuilt = previous !== undefined && previous !== state && isBehind(stateOf(state), stateOf(previous));
-    if (!isRebuilt) return events;
+    // A node does not go back between two steps, so the test has created it again.
+    if (previous === undefined || !hasGoneBack(state, previous)) return events;
     return [{ node, at: null, line, happened: { kind: "marker", marker: "newCluster" } }, ...events];
   }
 
@@ -197,71 +173,7 @@ interface TracedInput {
   readonly isLost: boolean;
 }
 
-/** The state in a trace line, if it is readable, and the text after it. */
-function splitState({ start, text }: TraceLine): { readonly printed: string | undefined; readonly rest: string } {
-  STATE.lastIndex = start;
-  const printed = STATE.exec(text)?.[0];
-  return { printed, rest: text.slice(start + (printed?.length ?? 0)) };
-}
-
+/** Makes the events of a line end with exactly one mark that it is unreadable. */
 function asUnreadable(events: readonly LogEvent[], line: number): readonly LogEvent[] {
   return [...events.filter((event) => !isUnreadable(event)), unreadable(line)];
-}
-
-function isBehind(state: TracedState, previous: TracedState): boolean {
-  return state.term < previous.term || state.last < previous.last;
-}
-
-export function isTraceLine(text: string): boolean {
-  return text.includes("raft-") && TRACE.test(text);
-}
-
-/** A step that keeps its states as text, which is much smaller, and parses them on each read. */
-class PrintedStep implements TracedStep {
-  readonly line: number;
-  readonly sent: TracedStep["sent"];
-  readonly #before: string;
-  readonly #after: string;
-
-  constructor(
-    readonly node: NodeId,
-    readonly message: TracedStep["message"],
-    { before, line, sent }: OpenStep,
-    after: string,
-    readonly afterLine: number,
-  ) {
-    this.line = line;
-    this.sent = sent.slice(); // without the room that the array has reserved
-    this.#before = before;
-    this.#after = after;
-  }
-
-  get before(): TracedState {
-    return stateOf(this.#before);
-  }
-
-  get after(): TracedState {
-    return stateOf(this.#after);
-  }
-}
-
-/** `text` must match {@linkcode STATE}. */
-function stateOf(text: string): TracedState {
-  STATE.lastIndex = 0;
-  const [, role, ...fields] = STATE.exec(text) ?? [];
-  const [term, vote, lead, elapsed, commit, last] = fields.slice(0, 6).map(Number);
-  const pairs = (list: string): readonly (readonly [number, number])[] =>
-    [...list.matchAll(/\b(\d{1,15})[/:](\d{1,15})\b/g)].map(([, a, b]) => [Number(a), Number(b)]);
-  const entries = pairs(fields[6]).map(([index, term]): EntryId => ({ index, term }));
-  return {
-    role: ROLES[role.toLowerCase()],
-    term,
-    vote,
-    lead: Number.isNaN(lead) ? null : lead,
-    elapsed,
-    commit,
-    last,
-    entries,
-    match: new Map(pairs(fields[7])),
-  };
 }
