@@ -6,12 +6,11 @@ import type { FoundViolation, ViolationKind } from "../safety/violation.ts";
 import { isSupported, orElse, type Suspect, suspect } from "./bugs.ts";
 import { causesOfCommit } from "./counting_replicas.ts";
 import { causesOfElection } from "./counting_votes.ts";
+import { causesOfDivergence, causesOfOverwrite } from "./diverging_commits.ts";
 import {
   causesOfDifferentEntries,
-  causesOfDivergence,
   causesOfFalseAck,
   causesOfMisorderedEntries,
-  causesOfOverwrite,
   causesOfRepeatedEntry,
 } from "./diverging_logs.ts";
 import { causesOfSharedVoter, causesOfStaleVote, causesOfTwoVotes } from "./granting_votes.ts";

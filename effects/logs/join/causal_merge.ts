@@ -1,7 +1,8 @@
 // Merges the logs of one run's processes into one order, in which every message is sent before it is received.
 //
-// A log lists only what its nodes received, but folding it shows what they sent. So a delivery waits until its sender's
-// fold has sent that message. Clocks may be skewed or missing, and decide only among the events that need not wait.
+// A log lists only what its nodes received. Folding it, which means replaying its events with the reducer, shows what
+// they sent. So a delivery waits until its sender's fold has sent that message. Clocks may be skewed or missing, and
+// decide only among the events that need not wait.
 //
 // If all logs are waiting, some message was never sent. Either a killed process lost the lines that sent it, or a host
 // made it up. The merge marks the first kind, and leaves the second for the checker to report.
@@ -157,15 +158,27 @@ interface Sender {
   lastGapTerm: number;
 }
 
-/** The events that need not wait go first. The others may do better by waiting for another copy of their message. */
+// The readiness of an event. The lowest value goes first.
+
+/** It delivers no message, or one that is in flight. */
 const READY = 0;
+/** Its message may be a duplicate or lost, so it can go next. It may do better by waiting for another copy. */
 const ACCEPTABLE = 1;
+/** Its message has not been sent yet. */
 const WAITING = 2;
 
 /** If all logs are waiting, their folds run this many events ahead to see which messages are still to come. */
 const LOOKAHEAD_EVENTS = 4_096;
 
-/** Why a delivery waits. If all logs are waiting, the first of these goes next. "Until later": a fold has it ahead. */
+/**
+ * Why a delivery waits. If all logs are waiting, the one with the first of these reasons goes next.
+ *
+ * - "lost": the step that sent the message may be missing from its log.
+ * - "altered": the message is a granted vote that its sender's reducer has refused.
+ * - "uncompared": the checks do not require the reducer to have sent this type of message.
+ * - "unsent": nothing excuses the message.
+ * - "… until later": a fold that has run ahead sends the message, so waiting would pay off.
+ */
 const DEADLOCK_ORDER = [
   "none",
   "lost",
@@ -202,21 +215,13 @@ class CausalMerge {
     this.#losesTerms = [...successions.values()].some(hasLostTerm);
     const earlier = new Map<ProcessLog, ProcessLog[]>();
     for (const [id, lives] of successions) {
-      const own = lives.map(({ outline }) => outline.log);
-      own.slice(1).forEach((log, i) => pushTo(earlier, log, own[i]));
-      const start = own[0].starts.get(id);
-      const gaps = start === undefined || (isEmpty(start) && !own[0].isResumed) ? [] : [[0, start.term] as const];
-      this.#senders.set(id, {
-        state: undefined,
-        storedTerm: 0,
-        remaining: own.toReversed(),
-        gaps,
-        lastGapTerm: gaps.at(0)?.[1] ?? 0,
-      });
+      const ofNode = lives.map(({ outline }) => outline.log);
+      ofNode.slice(1).forEach((log, i) => pushTo(earlier, log, ofNode[i]));
+      this.#senders.set(id, newSender(id, ofNode));
     }
     const cursors = new Map(logs.map((log) => [log, new Cursor(log, this.#messages, step)]));
     for (const [log, cursor] of cursors) {
-      cursor.predecessors.push(...new Set((earlier.get(log) ?? []).flatMap((one) => cursors.get(one) ?? [])));
+      cursor.predecessors.push(...new Set((earlier.get(log) ?? []).flatMap((previous) => cursors.get(previous) ?? [])));
       for (const { successors } of cursor.predecessors) successors.push(cursor);
     }
     this.#unstarted = new Set(cursors.values());
@@ -225,24 +230,31 @@ class CausalMerge {
   run(onMerged: JoinHooks["onMerged"]): Agreement {
     this.#startLogs([...this.#unstarted]);
     while (this.#running.length > 0) {
-      let next = this.#running[0];
-      let readiness = WAITING;
-      for (const cursor of this.#running) {
-        const own = this.#readinessOf(cursor.pending[0]);
-        if (own > readiness || (own === readiness && !isEarlier(cursor, next))) continue;
-        next = cursor;
-        readiness = own;
-      }
-      this.#advance(readiness === WAITING ? this.#breakDeadlock() : next);
+      this.#advance(this.#mostReady() ?? this.#breakDeadlock());
       if (this.#turn % EVENTS_PER_CALL === 0) onMerged(EVENTS_PER_CALL);
     }
     if (this.#holes !== null) this.#agreement.holes = this.#holes.finish();
     return this.#agreement;
   }
 
+  /** The earliest among the logs whose next event is most ready. Null if all are waiting. */
+  #mostReady(): Cursor | null {
+    let best = this.#running[0];
+    let bestReadiness = WAITING;
+    for (const cursor of this.#running) {
+      const readiness = this.#readinessOf(cursor.pending[0]);
+      if (readiness < bestReadiness || (readiness === bestReadiness && isEarlier(cursor, best))) {
+        best = cursor;
+        bestReadiness = readiness;
+      }
+    }
+    return bestReadiness === WAITING ? null : best;
+  }
+
+  /** Starts those of the logs whose predecessors have ended. */
   #startLogs(candidates: readonly Cursor[]): void {
-    const due = candidates.filter((one) =>
-      this.#unstarted.has(one) && one.predecessors.every(({ hasEnded }) => hasEnded)
+    const due = candidates.filter((cursor) =>
+      this.#unstarted.has(cursor) && cursor.predecessors.every(({ hasEnded }) => hasEnded)
     );
     // Processes that share several nodes may seem to precede each other.
     const started = due.length + this.#running.length > 0 ? due : firstOf(this.#unstarted);
@@ -271,16 +283,7 @@ class CausalMerge {
 
   /** Chooses the delivery that has least to gain from waiting. The choice must never blame a correct host. */
   #breakDeadlock(): Cursor {
-    for (const first of this.#running) {
-      const ahead = new Set([first]);
-      let budget = LOOKAHEAD_EVENTS;
-      for (const cursor of ahead) {
-        if (budget <= 0 || !cursor.predecessors.every(({ isFolded }) => isFolded)) continue;
-        cursor.foldAhead(LOOKAHEAD_EVENTS);
-        if (cursor !== first) budget -= cursor.pending.length;
-        for (const next of cursor.successors) ahead.add(next);
-      }
-    }
+    for (const cursor of this.#running) lookAhead(cursor);
     // A message may have been forgotten during a long wait, and sent since.
     for (const cursor of this.#running) this.#prepare(cursor);
     const rankOf = ({ pending: [next] }: Cursor): number => DEADLOCK_ORDER.indexOf(this.#waitOf(next));
@@ -320,7 +323,7 @@ class CausalMerge {
     this.#order.push(cursor.log, cursor.position++, isUnconfirmed);
     cursor.pending.shift();
     cursor.turn = ++this.#turn;
-    for (const one of sends) one.sent++;
+    for (const sentCopies of sends) sentCopies.sent++;
     const sender = this.#senders.get(event.node);
     if (sender !== undefined) {
       sender.state = after;
@@ -356,6 +359,7 @@ class CausalMerge {
     return message.type === "RequestVoteResponse" && this.#messages.copiesOf({ ...message, granted: false }).sent > 0;
   }
 
+  /** Each node of the log may have taken further steps that no log has, up to the term in which it restarts. */
   #endLog(cursor: Cursor): void {
     for (const id of cursor.log.starts.keys()) {
       const sender = this.#senders.get(id);
@@ -369,8 +373,31 @@ class CausalMerge {
       sender.gaps.push([Math.min(sender.storedTerm, restartTerm), last]);
       sender.lastGapTerm = Math.max(sender.lastGapTerm, last);
     }
-    this.#running = this.#running.filter((one) => one !== cursor);
+    this.#running = this.#running.filter((other) => other !== cursor);
     this.#startLogs(cursor.successors);
+  }
+}
+
+/** `logs` are the node's logs, the oldest first. Unless the first one starts empty, earlier steps are missing. */
+function newSender(id: NodeId, logs: readonly ProcessLog[]): Sender {
+  const sender: Sender = { state: undefined, storedTerm: 0, remaining: logs.toReversed(), gaps: [], lastGapTerm: 0 };
+  const start = logs[0].starts.get(id);
+  if (start !== undefined && (!isEmpty(start) || logs[0].isResumed)) {
+    sender.gaps.push([0, start.term]);
+    sender.lastGapTerm = start.term;
+  }
+  return sender;
+}
+
+/** Folds ahead in a running log, and then in the logs that follow it, until those have used up one lookahead. */
+function lookAhead(running: Cursor): void {
+  const queue = new Set([running]);
+  let budget = LOOKAHEAD_EVENTS;
+  for (const cursor of queue) {
+    if (budget <= 0 || !cursor.predecessors.every(({ isFolded }) => isFolded)) continue;
+    cursor.foldAhead(LOOKAHEAD_EVENTS);
+    if (cursor !== running) budget -= cursor.pending.length;
+    for (const successor of cursor.successors) queue.add(successor);
   }
 }
 

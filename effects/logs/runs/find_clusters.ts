@@ -1,4 +1,5 @@
-// Decides which processes belong to one run, and in which order the processes of each node ran.
+// Decides which processes belong to one run. Each process is given as an `Outline`, a summary of its log.
+// `message_ties.ts` defines "part" and "tie", and `lives.ts` defines "life" and "rival".
 //
 // A log has no identity of its cluster, and separate runs use the same ids and begin with the same messages. Joining two
 // of them would show two leaders in one term. So only a message that exactly one file sent ties two logs together, and
@@ -10,21 +11,25 @@
 //   was created again.
 // - A later file of a node continues its run only if it starts from a stored state, and not if several nodes' files
 //   start with other entries than those nodes had committed.
-import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { DisjointSets } from "../../base/collections/disjoint_sets.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import { isJustStarted } from "../fold/host_contract/watcher.ts";
-import { isSameState } from "../../recorder/mod.ts";
 import type { Life, Outline } from "./outline.ts";
 import { isEmpty } from "../parse/process_log.ts";
 import { byFiles, haveRunTogether, orderOfProcesses } from "./process_order.ts";
-import { compareStarts, haveSameEntry, isUnbroken, keepsState } from "./stored_states.ts";
 import { consecutiveRuns, isNumbered, mayHideRuns, uninterruptedRuns } from "./numbered_runs.ts";
-import { MIN_UNIX_MS } from "../events/log_event.ts";
-
-/** Processes that are taken for one run. */
-export type Cluster = readonly Outline[];
+import {
+  areConsecutive,
+  areRivals,
+  type Cluster,
+  countRivals,
+  fitTogether,
+  haveOtherHistories,
+  haveRivals,
+  livesByNode,
+  livesInOrder,
+} from "./lives.ts";
+import { type Tie, tiesOf } from "./message_ties.ts";
 
 export interface FoundCluster {
   /** The processes that their files tie together. They remain if the whole cluster turns out to be wrong. */
@@ -36,14 +41,42 @@ export interface FoundCluster {
 /** A life is compared with this many of its node's previous ones, since those between may be from other runs. */
 const MAX_PREDECESSORS = 8;
 
+/** Proposes which processes form a run. A merge of their logs must still confirm each proposal (see `isOneRun`). */
 export function findClusters(outlines: readonly Outline[]): readonly FoundCluster[] {
   const isUnclear = mayHideRuns(outlines);
-  const parts = partsOf(outlines, isUnclear);
-  const clusters = new DisjointSets(parts);
+  const parts = partsOf(outlines, { isUnclear });
+  const hasRivals = haveRivals(outlines, new DisjointSets(parts));
+  const { clusters, entangled } = uniteByMessages(outlines, parts, { hasRivals, isUnclear });
+  if (!hasRivals && !isUnclear && clusters.all.length > 1) uniteConsecutive(outlines, clusters);
+
+  const entangledClusters = new Set(entangled.map((outline) => clusters.of(outline)));
+  return [...groupBy(parts, ([first]) => clusters.of(first))].flatMap(([cluster, members]) => {
+    const fits = fitTogether(members);
+    const mayBeSeveralRuns = hasRivals || isUnclear || !fits;
+    const isDoubtful = hasRivals ? entangledClusters.has(cluster) || !fits : haveOtherHistories(members);
+    if (isDoubtful) return members.map((part) => ({ parts: [part], mayBeSeveralRuns }));
+    return [{ parts: members, mayBeSeveralRuns }];
+  });
+}
+
+/** The signs that the logs hold several runs. */
+interface Doubts {
+  /** Whether some node has rivals in different parts. */
+  readonly hasRivals: boolean;
+  /** Whether lost lines may hide where a new run begins. */
+  readonly isUnclear: boolean;
+}
+
+/** Unites the parts that messages tie together. `entangled` has the processes whose tie crosses two runs. */
+function uniteByMessages(
+  outlines: readonly Outline[],
+  parts: readonly Cluster[],
+  { hasRivals, isUnclear }: Doubts,
+): { readonly clusters: DisjointSets<Outline>; readonly entangled: readonly Outline[] } {
   const partSets = new DisjointSets(parts);
-  const hasRivals = haveRivals(outlines, partSets);
+  const clusters = new DisjointSets(parts);
   const entangled: Outline[] = [];
-  const tie = ([a, b]: Tie): void => {
+  const applyTie = ([a, b]: Tie): void => {
     if (clusters.of(a) === clusters.of(b) || (isUnclear && !haveRunTogether(a, b))) return;
     const rivals = hasRivals ? countRivals(clusters.of(a), clusters.of(b)) : 0;
     if (rivals === 0) clusters.unite(a, b);
@@ -51,35 +84,28 @@ export function findClusters(outlines: readonly Outline[]): readonly FoundCluste
     if (rivals > 1) entangled.push(a, b);
   };
   const { mutual, oneWay } = tiesOf(outlines, partSets);
-  mutual.forEach(tie);
+  mutual.forEach(applyTie);
+
   // A unit test makes up the messages to its node, and another test's node may happen to send one of them. So one
   // direction is enough only to join a run whose files have confirmed each other.
-  const isConfirmed = (one: Outline): boolean => clusters.of(one).length > partSets.of(one).length;
-  let open = oneWay;
-  let count = Infinity;
-  while (open.length < count) {
-    count = open.length;
-    const ready = new Set(open.filter((one) => one.some(isConfirmed)));
-    ready.forEach(tie);
-    open = open.filter((one) => !ready.has(one));
+  const isConfirmed = (outline: Outline): boolean => clusters.of(outline).length > partSets.of(outline).length;
+  let remaining = oneWay;
+  while (true) {
+    const ready = new Set(remaining.filter((tie) => tie.some(isConfirmed)));
+    if (ready.size === 0) return { clusters, entangled };
+    ready.forEach(applyTie);
+    remaining = remaining.filter((tie) => !ready.has(tie));
   }
-  if (!hasRivals && !isUnclear && clusters.all.length > 1) uniteConsecutive(outlines, clusters);
-  const tangled = new Set(entangled.map((one) => clusters.of(one)));
-  return [...groupBy(parts, ([first]) => clusters.of(first))].flatMap(([cluster, own]) => {
-    const fit = fitTogether(own);
-    const isDoubtful = hasRivals ? tangled.has(cluster) || !fit : haveOtherHistories(own);
-    const mayBeSeveralRuns = hasRivals || isUnclear || !fit;
-    return (isDoubtful ? own.map((part) => [part]) : [own]).map((parts) => ({ parts, mayBeSeveralRuns }));
-  });
 }
 
 /** If all nodes restart together, only their stored states tie the new processes to the old ones. */
 function uniteConsecutive(outlines: readonly Outline[], clusters: DisjointSets<Outline>): void {
-  const positions = new Map(outlines.map((one, i) => [one, i]));
-  const inOrder = (one: Outline): Cluster =>
-    clusters.of(one).toSorted((a, b) => Number(positions.get(a)) - Number(positions.get(b)));
+  const positions = new Map(outlines.map((outline, i) => [outline, i]));
+  const inOrder = (outline: Outline): Cluster =>
+    clusters.of(outline).toSorted((a, b) => Number(positions.get(a)) - Number(positions.get(b)));
   const chains = [...livesInOrder(outlines).values()];
-  const pairs = Array.from(
+  // First the lives of a node that follow each other directly, then those with one life in between, and so on.
+  const pairsByDistance = Array.from(
     { length: MAX_PREDECESSORS },
     (_, distance) =>
       chains.flatMap((lives) => lives.slice(distance + 1).map((life, i): Tie => [lives[i].outline, life.outline])),
@@ -100,35 +126,37 @@ function uniteConsecutive(outlines: readonly Outline[], clusters: DisjointSets<O
     }
     return grown.size > 0;
   };
-  while (pairs.some(uniteSome)) continue;
+  // Each round uses the smallest distance that unites anything.
+  while (pairsByDistance.some(uniteSome)) continue;
 }
 
-// ---- Files ----
-
 /** The processes of a file belong to one run, unless the whole cluster was created again while the files were kept. */
-function partsOf(outlines: readonly Outline[], isUnclear: boolean): readonly Cluster[] {
+function partsOf(outlines: readonly Outline[], { isUnclear }: Pick<Doubts, "isUnclear">): readonly Cluster[] {
   const files = byFiles(outlines).flatMap(consecutiveRuns);
+  // Each chain has the lives of one node in one file, the oldest first.
   const chains = files.flatMap((file) => [...livesByNode(file).values()])
     .map((lives) => isNumbered(lives) ? orderOfProcesses(lives).lives : lives);
-  const isNew = isCreatedAgain(chains);
-  if (!isNew && !isUnclear) return files;
+  if (!isCreatedAgain(chains) && !isUnclear) return files;
+
   const parts = new DisjointSets([...groupBy(outlines, ({ log }) => log.recorder ?? log).values()]);
   const fileSets = new DisjointSets(files);
-  if (isUnclear) {
-    for (const run of uninterruptedRuns(outlines)) {
-      for (const own of groupBy(run, (one) => fileSets.of(one)).values()) {
-        for (const one of own) parts.unite(own[0], one);
-      }
+  for (const run of isUnclear ? uninterruptedRuns(outlines) : []) {
+    for (const inFile of groupBy(run, (outline) => fileSets.of(outline)).values()) {
+      for (const outline of inFile) parts.unite(inFile[0], outline);
     }
   }
-  for (const lives of chains.filter((one) => !isNumbered(one) || (!isUnclear && orderOfProcesses(one).isCertain))) {
-    lives.forEach((life, i) => {
-      if (i > 0 && !beginsAnew(life, lives[0])) parts.unite(lives[i - 1].outline, life.outline);
-    });
+
+  const hasCertainOrder = (lives: readonly Life[]): boolean =>
+    !isNumbered(lives) || (!isUnclear && orderOfProcesses(lives).isCertain);
+  for (const lives of chains.filter(hasCertainOrder)) {
+    for (let i = 1; i < lives.length; i++) {
+      if (!beginsAnew(lives[i], lives[0])) parts.unite(lives[i - 1].outline, lives[i].outline);
+    }
   }
   return parts.all;
 }
 
+/** Whether a life starts empty, or with the same state as its node's `first` life. */
 function beginsAnew(life: Life, first: Life): boolean {
   return !life.outline.log.isResumed && (isEmpty(life.start) || areRivals(life, first));
 }
@@ -136,62 +164,23 @@ function beginsAnew(life: Life, first: Life): boolean {
 /** Whether most nodes begin anew in their files, and none of them then hears from a node that has kept running. */
 function isCreatedAgain(chains: readonly (readonly Life[])[]): boolean {
   const firstRun = new Set<Outline>();
-  const later: Life[] = [];
+  const newBeginnings: Life[] = [];
   for (const lives of chains) {
-    const written = lives.findIndex(({ hasWritten }) => hasWritten);
-    const end = lives.findIndex((life, i) => written >= 0 && i > written && beginsAnew(life, lives[0]));
-    for (const { outline } of end < 0 ? lives : lives.slice(0, end)) firstRun.add(outline);
-    if (end >= 0) later.push(lives[end]);
+    // A node that has never written anything restarts empty in any case.
+    const firstWriter = lives.findIndex(({ hasWritten }) => hasWritten);
+    const anew = firstWriter < 0 ? undefined : lives.slice(firstWriter + 1).find((life) => beginsAnew(life, lives[0]));
+    const earlier = anew === undefined ? lives : lives.slice(0, lives.indexOf(anew));
+    for (const { outline } of earlier) firstRun.add(outline);
+    if (anew !== undefined) newBeginnings.push(anew);
   }
-  const count = new Set(later.map(({ start }) => start.id)).size;
-  const rejoins = ({ outline: { received } }: Life): boolean => {
+
+  const nodeCount = new Set(newBeginnings.map(({ start }) => start.id)).size;
+  const isMajority = nodeCount > 1 && 2 * nodeCount > newBeginnings[0].start.configuration.voters.length;
+  const rejoinsFirstRun = ({ outline: { received } }: Life): boolean => {
     const senders = [...received.at(0)?.senders ?? []];
-    return senders.length > 0 && senders.every((one) => firstRun.has(one));
+    return senders.length > 0 && senders.every((sender) => firstRun.has(sender));
   };
-  return count > 1 && 2 * count > later[0].start.configuration.voters.length && !later.some(rejoins);
-}
-
-// ---- Messages ----
-
-/** A process, and one that has sent messages which it received. */
-type Tie = readonly [receiver: Outline, sender: Outline];
-
-/** The ties with the most messages come first. A mutual one has another in the opposite direction between its parts. */
-function tiesOf(
-  outlines: readonly Outline[],
-  parts: DisjointSets<Outline>,
-): { readonly mutual: readonly Tie[]; readonly oneWay: readonly Tie[] } {
-  const lives = livesByNode(outlines);
-  // If none of the messages from a node is in its only log, a match in the other direction is chance.
-  const denies = ({ received }: Outline, sender: Outline): boolean => {
-    const expected = received.filter(({ from }) => sender.lives.has(from) && lives.get(from)?.length === 1);
-    return expected.length > 0 && expected.every(({ senders }) => senders.size === 0);
-  };
-  const samples = [...new Set(outlines.flatMap(({ received }) => received))];
-  const origins = new Map(samples.map((one) => [one, new Set([...one.senders].map((sender) => parts.of(sender)))]));
-  const ties = outlines
-    .flatMap((receiver) => {
-      const certain = [...new Set(receiver.received)].filter((sample) => origins.get(sample)?.size === 1);
-      const bySender = groupBy(certain, ({ senders: [sender] }) => sender);
-      return [...bySender].map(([sender, { length }]) => ({ receiver, sender, length }));
-    })
-    .filter(({ receiver, sender }) => !denies(sender, receiver))
-    .sort((a, b) => b.length - a.length)
-    .map(({ receiver, sender }): Tie => [receiver, sender]);
-  // If two runs begin alike, both have sent the first messages. Several of those also count as the opposite direction.
-  const sendersTo = (part: Cluster): ReadonlySet<Cluster> => {
-    const once = new Set<Cluster>();
-    const confirmed = new Set<Cluster>();
-    for (const sample of new Set(part.flatMap(({ received }) => received))) {
-      const possible = origins.get(sample) ?? new Set();
-      for (const one of possible) (possible.size === 1 || once.has(one) ? confirmed : once).add(one);
-    }
-    return confirmed;
-  };
-  const senders = new Map<Cluster, ReadonlySet<Cluster>>();
-  const isMutual = ([receiver, sender]: Tie): boolean =>
-    entryOf(senders, parts.of(sender), () => sendersTo(parts.of(sender))).has(parts.of(receiver));
-  return { mutual: ties.filter(isMutual), oneWay: ties.filter((one) => !isMutual(one)) };
+  return isMajority && !newBeginnings.some(rejoinsFirstRun);
 }
 
 /** How well merged logs confirm each other. */
@@ -218,118 +207,4 @@ export function isOneRun(
   return mayBeSeveralRuns
     ? contradicted + otherData === 0
     : confirmedSince >= 2 * contradicted && sameData >= otherData;
-}
-
-// ---- Stored states ----
-
-function livesByNode(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
-  return groupBy(cluster.flatMap(({ lives }) => [...lives.values()]), ({ start }) => start.id);
-}
-
-/** Whether two lives of a node start in the same state, and neither can have stored it for the other. */
-function areRivals(a: Life, b: Life): boolean {
-  if (a.outline.log.isResumed || b.outline.log.isResumed) return false;
-  return compareStarts(a, b) === 0 && (isEmpty(a.start) || (a.hasWritten && b.hasWritten));
-}
-
-/** Whether some node has rivals in different parts. */
-function haveRivals(outlines: readonly Outline[], parts: DisjointSets<Outline>): boolean {
-  const lives = outlines.flatMap(({ lives }) => [...lives.values()]).filter((life) => areRivals(life, life));
-  return [...groupBy(lives, ({ rank, start }) => `${start.id} ${rank}`).values()].some(([first, ...others]) =>
-    others.some(({ outline }) => parts.of(outline) !== parts.of(first.outline))
-  );
-}
-
-/** The number of nodes that have a life in one cluster and its rival in the other. */
-function countRivals(a: Cluster, b: Cluster): number {
-  const others = livesByNode(b);
-  return [...livesByNode(a)].filter(([id, lives]) =>
-    lives.some((life) => others.get(id)?.some((other) => areRivals(life, other)))
-  ).length;
-}
-
-/** Whether a life starts with a state that the previous one has shown. */
-function resumes(previous: Life, life: Life): boolean {
-  const { end } = previous;
-  const { start } = life;
-  if (!isJustStarted(start) && !life.outline.log.isResumed) return isSameState(end, start);
-  const index = Math.min(end.log.lastIndex, start.log.lastIndex);
-  return index === 0 ? start.term > 0 && start.term === end.term : haveSameEntry(previous, life, index) === true;
-}
-
-/** The lives of a node that follow each other, and are in different parts. */
-function seamsOf(parts: readonly Cluster[]): readonly (readonly [previous: Life, next: Life])[] {
-  const partOf = new Map(parts.flatMap((part) => part.map((outline) => [outline, part])));
-  return [...livesInOrder(parts.flat()).values()].flatMap((lives) =>
-    lives.slice(1).map((life, i) => [lives[i], life] as const)
-  ).filter(([previous, next]) => partOf.get(previous.outline) !== partOf.get(next.outline));
-}
-
-function fitTogether(parts: readonly Cluster[]): boolean {
-  return seamsOf(parts).every(([previous, next]) => keepsState(previous, next) && resumes(previous, next));
-}
-
-/**
- * Whether several nodes have a file that starts with an older entry where their previous file has committed a newer one.
- * A faulty host loses entries, but a run that starts from a fixture has different ones.
- */
-function haveOtherHistories(parts: readonly Cluster[]): boolean {
-  const conflicts = seamsOf(parts).filter(([{ end: { log }, storedIndex }, { start: { log: { last } } }]) => {
-    const index = Math.min(storedIndex, last.index);
-    return log.knows(index) && log.termAt(index) > last.term;
-  });
-  return new Set(conflicts.map(([{ start }]) => start.id)).size > 1;
-}
-
-/**
- * Whether one cluster continues the other, although no message ties them. A run that starts from a fixture may resemble
- * a restart, so nothing that was written may be missing or different. A log of several nodes is complete by itself.
- */
-function areConsecutive(a: Cluster, b: Cluster): boolean {
-  if ([...a, ...b].some(({ lives }) => lives.size > 1)) return false;
-  const seams = seamsOf([a, b]);
-  const keepsLog = (previous: Life, next: Life): boolean => {
-    const { stable } = previous.end;
-    return next.start.log.lastIndex >= stable && haveSameEntry(previous, next, stable) !== false;
-  };
-  return seams.every(([previous, next]) => keepsState(previous, next) && keepsLog(previous, next)) &&
-    seams.every(([previous]) => seams.every(([, next]) => !haveOtherData(previous, next))) &&
-    seams.some(([previous, next]) => resumes(previous, next));
-}
-
-/** Whether two lives, of any nodes, have entries with the same index and term that differ. */
-function haveOtherData(previous: Life, next: Life): boolean {
-  const a = previous.end.log;
-  const b = next.start.log;
-  const index = Math.min(a.lastIndex, b.lastIndex);
-  return haveSameEntry(previous, next, index) === false && a.termAt(index) === b.termAt(index);
-}
-
-// ---- Order ----
-
-/**
- * The lives of each node, the oldest first. A node's own file has them in order, and so does a concatenation whose dates
- * agree. Otherwise they are ordered by what the node had stored, because names and clocks can mislead. If that shows a
- * loss, the host is at fault, and only the clock or the file can tell the order.
- */
-export function livesInOrder(cluster: Cluster): ReadonlyMap<NodeId, readonly Life[]> {
-  const files = groupBy(cluster, ({ log }) => log.file);
-  return new Map([...livesByNode(cluster)].map(([id, logged]) => {
-    if (isNumbered(logged)) return [id, orderOfProcesses(logged).lives];
-    const { file } = logged[0].outline.log;
-    const isOneFile = logged.every(({ outline }) => outline.log.file === file);
-    // A repeated state says nothing about what is stored.
-    if (isOneFile && logged.some(({ outline }) => outline.log.isResumed)) return [id, logged];
-    const times = logged.map(endTimeOf);
-    const hasDates = times.every((time) => time >= MIN_UNIX_MS);
-    const isChronological = hasDates && times.every((time, i) => i === 0 || time > times[i - 1]);
-    if (isOneFile && (isChronological || files.get(file)?.every(({ lives }) => lives.has(id)))) return [id, logged];
-    const apparent = isOneFile ? logged : logged.toSorted((a, b) => endTimeOf(a) - endTimeOf(b));
-    const byState = apparent.toSorted((a, b) => compareStarts(a, b) || Number(a.hasWritten) - Number(b.hasWritten));
-    return [id, (!isOneFile && !hasDates) || isUnbroken(byState) ? byState : apparent];
-  }));
-}
-
-function endTimeOf({ outline: { log: { events } } }: Life): number {
-  return events.findLast(({ happened }) => happened.kind === "message")?.at ?? 0;
 }

@@ -1,6 +1,12 @@
-// Follows the campaigns and votes of a group, from each loss of a leader to the next election.
+// Follows the campaigns and votes of a group, from each loss of a leader to the next election. `elections.ts` and
+// `lost_campaigns.ts` turn the last or the longest such outage into hints about why no leader is elected.
+//
+// A "round" is one campaign of a node, with real votes or with pre-votes. Here, a pre-vote has the term 0. A "default
+// log" is what etcd or a similar Raft prints without extra logging: changes of role and votes, but no other messages. A
+// group is `lossless` if every message is known to have arrived.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import { type LogEvent, type LogGroup, messageOf } from "../../events/log_event.ts";
+import type { Message } from "../../../../core/message.ts";
+import { type Happened, type LogEvent, type LogGroup, messageOf, type NodeStatus } from "../../events/log_event.ts";
 import { isNewer } from "../../../checks/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
@@ -86,7 +92,34 @@ export function voterOf({ voters }: Candidacy, id: NodeId): Voter {
   return entryOf(voters, id, () => ({ sent: 0, delivered: 0, failed: 0, overdue: 0, requestLine: 0, answer: null }));
 }
 
+/** An outage with fewer rounds is a normal election. */
+const MIN_OUTAGE_ROUNDS = 3;
+
+function newCandidacy(node: NodeId, line: number): Candidacy {
+  return {
+    node,
+    firstLine: line,
+    term: 0,
+    last: null,
+    counts: new Map(),
+    terms: new Set(),
+    rounds: 0,
+    roundLines: [line, line],
+    voters: new Map(),
+    wonTerms: new Set(),
+    wonPreVotes: new Set(),
+    winningVotes: [],
+    maxVotes: 0,
+    askedTerm: 0,
+    late: { count: 0, line: 0, round: 0 },
+    hasYielded: false,
+    hasWon: false,
+  };
+}
+
+/** Takes the events of a group in order. */
 export class Elections {
+  /** The time since the latest leader appeared. */
   outage: Outage = newOutage();
   /** The longest outage of a default log that began and ended with a leader. */
   longestOutage: Outage | null = null;
@@ -113,60 +146,85 @@ export class Elections {
 
   take(event: LogEvent): void {
     const { happened, line, node } = event;
-    const reign = leaderOf(event);
-    const campaign = campaignOf(event);
-    const vote = voteOf(event);
-    const { isStart, role, term = 0, voters = [] } = happened.kind === "status" ? happened.status : {};
-    // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
-    if (this.#isLeading && node === this.#leader && happened.kind === "status" && role !== "leader") {
-      if (!isStart && role !== undefined && term > this.#leaderTerm) this.outage.leadingLine = line;
-      this.#isLeading = !isStart && role === undefined;
-    }
-    if (voters.length > 0) this.statedVoters = voters;
+    if (happened.kind === "status") this.#takeStatus(happened.status, node, line);
     if (happened.kind === "state") this.ownVoters.set(node, happened.state.configuration.voters);
+
+    const reign = leaderOf(event);
     if (reign !== null) this.#takeLeader(reign, event);
+    const campaign = campaignOf(event);
     if (campaign !== null) this.#takeCampaign(campaign, line);
+    const vote = voteOf(event);
     if (vote?.isDelivered) this.#noteLateness(vote, event);
     if (vote !== null) this.#takeVote(vote, line);
+
     const candidacy = this.outage.candidacies.get(node);
-    if (candidacy !== undefined && role !== undefined) candidacy.hasYielded = role === "follower";
-    const remark = happened.kind === "remark" ? happened.remark : null;
-    // A leader that was cut off may step down after its successor is elected.
-    if (remark?.type === "lostQuorum" && [0, node].includes(this.#leader)) this.outage.stepDown = { node, line };
-    if (remark?.type === "unreachable" && candidacy !== undefined) {
-      const voter = voterOf(candidacy, remark.peer);
-      voter.failed++;
-      voter.requestLine = line;
-      candidacy.hasYielded = false;
+    if (happened.kind === "status" && happened.status.role !== undefined && candidacy !== undefined) {
+      candidacy.hasYielded = happened.status.role === "follower";
     }
-    const message = happened.kind === "message" ? happened.message : null;
-    if (message !== null && isFromPeer(message)) this.#reached.add(node);
-    if (message !== null && isFromPeer(message) && !message.type.includes("PreVote")) {
-      this.seenTerms.set(node, Math.max(message.term, this.seenTerms.get(node) ?? 0));
-    }
-    // A sole voter wins without a peer. Only the acknowledgement of its own entry shows that.
-    if (message?.type === "AppendResponse" && !isFromPeer(message) && candidacy?.voters.size === 0) {
-      this.outage.candidacies.delete(node);
-    }
-    const isAnswer = message?.type === "AppendResponse" || message?.type === "HeartbeatResponse";
-    if (isAnswer && message.term === this.#leaderTerm) this.leaderActiveLine = line;
+    if (happened.kind === "remark") this.#takeRemark(happened.remark, node, line);
+    if (happened.kind === "message") this.#takeDelivery(happened.message, node, line);
   }
 
-  #takeLeader({ leader, line, term }: Reign, event: LogEvent): void {
-    if (term >= this.#leaderTerm) this.#leader = leader;
-    if (term > this.#leaderTerm) {
-      const ended = Object.assign(this.outage, { endLine: line });
-      const winner = ended.candidacies.get(leader);
-      if (winner !== undefined) winner.hasWon = true;
-      const minRounds = this.longestOutage === null ? 3 : roundsOf(this.longestOutage);
-      if (isDefaultLog(this.group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
-      this.#isLeading = true;
-      this.#leaderTerm = term;
-      this.outage = newOutage();
-      for (const [id, candidacy] of ended.candidacies) {
-        if (id !== leader && this.isNeverReached(candidacy)) this.outage.candidacies.set(id, candidacy);
-      }
+  #takeStatus({ isStart, role, term = 0, voters = [] }: NodeStatus, node: NodeId, line: number): void {
+    if (voters.length > 0) this.statedVoters = voters;
+    if (!this.#isLeading || node !== this.#leader || role === "leader") return;
+    // A leader that crashes logs nothing until it restarts. One that is deposed was up until then.
+    const isDeposed = !isStart && role !== undefined && term > this.#leaderTerm;
+    if (isDeposed) this.outage.leadingLine = line;
+    if (isStart || role !== undefined) this.#isLeading = false;
+  }
+
+  #takeRemark(remark: Extract<Happened, { kind: "remark" }>["remark"], node: NodeId, line: number): void {
+    // A leader that was cut off may step down after its successor is elected.
+    const mayBeLatestLeader = this.#leader === 0 || this.#leader === node;
+    if (remark.type === "lostQuorum" && mayBeLatestLeader) this.outage.stepDown = { node, line };
+
+    const candidacy = this.outage.candidacies.get(node);
+    if (remark.type !== "unreachable" || candidacy === undefined) return;
+    const voter = voterOf(candidacy, remark.peer);
+    voter.failed++;
+    voter.requestLine = line;
+    candidacy.hasYielded = false;
+  }
+
+  #takeDelivery(message: Message, node: NodeId, line: number): void {
+    const isAnswer = message.type === "AppendResponse" || message.type === "HeartbeatResponse";
+    if (isAnswer && message.term === this.#leaderTerm) this.leaderActiveLine = line;
+
+    // A sole voter wins without a peer. Only the acknowledgement of its own entry shows that.
+    const isOwnAck = message.type === "AppendResponse" && !isFromPeer(message);
+    if (isOwnAck && this.outage.candidacies.get(node)?.voters.size === 0) this.outage.candidacies.delete(node);
+
+    if (!isFromPeer(message)) return;
+    this.#reached.add(node);
+    if (message.type.includes("PreVote")) return;
+    this.seenTerms.set(node, Math.max(message.term, this.seenTerms.get(node) ?? 0));
+  }
+
+  /** The leader of a new term appears. */
+  #endOutage({ leader, line, term }: Reign): void {
+    const ended = this.outage;
+    ended.endLine = line;
+    const winner = ended.candidacies.get(leader);
+    if (winner !== undefined) winner.hasWon = true;
+    const minRounds = this.longestOutage === null ? MIN_OUTAGE_ROUNDS : roundsOf(this.longestOutage);
+    if (isDefaultLog(this.group) && this.#leaderTerm > 0 && roundsOf(ended) >= minRounds) this.longestOutage = ended;
+
+    this.#isLeading = true;
+    this.#leaderTerm = term;
+    this.outage = newOutage();
+    // A node that nobody reaches goes on campaigning, whoever leads.
+    for (const [id, candidacy] of ended.candidacies) {
+      if (id !== leader && this.isNeverReached(candidacy)) this.outage.candidacies.set(id, candidacy);
     }
+  }
+
+  /** The event shows a leader, by its status or by one of its messages. */
+  #takeLeader(reign: Reign, event: LogEvent): void {
+    const { leader, term } = reign;
+    if (term >= this.#leaderTerm) this.#leader = leader;
+    if (term > this.#leaderTerm) this.#endOutage(reign);
+
     const { candidacies } = this.outage;
     const message = messageOf(event);
     if (message === null) {
@@ -201,6 +259,7 @@ export class Elections {
     if (request.isDelivered || voter.delivered + voter.failed === 0) voter.requestLine = line;
   }
 
+  /** Counts an answer that arrives after its candidate has begun another campaign. */
   #noteLateness(vote: Vote, event: LogEvent): void {
     const candidacy = this.outage.candidacies.get(vote.candidate);
     const message = messageOf(event);
@@ -227,17 +286,23 @@ export class Elections {
     // The voter's own line gives the reason, and the candidate's line only repeats the refusal.
     if (verdict === "refused" && isDefaultLog(this.group) && earlier !== "granted" && earlier !== "refused") return;
     voter.answer = { line, term, verdict: this.#isUnexplained(vote, candidacy) ? "unexplained" : verdict };
-    if (verdict !== "granted" || !isDelivered) return;
+    if (verdict === "granted" && isDelivered) this.#countMajority(candidacy, term);
+  }
+
+  /** Records a win if the candidate now has the votes of a majority for `term`. */
+  #countMajority(candidacy: Candidacy, term: number): void {
     // A later term has ended the campaign.
-    if (term > 0 && (term !== candidacy.term || term < (this.seenTerms.get(vote.candidate) ?? 0))) return;
+    if (term > 0 && (term !== candidacy.term || term < (this.seenTerms.get(candidacy.node) ?? 0))) return;
     // Pre-votes have no term, so only a lossless run shows which round they belong to.
     if (term === 0 && (!this.group.lossless || candidacy.wonTerms.size > 0)) return;
-    const since = term === 0 ? candidacy.roundLines[1] : 0;
-    const votes = [...candidacy.voters].flatMap(([id, { answer }]) =>
-      answer?.verdict === "granted" && answer.term === term && answer.line > since && !this.group.played.has(id)
-        ? [[id, answer.line] as const]
-        : []
-    );
+
+    const [, latestRoundLine] = candidacy.roundLines;
+    const since = term === 0 ? latestRoundLine : 0;
+    const votes: (readonly [voter: NodeId, line: number])[] = [];
+    for (const [id, { answer }] of candidacy.voters) {
+      if (answer?.verdict !== "granted" || this.group.played.has(id)) continue;
+      if (answer.term === term && answer.line > since) votes.push([id, answer.line]);
+    }
     if (votes.length + 1 < majorityOf(this.voterCount)) return;
     if (term > 0) candidacy.wonTerms.add(term);
     else candidacy.wonPreVotes.add(candidacy.rounds);
@@ -249,6 +314,7 @@ export class Elections {
     return (this.group.voters ?? this.group.nodes).length;
   }
 
+  /** Whether the vote is a refusal for which the log shows neither a rival nor a newer entry. */
   #isUnexplained(vote: Vote, { last, node, term }: Candidacy): boolean {
     // Under message loss, a rival's campaign or a voter's newer entry may not show in the log.
     if (vote.verdict !== "refused" || !hasFailed(this.group) || isDefaultLog(this.group) || term === 0) return false;
@@ -262,26 +328,9 @@ export class Elections {
     if (known === undefined || isNewer(last, known)) this.#logs.set(node, last);
   }
 
+  /** Counts a sign of a campaign, unless it only repeats one of the same term. */
   #countRound({ candidate: node, sign, term }: Campaign, line: number): Candidacy {
-    const candidacy = entryOf(this.outage.candidacies, node, (): Candidacy => ({
-      node,
-      firstLine: line,
-      term: 0,
-      last: null,
-      counts: new Map(),
-      terms: new Set(),
-      rounds: 0,
-      roundLines: [line, line],
-      voters: new Map(),
-      wonTerms: new Set(),
-      wonPreVotes: new Set(),
-      winningVotes: [],
-      maxVotes: 0,
-      askedTerm: 0,
-      late: { count: 0, line: 0, round: 0 },
-      hasYielded: false,
-      hasWon: false,
-    }));
+    const candidacy = entryOf(this.outage.candidacies, node, () => newCandidacy(node, line));
     const seen = entryOf(candidacy.counts, sign, () => ({ count: 0, term: 0 }));
     if (term > 0) {
       if (term <= seen.term) return candidacy;
