@@ -1,10 +1,9 @@
 // Tests a state machine on given commands, on those of a message log, or on a node's history. The runs that find a fault
 // are in `effects/machine/check/`; start at `check_history.ts`.
 import type { Bytes } from "../../core/entry.ts";
-import { copyData } from "../machine/values/copy.ts";
 import { checkHistory } from "../machine/check/check_history.ts";
 import type { Given } from "../machine/check/copy.ts";
-import type { History, LoggedCommand } from "../machine/check/history.ts";
+import type { History } from "../machine/check/history.ts";
 import type { MachineWithCodec, NotInferred, PreviousMachine, Proposed } from "../machine/machine_types.ts";
 import { withOldInitial } from "../machine/initial.ts";
 import { type Beginning, MachineReplica, type Replica } from "../machine/replica.ts";
@@ -17,6 +16,7 @@ import { reasonOf } from "../base/problem.ts";
 import { chainOf, type Defining, hasVersion } from "../machine/versions/chain.ts";
 import { type CheckResult, checkVersions } from "./check_versions.ts";
 import { committedHistories } from "./committed_histories.ts";
+import { encodeCommands, historyOf } from "./given_history.ts";
 
 /**
  * Tests that replicas of a machine would neither differ nor stop. It needs no cluster and no permission.
@@ -100,7 +100,12 @@ export function checkMachine(untyped: object, options: object): CheckResult | Ch
   requireMachine(machine);
   const checked = checkOptions(options);
   if (!hasVersion(machine) || checked.log !== undefined) return checkOneVersion(machine, checked);
-  const { commands, history = { snapshot: null, commands: [] }, previous, view, withTime } = checked;
+  return checkEachVersion(machine, checked);
+}
+
+/** Checks each version of a machine of `defineMachine` on its part of the history. The newest also gets `commands`. */
+function checkEachVersion(machine: Parameters<typeof checkVersions>[0], options: Options): CheckResult {
+  const { commands, history = { snapshot: null, commands: [] }, previous, view, withTime } = options;
   const deployed = previous === undefined ? [] : chainOf(previous);
   return checkVersions(machine, history, ({ history, isNewest, link }) => {
     if (history.commands.length === 0 && !(isNewest && commands !== undefined)) return null;
@@ -114,24 +119,47 @@ export function checkMachine(untyped: object, options: object): CheckResult | Ch
 }
 
 function checkOneVersion(machine: Given["machine"], options: Options): CheckResult {
-  const { commands, history: stored, log, previous, view, withTime } = options;
+  const { commands = [], history: ofNode, log } = options;
   const replica = startReplica(machine);
   const histories = log === undefined
-    ? [historyOf(stored, encodeCommands(commands ?? [], replica, machine.commandCodec !== undefined))]
+    ? [historyOf(ofNode, encodeCommands(commands, replica, machine))]
     : committedHistories(log);
+  const results = histories.map((history) => checkOneHistory(machine, history, options));
 
-  const results = histories.map((history) => {
-    if (history.start !== null) requireReadable(history.start, startReplica(machine));
-    const prepare: Given["prepare"] = withTime &&
-      ((command, position) => withTime(command, history.commands[position - 1].time ?? 0));
-    const asLogged = history.hasOldInitial ? withOldInitial : <Machine>(one: Machine): Machine => one;
-    if (history.start === null) startReplica(asLogged(machine), { type: "Exact" });
-    return checkHistory({ machine: asLogged(machine), view, history, prepare }, previous && asLogged(previous));
-  });
-  // A snapshot that precedes all commands says nothing about `apply`.
-  const snapshots = sum(
-    histories.flatMap(({ snapshots }) => [...snapshots].map(([position, { length }]) => position > 0 ? length : 0)),
-  );
+  const snapshots = sum(histories.map(countSnapshotsAfterCommands));
+  for (const warning of warningsOf(results, snapshots, options)) {
+    console.warn(`raftfold: checkMachine passes with a warning. ${warning}`);
+  }
+  return {
+    state: results[results.length - 1].state,
+    commands: sum(histories.map(({ commands }) => commands.length)),
+    restores: sum(results.map(({ restores }) => restores)),
+    snapshots,
+  };
+}
+
+type HistoryResult = ReturnType<typeof checkHistory>;
+
+function checkOneHistory(machine: Given["machine"], history: History, options: Options): HistoryResult {
+  const { previous, view, withTime } = options;
+  const asLogged = (given: Given["machine"]): Given["machine"] => history.hasOldInitial ? withOldInitial(given) : given;
+  // Fail early, with a clearer error, if the machine cannot even reach the start of the history.
+  if (history.start === null) startReplica(asLogged(machine), { type: "Exact" });
+  else requireReadable(history.start, startReplica(machine));
+
+  const prepare: Given["prepare"] = withTime &&
+    ((command, position) => withTime(command, history.commands[position - 1].time ?? 0));
+  return checkHistory({ machine: asLogged(machine), view, history, prepare }, previous && asLogged(previous));
+}
+
+/** A snapshot that precedes all commands says nothing about `apply`. */
+function countSnapshotsAfterCommands({ snapshots }: History): number {
+  return sum([...snapshots].map(([position, atPosition]) => position > 0 ? atPosition.length : 0));
+}
+
+/** The ways in which a check that has passed is weaker than the user may think. */
+function warningsOf(results: readonly HistoryResult[], snapshots: number, options: Options): ReadonlySet<string> {
+  const { log, previous, view } = options;
   const warnings = new Set(results.flatMap(({ warnings }) => warnings));
   if (!results.some(({ changesState }) => changesState)) {
     warnings.add(
@@ -144,13 +172,7 @@ function checkOneVersion(machine: Given["machine"], options: Options): CheckResu
       "The log has no snapshot after a command, so a changed apply would pass too. Record with a small snapshotEvery.",
     );
   }
-  for (const warning of warnings) console.warn(`raftfold: checkMachine passes with a warning. ${warning}`);
-  return {
-    state: results[results.length - 1].state,
-    commands: sum(histories.map(({ commands }) => commands.length)),
-    restores: sum(results.map(({ restores }) => restores)),
-    snapshots,
-  };
+  return warnings;
 }
 
 interface Options {
@@ -175,7 +197,8 @@ function checkOptions(given: Options): Options {
   if (isHistory(given?.log)) throw new TypeError("Pass the result of readHistory as the option history.");
   const options = decodeOrThrow(given, OPTIONS);
   const { commands, history, log, withTime } = options;
-  if ((commands === undefined && history === undefined) === (log === undefined)) {
+  const hasCommands = commands !== undefined || history !== undefined;
+  if (hasCommands === (log !== undefined)) {
     throw new TypeError("Pass either the option commands or log. The option history may replace or precede commands.");
   }
   if (withTime !== undefined && log !== undefined) {
@@ -210,52 +233,10 @@ function requireReadable({ data, index, node }: NonNullable<History["start"]>, r
   }
 }
 
-/** One of the test's own commands. `given` is a copy of it, unless plain JSON has encoded it. */
-interface OwnCommand {
-  readonly data: Bytes;
-  readonly given: readonly [command: unknown] | null;
-}
-
-function encodeCommands(commands: Iterable<unknown>, replica: Replica, hasCodec: boolean): readonly OwnCommand[] {
-  return Array.from(commands, (command, i) => {
-    const given = hasCodec ? [copyData(command)] as const : null; // `apply` may update it in place
-    try {
-      return { data: replica.encode(command), given };
-    } catch (cause) {
-      throw new Error(`A node would refuse commands[${i}]: ${reasonOf(cause)}`, { cause });
-    }
-  });
-}
-
-/** The test's `own` commands follow those of the node, if there is one. */
-function historyOf(node: NodeHistory | undefined, own: readonly OwnCommand[]): History {
-  const { commands: logged = [], snapshot = null } = node ?? {};
-  if (logged.length + own.length === 0) {
-    throw new TypeError(
-      node === undefined
-        ? "commands must have at least one command, got none."
-        : "The history has no command. It is a backup, or the node has received none since its last snapshot. " +
-          "Add the option commands, or use a copy of another node's directory.",
-    );
-  }
-  const last: Omit<LoggedCommand, "data"> = logged.at(-1) ?? snapshot ?? { index: 0 };
-  const recorded = logged.length;
-  return {
-    start: snapshot,
-    hasOldInitial: node?.hasOldInitial === true,
-    commands: [...logged, ...own.map(({ data }, i) => ({ data, index: last.index + i + 1, time: last.time }))],
-    recorded,
-    originals: new Map(own.flatMap(({ given }, i) => given === null ? [] : [[recorded + i + 1, given[0]]])),
-    snapshots: new Map(),
-    nameOf: (position) =>
-      position <= recorded ? `entry ${logged[position - 1].index}` : `commands[${position - recorded - 1}]`,
-  };
-}
-
 function isIterable(value: unknown): value is Iterable<unknown> {
   return Symbol.iterator in Object(value);
 }
 
 function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, one) => total + one, 0);
+  return numbers.reduce((total, count) => total + count, 0);
 }

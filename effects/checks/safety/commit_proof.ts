@@ -1,7 +1,8 @@
 // Proves from messages and stated logs alone that a committed entry is replaced (§5.4.3), or that a leader commits an
 // entry of an earlier term by counting its replicas (§5.4.2).
 //
-// It needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the fields
+// A "stated" log is one that a line of the message log gives in full, as at a restart. `term_starts.ts` infers the
+// others from the positions in messages. The proof needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the fields
 // have in the native format, which other implementations need not share.
 import * as O from "fp-ts/lib/Option.js";
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
@@ -11,10 +12,11 @@ import type { Node } from "../../../core/node.ts";
 import { changesMembership } from "./check_message.ts";
 import { entryFacts } from "./entry_table.ts";
 import { digestOf, type Evidence, majorityIndex, type Observed, termFacts } from "./evidence.ts";
-import { describePosition, MAX_TERMS_SEARCHED } from "./leader_logs.ts";
+import { describePosition } from "./leader_logs.ts";
 import { differ } from "./replication.ts";
 import type { ProofLine } from "./rules.ts";
 import { type FoundViolation, violation, type ViolationFacts } from "./violation.ts";
+import { TermStarts } from "./term_starts.ts";
 
 /** Only the latest terms are compared. Later commits imply the earlier ones, so this hides only very late messages. */
 const MAX_TERMS_KEPT = 16;
@@ -38,14 +40,7 @@ interface Commit extends Observed<EntryId> {
   readonly node: NodeId;
 }
 
-/** Where the entries of a term begin. One leader has created them all, so this holds in every log that has any. */
-interface TermStart {
-  /** The lowest index at which the term was seen. */
-  readonly index: number;
-  /** The term of the entry before it, or null if unknown. */
-  readonly previousTerm: number | null;
-}
-
+/** Collects what is committed and what each leader holds, and reports the first conflict between the two. */
 export class CommitProof {
   /** Whether to look for violations. The facts are collected either way. */
   isActive = false;
@@ -53,7 +48,7 @@ export class CommitProof {
   readonly #leaders = new Map<number, Leader>();
   /** By the term in which the commit is known. */
   readonly #commits = new Map<number, Commit>();
-  readonly #starts = new Map<number, TermStart>();
+  readonly #starts = new TermStarts();
   /** By term, the lowest entry of that term that a second leader has sent. */
   readonly #rivalEntries = new Map<number, Observed<EntryId> & { readonly node: NodeId }>();
   /** By term, the highest entry that a second leader has shown as committed. */
@@ -62,8 +57,10 @@ export class CommitProof {
   readonly #stated = new Map<NodeId, { readonly log: Log; readonly line: number }>();
   /** The highest commit index in any state or message. */
   #highestCommit = 0;
+  /** The voters in the first state. */
   #voters: readonly NodeId[] | null = null;
   #mayChangeVoters = false;
+  /** Whether a conflict of terms, or a difference in an entry's data, has been reported. Each is reported once. */
   #hasConflict = false;
   #hasOtherData = false;
 
@@ -83,7 +80,7 @@ export class CommitProof {
     const entries = log.slice(log.first, log.lastIndex);
     this.#mayChangeVoters ||= voters.join() !== this.#voters.join() || votersOutgoing.length > 0 ||
       entries.some((entry) => entry.index > applied && isConfChange(entry));
-    this.#addStarts(log.snapshot, entries);
+    this.#starts.add(log.snapshot, entries);
     this.#compareWithStated(id, entries, line);
     this.#stated.set(id, { log, line });
     this.#highestCommit = Math.max(this.#highestCommit, commit);
@@ -123,7 +120,7 @@ export class CommitProof {
   counted({ commit, id, term }: Node, line: number): void {
     const leader = this.#leaders.get(term);
     if (leader?.node !== id || leader.last === null || this.#mayChangeVoters) return;
-    const entry = this.#entryAt(leader.last, commit);
+    const entry = this.#starts.entryAt(leader.last, commit);
     if (entry?.term === term) this.#addCommit(term, id, entry, line);
   }
 
@@ -133,6 +130,11 @@ export class CommitProof {
    */
   review(evidence: Evidence): void {
     if (!this.isActive) return;
+    this.#reviewRivals();
+    this.#reviewStatedData(evidence);
+  }
+
+  #reviewRivals(): void {
     for (const [term, commit] of this.#rivalCommits) this.#addCommit(term, commit.node, commit, commit.line);
     for (const { index, line, node, term } of this.#rivalEntries.values()) {
       const [, commit] = [...this.#commits].find(([knownIn, commit]) => knownIn < term && commit.index >= index) ?? [];
@@ -141,6 +143,9 @@ export class CommitProof {
         commitLine(commit),
       ]);
     }
+  }
+
+  #reviewStatedData(evidence: Evidence): void {
     for (const [node, { line, log }] of this.#stated) {
       for (const { data, index, term } of log.slice(log.first, log.lastIndex)) {
         const sent = entryFacts(termFacts(evidence, term).entries, index);
@@ -177,7 +182,7 @@ export class CommitProof {
     const { commit } = message;
     if (message.type === "Append") {
       const { entries, prev } = message;
-      this.#addStarts(prev, entries);
+      this.#starts.add(prev, entries);
       this.#compareWithStated(leader.node, entries, line);
       this.#addShown(leader, prev, entries, line);
       if (commit < (leader.firstCommit?.index ?? Infinity)) leader.firstCommit = { index: commit, line };
@@ -189,9 +194,10 @@ export class CommitProof {
     if (leader.last !== null) this.#addAnnounced(leader, leader.last, leader.commit, line);
   }
 
+  /** Records the committed entry of a leader whose log has `last`, and which announces the index `commit`. */
   #addAnnounced({ node, term }: Leader, last: EntryId, commit: number, line: number): void {
     if (Math.min(commit, last.index) <= (this.#commits.get(term)?.index ?? 0)) return;
-    const entry = this.#entryAt(last, commit);
+    const entry = this.#starts.entryAt(last, commit);
     if (entry !== null) this.#addCommit(term, node, entry, line);
   }
 
@@ -203,15 +209,18 @@ export class CommitProof {
     const held = [...acks].map(([id, { index }]) => [id, index] as const);
     const replicated = majorityIndex({ voters: this.#voters }, [[node, Infinity], ...held]);
     if (replicated < commit || replicated > inherited.index) return;
-    this.#report(violation(line, { kind: "commit-of-older-term", node, term, commit }, [
-      { line: firstCommit.line, note: `the leader's commit index is ${firstCommit.index}` },
-      ...inherited.line === firstCommit.line
-        ? []
-        : [{ line: inherited.line, note: `its log has ${describePosition(inherited)}` }],
-      ...[...acks].map(([id, { index, line }]) => ({ line, note: `node ${id} acknowledges up to index ${index}` })),
-    ]));
+
+    const proof = [{ line: firstCommit.line, note: `the leader's commit index is ${firstCommit.index}` }];
+    if (inherited.line !== firstCommit.line) {
+      proof.push({ line: inherited.line, note: `its log has ${describePosition(inherited)}` });
+    }
+    for (const [id, ack] of acks) {
+      proof.push({ line: ack.line, note: `node ${id} acknowledges up to index ${ack.index}` });
+    }
+    this.#report(violation(line, { kind: "commit-of-older-term", node, term, commit }, proof));
   }
 
+  /** Records entries that the leader holds, and compares them with the known commits. */
   #addShown(leader: Leader, prev: EntryId, entries: readonly EntryId[], line: number): void {
     const old = entries.findLast(({ term }) => term < leader.term) ?? prev;
     if (old.term > 0 && old.term < leader.term && old.index > (leader.inherited?.index ?? 0)) {
@@ -227,6 +236,7 @@ export class CommitProof {
     }
   }
 
+  /** Records that `node` knows in the term `knownIn` that an entry is committed. Leaders from that term on must hold it. */
   #addCommit(knownIn: number, node: NodeId, { index, term }: EntryId, line: number): void {
     if (term === 0) return;
     const commit = { index, term, line, node };
@@ -239,29 +249,21 @@ export class CommitProof {
     if (index > (this.#commits.get(knownIn)?.index ?? 0)) setBounded(this.#commits, knownIn, commit);
   }
 
-  /** The rule for messages compares only appends with each other. An entry without data may have left it out. */
+  /** The rule for messages compares only appends with each other, so this compares entries with the stated logs. */
   #compareWithStated(holder: NodeId, entries: readonly Entry[], line: number): void {
     if (!this.isActive || this.#hasOtherData) return;
     for (const [node, { line: statedLine, log }] of this.#stated) {
-      const other = entries.find(({ data, index, term }) => {
-        if (index < log.first || !log.matches(index, term)) return false;
-        const [a, b] = [data, log.at(index).data].map((one) => one.length === 0 ? null : digestOf(one));
-        return a !== null && b !== null && a !== b;
-      });
+      const other = entries.find((entry) => hasOtherData(log, entry));
       if (other === undefined) continue;
       this.#hasOtherData = true;
       const entry = { index: other.index, term: other.term };
-      return this.#report(
-        violation(line, { kind: "entries-differ", node: holder, entry, previousTerms: null }, [{
-          line: statedLine,
-          note: `the log of node ${node}`,
-        }]),
-      );
+      const proof = [{ line: statedLine, note: `the log of node ${node}` }];
+      return this.#report(violation(line, { kind: "entries-differ", node: holder, entry, previousTerms: null }, proof));
     }
   }
 
   #compareCommits(first: Commit, second: Commit): void {
-    const index = this.#conflictOf(first, second);
+    const index = this.#starts.conflictOf(first, second);
     if (index === null) return;
     this.#reportConflict(second.line, { kind: "commits-differ", node: second.node, index, other: first.node }, [
       commitLine(first),
@@ -269,7 +271,7 @@ export class CommitProof {
   }
 
   #compareWithLeader(commit: Commit, { node, term }: Leader, shown: Observed<EntryId>, line: number): void {
-    const index = this.#conflictOf(commit, shown);
+    const index = this.#starts.conflictOf(commit, shown);
     if (index === null) return;
     this.#reportConflict(line, { kind: "leader-lacks-commit", node, term, index, other: commit.node }, [
       commitLine(commit),
@@ -283,55 +285,23 @@ export class CommitProof {
     this.#hasConflict = true;
     this.#report(violation(line, facts, proof));
   }
+}
 
-  // ---- Logs, as far as their last entries determine them ----
-
-  #addStarts(prev: EntryId, entries: readonly EntryId[]): void {
-    this.#addStart(prev, null);
-    let last = prev;
-    for (const entry of entries) {
-      const follows = entry.index === last.index + 1 && last.term > 0 && last.term < entry.term;
-      if (entry.term !== last.term) this.#addStart(entry, follows ? last.term : null);
-      last = entry;
-    }
-  }
-
-  #addStart({ index, term }: EntryId, previousTerm: number | null): void {
-    const known = this.#starts.get(term);
-    const isNew = known === undefined || index < known.index || (index === known.index && known.previousTerm === null);
-    if (isNew) this.#starts.set(term, { index, previousTerm });
-  }
-
-  /** The entry at `index` in a log that ends at `last`, or `last` itself if that is lower. Null if unknown. */
-  #entryAt(last: EntryId, index: number): EntryId | null {
-    if (index >= last.index) return last;
-    let term: number | null = last.term;
-    for (let i = 0; i < MAX_TERMS_SEARCHED && term !== null; i++) {
-      const start: TermStart | undefined = this.#starts.get(term);
-      if (start !== undefined && start.index <= index) return { index, term };
-      term = start?.previousTerm ?? null;
-    }
-    return null;
-  }
-
-  /** An index at which the logs that end at `a` and `b` certainly have different terms, or null. */
-  #conflictOf(a: EntryId, b: EntryId): number | null {
-    for (let i = 0; i < MAX_TERMS_SEARCHED && a.term !== b.term; i++) {
-      if (a.term < b.term) [a, b] = [b, a];
-      // Terms never fall within a log, so the older one cannot have the newer term at any of its indexes.
-      const { index = a.index, previousTerm = null } = this.#starts.get(a.term) ?? {};
-      if (Math.min(index, a.index) <= b.index) return Math.min(index, a.index);
-      if (previousTerm === null) return null;
-      a = { index: index - 1, term: previousTerm };
-    }
-    return null;
-  }
+/** Whether the log has this entry's index and term with other data. An entry without data may have left it out. */
+function hasOtherData(log: Log, { data, index, term }: Entry): boolean {
+  if (index < log.first || !log.matches(index, term)) return false;
+  const held = log.at(index).data;
+  if (data.length === 0 || held.length === 0) return false;
+  const digest = digestOf(data);
+  const heldDigest = digestOf(held);
+  return digest !== null && heldDigest !== null && digest !== heldDigest;
 }
 
 function commitLine(commit: Commit): ProofLine {
   return { line: commit.line, note: `node ${commit.node} has committed up to ${describePosition(commit)}` };
 }
 
+/** Sets the value of a term, and forgets the oldest term if there are too many. */
 function setBounded<A>(byTerm: Map<number, A>, term: number, value: A): void {
   byTerm.set(term, value);
   if (byTerm.size > MAX_TERMS_KEPT) byTerm.delete(Math.min(...byTerm.keys()));

@@ -76,9 +76,12 @@ export class Survey {
   hasEarlyResponses = false;
   /** The highest index and term among the entries that are older than the first election. */
   readonly #inherited = { index: 0, term: 0 };
+  /** The lowest term of any campaign. */
   #firstTerm = Infinity;
+  /** The first reason to think that lines are missing, and its line. */
   #gap: Gap | null = null;
   #gapLine = 0;
+  /** Whether some vote request has arrived twice. */
   #hasDuplicates = false;
   #hasAcks = false;
   #hasCommits = false;
@@ -91,6 +94,7 @@ export class Survey {
   readonly #terms = new Map<number, TermSurvey>();
   /** Set on first use, when the survey has ended. */
   #orderedTerms: readonly OrderedTerm[] | undefined;
+  /** The digests of the first proposed commands. */
   readonly #proposals = new Set<number | null>();
   /** An upper bound on each node's term at the first line: the lowest term in which it answered a logged request. */
   readonly #initialTerms = new Map<NodeId, number>();
@@ -102,7 +106,7 @@ export class Survey {
   }
 
   /** Whether the log may lack its first lines. `trustsStates` is false if its initial states are known to be wrong. */
-  mayLackStart(trustsStates: boolean): boolean {
+  mayLackStart({ trustsStates }: { readonly trustsStates: boolean }): boolean {
     const startsEmpty = trustsStates && this.#hasStates && this.#areStatesExplained && this.#inherited.index === 0;
     return this.appointedTerm === 0 && !startsEmpty && !(this.hasStart && this.isBootstrapped);
   }
@@ -138,6 +142,7 @@ export class Survey {
     }
   }
 
+  /** Notes that `node` receives a message. */
   add(node: NodeId, message: Message, line: number): void {
     this.nodes.add(node);
     this.receivers.add(node);
@@ -173,7 +178,9 @@ export class Survey {
   }
 
   /** The checker's initial state for this log. */
-  evidence(complete: boolean, exactTerms: boolean, voters: readonly NodeId[]): Evidence {
+  evidence(
+    { complete, exactTerms, voters }: Pick<Evidence["assumptions"], "complete" | "exactTerms" | "voters">,
+  ): Evidence {
     const restarted = [...this.restarted];
     const evidence = initialEvidence({ complete, exactTerms, voters, restarted });
     if (!complete) return evidence;
@@ -228,21 +235,19 @@ export class Survey {
     // Old entries may have changed the membership, so any number of votes may have won an earlier election.
     const voterCount = this.isBootstrapped ? evidence.assumptions.voters.length : 0;
     for (const [term, { firstProposed, lastIndex, leader, requests }] of [...this.#terms].sort(([a], [b]) => a - b)) {
+      // The nodes that may already have been in this term at the first line.
       const early = [...this.nodes].filter((id) => (initialTerms.get(id) ?? Infinity) >= term);
-      for (const candidate of early.filter((id) => leader === null ? requests.has(id) : id === leader)) {
+      const candidates = early.filter((id) => leader === null ? requests.has(id) : id === leader);
+      for (const candidate of candidates) {
         const peers = early.filter((id) => id !== candidate);
+        // A peer that gets the request within the log has not voted before it, unless requests are duplicated.
         const voters = peers.filter((id) => this.#hasDuplicates || !requests.get(candidate)?.has(id));
         for (const from of voters) evidence = creditVote(evidence, { from, to: candidate, term });
-        if (2 * (voters.length + 1) <= voterCount) {
-          // The election was still open at the first line, so no entries of this term existed yet.
-          if (leader !== null) initialTerms.set(leader, term);
-          continue;
-        }
-        const index = Math.min(lastIndex, firstProposed - 1);
-        for (const peer of index === 0 ? [] : peers) {
-          evidence = creditEntries(creditAck(evidence, peer, term, index), peer, index);
-          evidence = updateNode(evidence, peer, term, { minPrevIndex: 0 });
-        }
+
+        const mayHaveWon = 2 * (voters.length + 1) > voterCount;
+        if (mayHaveWon) evidence = creditReplication(evidence, peers, term, Math.min(lastIndex, firstProposed - 1));
+        // Otherwise the election was still open at the first line, so no entries of this term existed yet.
+        else if (leader !== null) initialTerms.set(leader, term);
       }
     }
     return { ...evidence, line: before.line };
@@ -267,7 +272,8 @@ export class Survey {
   }
 
   #addVoteRequest({ from, last, term, to }: RequestVote, line: number): void {
-    if (last.index > 0 && last.term >= term && !this.#terms.has(last.term) && last.term >= this.#firstTerm) {
+    const isOfUnseenTerm = last.index > 0 && last.term >= this.#firstTerm && !this.#terms.has(last.term);
+    if (isOfUnseenTerm && last.term >= term) {
       this.#suspectMissingLines({ kind: "leaderlessLastTerm", line });
     }
     this.#addPosition(last, line);
@@ -290,7 +296,10 @@ export class Survey {
       this.#highestCommit = Math.max(this.#highestCommit, message.commit);
       term.lastIndex = Math.max(term.lastIndex, message.commit);
     }
-    if (message.type === "Heartbeat") return;
+    if (message.type !== "Heartbeat") this.#addEntries(message, term, link, line);
+  }
+
+  #addEntries(message: Append | InstallSnapshot, term: TermSurvey, link: LinkTraffic, line: number): void {
     if (message.type === "Append" && !hasWholeEntries(message)) {
       this.#markPartialAt(line, "brokenEntries");
     }
@@ -311,6 +320,7 @@ export class Survey {
     }
   }
 
+  /** An entry of a term without an election in the log is either older than the log, or shows that lines are missing. */
   #addPosition({ index, term }: EntryId, line: number): void {
     const known = this.#terms.get(term);
     if (known !== undefined) known.lastIndex = Math.max(known.lastIndex, index);
@@ -322,18 +332,26 @@ export class Survey {
 
   #addResponse(message: PeerMessage, line: number): void {
     const { from, term, to } = message;
-    const requests = this.#links.get(from)?.get(to);
-    const hasRequest = requests !== undefined &&
-      (message.type === "AppendResponse"
-        ? this.#matchAck(message, requests)
-        : message.type !== "RequestVoteResponse" || !message.granted || this.isKnownComplete ||
-          requests.maxVoteTerm >= Math.max(1, term));
-    // In a log that starts with old entries, a response from an old term belongs to a request before the first line.
-    const isOld = term > 0 && term < this.#firstTerm && this.#inherited.index > 0 &&
-      !message.type.includes("PreVote") &&
-      !(term === TINYKV_BOOTSTRAP && this.#inherited.index === TINYKV_BOOTSTRAP);
-    if (!hasRequest || isOld) this.#markPartialAt(line, "missingRequest");
+    if (!this.#matchRequest(message, this.#links.get(from)?.get(to)) || this.#precedesLog(message)) {
+      this.#markPartialAt(line, "missingRequest");
+    }
     if (term > 0) this.#initialTerms.set(from, Math.min(term, this.#initialTerms.get(from) ?? term));
+  }
+
+  /** Returns whether one of the logged `requests` can account for the response. */
+  #matchRequest(response: PeerMessage, requests: LinkTraffic | undefined): boolean {
+    if (requests === undefined) return false;
+    if (response.type === "AppendResponse") return this.#matchAck(response, requests);
+    const isVote = response.type === "RequestVoteResponse" && response.granted;
+    return !isVote || this.isKnownComplete || requests.maxVoteTerm >= Math.max(1, response.term);
+  }
+
+  /** In a log that starts with old entries, a response from an old term belongs to a request before the first line. */
+  #precedesLog({ term, type }: PeerMessage): boolean {
+    const { index } = this.#inherited;
+    const isBootstrap = term === TINYKV_BOOTSTRAP && index === TINYKV_BOOTSTRAP;
+    if (index === 0 || isBootstrap || type.includes("PreVote")) return false;
+    return term > 0 && term < this.#firstTerm;
   }
 
   /** Returns whether a logged request can account for an append response. */
@@ -372,7 +390,18 @@ export class Survey {
   }
 }
 
-/** Some implementations repeat the previous entry, or their placeholder at index 0. */
+/** Credits the followers with holding and acknowledging the entries up to `index` in `term`. */
+function creditReplication(before: Evidence, followers: readonly NodeId[], term: number, index: number): Evidence {
+  if (index === 0) return before;
+  let evidence = before;
+  for (const follower of followers) {
+    evidence = creditEntries(creditAck(evidence, follower, term, index), follower, index);
+    evidence = updateNode(evidence, follower, term, { minPrevIndex: 0 });
+  }
+  return evidence;
+}
+
+/** Whether an append's entries are consecutive. Some implementations repeat the previous entry, or index 0. */
 function hasWholeEntries({ entries, prev }: Append): boolean {
   return entries.every(({ index, term }, i) =>
     (index === 0) === (term === 0) && (i === 0 ? index <= prev.index + 1 : index === entries[i - 1].index + 1)

@@ -1,31 +1,14 @@
-// Compares a log with the reducer: runs the invariants on every step, and checks that each logged message is one that
-// its sender's reducer produced.
+// Compares a native log with the reducer, for `native_check.ts`. It checks that each logged message is one that its
+// sender's reducer has produced, and runs the invariants on every replayed step.
 //
-// A log may omit inputs, so a difference is a violation only where no omission explains it. After the first difference
-// the replayed states may be wrong, so a conflict between nodes fails only if the messages and stated logs prove it.
+// A message that the reducer has not produced is a "difference". A log may omit inputs, so a difference is a violation
+// only where no omission explains it. After the first difference, the replayed states may be wrong. A conflict between
+// nodes then counts only if it follows from the messages and from the "stated" states, which the log itself gives.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Log } from "../../../core/log.ts";
 import type { PeerMessage, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { capital } from "../../base/words.ts";
-import {
-  assertHasCommittedEntries,
-  type Check,
-  type Commits,
-  committedStaysIn,
-  CommittedTerms,
-  type HostView,
-  LEADER_COMPLETENESS,
-  logMatchingWithin,
-  logWritesAreReported,
-  nobodyObjects,
-  onlyDurableIsApplied,
-  ownCommitsAreImmutable,
-  queuesEnd,
-  STEP_CHECKS,
-  Violation,
-} from "../../checks/invariants/mod.ts";
 import {
   checkLeader,
   CommitProof,
@@ -35,98 +18,17 @@ import {
   isNewer,
   violation,
 } from "../../checks/mod.ts";
-import { addressed, roleInWords } from "../../describe/describe.ts";
 import { forEachSent, isFromLeader, isFromPeer } from "../../../core/message_origin.ts";
-import { entryOf } from "../../base/collections/entry_of.ts";
 import { COMPARED_TYPES, type LogStep } from "../fold/log_fold.ts";
 import { SentMessages } from "./sent_messages.ts";
 import { explainDifference, isOppositeAnswer } from "./message_difference.ts";
-
-/** Refused inputs are reported separately, and queue lengths depend on the host. */
-const EXCLUDED_CHECKS = [nobodyObjects().name, queuesEnd().name];
-
-/** It compares a host's report with the node's state. The other checks of a step hold in any state, even a wrong one. */
-const APPLIED_CHECK = onlyDurableIsApplied().name;
-
-const WHOLE_LOG_CHECKS = [logWritesAreReported().name, ownCommitsAreImmutable().name];
-const MAX_SCANNED_ENTRIES = 1_000;
-
-/** Comparing a whole log after each append is slow, so later in a run it is compared only after other changes. */
-function withoutLongScans(check: Check): Check {
-  if (!WHOLE_LOG_CHECKS.includes(check.name)) return check;
-  return {
-    name: check.name,
-    stepped(step, cluster) {
-      const before = step.before.log;
-      const after = step.after.log;
-      if (before === after || (after.lastIndex > MAX_SCANNED_ENTRIES && isExtended(before, after))) return;
-      check.stepped?.(step, cluster);
-    },
-  };
-}
-
-/** Whether `after` has all entries of `before`, and new ones directly after them. */
-function isExtended(before: Log, after: Log): boolean {
-  return after.entriesSince(before).at(0)?.index === before.lastIndex + 1;
-}
-
-/** Remembers the latest message of each type that the reducer sent on each link. */
-export class LatestSends {
-  /** By receiver. A string key for the link and type would cost more than the reducer's step. */
-  readonly #latest = new Map<NodeId, { readonly message: PeerMessage; readonly line: number }[]>();
-
-  add({ line, outbox }: LogStep): void {
-    forEachSent(outbox, (message) => {
-      if (!isFromPeer(message)) return;
-      const sends = entryOf(this.#latest, message.to, () => []);
-      const at = sends.findIndex((one) => isSameKind(one.message, message));
-      sends[at < 0 ? sends.length : at] = { message, line };
-    });
-  }
-
-  /** The reducer's latest message with the same type, sender and receiver. */
-  counterpart(logged: PeerMessage): { readonly message: PeerMessage; readonly line: number } | undefined {
-    return this.#latest.get(logged.to)?.find(({ message }) => isSameKind(message, logged));
-  }
-
-  /** Describes what the reducer did in place of sending `logged`. */
-  describe(
-    logged: PeerMessage,
-    { commit, id, role, term }: Node,
-    describeLine = (line: number) => `line ${line}`,
-  ): string {
-    const sent = this.counterpart(logged);
-    return sent !== undefined && sent.message.term >= logged.term
-      ? `at ${describeLine(sent.line)}, node ${id} sends ${addressed(sent.message)}`
-      : `node ${id} is a ${roleInWords(role)} in term ${term} with commit index ${commit}, and sends no such message`;
-  }
-}
+import type { LatestSends } from "./latest_sends.ts";
+import { type BrokenInvariant, ReplayedInvariants } from "./replayed_invariants.ts";
 
 /** The violation for a message that its sender's reducer never produced. */
 export function unsentMessageViolation(logged: PeerMessage, line: number, inputLine = 0): FoundViolation {
   const proof = { line: inputLine, note: `the input of node ${logged.from} that the reducer answers differently` };
   return violation(line, { kind: "unsent-message", node: logged.from, sent: logged }, [proof]);
-}
-
-function isSameKind(a: PeerMessage, b: PeerMessage): boolean {
-  return a.from === b.from && a.type === b.type;
-}
-
-/** The memory for the latest entries, whose data a violation quotes. Digests stand for the earlier ones. */
-const MAX_KEPT_BYTES = 1 << 19;
-
-/** By Log Matching, the latest committed entries imply the others. Checking only these keeps elections cheap. */
-const MAX_COMMITS_CHECKED = 1_000;
-
-function newLeadersAreComplete(committed: Commits): Check {
-  return {
-    name: LEADER_COMPLETENESS,
-    stepped({ after, before }) {
-      if (after.role === "leader" && before.role !== "leader") {
-        assertHasCommittedEntries(after, committed, committed.highest - MAX_COMMITS_CHECKED);
-      }
-    },
-  };
 }
 
 export interface ReducerCheckOptions {
@@ -154,10 +56,8 @@ export class ReducerCheck {
   /** Whether a node whose inputs are logged has sent a message that its reducer did not produce. */
   hasDifference = false;
   readonly #options: ReducerCheckOptions;
-  readonly #hosts: HostView[] = [];
   readonly #sent = new SentMessages();
-  readonly #clusterChecks: readonly Check[];
-  readonly #checks: Set<Check>;
+  readonly #invariants: ReplayedInvariants;
   /** Election Safety over both kinds of leaders: those that the reducer elects and those that only send messages. */
   #leaders = initialEvidence();
   readonly #commits: CommitProof;
@@ -173,36 +73,33 @@ export class ReducerCheck {
   #areStatesExact = true;
   /** The first conflict between replayed states that may be wrong. */
   #unproven: { readonly line: number; readonly text: string } | null = null;
+  /** Whether some logged message has equaled the reducer's. */
   #hasMatched = false;
+  /** Whether a note already shows an answer that is the opposite of the reducer's. */
   #hasNotedAnswer = false;
 
   constructor(options: ReducerCheckOptions) {
-    const committed = new CommittedTerms(MAX_KEPT_BYTES);
     this.#options = options;
     this.#commits = new CommitProof(options.report);
-    this.#clusterChecks = options.isStartAssumed
-      ? []
-      : [logMatchingWithin(MAX_KEPT_BYTES), newLeadersAreComplete(committed), committedStaysIn(committed)];
-    this.#checks = new Set([
-      ...STEP_CHECKS.filter(({ name }) => !EXCLUDED_CHECKS.includes(name)).map(withoutLongScans),
-      ...this.#clusterChecks,
-    ]);
+    this.#invariants = new ReplayedInvariants(options, (broken) => this.#takeBrokenInvariant(broken));
   }
 
+  /** Call for each state that the log gives. */
   started(node: Node, line: number): void {
-    const host = this.#updateHost(node);
     if (node.role === "leader") this.#addLeader(node.id, node.term, line);
     this.#commits.stated(node, line);
     this.#doubtful.delete(node.id);
     this.#statedEnds.set(node.id, node.log.last);
-    this.#run(line, (check) => check.started?.(host, node, [], { hosts: this.#hosts }));
+    this.#invariants.started(node, line);
   }
 
-  stepped({ after, before, line, message, outbox }: LogStep): void {
+  stepped(step: LogStep): void {
+    const { after, before, line, message, outbox } = step;
     const isElected = after.role === "leader" && before.role !== "leader";
     // The votes are logged, so they prove an election even from a wrong state, unless the voters have changed.
     if (isElected && (!this.hasWrongStart || this.#commits.hasFixedVoters)) this.#addLeader(after.id, after.term, line);
     if (this.hasWrongStart) return;
+
     if (before.role === "leader" && after.commit > before.commit && message.type === "AppendResponse") {
       this.#commits.counted(after, line);
     }
@@ -212,9 +109,7 @@ export class ReducerCheck {
     forEachSent(outbox, (sent) => {
       if (COMPARED_TYPES.has(sent.type) && isFromPeer(sent)) this.#sent.add(sent);
     });
-    const step = { host: this.#updateHost(after), before, message, after, outbox };
-    const cluster = { hosts: this.#hosts };
-    this.#run(line, (check) => check.stepped?.(step, cluster));
+    this.#invariants.stepped(step);
   }
 
   /** Whether the sender's reducer should have produced `logged` by now, and has not. */
@@ -233,7 +128,7 @@ export class ReducerCheck {
       this.#addDifference(logged, sender, line);
     }
     this.#hasMatched ||= !isUnsent && COMPARED_TYPES.has(logged.type);
-    // Until then, the invariants find the same conflicts in the replayed states.
+    // Before the first unsent message, the invariants find the same conflicts in the replayed states.
     this.#commits.isActive ||= isUnsent;
     this.#commits.delivered(logged, line, isUnsent);
   }
@@ -255,25 +150,14 @@ export class ReducerCheck {
   }
 
   #addDifference(logged: PeerMessage, sender: Node | undefined, line: number): void {
-    const { describeLine, explain, isRecorded, note, receivers, report, sends } = this.#options;
+    const { isRecorded, receivers, report, sends } = this.#options;
     if (sender !== undefined && receivers.has(sender.id)) {
       this.hasWrongStart = isRecorded && !this.#hasMatched;
       const sent = sends.counterpart(logged);
-      const isOpposite = !isRecorded && sent !== undefined && isOppositeAnswer(logged, sent.message);
       if (!this.hasWrongStart && this.#isContradiction(logged, sender, sent?.message)) {
         report(unsentMessageViolation(logged, line, sent?.line));
-      } else if (this.hasDifference ? isOpposite && !this.#hasNotedAnswer : !explain(logged, line)) {
-        // The first difference is often harmless, and must not hide a wrong answer.
-        const what = this.hasDifference
-          ? "has the opposite of the reducer's answer"
-          : "is the first to differ from the reducer";
-        const difference = explainDifference(logged, sent?.message, sender);
-        this.#hasNotedAnswer = isOpposite;
-        note(
-          `${describeLine(line, "Line")} ${what}: ` +
-            `${sends.describe(logged, sender, describeLine)}. ` +
-            `${difference === null ? "" : `${capital(difference)}. `}The log may omit inputs of that node.`,
-        );
+      } else {
+        this.#noteDifference(logged, sender, line);
       }
       this.hasDifference = true;
       this.#doubtful.add(sender.id);
@@ -282,13 +166,32 @@ export class ReducerCheck {
     this.#areStatesExact &&= isRecorded && !this.hasDifference;
   }
 
+  /** Notes the first difference. That one is often harmless, so the first wrong answer after it is noted too. */
+  #noteDifference(logged: PeerMessage, sender: Node, line: number): void {
+    const { describeLine, explain, isRecorded, note, sends } = this.#options;
+    const sent = sends.counterpart(logged)?.message;
+    const isOpposite = !isRecorded && sent !== undefined && isOppositeAnswer(logged, sent);
+    const isFirst = !this.hasDifference;
+    const needsNote = isFirst ? !explain(logged, line) : isOpposite && !this.#hasNotedAnswer;
+    if (!needsNote) return;
+
+    this.#hasNotedAnswer = isOpposite;
+    const what = isFirst ? "is the first to differ from the reducer" : "has the opposite of the reducer's answer";
+    const sentences = [`${describeLine(line, "Line")} ${what}: ${sends.describe(logged, sender, describeLine)}.`];
+    const difference = explainDifference(logged, sent, sender);
+    if (difference !== null) sentences.push(`${capital(difference)}.`);
+    note([...sentences, "The log may omit inputs of that node."].join(" "));
+  }
+
+  /** Whether no omitted input can explain that the log has `logged` where the reducer has `sent`. */
   #isContradiction(logged: PeerMessage, sender: Node, sent: PeerMessage | undefined): boolean {
     const { isComplete, isRecorded } = this.#options;
     const isExact = isComplete() && this.#areAllMessagesReplayed;
     if (isRecorded && isExact) return true;
     if (logged.type === "RequestVoteResponse" && sent?.type === logged.type && sent.term === logged.term) {
       // An omitted input can explain a refusal, but hardly a vote.
-      return isExact || (logged.granted && (this.#areAllMessagesReplayed || (!isRecorded && this.#mustRefuse(logged))));
+      if (!logged.granted) return isExact;
+      return this.#areAllMessagesReplayed || (!isRecorded && this.#mustRefuse(logged));
     }
     if (logged.type === "AppendResponse" && sent?.type === logged.type && sent.term === logged.term) {
       return isExact && O.isNone(logged.hint) !== O.isNone(sent.hint);
@@ -314,28 +217,9 @@ export class ReducerCheck {
     violations.forEach(this.#options.report);
   }
 
-  #updateHost(node: Node): HostView {
-    const at = this.#hosts.findIndex(({ id }) => id === node.id);
-    const host = { id: node.id, incarnation: 1, node, log: () => node.log };
-    this.#hosts[at < 0 ? this.#hosts.length : at] = host;
-    return host;
-  }
-
-  #run(line: number, call: (check: Check) => void): void {
-    for (const check of this.#checks) {
-      try {
-        call(check);
-      } catch (error) {
-        if (!(error instanceof Violation)) throw error;
-        this.#checks.delete(check); // its history is inconsistent from here on
-        const needsExactStates = this.#clusterChecks.includes(check) ||
-          (check.name === APPLIED_CHECK && this.hasDifference);
-        if (this.#areStatesExact || !needsExactStates) {
-          this.#options.report(
-            violation(line, { kind: "reducer-invariant", node: 0, check: check.name, description: error.message }),
-          );
-        } else this.#unproven ??= { line, text: error.message };
-      }
-    }
+  #takeBrokenInvariant({ description, line, name, scope }: BrokenInvariant): void {
+    const needsExactStates = scope === "cluster" || (scope === "host" && this.hasDifference);
+    if (needsExactStates && !this.#areStatesExact) this.#unproven ??= { line, text: description };
+    else this.#options.report(violation(line, { kind: "reducer-invariant", node: 0, check: name, description }));
   }
 }

@@ -31,7 +31,7 @@ import { isStatement } from "../events/statements.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import type { Events, Hint, LogEvent } from "../events/log_event.ts";
 import { LogFold } from "../fold/log_fold.ts";
-import { LatestSends } from "./reducer_check.ts";
+import { LatestSends } from "./latest_sends.ts";
 import {
   type GroupLeader,
   type GroupOptions,
@@ -107,7 +107,11 @@ export abstract class RuleCheck {
     this.majorities = majorities;
     this.#skipRulesForGaps(events);
 
-    const evidence = survey.evidence(this.gap === null, foreign?.exactTerms ?? true, majorities.voters);
+    const evidence = survey.evidence({
+      complete: gap === null,
+      exactTerms: foreign?.exactTerms ?? true,
+      voters: majorities.voters,
+    });
     this.evidence = {
       ...evidence,
       votersFor: majorities.votersFor,
@@ -258,7 +262,7 @@ export abstract class RuleCheck {
   #creditMissingStart(found: readonly FoundViolation[], line: number, check: Check): boolean {
     if (this.#hasCreditedStart || !found.some(({ rule }) => COMPLETE_LOG_RULES.includes(rule))) return false;
     const { describeLine, origin } = this.options;
-    if (!this.survey.mayLackStart(this.trustsStates())) return false;
+    if (!this.survey.mayLackStart({ trustsStates: this.trustsStates() })) return false;
     this.#hasCreditedStart = true;
     this.evidence = this.survey.creditMissingStart(this.evidence);
     const [, remaining] = check({ ...this.evidence, line });

@@ -1,5 +1,8 @@
-// Summarizes a replayed log: elections, commits, ignored or refused messages, and what the reducer did on each of the
-// first lines. Memory use is bounded.
+// Summarizes a replayed log for `raftfold replay`: its elections and commits, the messages that were ignored or
+// refused, and what the reducer did on each of the first lines.
+//
+// The replay calls `begin` for each event, and then `take` for each of the reducer's steps. A long log has too many
+// events to list, so only the first and the last few of each list are kept.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
@@ -68,18 +71,28 @@ const STATE_FIELDS: Readonly<Record<string, (node: Node) => string | number>> = 
 /** The number of events kept at each end of a list. */
 const MAX_EVENTS_PER_END = 25;
 
+/** One node commits the indexes from `first` to `last`, on the lines from `line` to `lastLine`. */
+interface CommitRange {
+  readonly first: number;
+  last: number;
+  readonly line: number;
+  lastLine: number;
+}
+
 export class LogSummary {
   readonly summary: RunSummary = emptySummary();
   /** How often each kind of note occurs that `summary` does not count. `ignored` counts by the type of the message. */
   readonly counts = { restarts: 0, jumps: 0, ignored: new Map<string, number>() };
+  /** The state of each node after its latest step in the current run. */
   readonly #stepped = new Map<NodeId, Node>();
+  /** Maps the lines of events back to their files. Null if they are the same. */
   readonly #joined: LogLines | null;
   readonly #events = new EventSampler();
   readonly #objections = new EventSampler();
   readonly #ignored = new EventSampler();
   #latestElection: readonly NotableEvent[] = [];
   /** Each node's commits since the last reported event, merged into one range of indexes and lines. */
-  readonly #commits = new Map<NodeId, { readonly line: number; readonly first: number; last: number; until: number }>();
+  readonly #commits = new Map<NodeId, CommitRange>();
 
   /** The steps of each of the first lines. A line may repeat a tick, and an instant disk adds steps of its own. */
   readonly #lines: LogStep[][] = [];
@@ -94,6 +107,7 @@ export class LogSummary {
     this.#disruptions = lines?.disruptions?.toReversed() ?? null;
   }
 
+  /** What the reducer does on each of the first lines. */
   get fold(): readonly FoldedLine[] {
     return this.#lines.slice(0, MAX_FOLDED_LINES).map(foldLine).map(this.#located);
   }
@@ -124,9 +138,9 @@ export class LogSummary {
     return { first: first.map(this.#located), last: last.map(this.#located), count };
   }
 
-  readonly #located = <A extends { readonly line: number }>(one: A): A => ({
-    ...one,
-    ...this.#joined?.locate(one.line),
+  readonly #located = <A extends { readonly line: number }>(item: A): A => ({
+    ...item,
+    ...this.#joined?.locate(item.line),
   });
 
   /** Counts a node start. */
@@ -151,38 +165,53 @@ export class LogSummary {
     this.#stepped.clear();
   }
 
+  /** `isExact` is false if the step's state is only inferred, so that it merely illustrates the log. */
   take(step: LogStep, isExact: boolean): void {
     const { after, before, line, message, outbox } = step;
-    if (isExact && this.#lines.length <= MAX_FOLDED_LINES) {
-      const latest = this.#lines.at(-1);
-      if (latest?.[0].line === line && latest[0].after.id === after.id) latest.push(step);
-      else this.#lines.push([step]);
+    if (isExact) {
+      this.#keepIfEarly(step);
+      this.#stepped.set(after.id, after);
     }
-    if (isExact) this.#stepped.set(after.id, after);
     countStep(this.summary, before, message, after, outbox);
     for (const effect of outbox) {
       // In an illustration, an objection only shows that the inferred state is wrong.
       if (isExact || effect.type === "RoleChanged") this.#noteEffect(effect, message, { line, node: after.id });
     }
     if (this.#disruptions !== null) this.#noteDetails(step);
-    const why = isExact && outbox.length === 0 ? whyIgnored(before, message, after) : null;
-    if (why !== null) {
-      this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
-      this.counts.ignored.set(message.type, (this.counts.ignored.get(message.type) ?? 0) + 1);
-    }
-    if (after.commit === before.commit) return;
-    const commit = this.#commits.get(after.id);
-    const first = before.commit + 1;
-    const last = after.commit;
-    if (commit === undefined) this.#commits.set(after.id, { line, first, last, until: line });
-    else Object.assign(commit, { last, until: line });
+    if (isExact && outbox.length === 0) this.#noteIfIgnored(step);
+    if (after.commit !== before.commit) this.#addCommit(step);
   }
 
-  #noteDisruptions(before: number): void {
-    while ((this.#disruptions?.at(-1)?.line ?? Infinity) < before) {
-      const one = this.#disruptions?.pop();
-      if (one?.type === "stop") this.#note(one.line, one.node, "stops");
-      if (one?.type === "links") this.#note(one.line, 0, describeLinks(one.blocked, [...this.#nodes]));
+  #keepIfEarly(step: LogStep): void {
+    if (this.#lines.length > MAX_FOLDED_LINES) return;
+    const latest = this.#lines.at(-1);
+    if (latest?.[0].line === step.line && latest[0].after.id === step.after.id) latest.push(step);
+    else this.#lines.push([step]);
+  }
+
+  #noteIfIgnored({ after, before, line, message }: LogStep): void {
+    const why = whyIgnored(before, message, after);
+    if (why === null) return;
+    this.#ignored.add({ line, node: after.id, text: `ignores ${describeMessage(message)}: ${why}` });
+    this.counts.ignored.set(message.type, (this.counts.ignored.get(message.type) ?? 0) + 1);
+  }
+
+  #addCommit({ after, before, line }: LogStep): void {
+    const range = this.#commits.get(after.id);
+    if (range === undefined) {
+      this.#commits.set(after.id, { first: before.commit + 1, last: after.commit, line, lastLine: line });
+    } else {
+      range.last = after.commit;
+      range.lastLine = line;
+    }
+  }
+
+  /** Lists the stops and partitions of a test cluster that precede this line. */
+  #noteDisruptions(beforeLine: number): void {
+    while ((this.#disruptions?.at(-1)?.line ?? Infinity) < beforeLine) {
+      const next = this.#disruptions?.pop();
+      if (next?.type === "stop") this.#note(next.line, next.node, "stops");
+      if (next?.type === "links") this.#note(next.line, 0, describeLinks(next.blocked, [...this.#nodes]));
     }
   }
 
@@ -227,10 +256,10 @@ export class LogSummary {
   }
 
   #flushCommits(): void {
-    for (const [node, { first, last, line, until }] of this.#commits) {
+    for (const [node, { first, last, line, lastLine }] of this.#commits) {
       const text = first === last ? `commits index ${first}` : `commits indexes ${first} to ${last}`;
-      const end = this.#joined?.describeLine(until) ?? `line ${until}`;
-      this.#events.add({ line, node, text: until === line ? text : `${text}, the last one in ${end}` });
+      const end = this.#joined?.describeLine(lastLine) ?? `line ${lastLine}`;
+      this.#events.add({ line, node, text: lastLine === line ? text : `${text}, the last one in ${end}` });
     }
     this.#commits.clear();
   }
@@ -243,20 +272,21 @@ function describeRejected({ reason, ticket }: Rejected, message: Message): strin
   return `${what}: ${describeRejection(reason)}`;
 }
 
+/** Sums up the steps that one node takes for one line. */
 export function foldLine(steps: readonly LogStep[]): FoldedLine {
   const { before, line, message } = steps[0];
   const { after } = steps[steps.length - 1];
   const sent = new Set<string>();
   for (const { outbox } of steps) {
-    forEachSent(outbox, (one) => {
-      if (!isFromPeer(one) || one.to === before.id) return;
-      const why = whyAnswered(before, message, one);
-      sent.add(why === null ? addressed(one) : `${addressed(one)}: ${why}`);
+    forEachSent(outbox, (output) => {
+      if (!isFromPeer(output) || output.to === before.id) return;
+      const why = whyAnswered(before, message, output);
+      sent.add(why === null ? addressed(output) : `${addressed(output)}: ${why}`);
     });
   }
-  const changes = Object.entries(STATE_FIELDS).flatMap(([name, of]) =>
-    of(before) === of(after) ? [] : [`${name} ${of(before)} → ${of(after)}`]
-  );
+  const changes = Object.entries(STATE_FIELDS)
+    .filter(([, read]) => read(before) !== read(after))
+    .map(([name, read]) => `${name} ${read(before)} → ${read(after)}`);
   return { line, node: before.id, input: message.type, sent: [...sent], changes };
 }
 
@@ -295,9 +325,9 @@ class EventSampler implements EventSample {
   readonly last: NotableEvent[] = [];
   count = 0;
 
-  add(one: NotableEvent): void {
-    if (++this.count <= MAX_EVENTS_PER_END) this.first.push(one);
-    else this.last.push(one);
+  add(event: NotableEvent): void {
+    if (++this.count <= MAX_EVENTS_PER_END) this.first.push(event);
+    else this.last.push(event);
     if (this.last.length > MAX_EVENTS_PER_END) this.last.shift();
   }
 }

@@ -1,4 +1,8 @@
-// Words the error of `checkMachine`: where the machine fails, what differs, and the likely cause.
+// Writes the error and the warnings of `checkMachine`: where the machine fails, what differs, and the likely cause.
+//
+// The input is a `Fault` from `find_fault.ts`. Its `what` is the symptom: two copies of the machine differ, one throws,
+// or a snapshot fails. Its `cause` is the condition under which that happens, such as another clock. Its `position`
+// counts the commands that were applied, so 0 is the initial state. `Given` has the machine and its commands.
 import { E } from "../../../core/fp_ts.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { listInWords } from "../../base/words.ts";
@@ -34,28 +38,33 @@ export const RELEASE_ADVICE = "To add a field or change a rule, write a new vers
   "docs/guides/service.md#change-the-machine. Under startHost, deploy code that knows both versions to all nodes, and then " +
   "switch by a command.";
 
+/** The error that `checkMachine` throws for a fault. */
 export function errorOf(given: Given, fault: Fault): Error {
+  const lines = [`The machine fails ${describePlace(given, fault)}:`, `  ${describeMismatch(fault)}`];
+  if (mayLackTime(given, fault)) lines.push(WITH_TIME_ADVICE);
+  const advice = mayNeedView(fault) ? ` ${VIEW_ADVICE}` : "";
+  lines.push(`Likely cause: ${describeCause(given, fault)}${advice}`, ...describeOtherCauses(given, fault));
+  return new Error(lines.join("\n"), fault.what.type === "differs" ? {} : { cause: fault.what.error });
+}
+
+/** Whether the difference is in a part of the state that the user may want to exclude from the comparison. */
+function mayNeedView(fault: Fault): boolean {
   const { cause, what } = fault;
-  const isOfRelease = "snapshot" in cause || cause.type === "release";
-  const mayNeedView = what.type === "differs" && !isOfReply(fault) && !isOfRelease && cause.type !== "decode";
-  const lines = [
-    `The machine fails ${describePlace(given, fault)}:`,
-    `  ${describeMismatch(fault)}`,
-    ...mayLackTime(given, fault) ? [WITH_TIME_ADVICE] : [],
-    `Likely cause: ${describeCause(given, fault)}${mayNeedView ? ` ${VIEW_ADVICE}` : ""}`,
-    ...describeOtherCauses(given, fault),
-  ];
-  return new Error(lines.join("\n"), what.type === "differs" ? {} : { cause: what.error });
+  const comparesReleases = "snapshot" in cause || cause.type === "release";
+  if (comparesReleases || cause.type === "decode") return false;
+  return what.type === "differs" && !isOfReply(fault);
 }
 
 const WITH_TIME_ADVICE = "This check has no withTime, so apply got no time. If the node has that option, " +
   "pass the same function to checkMachine, and ignore the rest of this error.";
 
+/** Whether `apply` may have thrown only because the test has not passed the node's `withTime`. */
 function mayLackTime(given: Given, { cause, position }: Fault): boolean {
-  const isOfNode = given.history.commands[0]?.time !== undefined;
-  return cause.type === "stop" && isOfNode && given.prepare === undefined && reachesApply(given, position);
+  const hasLogTimes = given.history.commands[0]?.time !== undefined;
+  return cause.type === "stop" && hasLogTimes && given.prepare === undefined && reachesApply(given, position);
 }
 
+/** Whether there is a command at this position, and the codec can decode it. */
 function reachesApply(given: Given, position: number): boolean {
   return position > 0 && E.isRight(decodedAt(given, position));
 }
@@ -83,22 +92,27 @@ function shortened(reason: string): string {
   return reason.length > MAX_REASON_CHARS ? `${reason.slice(0, MAX_REASON_CHARS)}…` : reason;
 }
 
-/** What makes a correct `apply` fail in ways that point elsewhere. */
+/** Further causes, which can make a correct `apply` fail. */
 function describeOtherCauses(given: Given, { cause, position }: Fault): readonly string[] {
+  const lines: string[] = [];
   const change = position === 0 ? null : changeByCodec(given, position);
-  const mayLackField = cause.type === "stop" && given.history.start !== null && reachesApply(given, position);
-  const lines = [
-    change !== null &&
-    `The commandCodec also changes command${change.path} from ${change.expected} to ${change.actual}, which may be the cause.`,
-    mayLackField &&
-    `If this machine is a new release, the snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`,
-  ];
-  return lines.filter((line) => line !== false);
+  if (change !== null) {
+    lines.push(
+      `The commandCodec also changes command${change.path} from ${change.expected} to ${change.actual}, which may be the cause.`,
+    );
+  }
+  if (cause.type === "stop" && given.history.start !== null && reachesApply(given, position)) {
+    lines.push(
+      `If this machine is a new release, the snapshot at which the log begins may also lack a new field. ${RELEASE_ADVICE}`,
+    );
+  }
+  return lines;
 }
 
 function describePlace(given: Given, { matched, position, what }: Fault): string {
   const { nameOf, start } = given.history;
   if (position === 0) return start === null ? "in its initial state" : `at the log's snapshot of entry ${start.index}`;
+  // `matched` is the last position at which the copies were seen to agree.
   const isExact = position - matched <= 1 || what.type === "throws";
   if (!isExact) return `at a command from ${nameOf(matched + 1)} to ${nameOf(position)}`;
   const command = preparedAt(given, position);
@@ -110,8 +124,8 @@ function describeMismatch({ cause, what }: Fault): string {
   switch (what.type) {
     case "differs": {
       const { actual, expected, path } = what.difference;
-      const [one, other] = sidesOf(cause);
-      return `${path} is ${expected} ${one}, and ${actual} ${other}.`;
+      const [reference, other] = sidesOf(cause);
+      return `${path} is ${expected} ${reference}, and ${actual} ${other}.`;
     }
     case "throws":
       if (cause.type === "continued") {
@@ -191,6 +205,7 @@ const STATE_CODEC_LOSES =
 
 const KEEP_DECODING = "Keep decoding it as before, and refuse such commands before you propose them.";
 
+/** The likely cause of an error that every copy of the machine throws. */
 function describeThrow(given: Given, position: number, error: unknown): string {
   if (error instanceof InvalidResult) {
     return "apply is async, or one of its branches returns something else. Await outside data before you propose, and put it into the command.";
@@ -206,6 +221,7 @@ function describeThrow(given: Given, position: number, error: unknown): string {
     "handle the command, or reject it in the reply. If that release has applied it, this one must do the same.";
 }
 
+/** The likely cause of a difference from the `previous` release of the machine. */
 function describeChange(given: Given, previous: Given["machine"], { position, what }: Fault): string {
   if (what.type === "codecFails") return "the stateCodec does not read the snapshots of the previous machine.";
   if (position === 0) return "initial has changed, so a node that replays the log from its start would differ.";

@@ -2,7 +2,7 @@
 //
 // etcd starts a line with the node's id in hexadecimal. raft-rs uses decimal ids, and appends the node as `raft_id`.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
+import type { PeerMessage, RequestVote } from "../../../../core/message.ts";
 import type { NodeStatus, RefusalReason } from "../../events/log_event.ts";
 import { isNewer, violation } from "../../../checks/mod.ts";
 import { MALFORMED, type Reading } from "./fields.ts";
@@ -42,6 +42,7 @@ interface Line {
   readonly idOf: (text: string) => NodeId;
 }
 
+/** A pattern that `rule` has built, and the function that gets its groups after the leading node id. */
 type Rule = readonly [pattern: RegExp, read: (line: Line, groups: readonly string[]) => readonly Reading[]];
 
 export interface EtcdLogNames {
@@ -51,6 +52,10 @@ export interface EtcdLogNames {
   readonly fromHex: (text: string) => string;
 }
 
+/** A panic names no node. It is attributed to one of this many nodes that started last, if one has its last index. */
+const MAX_STARTS_SEARCHED = 100;
+
+/** Turns the lines of one file into events, which are called readings until they get a line and a time. */
 export class EtcdLogReader {
   /** Whether a line had raft-rs's form. */
   isRaftRs = false;
@@ -59,6 +64,7 @@ export class EtcdLogReader {
   readonly #names: EtcdLogNames;
   /** The last index and the line of each node's latest start. */
   readonly #starts = new Map<NodeId, { readonly index: number; readonly line: number }>();
+  /** The nodes whose loss of entries has been reported since their latest start. */
   readonly #lost = new Set<NodeId>();
   /** The node of the latest line. A panic or a warning names none. */
   #latest: NodeId = 0;
@@ -73,13 +79,10 @@ export class EtcdLogReader {
       this.roles.set(node, status);
       return [{ node, happened: { kind: "status", status } }];
     }],
-    [
-      rule`(?:elected leader|changed leader from [\da-f]{1,20} to) ${ID} at term ${NUMBER}`,
-      (
-        { idOf, node },
-        [leader, term],
-      ) => [{ node, happened: { kind: "status", status: { leader: idOf(leader), term: Number(term) } } }],
-    ],
+    [rule`(?:elected leader|changed leader from [\da-f]{1,20} to) ${ID} at term ${NUMBER}`, (line, [leader, term]) => {
+      const status = { leader: line.idOf(leader), term: Number(term) };
+      return [{ node: line.node, happened: { kind: "status", status } }];
+    }],
     [
       rule`${POSITION} sent ${VOTE} request to ${ID} at term ${NUMBER}`,
       (line, [logTerm, index, to, term]) => [sentRequest(line, to, Number(term), position(logTerm, index))],
@@ -92,16 +95,19 @@ export class EtcdLogReader {
     }],
     [
       rule`received ${VOTE}(?:Resp(?:onse)?)? (rejection )?from ${ID} at term ${NUMBER}`,
-      (line, [rejection, from, term]) => receivedVote(line, from, Number(term), rejection === undefined),
+      (line, [rejection, from, term]) =>
+        receivedVote(line, from, { term: Number(term), granted: rejection === undefined }),
     ],
     [rule`received votes response`, (line) => {
       const [from, term, vote] = ["from", "term", "vote"].map((name) => attribute(line.text, name));
-      return from && term && vote ? receivedVote(line, from, Number(term), vote === "true") : [];
+      return from && term && vote ? receivedVote(line, from, { term: Number(term), granted: vote === "true" }) : [];
     }],
     [
       rule`${POSITION} (cast ${VOTE} for|voted for|rejected ${VOTE} from) ${ID} ${POSITION} at term ${NUMBER}`,
       (line, [ownTerm, ownIndex, verb, candidate, logTerm, index, term]) =>
-        this.#readVote(line, position(ownTerm, ownIndex), !verb.startsWith("rejected"), {
+        readVote(line, {
+          own: position(ownTerm, ownIndex),
+          granted: !verb.startsWith("rejected"),
           from: line.idOf(candidate),
           term: Number(term),
           last: position(logTerm, index),
@@ -138,31 +144,41 @@ export class EtcdLogReader {
     if (type !== undefined) {
       return this.#latest === 0 ? null : [{ node: this.#latest, happened: { kind: "remark", remark: { type } } }];
     }
-    const raftId = text.includes("raft_id") ? attribute(text, "raft_id") : undefined;
-    const lineOf = (self: string | undefined): Line | null => {
-      const name = raftId ?? self;
-      if (name === undefined) return null;
-      const [, range, named] = GROUP.exec(text) ?? [];
-      const group = range ?? named;
-      const idOf = (id: string): NodeId =>
-        this.#names.idOf(`${group === undefined ? "" : `${group}/`}${raftId ? id : this.#names.fromHex(id)}`);
-      this.isRaftRs ||= raftId !== undefined;
-      this.#latest = idOf(name);
-      return { text, number, node: this.#latest, idOf };
-    };
+
     const lost = LOST_ENTRIES.exec(text);
     if (lost !== null) {
-      return this.#readLostEntries(lineOf(undefined)?.node, number, lost[1] ?? lost[3], Number(lost[2] ?? lost[4]));
+      const [, etcdCommit, etcdLast, rustCommit, rustLast] = lost;
+      const node = this.#attribute(text, number, undefined)?.node;
+      return this.#readLostEntries(node, number, etcdCommit ?? rustCommit, Number(etcdLast ?? rustLast));
     }
+
     const start = /\bnewRaft(?: ([\da-f]{1,16}) \[)?/.exec(text);
-    const starting = start === null ? null : lineOf(start[1]);
+    const starting = start === null ? null : this.#attribute(text, number, start[1]);
     if (starting !== null) return this.#readStart(starting);
+
     for (const [pattern, read] of this.#rules) {
-      const [whole, self, ...groups] = pattern.exec(text) ?? [];
-      const line = whole === undefined ? null : lineOf(self);
+      const match = pattern.exec(text);
+      if (match === null) continue;
+      const [, leadingId, ...groups] = match;
+      const line = this.#attribute(text, number, leadingId);
       if (line !== null) return read(line, groups);
     }
     return null;
+  }
+
+  /** Finds the node that has logged a line, by its `raft_id` or else by `leadingId`. Null if the line has neither. */
+  #attribute(text: string, number: number, leadingId: string | undefined): Line | null {
+    const raftId = text.includes("raft_id") ? attribute(text, "raft_id") : undefined;
+    const name = raftId ?? leadingId;
+    if (name === undefined) return null;
+
+    const [, range, namedGroup] = GROUP.exec(text) ?? [];
+    const group = range ?? namedGroup;
+    const prefix = group === undefined ? "" : `${group}/`;
+    const idOf = (id: string): NodeId => this.#names.idOf(prefix + (raftId ? id : this.#names.fromHex(id)));
+    this.isRaftRs ||= raftId !== undefined;
+    this.#latest = idOf(name);
+    return { text, number, node: this.#latest, idOf };
   }
 
   #readStart({ node, number, text }: Line): readonly Reading[] | null {
@@ -170,6 +186,7 @@ export class EtcdLogReader {
       Number(attribute(text, name))
     );
     if (Number.isNaN(term)) return null;
+    // Deleting it first moves the node to the end of the map.
     this.#starts.delete(node);
     this.#starts.set(node, { index, line: number });
     this.#lost.delete(node);
@@ -177,35 +194,10 @@ export class EtcdLogReader {
     return [{ node, happened: { kind: "status", status: { isStart: true, term, ...log } } }];
   }
 
-  #readVote(
-    { node, number, text }: Line,
-    own: EntryId,
-    granted: boolean,
-    { from, last, term }: { readonly from: NodeId; readonly term: number; readonly last: EntryId },
-  ): readonly Reading[] {
-    const isPreVote = saysPreVote(text);
-    const request = voteRequest(isPreVote, from, node, term, last);
-    const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
-    const readings: Reading[] = [
-      { node, happened: { kind: "message", message: request } },
-      {
-        node,
-        happened: { kind: "sent", sent: { type, from: node, to: from, term: granted ? request.term : term, granted } },
-      },
-    ];
-    const isStale = isNewer(own, last);
-    if (!granted && (isStale || !isPreVote)) readings.push(refusal(node, from, isStale ? "log" : "voted"));
-    if (granted && isStale && !isPreVote) {
-      const facts = { kind: "stale-vote", node, term, candidate: from, held: own, last } as const;
-      readings.push({ node, happened: { kind: "violation", violation: violation(number, facts) } });
-    }
-    return readings;
-  }
-
   /** A heartbeat's commit index is at most the index that its receiver acknowledged, so this panic proves a loss. */
   #readLostEntries(named: NodeId | undefined, line: number, commit: string, last: number): readonly Reading[] {
-    const started = [...this.#starts].slice(-100).findLast(([, { index }]) => index === last);
-    const node = named ?? started?.[0] ?? (this.#latest || this.#names.idOf("(unnamed)"));
+    const [started] = [...this.#starts].slice(-MAX_STARTS_SEARCHED).findLast(([, { index }]) => index === last) ?? [];
+    const node = named ?? started ?? (this.#latest || this.#names.idOf("(unnamed)"));
     if (this.#lost.has(node)) return [];
     this.#lost.add(node);
     const facts = { kind: "loss-reported", node, acked: commit, lastIndex: last } as const;
@@ -222,6 +214,7 @@ function rule(parts: TemplateStringsArray, ...values: readonly string[]): RegExp
   return new RegExp(String.raw`(?:(?<![\w.:…-])([\da-f]{1,16}) )?${String.raw(parts, ...values)}`);
 }
 
+/** A cache of the patterns for `attribute`, by name. */
 const ATTRIBUTES = new Map<string, RegExp>();
 
 /** The number or boolean that a logger appends as `name: 1`, `[name=1]` or `"name":1`. */
@@ -246,17 +239,52 @@ function saysPreVote(text: string): boolean {
 }
 
 /** A line gives the node's current term, and a pre-vote asks for the next one. */
-function voteRequest(isPreVote: boolean, from: NodeId, to: NodeId, term: number, last: EntryId): PeerMessage {
-  return isPreVote
+function voteRequest(text: string, { from, last, term, to }: Omit<RequestVote, "transfer" | "type">): PeerMessage {
+  return saysPreVote(text)
     ? { type: "RequestPreVote", from, to, term: term + 1, last, transfer: false }
     : { type: "RequestVote", from, to, term, last, transfer: false };
 }
 
 function sentRequest({ idOf, node, text }: Line, to: string, term: number, last: EntryId): Reading {
-  return { node, happened: { kind: "sent", sent: voteRequest(saysPreVote(text), node, idOf(to), term, last) } };
+  return { node, happened: { kind: "sent", sent: voteRequest(text, { from: node, to: idOf(to), term, last }) } };
 }
 
-function receivedVote({ idOf, node, text }: Line, voter: string, term: number, granted: boolean): readonly Reading[] {
+/** A voter's line about its decision. */
+interface CastVote {
+  /** The voter's own last entry. */
+  readonly own: EntryId;
+  readonly granted: boolean;
+  /** The candidate, the voter's term, and the candidate's last entry. */
+  readonly from: NodeId;
+  readonly term: number;
+  readonly last: EntryId;
+}
+
+/** Such a line shows the request, the response, and both logs. So it can prove a stale vote by itself. */
+function readVote({ node, number, text }: Line, { from, granted, last, own, term }: CastVote): readonly Reading[] {
+  const request = voteRequest(text, { from, to: node, term, last });
+  const isPreVote = request.type === "RequestPreVote";
+  const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
+  const response = { type, from: node, to: from, term: granted ? request.term : term, granted } as const;
+  const readings: Reading[] = [
+    { node, happened: { kind: "message", message: request } },
+    { node, happened: { kind: "sent", sent: response } },
+  ];
+
+  const isStale = isNewer(own, last);
+  if (!granted && (isStale || !isPreVote)) readings.push(refusal(node, from, isStale ? "log" : "voted"));
+  if (granted && isStale && !isPreVote) {
+    const facts = { kind: "stale-vote", node, term, candidate: from, held: own, last } as const;
+    readings.push({ node, happened: { kind: "violation", violation: violation(number, facts) } });
+  }
+  return readings;
+}
+
+function receivedVote(
+  { idOf, node, text }: Line,
+  voter: string,
+  { granted, term }: { readonly term: number; readonly granted: boolean },
+): readonly Reading[] {
   const from = idOf(voter);
   const message: PeerMessage = saysPreVote(text)
     ? { type: "RequestPreVoteResponse", from, to: node, term: granted ? term + 1 : term, granted }
