@@ -1,9 +1,9 @@
 // Proves from messages and stated logs alone that a committed entry is replaced (§5.4.3), or that a leader commits an
-// entry of an earlier term by counting its replicas (§5.4.2).
+// entry of an earlier term by counting its replicas (§5.4.2). A "stated" log is one that a line of the message log
+// gives in full, as at a restart. `term_starts.ts` infers the others from the positions in messages.
 //
-// A "stated" log is one that a line of the message log gives in full, as at a restart. `term_starts.ts` infers the
-// others from the positions in messages. The proof needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the fields
-// have in the native format, which other implementations need not share.
+// The proof needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the
+// fields have in the native format, which other implementations need not share.
 import * as O from "fp-ts/lib/Option.js";
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";

@@ -134,7 +134,10 @@ export class Survey {
     this.inherit({ index, term: 0 });
   }
 
-  /** Marks the log as partial. The last reason for the first such line is kept, because a reader's own remark is more exact. */
+  /**
+   * Marks the log as partial. The last reason for the first such line is kept, because a reader's own remark is more
+   * exact.
+   */
   markPartial(gap: Gap, line?: number): void {
     if (this.#gap === null || line === this.#gapLine) {
       this.#gap = gap;

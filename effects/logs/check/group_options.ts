@@ -81,7 +81,10 @@ export interface GroupResult {
   readonly hostHints: readonly Hint[];
   /** The shell that a recorded log names as its host. */
   readonly shell?: Shell | undefined;
-  /** What a recorded log shows about the network, the storage, the state machine or the ids. These break no rule of a host. */
+  /**
+   * What a recorded log shows about the network, the storage, the state machine or the ids. These break no rule of a
+   * host.
+   */
   readonly deploymentHints: readonly Hint[];
   readonly duplicateId?: DuplicateId | undefined;
   /** The voters at the end. Null if they may have changed without a statement. */

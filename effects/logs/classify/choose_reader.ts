@@ -1,5 +1,9 @@
 // Detects whether a message log is in this library's format or in another implementation's.
 //
+// `FactCollector` gives each line to every reader, and records as a `Fact` which of them accept it. The rules then decide
+// from those facts, and reading stops as soon as they can. "Native" is raftfold's own format, which `recordLog` writes and
+// people may also type.
+//
 // The unclear cases are decided as follows:
 // - If only RPCs follow a line that looks like a header, the log is another implementation's. Several such files that
 //   each belong to another node are checked as one run.

@@ -1,4 +1,6 @@
-// The events that the readers of all message log formats produce.
+// `LogEvent`, the one form into which the readers of all message log formats turn their lines, and the accessors that
+// the later stages use. An event has a node, a line, perhaps a time, and what `happened` there: usually that the node
+// received a message.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import type { Header, Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -58,7 +58,10 @@ export interface LoggedRpc {
   readonly omitsTerm?: boolean;
   /** Whether the request is for a vote, and gives -1 or null as the term of an empty log. */
   readonly hasNegativeTerm?: boolean;
-  /** For each entry: "change" if its words suggest a membership change, or else its numeric type. Absent if none has either. */
+  /**
+   * For each entry: "change" if its words suggest a membership change, or else its numeric type. Absent if none has
+   * either.
+   */
   readonly entryKinds?: readonly ("change" | number | null)[];
   /** Whether the line lacks a field, so that it may hide more than it shows. */
   readonly isIncomplete?: boolean | undefined;

@@ -1,4 +1,5 @@
-// Reads a message log in this library's own format.
+// Reads a message log in raftfold's own format, and turns each line into events. `recordLog` writes that format, and
+// people may also type it by hand. `log_line.ts` has the syntax of its lines.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";

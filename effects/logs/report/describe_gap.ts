@@ -1,4 +1,6 @@
-// The wording of each gap in a log, and the change to the logging that closes it.
+// The wording of each gap in a log, and the change to the logging that closes it. A gap is a reason to think that lines
+// are missing or out of order. It turns off the rules that argue from a missing message, and `report.ts` prints these
+// texts with the skipped rules.
 import { nodesInWords } from "../../base/words.ts";
 import type { Gap, GapKind } from "../../checks/mod.ts";
 import type { LogFormat } from "../events/format_traits.ts";

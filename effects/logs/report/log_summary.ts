@@ -101,7 +101,10 @@ export class LogSummary {
   readonly #disruptions: LoggedDisruption[] | null;
   readonly #nodes = new Set<NodeId>();
 
-  /** `lines` is needed only for joined or rotated logs, whose events do not have the lines of their files, and for disruptions. */
+  /**
+   * `lines` is needed only for joined or rotated logs, whose events do not have the lines of their files, and for
+   * disruptions.
+   */
   constructor(lines?: LogLines) {
     this.#joined = lines?.isRenumbered ? lines : null;
     this.#disruptions = lines?.disruptions?.toReversed() ?? null;

@@ -43,7 +43,10 @@ const OTHER_SETTING: Setting = { clock: "late", random: "high" };
 /** Each round of the search for the first faulty command divides the commands in question into this many parts. */
 const SEARCH_PARTS = 16;
 
-/** A round holds a checkpoint for each part. If they would cost more values than this, the error may name a range of commands. */
+/**
+ * A round holds a checkpoint for each part. If they would cost more values than this, the error may name a range of
+ * commands.
+ */
 const MAX_SEARCH_VALUES = 6_000_000;
 
 /** A random choice among a few values can look like the effect of a snapshot, but hardly this often in a row. */

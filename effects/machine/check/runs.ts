@@ -115,7 +115,10 @@ export function runReference(subject: Subject, end: number, isCheckpoint?: (posi
   return traceTo(end, null);
 }
 
-/** A node's snapshot of the default codec is a checkpoint as it is. Few checks need its state, so that is captured on demand. */
+/**
+ * A node's snapshot of the default codec is a checkpoint as it is. Few checks need its state, so that is captured on
+ * demand.
+ */
 function storedCheckpoint(subject: Subject): Checkpoint | null {
   const { snapshots, start } = subject.history;
   if (!start?.data.length || snapshots.size > 0 || !isComparedAsStored(subject)) return null;

@@ -27,7 +27,10 @@ interface Life {
   /** Whether it is known which changes the node has applied. False after a gap in the log, or after a mistake. */
   isKnown: boolean;
   readonly isRestart: boolean;
-  /** False while it is empty and has taken no step. A header implies such a state for each voter, even if it starts in another. */
+  /**
+   * False while it is empty and has taken no step. A header implies such a state for each voter, even if it starts in
+   * another.
+   */
   hasRun: boolean;
   /** The configuration from each index on, oldest first. */
   history: (Sighting & { readonly index: number })[];

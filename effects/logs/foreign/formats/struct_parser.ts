@@ -74,7 +74,10 @@ export class StructParser {
     return unescape(text.slice(start, this.#at - 1));
   }
 
-  /** Reads up to `close`. `%+v` prints a list of pointers without delimiters, so there a struct ends where the next starts. */
+  /**
+   * Reads up to `close`. `%+v` prints a list of pointers without delimiters, so there a struct ends where the next
+   * starts.
+   */
   #fields(depth: number, close: string): Fields {
     const fields: Fields = new Map();
     let name = "";

@@ -153,9 +153,13 @@ export class TestReader {
     this.causes.push(...this.#errors.flatMap(errorHint).slice(0, 1));
     if (this.isGo || this.hasOutput) return;
     const [outside] = this.sections;
-    if (this.#isInterleaved) { for (const section of this.sections) section.isMixed = true; }
-    else if (Math.max(this.#count, this.tests.length) > 1) outside.isUntitled = true;
-    else if (this.sections.length === 1) outside.test = this.tests.at(0) ?? null;
+    if (this.#isInterleaved) {
+      for (const section of this.sections) section.isMixed = true;
+    } else if (Math.max(this.#count, this.tests.length) > 1) {
+      outside.isUntitled = true;
+    } else if (this.sections.length === 1) {
+      outside.test = this.tests.at(0) ?? null;
+    }
   }
 
   #readStatement(text: string): readonly LogEvent[] | null {

@@ -1,4 +1,6 @@
-// The hints about a group that has no leader, or whose leaders do not last.
+// The rows of the table in `../kinds.ts` for the hints about a group that has no leader, or whose leaders do not last.
+// Each row words the facts of one kind of hint, and lists the bugs that may cause it. `../elections.ts` and
+// `../leader_changes.ts` find those facts in a log.
 import type { NodeId } from "../../../../../core/entry.ts";
 import { possible } from "../bugs.ts";
 import type { HintFacts, HintKind, LostCampaigns, Refusal } from "../hint_facts.ts";

@@ -1,4 +1,6 @@
-// The hints about a stable leader that does not replicate or commit.
+// The rows of the table in `../kinds.ts` for the hints about a stable leader that does not replicate or commit. Each
+// row words the facts of one kind of hint, and lists the bugs that may cause it. `../replication.ts` finds those facts
+// in a log.
 import { possible } from "../bugs.ts";
 import type { HintFacts, Loss } from "../hint_facts.ts";
 import {
