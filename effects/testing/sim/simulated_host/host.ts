@@ -47,7 +47,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   timeScale = 1;
   priority = 0;
   release = 0;
+  /** Whether the deployed build has a faulty `migrate`. */
   isBuildFaulty = false;
+  /** The same for the running process, which is still the former build while it closes for a deploy. */
+  #runsFaultyBuild = false;
   /** All versions of the application's machine, once it has started. */
   versions: readonly number[] = [];
   readonly audit: DiskAudit;
@@ -126,6 +129,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     this.versions = versions?.all ?? [];
     this.release = Math.max(this.release, this.versions[0] ?? 0);
     const released = asOfRelease(this.#bare, this.release);
+    this.#runsFaultyBuild = this.isBuildFaulty;
     this.machine = wrap(id, this.isBuildFaulty ? withFaultyMigrate(released) : released);
     const isJoining = scenarioOf(plan)?.operation.type === "join";
     this.#starting = startNodeHandle({
@@ -336,7 +340,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
     if (fields?.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
     if (fields?.code === MIGRATION_CRASHED) watch(this.#restartAsAdvised(message));
-    if (fields?.code === MIGRATION_FAILED && !this.isBuildFaulty) {
+    if (fields?.code === MIGRATION_FAILED && !this.#runsFaultyBuild) {
       fail("The machine switches", `node ${this.id} reports: ${message}`);
     }
     if (fields?.code !== INTEGRITY_PROBLEM) return;

@@ -226,7 +226,7 @@ export class Service implements AsyncDisposable {
    * Takes a backup, and replaces every directory with it. No node runs afterwards. `libraries` has the nodes that will
    * start with an older release, which cannot open what a newer one has restored.
    */
-  async restoreFromBackup(libraries: ReadonlyMap<number, typeof raft> = new Map()): Promise<void> {
+  async restoreFromBackup(library: typeof raft = raft): Promise<void> {
     const file = right(await this.wait(this.node(1).backup({ timeoutMs: 30_000 })));
     const shelf = raft.memoryDisk();
     const bytes = new Uint8Array(file.size);
@@ -236,7 +236,7 @@ export class Service implements AsyncDisposable {
     for (const id of [...this.nodes.keys()]) await this.close(id);
     this.disks.clear();
     for (const id of this.cluster.keys()) {
-      const { fileStorage, openBackup, restoreBackup } = libraries.get(id) ?? raft;
+      const { fileStorage, openBackup, restoreBackup } = library;
       const backup = right(openBackup(shelf, "service.backup", this.clock));
       const storage = fileStorage(FOLDER, { disk: this.disk(id), clock: this.clock });
       right(await this.wait(restoreBackup(backup, storage, { id, members: this.cluster, random: this.random })()));

@@ -246,7 +246,9 @@ const EVENTS: Readonly<Record<string, (run: Run) => Promise<unknown>>> = {
     await run.service.repair(run.pick(run.members.slice(1)), 1);
   },
   async restore(run) {
-    await run.service.restoreFromBackup(run.libraries);
+    // As the upgrade guide requires, one release restores all members. Each then starts with its own.
+    const [previous] = run.libraries.values();
+    await run.service.restoreFromBackup(previous);
     run.members = [1, 2, 3];
     run.code.skipEntries = [];
     await run.startAll();
