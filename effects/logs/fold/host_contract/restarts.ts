@@ -1,7 +1,9 @@
-// Compares the state in which a node restarts with the writes that its host had declared durable (rules 2 and 10).
+// Compares the state in which a node restarts with the writes that its host had declared durable (rules 2 and 10 of the
+// host's contract).
 //
-// A host declares a write durable, and all earlier ones, by delivering a message of its `then`. Any later write may or
-// may not have survived.
+// A `Persist` effect lists in `then` the messages that must wait for its write. A host therefore declares that write
+// durable, and all earlier ones, by delivering one of them. Such a delivery is called a "proof". For example, once a
+// peer gets a node's vote, the node must restart with that vote. Any later write may or may not have survived.
 import * as O from "fp-ts/lib/Option.js";
 import { type EntryId, type NodeId, sameId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
@@ -100,7 +102,7 @@ class Life {
   /** The proof of the latest write that is certainly durable. */
   get bestProof(): Proof {
     return this.peerProofs.reduce(
-      (best, one) => !one.isAmbiguous && one.stored.line > best.stored.line ? one : best,
+      (best, other) => !other.isAmbiguous && other.stored.line > best.stored.line ? other : best,
       this.ownProof,
     );
   }
@@ -135,6 +137,7 @@ class AwaitedWrites {
   }
 }
 
+/** Follows each node from start to start, and reports at the end what each restart has lost. */
 export class Restarts implements Watcher {
   readonly #lives = new Map<NodeId, Life[]>();
   readonly #latest = new Map<NodeId, Node>();
@@ -213,7 +216,7 @@ export class Restarts implements Watcher {
     }
   }
 
-  /** Updates the entry of a message that makes a promise. */
+  /** Updates the entry in `#awaited` of a message that makes a promise. `known` is undefined if it has none. */
   #withSlot(
     message: Message,
     node: NodeId,
@@ -255,6 +258,7 @@ function mayBeOverwritten({ log, term }: Node, start: Node): boolean {
       !log.matches(last.index, last.term));
 }
 
+/** The index up to which a message promises that the log is durable: 0 for a vote, and null if it promises nothing. */
 function promisedIndexOf(message: Message): number | null {
   switch (message.type) {
     case "Persisted":
@@ -278,24 +282,30 @@ function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): 
   return { life, line, term, vote, commit, lastIndex: log.lastIndex, writtenAt: life.writtenAt };
 }
 
-function lossBetween(previous: Life, life: Life, { line: proofLine, stored: durable }: Proof): Finding | null {
-  const { altered, changed, isRepaired, isResumed, line, misplaced, start } = life;
+/** Quotes the write that was lost, the message that proves it durable, and the restart. A line of 0 is not quoted. */
+function quotesOf(previous: Life, life: Life, proof: Proof, writeLine: number): Finding["quotes"] {
+  const isFromStart = writeLine === previous.line;
+  const isProven = writeLine !== 0 && !isFromStart && writeLine <= proof.stored.line;
+  return [
+    [writeLine, isFromStart ? "the previous start" : "the outbox of this line has the write"],
+    [isProven ? proof.line : 0, "this message waited for the write"],
+    [life.line, "the restart"],
+  ];
+}
+
+/** What `life` lacks of the state that `proof` shows to be durable in the `previous` life. Null if nothing. */
+function lossBetween(previous: Life, life: Life, proof: Proof): Finding | null {
+  const { line: proofLine, stored: durable } = proof;
+  const { altered, changed, isRepaired, isResumed, misplaced, start } = life;
   if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
   const { commit, id: node, lastIndex, term, vote } = start;
-  const finding = (mistake: Observation, writeLine: number = durable.writtenAt.log): Finding => ({
-    mistake,
-    lastWrite: durable.line,
-    quotes: [
-      [writeLine, writeLine === previous.line ? "the previous start" : "the outbox of this line has the write"],
-      [
-        [0, previous.line].includes(writeLine) || writeLine > durable.line ? 0 : proofLine,
-        "this message waited for the write",
-      ],
-      [line, "the restart"],
-    ],
-  });
+  const finding = (mistake: Observation, writeLine: number = durable.writtenAt.log): Finding => (
+    { mistake, lastWrite: durable.line, quotes: quotesOf(previous, life, proof, writeLine) }
+  );
+
+  // The entries up to this index were durable, and no later write can have replaced them.
   const kept = previous.overwrites.reduce(
-    (lowest, one) => one.line > durable.line ? Math.min(lowest, one.kept) : lowest,
+    (lowest, other) => other.line > durable.line ? Math.min(lowest, other.kept) : lowest,
     Math.min(durable.lastIndex, life.keptByLostSteps),
   );
   const own = previous.ownProof.stored;
@@ -315,11 +325,13 @@ function lossBetween(previous: Life, life: Life, { line: proofLine, stored: dura
   if (lastIndex < kept) {
     return finding({ kind: "entries-lost", node, lastIndex, stored: kept });
   }
+
+  // An entry that a write had replaced is back.
   const isChangedFirst = changed !== null && changed.index <= Math.min(kept, misplaced?.index ?? Infinity);
   const revived = isChangedFirst ? changed : misplaced;
   if (revived !== null) {
     const overwrites = previous.overwrites.filter(({ kept }) => kept < revived.index);
-    const overwrite = overwrites.findLast((one) => one.line <= durable.line) ?? overwrites.at(0);
+    const overwrite = overwrites.findLast((other) => other.line <= durable.line) ?? overwrites.at(0);
     return finding({ kind: "entry-revived", node, entry: revived }, overwrite?.line ?? previous.line);
   }
   if (altered !== null && altered.index <= kept) {

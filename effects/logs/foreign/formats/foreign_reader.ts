@@ -1,5 +1,10 @@
 // Reads the log of another Raft implementation. Each line goes to the first format that recognizes it, and unrelated
 // lines are skipped.
+//
+// Whole messages are tried first: raftfold's own deliveries, etcd's test transcripts, protobuf messages, and RPCs with
+// the fields of the Raft paper's Figure 2. Any other line may belong to a "default log", which is what a library prints
+// about its elections without extra logging. A line that resembles a message but cannot be read throws `MALFORMED`, and
+// becomes an unreadable event, so that the checks know that something is missing.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Gap } from "../../../checks/mod.ts";
@@ -17,7 +22,7 @@ import { isFromPeer } from "../../../../core/message_origin.ts";
 import { EtcdLogReader } from "./etcd_log.ts";
 import { isTraceEvent, translateTraceEvent } from "./etcd_trace.ts";
 import { TranscriptReader } from "./etcd_transcript.ts";
-import { type Fields, MALFORMED, type Reading, type Struct } from "./fields.ts";
+import { type Fields, type FieldValue, MALFORMED, type Reading, type Struct } from "./fields.ts";
 import { FIGURE_2_WORDS, formOf, readRpc } from "./figure2.ts";
 import { HashicorpLogReader } from "./hashicorp_log.ts";
 import { type JoinedLine, LineJoiner } from "./line_joiner.ts";
@@ -47,6 +52,7 @@ const FIGURE_2_FIELD = /\b(?:prev_?log_?(?:index|entry)|last_?log_?index|vote_?g
 export class ForeignReader implements EventReader {
   skippedLines = 0;
   latestLines: { readonly text: string; readonly line: number; readonly isUnknown: boolean }[] = [];
+  /** Whether no format has recognized the current line. */
   #isLineUnknown = false;
   readonly #names: NodeNames;
   readonly #transcript: TranscriptReader;
@@ -110,7 +116,7 @@ export class ForeignReader implements EventReader {
     // A prefix may name the receiver, or give the time.
     const whole = text.trim() === "" || isOwnDelivery(text) ? text : origin.prefix + text;
     const elements = ForeignReader.#separateMessagesIn(whole, origin);
-    const events = elements?.flatMap((one) => this.#takeOne(one, origin)) ?? this.#takeOne(whole, origin);
+    const events = elements?.flatMap((element) => this.#takeOne(element, origin)) ?? this.#takeOne(whole, origin);
     this.latestLines.push({ text, line: origin.line, isUnknown: this.#isLineUnknown });
     return events;
   }
@@ -139,7 +145,7 @@ export class ForeignReader implements EventReader {
       const text = raw.replaceAll("\u00a0", " ");
       // A terminal cuts all lines at one width, and may drop a space before it.
       const isAtCut = this.#longest.cuts > 0 && raw.length >= this.#longest.length - 1;
-      const readings = this.#readMessages(text, isAtCut) ??
+      const readings = this.#readMessages(text, { isAtCut }) ??
         this.#readDefaultLine(text.slice(0, MAX_DEFAULT_LINE_CHARS));
       if (readings === null) {
         if (text.trim() !== "") this.skippedLines++;
@@ -162,30 +168,36 @@ export class ForeignReader implements EventReader {
     return this.#transcript.isOpen ? [...open, unreadable(this.#line)] : open;
   }
 
-  #readMessages(text: string, isAtCut: boolean): readonly Reading[] | null {
+  /** Null if the line has no whole message. `isAtCut` means that it is as long as the lines that were cut short. */
+  #readMessages(text: string, { isAtCut }: { readonly isAtCut: boolean }): readonly Reading[] | null {
     const own = readOwnDelivery(text);
     if (own !== null) {
       const deliveries = own.filter(({ happened }) => happened.kind === "message");
       return this.#count("raftfold", own, deliveries.length);
     }
+
     const wasOpen = this.#transcript.isOpen;
     const described = this.#transcript.read(text, this.#line);
     if (described !== null) return this.#count("etcd-transcript", described, wasOpen ? 0 : 1);
+
     const objects = parseJsonObjects(text);
     const protobuf = findProtobuf(text, objects, 0);
-    // Protobuf text has no closing bracket, so a message that has lost its last fields looks complete.
-    if (protobuf !== null && isAtCut && objects.length === 0) throw MALFORMED;
-    if (protobuf !== null && (text.match(MESSAGE_TYPE)?.length ?? 0) > 1 && !text.includes("MsgStorage")) {
-      throw MALFORMED;
+    if (protobuf !== null) {
+      // Protobuf text has no closing bracket, so a message that has lost its last fields looks complete.
+      const mayBeCut = isAtCut && objects.length === 0;
+      if (mayBeCut || hasSeveralMessages(text)) throw MALFORMED;
+      return this.#readProtobuf(protobuf, text);
     }
-    if (protobuf !== null) return this.#readProtobuf(protobuf, text);
+
     if (OTHER_TYPE.test(text) && !/entries|vote|prev/i.test(text)) {
       this.skippedLines++;
       return [];
     }
     // Any struct with a term may be an RPC under other names, unless the log is known to be a library's.
-    const isOpen = (this.#messageFormat ?? this.#defaultFormat ?? "figure-2") === "figure-2";
-    const rpc = FIGURE_2_WORDS.test(text) || (isOpen && /term/i.test(text)) ? this.#readRpc(text, objects, 0) : null;
+    const mayHaveRpcs = (this.#messageFormat ?? this.#defaultFormat ?? "figure-2") === "figure-2";
+    const rpc = FIGURE_2_WORDS.test(text) || (mayHaveRpcs && /term/i.test(text))
+      ? this.#readRpc(text, objects, 0)
+      : null;
     if (rpc === null) return null;
     // Whether the log has deliveries is decided when its RPCs are resolved.
     this.#hasDeliveries = true;
@@ -193,6 +205,7 @@ export class ForeignReader implements EventReader {
     return this.#count("figure-2", [{ node, happened: { kind: "rpc", rpc } }], messagesIn(rpc));
   }
 
+  /** Looks for an RPC in the line's JSON `objects`, then in its printed structs, and then in a logger's string. */
   #readRpc(text: string, objects: readonly Struct[], depth: number): LoggedRpc | null {
     const looksLikeRpc = FIGURE_2_FIELD.test(text);
     const read = (line: string, structs: readonly Struct[]): LoggedRpc | null => {
@@ -260,6 +273,7 @@ export class ForeignReader implements EventReader {
     return message.term === 0 && fits && !message.type.includes("Vote") ? { ...message, term } : message;
   }
 
+  /** Records the format and the number of messages of a line, and returns its readings unchanged. */
   #count(format: LogFormat, readings: readonly Reading[], messages: number): readonly Reading[] {
     // TinyKV's `MsgHup` has no type, so it fits every protobuf format.
     if (this.#messageFormat === null || this.#messageFormat === "tinykv") this.#messageFormat = format;
@@ -268,6 +282,7 @@ export class ForeignReader implements EventReader {
     return readings;
   }
 
+  /** Reads a line of a default log. Beside whole messages, such a line adds only what those do not show. */
   #readDefaultLine(whole: string): readonly Reading[] | null {
     const text = whole.replace(CUT_NUMBER, "");
     const etcd = this.#etcdLog.read(text, this.#line);
@@ -298,6 +313,12 @@ export class ForeignReader implements EventReader {
   };
 }
 
+/** Whether a lost line break has joined two protobuf messages. Only a message to the storage nests others. */
+function hasSeveralMessages(text: string): boolean {
+  return (text.match(MESSAGE_TYPE)?.length ?? 0) > 1 && !text.includes("MsgStorage");
+}
+
+/** The first protobuf message in a line, as JSON or as text, within up to `MAX_WRAPPERS` records of loggers. */
 function findProtobuf(text: string, objects: readonly Struct[], depth: number): Fields | null {
   for (const { fields } of objects) {
     const found = findInFields(fields, depth);
@@ -311,14 +332,15 @@ function findInFields(fields: Fields, depth: number): Fields | null {
   if (dialectOf(fields) !== null || isTraceEvent(fields)) return fields;
   if (depth === MAX_WRAPPERS) return null;
   for (const [value] of fields.values()) {
-    const found = value instanceof Map
-      ? findInFields(value, depth + 1)
-      : typeof value === "string" && value.includes(":")
-      ? findProtobuf(value, parseJsonObjects(value), depth + 1)
-      : null;
+    const found = findInValue(value, depth + 1);
     if (found !== null) return found;
   }
   return null;
+}
+
+function findInValue(value: FieldValue | undefined, depth: number): Fields | null {
+  if (value instanceof Map) return findInFields(value, depth);
+  return typeof value === "string" && value.includes(":") ? findProtobuf(value, parseJsonObjects(value), depth) : null;
 }
 
 /** Such a line was not cut, even if all lines happen to have its length. */
