@@ -8,7 +8,6 @@ import { type Clock, turnTime } from "../../../base/clock/clock.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import { deadlineOf, leaderOf, type NodeContext } from "../state/engine.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
-import type { ReadPoint } from "../peers/peer_requests.ts";
 import type { ReadError, RequestOptions } from "../contract/raft_node.ts";
 import type { Requests } from "./requests.ts";
 import { type Answer, Waiter, type Waiting } from "./waiter.ts";
