@@ -2,7 +2,7 @@
 // when it is applied, so a majority of the new voters must have stored that the change is committed.
 //
 // A change that removes nobody may succeed without that, so a missing majority is excused and counted in these cases:
-// - The node that was asked has stopped or restarted during the call.
+// - The node that was asked has stopped, restarted or begun to close during the call.
 // - The call has reached its deadline.
 // - The leader is lost: no node leads in the term of the change, some node has a higher term, or no leader has applied
 //   the change.
@@ -86,7 +86,7 @@ export class ConfirmedChanges implements Check {
 
     // The excuse describes this moment, so it is chosen before the disks are read.
     let excuse: string | null = null;
-    if (hasStopped || host.raft !== raft) excuse = "its node has stopped";
+    if (hasStopped || host.isClosing || host.raft !== raft) excuse = "its node has stopped";
     else if ((world.clock.now() - startedAt) * host.rate >= timeoutMs - 1) excuse = "its deadline has passed";
     else if (this.#hasLostLeaderOf(Math.max(change.term, termAtStart))) excuse = "its leader is lost";
 

@@ -49,6 +49,7 @@ export interface SimulatedHost extends FaultyHost, HostView {
   readonly release: number;
   /** Whether the `migrate` of its program throws. */
   readonly isBuildFaulty: boolean;
+  readonly isClosing: boolean;
   /** Replaces its program, and restarts it if it runs. */
   deploy(release: number, isFaulty?: boolean): Promise<void>;
   /** Ends all temporary faults. */

@@ -51,6 +51,8 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   isBuildFaulty = false;
   /** The same for the running process, which is still the former build while it closes for a deploy. */
   #runsFaultyBuild = false;
+  /** Whether the node is closing gracefully. It ends its pending calls before its promise `stopped` resolves. */
+  isClosing = false;
   /** All versions of the application's machine, once it has started. */
   versions: readonly number[] = [];
   readonly audit: DiskAudit;
@@ -176,6 +178,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     gate.thaw();
     const ended = this.#closeNode();
     this.raft = null;
+    this.isClosing = false;
     this.#starting = null;
     this.diskFaults.delete("failedSyncs");
     this.diskFaults.delete("fullDisks");
@@ -208,6 +211,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
 
   async restartWith(timeScale: number, priority: number): Promise<void> {
     const { raft } = this;
+    this.isClosing = true;
     await raft?.close();
     if (this.raft !== raft) return;
     this.crash();

@@ -47,6 +47,7 @@ Deno.test("a migrate may change a state that apply has frozen", async () => {
 
 const HARD_SEEDS: Readonly<Record<string, number>> = {
   "a faulty build fails its trial while it closes for the fix": 8,
+  "a node closes before its demotion is confirmed": 110,
   "a node with the fix leads while others have a faulty build": 12,
   "a snapshot is requested while its node closes": 77,
   "a snapshot fails because its node has closed the storage": 253,
