@@ -150,7 +150,7 @@ export type {
 export { fileStorage, type FileStorageOptions } from "./runtime/storage/file_storage.ts";
 export * from "./runtime/transport/mod.ts";
 export * from "./base/logging/mod.ts";
-export type { SessionLimits } from "./runtime/session/sessions.ts";
+export type { SessionLimits } from "./runtime/session/limits.ts";
 
 // Clients.
 export {

@@ -13,7 +13,7 @@ import { SystemState } from "../runtime/node/state/system_state.ts";
 import { formatValue } from "../../core/arguments/format_value.ts";
 import { reasonOf } from "../base/problem.ts";
 import { COMMAND_CODEC } from "../embedded/mod.ts";
-import type { SessionLimits } from "../runtime/session/sessions.ts";
+import type { SessionLimits } from "../runtime/session/limits.ts";
 import { unreadable } from "./locate.ts";
 import type { NodeHistory } from "./node_history.ts";
 import { COPY_AGAIN, isFenceData, OF_REPLICATE, readSource, type Source } from "./read_source.ts";

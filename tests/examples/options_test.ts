@@ -9,7 +9,7 @@ import { MEMBER_OPTIONS } from "../../effects/embedded/replicate/member_options.
 import { completeSettings } from "../../effects/runtime/node/contract/settings.ts";
 import { ENTRIES_PER_SNAPSHOT } from "../../effects/embedded/replicate/store_machine.ts";
 import { timeoutsOf } from "../../effects/embedded/replicate/store_request.ts";
-import { DEFAULT_MAX_SESSIONS, retentionOf, SESSION_LIMITS } from "../../effects/runtime/session/sessions.ts";
+import { DEFAULT_MAX_SESSIONS, retentionOf, SESSION_LIMITS } from "../../effects/runtime/session/limits.ts";
 import { testsThatNeed } from "../support/permissions.ts";
 import { ROOT } from "./manual.ts";
 

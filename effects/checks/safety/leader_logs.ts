@@ -42,7 +42,7 @@ export function leaderEntry(evidence: Evidence, term: number, index: number): En
 }
 
 /**
- * Finds an entry newer than `last` that `node` must still hold in `term`: it showed the entry in an earlier term, and no
+ * Finds an entry newer than `last` that `node` must still hold in `term`: one of its messages named the entry in an earlier term, and no
  * leader that reached it since could have overwritten the entry.
  */
 export function newerEntryHeld(
@@ -53,28 +53,38 @@ export function newerEntryHeld(
 ): Observed<EntryId> | null {
   // Some implementations give term 0 to an entry that they have compacted, so such a position cannot be compared.
   if (!evidence.assumptions.complete || (last.term === 0 && last.index > 0)) return null;
-  // The terms are visited from the latest backwards. These are the ones after the term that is being examined.
+  // The terms are visited from `term` backwards. These have been visited, so their leaders came after the current one.
   const laterTerms: LaterTerm[] = [];
-  const stillNewer = (shown: Observed<EntryId> | null): Observed<EntryId> | null => {
-    if (shown === null || !isNewer(shown, last)) return null;
-    const kept = survivorOf(evidence, shown, laterTerms);
-    return kept !== null && isNewer(kept, last) ? { ...kept, line: shown.line } : null;
-  };
-
-  for (const [earlier, facts] of descending(lookup(evidence.nodes, node), term)) {
+  for (const [visited, facts] of descending(lookup(evidence.nodes, node), term)) {
+    // What the node showed in `term` itself may have come after `last`. Only that term's overwrites count.
+    const isEarlier = visited < term;
     // In merged logs, a node's request may precede the line on which it received an append of an earlier term.
-    const overwrites = earlier < term ? lowest(facts, facts.overall) : facts;
+    // So an earlier term counts with all that ever reached the node in it.
+    const overwrites = isEarlier ? lowest(facts, facts.overall) : facts;
     // Installing a snapshot may discard the whole log.
     if (overwrites.gotSnapshot && !evidence.checksSnapshots) break;
     if (laterTerms.length === MAX_TERMS_SEARCHED) break;
 
-    const held = stillNewer(facts.held);
-    // A campaign precedes the appends of its own term, so these may overwrite what it showed.
-    laterTerms.push({ term: earlier, overwrites });
-    const found = held ?? stillNewer(facts.campaign);
-    if (found !== null && earlier < term) return found;
+    // An entry that the node acknowledged or sent in a term has survived that term's appends.
+    const fromAppends = newerSurvivor(evidence, facts.held, laterTerms, last);
+    laterTerms.push({ term: visited, overwrites });
+    // The last entry in a vote request precedes the appends of its own term, so these may have overwritten it.
+    const found = fromAppends ?? newerSurvivor(evidence, facts.campaign, laterTerms, last);
+    if (found !== null && isEarlier) return found;
   }
   return null;
+}
+
+/** What must remain of a log that ended at `shown`, after `laterTerms`. Null unless that is known to be newer than `last`. */
+function newerSurvivor(
+  evidence: Evidence,
+  shown: Observed<EntryId> | null,
+  laterTerms: readonly LaterTerm[],
+  last: EntryId,
+): Observed<EntryId> | null {
+  if (shown === null || !isNewer(shown, last)) return null;
+  const kept = survivorOf(evidence, shown, laterTerms);
+  return kept !== null && isNewer(kept, last) ? { ...kept, line: shown.line } : null;
 }
 
 /** A term whose leader may have overwritten a part of a node's log. */

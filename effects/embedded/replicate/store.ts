@@ -26,7 +26,7 @@ import type {
 import { reasonOf } from "../../base/problem.ts";
 import { randomName, systemRandom } from "../../base/random/random.ts";
 import { isInstance } from "../../base/realm.ts";
-import { retentionOf, SESSION_LIMITS } from "../../runtime/session/sessions.ts";
+import { retentionOf, SESSION_LIMITS } from "../../runtime/session/limits.ts";
 import { copyOf, NotJson, sizeOf } from "./frozen_json.ts";
 import type { Patch } from "./json_patch.ts";
 import { toJson } from "./json_diff.ts";

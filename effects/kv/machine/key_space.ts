@@ -3,14 +3,16 @@
 // Only the `default` column family has types and deadlines, which are kept in rows of the `attributes` and `due`
 // families (`attributes.ts`). A key is invisible from the first entry whose log time reaches its deadline, even though
 // `sweep` deletes its rows later. Every write also records its undo action in the journal.
+//
+// The journal also enforces the limits of a request. `charge` counts the data that it reads or writes, `keep` the memory that
+// stays in use until its entry is applied, and `borrow` the memory that it needs only while it runs.
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { equalBytes } from "../../base/bytes.ts";
 import { isInstance } from "../../base/realm.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
-import { asLatin1, copyWord } from "../engine/words.ts";
+import { asLatin1 } from "../engine/words.ts";
 import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
 import type { PairStore } from "../store/store.ts";
 import {
@@ -25,6 +27,7 @@ import { StoredLimits } from "./cluster_limits.ts";
 import { Journal, ROW_OVERHEAD, WRITE_COPIES } from "./journal.ts";
 import { Pages } from "./pages.ts";
 import { Registries } from "./registries.ts";
+import { type HotKey, HotKeys } from "./hot_keys.ts";
 
 /** The cleanup done at each timestamp in the log. Replicas must agree on these numbers to stay byte-identical. */
 const EXPIRED_PER_SWEEP = 1_000;
@@ -33,7 +36,10 @@ const PAGES_PER_SWEEP = 500;
 /** The maximum number of keys whose mean TTL is computed. */
 const MAX_AVERAGED = 1_000;
 
-/** The first reserved page of the guests' registries. */
+/** The first scan for expired keys reads this many rows, because usually few are due. Later ones read more. */
+const FIRST_SCAN_ROWS = 16;
+
+/** The first of the pages that are reserved for `guests`. The lower ones belong to `registries`. */
 const GUESTS_ROOT = 10;
 
 /** The memory of a written row besides its bytes: the undo action and the memtable's entry. */
@@ -41,51 +47,13 @@ const ROW_BYTES = 320;
 /** Clearing a family copies the memtable, which is kept for a rollback. */
 const CLEAR_BYTES = 1 << 20;
 
-const MAX_HOT_KEYS = 2_048;
-const MAX_HOT_KEY_BYTES = 256;
-
-/** What is known about the rows of a key in the `default` family. Every write keeps it up to date. */
-interface HotKey {
-  readonly key: Bytes;
-  attributes: Attributes;
-  isStored: boolean;
-}
-
-/** The recently described keys, including missing ones. A script uses few keys many times. */
-class HotKeys {
-  readonly #byHash = new Map<number, HotKey>();
-
-  get(key: Bytes): HotKey | undefined {
-    if (this.#byHash.size === 0 || key.length > MAX_HOT_KEY_BYTES) return undefined;
-    const found = this.#byHash.get(smallHash(key));
-    return found !== undefined && equalBytes(found.key, key) ? found : undefined;
-  }
-
-  add(key: Bytes, attributes: Attributes, isStored: boolean): HotKey {
-    if (key.length > MAX_HOT_KEY_BYTES) return { key, attributes, isStored };
-    if (this.#byHash.size >= MAX_HOT_KEYS) this.clear();
-    const added = { key: copyWord(key), attributes, isStored };
-    this.#byHash.set(smallHash(key), added);
-    return added;
-  }
-
-  clear(): void {
-    this.#byHash.clear();
-  }
-}
-
-/** FNV-1a, cut to a size that V8 stores without allocating. */
-function smallHash(key: Bytes): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key[i], 0x01000193);
-  return hash >>> 2;
-}
-
 export class KeySpace {
   readonly journal: Journal = new Journal();
+  /** The trees that hold the elements of collections. */
   readonly elements: Pages;
+  /** The loaded scripts, scan cursors and watched keys of Redis clients. */
   readonly registries: Registries;
-  /** The registries of the clients that may only read. */
+  /** The same for the clients that may only read, so that they cannot evict the entries of writers. */
   readonly guests: Registries;
   readonly limits: StoredLimits;
   /** The log time of the current command or query, in Unix milliseconds. */
@@ -268,7 +236,8 @@ export class KeySpace {
     if (this.#nextDeadline > 0 || this.store.keepsCollections !== true) return;
     try {
       const first = this.store.scan("due", NO_BYTES, 1);
-      if ("pairs" in first && first.pairs.length > 0) this.#nextDeadline = decodeDueRow(first.pairs[0].key).deadline;
+      if (isInstance(first, Promise) || first.pairs.length === 0) return;
+      this.#nextDeadline = decodeDueRow(first.pairs[0].key).deadline;
     } catch {
       // 0 is a valid bound. The first sweep fails in the same way, at a point where the node can repair the store.
     }
@@ -278,12 +247,17 @@ export class KeySpace {
   *#expiredRows(limit: number): Generator<Bytes | Promise<unknown>, number> {
     if (this.#nextDeadline > this.time) return this.#nextDeadline;
     let start = O.some(dueRow(this.#nextDeadline, NO_BYTES));
-    for (let size = 16; O.isSome(start); size = Math.min(4 * size, EXPIRED_PER_SWEEP)) {
+    let count = 0;
+    for (let size = FIRST_SCAN_ROWS; O.isSome(start); size = Math.min(4 * size, EXPIRED_PER_SWEEP)) {
       let page = this.store.scan("due", start.value, size);
-      if (isInstance(page, Promise) || size > 16) page = yield* awaited(page) as Generator<Promise<unknown>, Pairs>;
+      // Even a synchronous store gets a pause before each later page, so that heartbeats continue.
+      if (isInstance(page, Promise) || size > FIRST_SCAN_ROWS) {
+        page = yield* awaited(page) as Generator<Promise<unknown>, Pairs>;
+      }
       for (const pair of page.pairs) {
         const { deadline, key } = decodeDueRow(pair.key);
-        if (deadline > this.time || limit-- === 0) return deadline;
+        if (deadline > this.time || count === limit) return deadline;
+        count++;
         yield key;
       }
       start = page.next;
@@ -317,6 +291,7 @@ export class KeySpace {
     const old = this.#attributesOf("default", key);
     if (old.deadline === next.deadline && old.root === next.root) return;
     if (old.type !== "string" && old.root !== next.root && oldElements === "discard") {
+      // A collection has two trees, with consecutive roots.
       this.elements.drop(old.root);
       this.elements.drop(old.root + 1);
     }
@@ -333,18 +308,21 @@ export class KeySpace {
   /** Writes a row, or deletes it if `value` is null. This also updates the undo log and the cache of hot keys. */
   #write(family: StoredFamily, key: Bytes, value: Bytes | null): void {
     const known = family === "default" || family === "attributes" ? this.#hot.get(key) : undefined;
-    if (this.journal.undo !== null) {
-      const isAbsent = family === "attributes" ? known?.attributes === PLAIN_STRING : known?.isStored === false;
-      const previous = isAbsent ? null : O.toNullable(this.store.get(family, key));
-      this.journal.keep(ROW_BYTES + (previous?.length ?? 0) + WRITE_COPIES * (key.length + (value?.length ?? 0)));
-      this.journal.undo.push(() => this.#write(family, key, previous));
-      this.journal.meter?.changed(`${family} ${asLatin1(key)}`, storedSize(key, previous), storedSize(key, value));
-    }
+    if (this.journal.undo !== null) this.#journalWrite(family, key, value, known);
     if (known !== undefined && family === "default") known.isStored = value !== null;
     else if (known !== undefined) known.attributes = value === null ? PLAIN_STRING : decodeAttributes(value);
     if (value === null) this.store.remove(family, key);
     else this.store.put(family, key, value);
     this.hasStoredKey ||= value !== null;
+  }
+
+  /** Records how to undo a write, and what it costs. The cache entry `known` can save reading the previous row. */
+  #journalWrite(family: StoredFamily, key: Bytes, value: Bytes | null, known: HotKey | undefined): void {
+    const isAbsent = family === "attributes" ? known?.attributes === PLAIN_STRING : known?.isStored === false;
+    const previous = isAbsent ? null : O.toNullable(this.store.get(family, key));
+    this.journal.keep(ROW_BYTES + (previous?.length ?? 0) + WRITE_COPIES * (key.length + (value?.length ?? 0)));
+    this.journal.undo?.push(() => this.#write(family, key, previous));
+    this.journal.meter?.changed(`${family} ${asLatin1(key)}`, storedSize(key, previous), storedSize(key, value));
   }
 }
 

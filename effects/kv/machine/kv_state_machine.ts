@@ -22,12 +22,10 @@ import { diskUseOf, mayGrow } from "./growth.ts";
 import { toWatchers, watchedBytes, withoutDetails } from "./key_changes.ts";
 import { KeySpace } from "./key_space.ts";
 import { kvMerging } from "./merging.ts";
-import type { Expired, KvAnswer, KvQuery } from "./query.ts";
+import type { KvAnswer, KvQuery } from "./query.ts";
 import { ReadThrottle } from "./read_throttle.ts";
 import { kvReplyCodec } from "./reply_codec.ts";
-
-/** The minimum number of recently expired keys that `GetExpired` can report. */
-const MIN_EXPIRED_KEYS = 10_000;
+import { ExpiredKeys } from "./expired_keys.ts";
 
 /** How often an idle leader appends a timestamp while deleted collections are being reclaimed. */
 const GARBAGE_INTERVAL_MS = 50;
@@ -39,11 +37,22 @@ function mayAmplify(command: KvCommand): boolean {
   return "returnOld" in command ? command.returnOld : command.type === "Take" || AMPLIFYING.has(command.type);
 }
 
+/** `StateMachine` is public and has no place for the key space, but `hasStoredKey` needs that of a store. */
 const KEY_SPACES = new WeakMap<KvStore, KeySpace>();
 
 /** Whether the state machine of `store` has stored a key since its creation, even one that is gone now. */
 export function hasStoredKey(store: KvStore): boolean {
   return KEY_SPACES.get(store)?.hasStoredKey ?? false;
+}
+
+/** Passes the node's internal hooks on to the store. */
+function hooksOf(durability: NonNullable<KvStore["durability"]>): object {
+  return {
+    [IS_UNLINKED]: () => isUnlinked(durability),
+    [OBSTACLE]: () => obstacleOf(durability),
+    [BORROWED_BYTES]: () => borrowedBytes(durability),
+    [ON_START]: (phase: StartPhase) => notifyStart(durability, phase),
+  };
 }
 
 /** Creates the RaftKV state machine. It needs exclusive use of `store`. */
@@ -59,11 +68,12 @@ export function kvStateMachine(
   const reads = new ReadThrottle(clock);
   const expired = new ExpiredKeys();
   const allPages = [space.elements, space.registries.pages];
+  // What the last batch has left: its log time, the keys that expired at its start, and whether pages wait to be freed.
   let appliedTime = 0;
+  let hasGarbage = false;
   let sweptKeys: readonly Bytes[] = [];
   /** Maps the last batch's replies to their forms with the details that watchers need, where the two differ. */
   const detailedReplies = new Map<KvReply, KvReply>();
-  let hasGarbage = false;
 
   function start(command: KvCommand): Work<KvReply> {
     if (command.type === "Run") return engine.apply(command);
@@ -71,6 +81,7 @@ export function kvStateMachine(
     return mayAmplify(command) ? executeLimited(space, command) : execute(space, command);
   }
 
+  /** The result is a promise if the store commits asynchronously. The scheduler need not wait for that. */
   function* applyBatch(batch: Batch<KvCommand, KvReply>): Steps<readonly KvReply[] | Promise<readonly KvReply[]>> {
     const { commands, index, time = appliedTime, stamped = time !== appliedTime } = batch;
     space.time = time;
@@ -112,14 +123,18 @@ export function kvStateMachine(
     return [work()];
   }
 
+  // The fields with a symbol as their key are internal hooks of the node, which the public types do not list.
+  const hooks = { [DISK_USE]: diskUseOf, [HAS_FIXED_RULES]: true };
+
   return {
+    ...hooks,
     codec: { command: kvCommandCodec, reply: kvReplyCodec },
     merging: kvMerging,
     mayGrow,
-    ...{ [DISK_USE]: diskUseOf },
     endsBatch: mayAmplify,
     apply(batch) {
       const replies = scheduler.run(applyBatch(batch));
+      // `then` only flattens the type, which has one promise for the scheduler and one for the store.
       return isInstance(replies, Promise) ? replies.then((ready) => ready) : replies;
     },
     query(query, at) {
@@ -139,7 +154,6 @@ export function kvStateMachine(
       sweptKeys.length === 0
         ? undefined
         : { type: "Ran", replies: [], changes: sweptKeys.map((key) => ({ type: "Deleted", cf: "default", key })) },
-    ...{ [HAS_FIXED_RULES]: true },
     digest: () => digestOf(store.snapshot()),
     snapshot: () => store.snapshot(),
     restore: async (chunks, at) => await scheduler.run(replaceState(() => store.restore(chunks, at))),
@@ -151,27 +165,8 @@ export function kvStateMachine(
       durable: () => durability.durable(),
       size: durability.size?.bind(durability),
       sync: async () => (await scheduler.run(betweenBatches(() => durability.sync())))[0],
-      ...{ [IS_UNLINKED]: () => isUnlinked(durability) },
-      ...{ [OBSTACLE]: () => obstacleOf(durability), [BORROWED_BYTES]: () => borrowedBytes(durability) },
-      ...{ [ON_START]: (phase: StartPhase) => notifyStart(durability, phase) },
+      ...hooksOf(durability),
       ...discard && { [DISCARD_STATE]: async () => await scheduler.run(replaceState(discard)) },
     },
   };
-}
-
-class ExpiredKeys {
-  #keys: Bytes[] = [];
-  #count = 0;
-
-  add(key: Bytes): void {
-    this.#count++;
-    this.#keys.push(key);
-    if (this.#keys.length >= 2 * MIN_EXPIRED_KEYS) this.#keys = this.#keys.slice(MIN_EXPIRED_KEYS);
-  }
-
-  /** The keys that expired after the first `count`. */
-  after(count: number): Expired {
-    const added = this.#count - count;
-    return { type: "Expired", keys: added > 0 ? this.#keys.slice(-added) : [], count: this.#count };
-  }
 }

@@ -3,6 +3,9 @@
 // Later stages expect each `ProcessLog` to stand alone. So every part begins with the states of its nodes, which are
 // computed by folding the log where the recorder did not write them, and gets a `Recorder` with its own place and
 // times.
+//
+// A *part* is such a smaller `ProcessLog`, and a `Draft` collects its events. The *header* is the log's first line, which states
+// the nodes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../base/group_by.ts";
@@ -31,8 +34,11 @@ export function splitLogs(logs: readonly ProcessLog[], runAt: RunAt, hooks: Join
   // A node may apply stored commands before its first step, and those lines then follow an earlier test's recorder.
   // They form a part without nodes, which is appended to the first real part of its run.
   const strayStatements = groupBy(parts.filter((part) => !hasNodes(part)), ({ run }) => run);
-  return parts.filter(hasNodes).map((part) => {
-    const strays = strayStatements.get(part.run)?.splice(0) ?? [];
+  const realParts = parts.filter(hasNodes);
+  const realPartsByRun = groupBy(realParts, ({ run }) => run);
+  return realParts.map((part) => {
+    const isFirstOfRun = realPartsByRun.get(part.run)?.[0] === part;
+    const strays = isFirstOfRun ? strayStatements.get(part.run) ?? [] : [];
     const events = strays.length === 0 ? part.events : LazyList.concat([part, ...strays].map(({ events }) => events));
     const recorder = recorders.get(part);
     return recorder === undefined ? { ...part, events } : { ...part, events, recorder };
@@ -65,10 +71,10 @@ export function splitExcerpt(excerpt: Excerpt, runAt: RunAt): readonly Excerpt[]
 }
 
 /** The events of one run in a log. */
-interface Part {
+interface Draft {
   /** The states that its nodes have from the log's header. */
   readonly header: LogEvent[];
-  /** The positions of its other events, and the states that the recorder had no need to write. */
+  /** Its other events: a number is a position in the log's `events`, and an object is a state that the split has added. */
   readonly rows: (number | LogEvent)[];
 }
 
@@ -76,14 +82,15 @@ function splitLog(log: ProcessLog, runAt: RunAt, hooks: JoinHooks): readonly Pro
   const firstRun = runAt(log.headerLine);
   if (log.events.every(({ line }) => runAt(line) === firstRun)) return [{ ...log, run: firstRun }];
 
-  const { header, parts } = divideEvents(log, runAt, hooks);
-  return [...parts].map(([run, part]): ProcessLog => {
-    const rows = LazyList.of([...part.header, ...part.rows]);
+  const { header, drafts } = divideEvents(log, runAt, hooks);
+  return [...drafts].map(([run, draft]): ProcessLog => {
+    const rows = LazyList.of([...draft.header, ...draft.rows]);
     const events = rows.map((row) => typeof row === "number" ? log.events.get(row) : row);
     const starts = firstStatesIn(events);
+    // The first run inherits the header's states of the nodes that it never steps, unless the log continues an earlier one.
     const headerStates = run === firstRun && !log.isResumed ? [...log.implied, ...header.values()] : [];
     const implied = headerStates.filter(({ node }) => !starts.has(node));
-    return { ...log, run, starts, events, implied, isResumed: log.isResumed && part.header.length > 0 };
+    return { ...log, run, starts, events, implied, isResumed: log.isResumed && draft.header.length > 0 };
   });
 }
 
@@ -100,14 +107,14 @@ function divideEvents(
   { events, headerLine }: ProcessLog,
   runAt: RunAt,
   { onMerged, step }: JoinHooks,
-): { readonly header: ReadonlyMap<NodeId, LogEvent>; readonly parts: ReadonlyMap<MarkedRun, Part> } {
-  const parts = new Map<MarkedRun, Part>();
+): { readonly header: ReadonlyMap<NodeId, LogEvent>; readonly drafts: ReadonlyMap<MarkedRun, Draft> } {
+  const drafts = new Map<MarkedRun, Draft>();
   const header = new Map<NodeId, LogEvent>();
-  /** The part that has each node's latest event. */
-  const latest = new Map<NodeId, Part>();
+  /** The draft that has each node's latest event. */
+  const latest = new Map<NodeId, Draft>();
   const fold = new LogFold("logged", step);
   events.forEach((event, i) => {
-    if (i % EVENTS_PER_CALL === 0) onMerged(0);
+    if (i % EVENTS_PER_CALL === 0) onMerged(0); // reports that the work goes on, although nothing is merged yet
     const { happened, line, node } = event;
     const state = fold.nodes.get(node);
     fold.take(event);
@@ -115,17 +122,20 @@ function divideEvents(
       header.set(node, event);
       return;
     }
-    const part = entryOf(parts, runAt(line), (): Part => ({ header: [], rows: [] }));
-    if (happened.kind === "message" && state !== undefined && latest.get(node) !== part) {
-      const stated = latest.has(node) ? undefined : header.get(node);
-      if (stated !== undefined) part.header.push(stated);
-      else part.rows.push({ node, at: null, line, happened: { kind: "state", state } });
+    const draft = entryOf(drafts, runAt(line), (): Draft => ({ header: [], rows: [] }));
+    const entersRun = happened.kind === "message" && latest.get(node) !== draft;
+    if (entersRun && state !== undefined) {
+      // A node without earlier events still has the state from the header. Any other gets the state that the fold has computed.
+      const fromHeader = latest.has(node) ? undefined : header.get(node);
+      if (fromHeader !== undefined) draft.header.push(fromHeader);
+      else draft.rows.push({ node, at: null, line, happened: { kind: "state", state } });
     }
     // Like a header, a part's first state has no time. The merge then puts it before the steps of the other nodes.
-    part.rows.push(happened.kind === "state" && part.rows.length === 0 ? { ...event, at: null } : i);
-    latest.set(node, part);
+    const isFirstState = happened.kind === "state" && draft.rows.length === 0;
+    draft.rows.push(isFirstState ? { ...event, at: null } : i);
+    latest.set(node, draft);
   });
-  return { header, parts };
+  return { header, drafts };
 }
 
 /** The recorder as if it had written only these parts. */
@@ -134,6 +144,7 @@ function narrowedTo(parts: readonly ProcessLog[], recorder: Recorder, hasEnd: bo
   const last = parts[parts.length - 1].events.findLast((event) => !isStatement(event));
   return {
     ...recorder,
+    // Where another run follows, only a loss anywhere in the file suggests that lines are missing at this run's end.
     hasLostEnd: hasEnd ? recorder.hasLostEnd : recorder.isInLossyLog,
     place: recorder.place && { ...recorder.place, first: first?.line ?? 0, last: last?.line ?? 0 },
     times: [first?.at ?? null, last?.at ?? null],

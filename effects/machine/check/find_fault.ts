@@ -6,6 +6,8 @@
 //
 // States are compared only at checkpoints, so a fault first has a range: from the last position that `matched` to the
 // `position` that differs. The search repeats with closer checkpoints until that range is one command.
+//
+// A *position* counts the applied commands. The `Subject` is the machine with its history and the options of the check.
 import { capture } from "./capture.ts";
 import { Copy, differenceOf, readView, rootOf, type Subject } from "./copy.ts";
 import { type Setting, waitForNextMillisecond } from "./environment.ts";
@@ -29,7 +31,11 @@ export type Cause =
   | { readonly type: "clock" | "random"; readonly functions: readonly string[]; readonly firstCall: number }
   | { readonly type: "codecClock"; readonly functions: readonly string[] }
   | { readonly type: "release"; readonly previous: Subject["machine"] }
-  | { readonly type: "outside" | "decode" | "snapshot" | "stop" }
+  /** `apply` uses data outside the state, or `decode` shares data between states. */
+  | { readonly type: "outside" | "decode" }
+  /** A restored state differs from the original, or the reference itself has failed. */
+  | { readonly type: "snapshot" | "stop" }
+  /** A copy that continues from a real node's snapshot differs from the reference. */
   | { readonly type: "continued"; readonly snapshot: RecordedSnapshot }
   /** `rival` is another node's snapshot of the same state, if the two differ. */
   | { readonly type: "recorded"; readonly snapshot: RecordedSnapshot; readonly rival: RecordedSnapshot | undefined };
@@ -86,13 +92,17 @@ function narrow(subject: Subject, trace: Trace, first: Fault): Fault {
 function narrowWithoutSearch(subject: Subject, fault: Fault): Fault {
   const { cause, matched, position } = fault;
   const suspect = "firstCall" in cause && cause.firstCall > matched ? cause.firstCall : null;
+  // Before that call, the setting cannot have mattered.
   if (suspect === position) return { ...fault, matched: position - 1 };
   if (suspect !== null) {
     const trace = runReference(subject, suspect, () => false);
     const { mismatch } = runUnrestored(subject, trace, suspect, { ...REFERENCE_SETTING, ...settingOf(cause.type) });
     if (mismatch !== null) return { ...mismatch, matched: mismatch.position - 1, cause };
   }
-  return isOfReply(fault) ? { ...fault, matched: position - 1 } : { ...fault, matched: suspect ?? matched };
+  // Every reply is compared, so a wrong one names its command.
+  if (isOfReply(fault)) return { ...fault, matched: position - 1 };
+  // Otherwise the range remains, but the comparison above has cleared the commands up to the suspect.
+  return { ...fault, matched: suspect ?? matched };
 }
 
 /** The part of `OTHER_SETTING` that shows a cause. */
@@ -104,13 +114,9 @@ function settingOf(type: Cause["type"]): Partial<Setting> {
 function checkInitial(subject: Subject): Fault | null {
   if (subject.history.start !== null) return null;
   const given = readView(subject, subject.machine.initial, capture);
-  const difference = differenceOf(
-    subject,
-    rootOf(subject),
-    given,
-    new Copy(subject, REFERENCE_SETTING).captureState(),
-    true,
-  );
+  const restored = new Copy(subject, REFERENCE_SETTING).captureState();
+  const skipsInstances = true; // their caches may differ after a restore
+  const difference = differenceOf(subject, rootOf(subject), given, restored, skipsInstances);
   if (difference === null) return null;
   const what = { type: "differs", difference } as const;
   return { position: 0, matched: 0, what, cause: { type: "snapshot" } };
@@ -152,6 +158,7 @@ function faultOfSetting(subject: Subject, trace: Trace): Fault | null {
   return { ...mismatch, cause: { type, functions: [...called[type]], firstCall } };
 }
 
+/** A machine that accepts only recent times rejects everything under both far dates, so it also runs with today's. */
 function faultOfPresent(subject: Subject, trace: Trace): Fault | null {
   const setting: Setting = { ...REFERENCE_SETTING, clock: "present" };
   const { called, firstCalls: { clock: firstCall = 0 }, mismatch } = runUnrestored(subject, trace, Infinity, setting);
@@ -168,7 +175,9 @@ function faultOfCodecClock(subject: Subject, trace: Trace, end: number): Fault |
   );
   // A format may be unable to hold a date that is so far from today.
   const outcomes = [early, ...later].filter((one) => one?.what.type !== "codecFails");
-  if (new Set(outcomes.map((one) => JSON.stringify(one))).size <= 1) return null;
+  // The same mismatch under every clock has another cause, which a later run finds.
+  const distinctOutcomes = new Set(outcomes.map((one) => JSON.stringify(one)));
+  if (distinctOutcomes.size <= 1) return null;
   const [first] = outcomes.flatMap((one) => one ?? []).sort((a, b) => a.position - b.position);
   return isRepeatable(subject, trace, first)
     ? { ...first, cause: { type: "codecClock", functions: [...clocks.codec] } }

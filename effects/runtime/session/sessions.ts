@@ -9,67 +9,10 @@ import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Arrival, Close, Envelope, InSession, Keyed } from "./envelope.ts";
 import { LogTime } from "./log_time.ts";
-import type { Retention } from "./stamp.ts";
 import type { SystemRecord } from "../../machine/system_record.ts";
-import { type CachedReply, decodeSession, encodeSession, type StoredSession } from "./stored_session.ts";
+import { type CachedReply, decodeSession, encodeSession, NO_DIGEST, type StoredSession } from "./stored_session.ts";
 import { ReplyBudget } from "./reply_budget.ts";
-
-/** When sessions and idempotency keys expire. The leader's values apply, because it writes them to the log. */
-export interface SessionLimits {
-  /**
-   * A session or key expires when unused for this many log entries, once `rememberMs` has passed.
-   * Default: 1,000,000.
-   */
-  readonly entries: number;
-  /**
-   * Beyond this many sessions and keys, the least recently used expire, once `rememberMs` has passed.
-   * Default: 10,000.
-   */
-  readonly sessions: number;
-  /**
-   * The minimum lifetime of a session or key in milliseconds. Default and lower bound:
-   * 50,000 or ten request timeouts, whichever is longer.
-   */
-  readonly rememberMs?: number;
-  /** At this many sessions and keys, new ones are rejected until old ones expire. Default: 200,000. */
-  readonly max?: number;
-  /**
-   * The maximum total size of cached replies in bytes. Beyond it the oldest are dropped: a retry is still not applied again,
-   * but fails with `Unknown`. Default: 64 MiB.
-   */
-  readonly replyBytes?: number;
-}
-
-/**
- * The default limits: 1,000,000 entries and 10,000 sessions.
- *
- * @category Running a node
- */
-export const SESSION_LIMITS: SessionLimits = { entries: 1_000_000, sessions: 10_000 };
-
-/** HTTP clients retry for up to 40 seconds, whatever the nodes' request timeout. */
-const MIN_REMEMBER_MS = 50_000;
-
-/** The limits that decide which commands are applied, and which keys are forgotten. */
-export type TableLimits = Required<Pick<SessionLimits, "entries" | "sessions" | "max">>;
-
-/** The limits that a leader with these settings writes to the cluster record. The rounding changes no comparison. */
-export function tableLimitsOf(limits: Partial<SessionLimits> = {}): TableLimits {
-  const { entries = SESSION_LIMITS.entries, max = DEFAULT_MAX_SESSIONS, sessions = SESSION_LIMITS.sessions } = limits;
-  return { entries: encodable(Math.floor(entries)), sessions: encodable(Math.floor(sessions)), max: encodable(max) };
-}
-
-/** The limits that a leader with these settings writes to its timestamps. */
-export function retentionOf(limits: Partial<SessionLimits> | undefined, requestTimeoutMs: number): Retention {
-  return {
-    rememberMs: encodable(Math.max(limits?.rememberMs ?? 0, 10 * requestTimeoutMs, MIN_REMEMBER_MS)),
-    replyBytes: encodable(limits?.replyBytes ?? 64 * 1024 * 1024),
-  };
-}
-
-function encodable(value: number): number {
-  return Math.min(Math.ceil(value), Number.MAX_SAFE_INTEGER);
-}
+import { type SessionLimits, type TableLimits, tableLimitsOf } from "./limits.ts";
 
 /** What the applier must do with an entry. */
 export type Verdict =
@@ -89,8 +32,6 @@ export type Verdict =
 /** Bounds a session whose client never acknowledges replies. */
 const MAX_REPLIES = 1_000;
 
-export const DEFAULT_MAX_SESSIONS = 200_000;
-
 /** Spreads the evictions after a burst over several entries, to bound latency. */
 const MAX_EVICTIONS_PER_ENTRY = 1_000;
 
@@ -105,9 +46,9 @@ export class Sessions {
   /** The names of the sessions that were stored or deleted since `changes` was last called. */
   readonly #changed = new Set<string>();
   #replies = new ReplyBudget();
-  /** The session that was stored last, unless its replies have been measured since. */
+  /** The last argument of `#put`, which may skip a repetition. `expire` clears it, because the budget must see the next use. */
   #newest: StoredSession | null = null;
-  /** No key that was used after this age has been evicted. It is not replicated: a restore can only estimate it. */
+  /** The highest `usedAge` of an evicted key. After a restore it is only an upper bound, so it may differ between replicas. */
   #forgottenAge = -Infinity;
 
   constructor(limits: Partial<SessionLimits> = {}, time: LogTime = new LogTime()) {
@@ -126,7 +67,7 @@ export class Sessions {
     switch (envelope.type) {
       case "Open":
         if (this.#isFull()) return { type: "TooManyKeys" };
-        this.#put(`s${index}`, this.#newSession(index, 0));
+        this.#put(`s${index}`, this.#newSession(index, NO_DIGEST));
         this.#evict(index);
         return { type: "Opened", session: index };
       case "InSession":
@@ -156,19 +97,19 @@ export class Sessions {
   #evict(index: number): void {
     let evicted = 0;
     for (const [name, session] of this.#sessions) {
-      const isIdle = session.used + this.limits.entries < index;
+      const isIdle = session.usedIndex + this.limits.entries < index;
       if (!isIdle && this.#sessions.size <= this.limits.sessions) return;
       const hasLogTime = this.#time.now > 0;
-      if (hasLogTime && (!this.#time.isOld(session.time) || evicted === MAX_EVICTIONS_PER_ENTRY)) return;
+      if (hasLogTime && (!this.#time.isOld(session.usedAge) || evicted === MAX_EVICTIONS_PER_ENTRY)) return;
       evicted++;
-      this.#forgottenAge = Math.max(this.#forgottenAge, session.time);
+      this.#forgottenAge = Math.max(this.#forgottenAge, session.usedAge);
       this.#delete(name);
     }
   }
 
   /**
    * Whether the key of any earlier attempt is certainly still in the table, for a command that arrived at the age `age`.
-   * A verdict must be the same on every replica, so it has to assume the worst. The proposer knows what was evicted.
+   * This is exact, but may differ between replicas, so only the proposer may use it: to try again after `SessionExpired`.
    */
   remembersAttemptsOf(age: number): boolean {
     return this.#forgottenAge < this.#time.earliestAttempt(age);
@@ -177,8 +118,8 @@ export class Sessions {
   /** The log time at which a timestamp is next needed for eviction, or null. */
   due(): number | null {
     if (this.#time.now === 0 || this.#sessions.size <= this.limits.sessions) return null;
-    for (const { time } of this.#sessions.values()) return this.#time.due(time);
-    return null;
+    const [oldest] = this.#sessions.values();
+    return oldest === undefined ? null : this.#time.due(oldest.usedAge);
   }
 
   /** Makes retries fail instead of getting a cached reply. Their commands stay deduplicated. */
@@ -240,7 +181,7 @@ export class Sessions {
         found.push([name, decodeSession(name, value)]);
       }
     }
-    for (const [name, session] of found.sort(([, a], [, b]) => a.used - b.used)) this.#put(name, session);
+    for (const [name, session] of found.sort(([, a], [, b]) => a.usedIndex - b.usedIndex)) this.#put(name, session);
     this.#changed.clear();
   }
 
@@ -249,13 +190,13 @@ export class Sessions {
     const session = this.#sessions.get(name);
     if (session === undefined) return { type: "SessionExpired" };
     this.#put(name, session);
-    session.used = index;
-    session.time = this.#time.age;
+    session.usedIndex = index;
+    session.usedAge = this.#time.age;
     if (acknowledged > session.acknowledged) {
       session.acknowledged = acknowledged;
       for (const known of session.replies.keys()) if (known <= acknowledged) session.replies.delete(known);
     }
-    return this.#once(name, session, sequence, command);
+    return this.#applyOnce(name, session, sequence, command);
   }
 
   #keyed({ arrival, command, key }: Keyed, index: number): Verdict {
@@ -266,14 +207,17 @@ export class Sessions {
     const digest = digestOf(command);
     const session = known === undefined
       ? this.#newSession(index, digest)
-      : { ...known, used: index, time: this.#time.age };
+      : { ...known, usedIndex: index, usedAge: this.#time.age };
     this.#put(name, session);
     this.#evict(index);
-    if (session.digest !== digest && session.digest !== 0) return { type: "KeyReused" };
-    return this.#once(name, session, 1, command);
+    if (session.digest !== digest && session.digest !== NO_DIGEST) return { type: "KeyReused" };
+    return this.#applyOnce(name, session, 1, command);
   }
 
-  /** Whether a command was delayed for so long that the key of an earlier attempt may have been evicted meanwhile. */
+  /**
+   * Whether a command was delayed for so long that the key of an earlier attempt may have been evicted meanwhile. All replicas
+   * must agree, so this uses only replicated facts, and may say yes although `remembersAttemptsOf` holds.
+   */
   #mayHaveForgotten(arrival: Arrival, index: number): boolean {
     const since = this.#time.unretainedAge(arrival.time);
     if (since === null) return false;
@@ -281,11 +225,11 @@ export class Sessions {
     const maxSizeSince = this.#sessions.size + index - arrival.index;
     if (maxSizeSince <= Math.min(this.limits.sessions, this.limits.entries)) return false;
     const [oldest] = this.#sessions.values(); // Nothing that was used after it has been evicted.
-    return oldest === undefined || oldest.time >= since;
+    return oldest === undefined || oldest.usedAge >= since;
   }
 
   /** Applies a command only at the first use of its sequence number. */
-  #once(name: string, session: StoredSession, sequence: number, command: Bytes): Verdict {
+  #applyOnce(name: string, session: StoredSession, sequence: number, command: Bytes): Verdict {
     if (sequence <= session.acknowledged) return { type: "AlreadyAcknowledged" };
     const known = session.replies.get(sequence);
     if (known !== undefined) return { type: "Repeat", kept: known };
@@ -317,7 +261,7 @@ export class Sessions {
   }
 
   #newSession(index: number, digest: number): StoredSession {
-    return { used: index, time: this.#time.age, digest, acknowledged: 0, replies: new Map() };
+    return { usedIndex: index, usedAge: this.#time.age, digest, acknowledged: 0, replies: new Map() };
   }
 
   /** Without log time the table is never full, because the oldest session is evicted regardless of age. */
@@ -338,7 +282,7 @@ function acknowledgeOldest(session: StoredSession): void {
   session.replies.delete(oldest);
 }
 
-/** A 48-bit hash, never 0. */
+/** A 48-bit hash, never `NO_DIGEST`. */
 function digestOf(command: Bytes): number {
   return createHash("sha256").update(command).digest().readUIntBE(0, 6) || 1;
 }

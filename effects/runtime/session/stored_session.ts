@@ -1,7 +1,7 @@
 // A session or an idempotency key in the session table, and its form in a snapshot.
 //
 // ```text
-// used · acknowledged · number of replies · (sequence · reply)… · time? · digest?
+// usedIndex · acknowledged · number of replies · (sequence · reply)… · usedAge? · digest?
 // ```
 import type { Bytes } from "../../../core/entry.ts";
 import { Reader } from "../../wire/reader.ts";
@@ -18,39 +18,41 @@ export interface CachedReply {
 
 export interface StoredSession {
   /** The index of the last entry that used the session. */
-  used: number;
+  usedIndex: number;
   /** `LogTime.age` at that entry. */
-  time: number;
-  /** A hash of a key's command. It is 0 for sessions, and for keys stored by older releases. */
+  usedAge: number;
+  /** A hash of a key's command. It is `NO_DIGEST` for sessions, and for keys stored by older releases. */
   readonly digest: number;
   /** The client has the replies up to this sequence number, so they are no longer cached. */
   acknowledged: number;
   readonly replies: Map<number, CachedReply>;
 }
 
+export const NO_DIGEST = 0;
+
 /** Shared, to avoid an allocation per session. */
 const WRITER = new Writer();
 const SLAB = new Slab();
 
-/** `time` and `digest` are optional trailing fields, which older releases ignore. */
-export function encodeSession({ used, time, digest, acknowledged, replies }: StoredSession): Bytes {
+/** `usedAge` and `digest` are optional trailing fields, which older releases ignore. */
+export function encodeSession({ usedIndex, usedAge, digest, acknowledged, replies }: StoredSession): Bytes {
   const writer = WRITER;
   writer.reset();
-  writer.varint(used);
+  writer.varint(usedIndex);
   writer.varint(acknowledged);
   writer.varint(replies.size);
   for (const { sequence, reply } of replies.values()) {
     writer.varint(sequence);
     writer.bytes(reply);
   }
-  if (time > 0 || digest > 0) writer.varint(time);
-  if (digest > 0) writer.varint(digest);
+  if (usedAge > 0 || digest !== NO_DIGEST) writer.varint(usedAge);
+  if (digest !== NO_DIGEST) writer.varint(digest);
   return SLAB.copy(writer.view());
 }
 
 export function decodeSession(name: string, value: Bytes): StoredSession {
   const reader = new Reader(value);
-  const used = reader.varint();
+  const usedIndex = reader.varint();
   const acknowledged = reader.varint();
   const count = reader.varint();
   const replies = new Map<number, CachedReply>();
@@ -58,7 +60,7 @@ export function decodeSession(name: string, value: Bytes): StoredSession {
     const sequence = reader.varint();
     replies.set(sequence, { name, sequence, reply: reader.bytes().slice() });
   }
-  const time = reader.rest > 0 ? reader.varint() : 0;
-  const digest = reader.rest > 0 ? reader.varint() : 0;
-  return { used, time, digest, acknowledged, replies };
+  const usedAge = reader.rest > 0 ? reader.varint() : 0;
+  const digest = reader.rest > 0 ? reader.varint() : NO_DIGEST;
+  return { usedIndex, usedAge, digest, acknowledged, replies };
 }

@@ -3,7 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import { decodeEnvelope, encodeEnvelope, type Envelope } from "../../../effects/runtime/session/envelope.ts";
 import { LogTime } from "../../../effects/runtime/session/log_time.ts";
 import { Arrivals } from "../../../effects/runtime/session/arrivals.ts";
-import { SESSION_LIMITS, Sessions, type Verdict } from "../../../effects/runtime/session/sessions.ts";
+import { Sessions, type Verdict } from "../../../effects/runtime/session/sessions.ts";
+import { SESSION_LIMITS } from "../../../effects/runtime/session/limits.ts";
 import { bytes } from "../../support/bytes.ts";
 
 const inSession = (session: number, sequence: number, command: string, acknowledged = 0): Envelope => ({

@@ -25,7 +25,7 @@ import {
   STRINGS,
 } from "../../../base/options/types.ts";
 import { systemRandom } from "../../../base/random/random.ts";
-import type { SessionLimits } from "../../session/sessions.ts";
+import type { SessionLimits } from "../../session/limits.ts";
 import { StartFailure } from "./failures.ts";
 import { MIN_MEMORY_BYTES } from "./memory_budget.ts";
 import { MONITOR } from "./monitor_options.ts";

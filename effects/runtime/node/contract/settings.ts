@@ -12,7 +12,7 @@ import type { Logger } from "../../../base/logging/logger.ts";
 import { isInstance } from "../../../base/realm.ts";
 import type { MonitorOptions } from "./monitor_options.ts";
 import type { Random } from "../../../base/random/random.ts";
-import type { SessionLimits } from "../../session/sessions.ts";
+import type { SessionLimits } from "../../session/limits.ts";
 import type { Address, Storage } from "../../storage/storage.ts";
 import type { NodeTracer } from "../../telemetry/trace.ts";
 import type { Transport } from "../../transport/transport.ts";

@@ -14,37 +14,27 @@ import { type ConfigurationIds, isJoint, isVoter, positionOf } from "../../../..
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Reconfigure } from "../../../../core/forming/action.ts";
 import type { JoinRequest } from "../../../../core/forming/observation.ts";
-import {
-  hasCaughtUp,
-  type History,
-  keepsLiveQuorum,
-  mayPromote,
-  NO_HISTORY,
-  tickHistory,
-} from "../../../../core/forming/voters.ts";
-import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
+import { hasCaughtUp, type History, mayPromote, NO_HISTORY, tickHistory } from "../../../../core/forming/voters.ts";
 import type { Leader } from "../../../../core/node.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
 import type { RecordUpdate } from "../state/cluster_record.ts";
 import { memberChange } from "../state/record_codec.ts";
 import { supports } from "../state/cluster_versions.ts";
 import { deadlineOf, type NodeContext } from "../state/engine.ts";
-import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
-import type { SnapshotOffers } from "../replica/snapshot_offers.ts";
 import type { Requests } from "../requests/requests.ts";
 import type { WriteQueue } from "../requests/write_queue.ts";
+import { awaitedVoters, LiveQuorum, type LiveQuorumParts } from "./live_quorum.ts";
 import { configurationAfter } from "./member_changes.ts";
 
-interface MembershipParts<Reply> extends NodeContext {
-  readonly cluster: ClusterGuard;
-  readonly offers: Pick<SnapshotOffers, "isStranded">;
-  readonly probes: PeerProbes;
+interface MembershipParts<Reply> extends LiveQuorumParts {
   readonly queue: Pick<WriteQueue<never, Reply>, "add">;
   readonly requests: Requests;
 }
+
+/** Returns the caller's options, with the rest of the timeout that all steps of a change share. */
+type RemainingOptions = () => RequestOptions;
 
 interface ReplicateChecks {
   /** Whether the change may be proposed now. Default: always. */
@@ -104,108 +94,80 @@ export class Membership<Reply> {
     const { voters } = engine.node.configuration;
     const learners = new Map([...system.addresses].filter(([id]) => demote.includes(id)));
     const changes = { learners, promote, remove: [...remove.keys()] };
-    const keepsQuorum = this.#quorumCheck(changes);
+    const quorum = new LiveQuorum(this.#parts, changes);
     const isSafe = (): boolean => {
       const { configuration } = engine.node;
       const hasSameVoters = configuration.voters.join() === voters.join();
-      return hasSameVoters && promote.every((id) => configuration.learners.includes(id)) &&
-        keepsQuorum();
+      return hasSameVoters && promote.every((id) => configuration.learners.includes(id)) && quorum.exists();
     };
     const update = { addresses: learners, ...demote.length > 0 && { promised: new Set(demote) } };
-    return this.#replicate(this.#remainingChanges(changes), update, this.#timeLeft(), { isSafe });
+    return this.#replicate(this.#remainingChanges(changes), update, this.#startTimeout(), { isSafe });
   }
 
   async #change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
-    const timeLeft = this.#timeLeft(options);
+    const remaining = this.#startTimeout(options);
     // A follower's retry may overlap with its earlier attempt, and only one of them must propose the change.
     const wasInEffect = isInEffect(changes, this.#parts);
     const isDone = (): boolean => !wasInEffect && isInEffect(changes, this.#parts);
-    const caughtUp = await this.catchUp(changes, timeLeft);
+    const caughtUp = await this.catchUp(changes, remaining);
     if (E.isLeft(caughtUp)) return caughtUp;
 
     const update = { addresses: new Map([...changes.add ?? [], ...changes.learners ?? []]) };
-    const { probes, requests, system } = this.#parts;
+    const { requests, system } = this.#parts;
+    // Each attempt waits one election timeout for a quorum. Only voters that are loading a snapshot justify another one.
     for (;;) {
-      const keepsQuorum = this.#quorumCheck(changes);
-      // Whether the quorum check has failed because it waits for voters that are loading a snapshot.
-      let isHeldBack = false;
-      const isSafe = (): boolean => {
-        const isKept = keepsQuorum();
-        const awaited = isKept ? [] : this.awaitedVoters(changes);
-        for (const id of awaited) probes.refresh(id);
-        isHeldBack = awaited.length > 0 || (isHeldBack && !isKept);
-        return isKept;
-      };
-      const outcome = await this.#replicate(this.#remainingChanges(changes), update, timeLeft, { isSafe, isDone });
-      if (E.isRight(outcome) || !isHeldBack || this.#parts.engine.node.role !== "leader") return outcome;
+      const quorum = new LiveQuorum(this.#parts, changes);
+      const checks = { isSafe: (): boolean => quorum.poll(), isDone };
+      const outcome = await this.#replicate(this.#remainingChanges(changes), update, remaining, checks);
+      if (E.isRight(outcome) || !quorum.awaitsSnapshots || this.#parts.engine.node.role !== "leader") return outcome;
       // The change has not been proposed, so it has no effect, unless a promised promotion completes it later.
-      const isPromised = newVotersIn(changes).some((id) => system.cluster.promised.has(id));
-      if (!isPromised) return E.left(requests.rejected("InvalidChange"));
-      if (this.#isOver(timeLeft())) return E.left({ type: "Timeout" });
+      const mayBePromoted = newVotersIn(changes).some((id) => system.cluster.promised.has(id));
+      if (!mayBePromoted) return E.left(requests.rejected("InvalidChange"));
+      if (this.#isOver(remaining())) return E.left({ type: "Timeout" });
     }
   }
 
   /** The running voters that must load a snapshot before the change has a quorum. None if waiting for them cannot help. */
   awaitedVoters(changes: MemberChanges): readonly NodeId[] {
-    const { clock, cluster, engine: { node: { configuration, id: self } }, offers } = this.#parts;
-    if (changes.force === true) return [];
-    const { voters } = configurationAfter(configuration, changes);
-    // Followers hear each other only through their probes.
-    const running = voters.filter((id) => id === self || clock.now() - cluster.heardAt(id) < 3 * PROBE_INTERVAL_MS);
-    const stranded = running.filter((id) => offers.isStranded(id));
-    const hasQuorumWithout = (absent: readonly NodeId[]): boolean =>
-      keepsLiveQuorum(configuration.voters, voters, (id) => running.includes(id) && !absent.includes(id));
-    return hasQuorumWithout([]) && !hasQuorumWithout(stranded) ? stranded : [];
+    return awaitedVoters(this.#parts, changes);
   }
 
   /** Adds the new voters as learners, and waits until they may be promoted. */
-  async catchUp(changes: MemberChanges, timeLeft: () => RequestOptions): Promise<Either<ProposeError, void>> {
+  async catchUp(changes: MemberChanges, remaining: RemainingOptions): Promise<Either<ProposeError, void>> {
     const { add = new Map<NodeId, Address>(), learners = new Map(), promote = [], remove = [] } = changes;
-    const isPromise = learners.size + remove.length === 0;
+    // A later leader would only promote, so it may complete a change only if that has no other part.
+    const recordsPromotion = learners.size + remove.length === 0;
     for (const [id, address] of [...add, ...promote.map((id) => [id, undefined] as const)]) {
-      const prepared = await this.#prepare(id, address, isPromise, timeLeft);
+      const prepared = await this.#prepare(id, address, recordsPromotion, remaining);
       if (E.isLeft(prepared)) return prepared;
     }
-    return await this.#untilCaughtUp([...add.keys(), ...promote], changes, timeLeft);
+    return await this.#untilCaughtUp([...add.keys(), ...promote], changes, remaining);
   }
 
-  /** Only messages that arrive from now on prove a member live: it may have failed a moment ago. */
-  #quorumCheck(changes: MemberChanges): () => boolean {
-    const { clock, cluster, engine, offers } = this.#parts;
-    const since = clock.now();
-    const isLive = (id: NodeId): boolean =>
-      id === engine.node.id || (cluster.heardAt(id) > since && !offers.isStranded(id));
-    return () => {
-      const { configuration } = engine.node;
-      return changes.force === true ||
-        keepsLiveQuorum(configuration.voters, configurationAfter(configuration, changes).voters, isLive);
-    };
-  }
-
-  /** Adds a future voter as a learner. With `isPromise`, later leaders also know to promote it. */
+  /** Adds a future voter as a learner. With `recordsPromotion`, it becomes a promised one. */
   async #prepare(
     id: NodeId,
     address: Address | undefined,
-    isPromise: boolean,
-    timeLeft: () => RequestOptions,
+    recordsPromotion: boolean,
+    remaining: RemainingOptions,
   ): Promise<Either<ProposeError, unknown>> {
     const { engine: { node }, system } = this.#parts;
     const isLearner = node.configuration.learners.includes(id);
     const at = address ?? system.cluster.addresses.get(id);
     if (isVoter(node.configuration, id) || at === undefined) return E.right(undefined);
     const hasCaughtUpHere = (): boolean => node.role === "leader" && hasCaughtUp(node, this.#history, id);
-    const needsNoEntry = isLearner && (!isPromise || system.cluster.promised.has(id) || hasCaughtUpHere());
+    const needsNoEntry = isLearner && (!recordsPromotion || system.cluster.promised.has(id) || hasCaughtUpHere());
     if (needsNoEntry) return E.right(undefined);
 
     const change: Change = { type: isLearner ? "updateNode" : "addLearnerNode", id };
-    const promised = new Set(isPromise ? [id] : []);
+    const promised = new Set(recordsPromotion ? [id] : []);
     // An overlapping attempt may add the node first, or even promote it, and this entry would then demote it.
     const isDone = (): boolean => {
       const { configuration } = this.#parts.engine.node;
-      const isAdded = system.addresses.get(id) === at && system.cluster.promised.has(id) === isPromise;
+      const isAdded = system.addresses.get(id) === at && system.cluster.promised.has(id) === recordsPromotion;
       return isVoter(configuration, id) || (configuration.learners.includes(id) && isAdded);
     };
-    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, timeLeft, { isDone });
+    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, remaining, { isDone });
   }
 
   /** Replicates a member's new address. Membership is unchanged. */
@@ -213,7 +175,7 @@ export class Membership<Reply> {
     const { engine, requests: { rejected }, system: { cluster: { promised } } } = this.#parts;
     if (positionOf(engine.node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
     const update = { addresses: new Map([[id, address]]), promised };
-    return await this.#replicate([{ type: "updateNode", id }], update, this.#timeLeft());
+    return await this.#replicate([{ type: "updateNode", id }], update, this.#startTimeout());
   }
 
   /** Adds a discovered node as a learner that is promoted once it has caught up. */
@@ -228,7 +190,7 @@ export class Membership<Reply> {
       incarnations: new Map([[id, incarnation]]),
       promised: new Set([id]),
     };
-    return this.#replicate([{ type: "addLearnerNode", id }], update, this.#timeLeft());
+    return this.#replicate([{ type: "addLearnerNode", id }], update, this.#startTimeout());
   }
 
   /** The changes that remain once all new voters are caught-up learners. */
@@ -254,7 +216,7 @@ export class Membership<Reply> {
   async #replicate(
     changes: readonly Change[],
     update: RecordUpdate,
-    timeLeft: () => RequestOptions,
+    remaining: RemainingOptions,
     { isSafe = () => true, isDone = () => false }: ReplicateChecks = {},
   ): Promise<Either<ProposeError, ConfigurationIds>> {
     const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
@@ -262,27 +224,28 @@ export class Membership<Reply> {
     const change = memberChange(changes, update);
     let unsafeTicks = 0;
     for (;;) {
-      if (!await this.#untilSettled(timeLeft)) return E.left({ type: "Timeout" });
+      if (!await this.#untilSettled(remaining)) return E.left({ type: "Timeout" });
       if (isDone()) return E.right(engine.node.configuration);
       if (engine.node.role !== "leader") return E.left(rejected("SteppedDown"));
       if (E.isLeft(changeConfiguration(engine.node.configuration, change))) return E.left(rejected("InvalidChange"));
-      if (this.#isProposing || !isSafe()) {
-        if (!this.#isProposing && unsafeTicks++ >= engine.node.options.electionTick) {
-          return E.left(rejected("InvalidChange"));
-        }
-        if (this.#isOver(timeLeft())) return E.left({ type: "Timeout" });
+      const isUnsafe = !this.#isProposing && !isSafe();
+      if (isUnsafe && unsafeTicks >= engine.node.options.electionTick) return E.left(rejected("InvalidChange"));
+      if (isUnsafe) unsafeTicks++;
+      if (isUnsafe || this.#isProposing) {
+        if (this.#isOver(remaining())) return E.left({ type: "Timeout" });
         await wait(tickMs, clock, signal);
         continue;
       }
 
+      // Nothing may be awaited between the checks above and this line, or two changes could pass them together.
       this.#isProposing = true;
-      const outcome = await queue.add(proposeConfChange(change), timeLeft(), E.right).finally(() => {
+      const outcome = await queue.add(proposeConfChange(change), remaining(), E.right).finally(() => {
         this.#isProposing = false;
       });
       if (E.isLeft(outcome)) return outcome;
       if (outcome.right.type === "Reconfigured") {
         if (!outcome.right.changed) return E.left(rejected("InvalidChange"));
-        if (!await this.#untilSettled(timeLeft)) return E.left({ type: "Timeout" });
+        if (!await this.#untilSettled(remaining)) return E.left({ type: "Timeout" });
         return E.right(engine.node.configuration);
       }
       // Another change was pending, so the reducer replaced this one with an empty entry. Retry.
@@ -290,13 +253,13 @@ export class Membership<Reply> {
   }
 
   /** Waits until no configuration change is pending. Returns false at the deadline. */
-  async #untilSettled(timeLeft: () => RequestOptions): Promise<boolean> {
+  async #untilSettled(remaining: RemainingOptions): Promise<boolean> {
     const { clock, engine, settings: { tickMs }, signal } = this.#parts;
     for (;;) {
       const { node } = engine;
       const pending = node.role === "leader" && node.own.pendingConfIndex > node.applied;
       if (!pending && !isJoint(node.configuration)) return true;
-      if (this.#isOver(timeLeft())) return false;
+      if (this.#isOver(remaining())) return false;
       await wait(tickMs, clock, signal);
     }
   }
@@ -305,7 +268,7 @@ export class Membership<Reply> {
   async #untilCaughtUp(
     ids: readonly NodeId[],
     changes: MemberChanges,
-    timeLeft: () => RequestOptions,
+    remaining: RemainingOptions,
   ): Promise<Either<ProposeError, void>> {
     const { clock, engine, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
     for (const id of ids) {
@@ -316,15 +279,15 @@ export class Membership<Reply> {
         if (position < 0) return E.left(rejected("InvalidChange"));
         if (isVoter(node.configuration, id)) break;
         if (this.#mayPromote(node, id, changes)) break;
-        if (this.#isOver(timeLeft())) return E.left({ type: "Timeout" });
+        if (this.#isOver(remaining())) return E.left({ type: "Timeout" });
         await wait(tickMs, clock, signal);
       }
     }
     return E.right(undefined);
   }
 
-  /** Returns a function that gives each step of a change the remainder of one shared timeout. */
-  #timeLeft(options: RequestOptions = {}): () => RequestOptions {
+  /** Starts the timeout of a change. */
+  #startTimeout(options: RequestOptions = {}): RemainingOptions {
     const { clock, settings } = this.#parts;
     const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
     return () => ({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });

@@ -8,7 +8,7 @@ import { heldVersions, type VersionHold, withJoiner } from "../../../../core/for
 import { dateOf } from "../../../base/clock/clock.ts";
 import { randomName } from "../../../base/random/random.ts";
 import { managedOf } from "../../../machine/managed.ts";
-import { tableLimitsOf } from "../../session/sessions.ts";
+import { tableLimitsOf } from "../../session/limits.ts";
 import type { RecordUpdate } from "../state/cluster_record.ts";
 import { isRedeclared, planUpdate } from "../state/planned_update.ts";
 import { memberChange } from "../state/record_codec.ts";

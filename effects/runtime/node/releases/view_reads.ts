@@ -1,4 +1,5 @@
 // Reads before a switch, if the version in force has no `query` of its own. Each then needs a migrated copy of the whole state.
+// That copy is the *view*.
 // The reads that wait share the next copy, and making copies takes a bounded share of the time, so that writes continue.
 import { withAnySignal } from "../../../base/abortable.ts";
 import { wait } from "../../../base/clock/clock.ts";
@@ -18,7 +19,9 @@ interface ViewReadsParts extends Pick<TrialsParts, "applier" | "clock" | "signal
 
 export class ViewReads {
   readonly #parts: ViewReadsParts;
+  /** The refresh that is scheduled or running. */
   #next: Promise<void> | null = null;
+  /** The earliest time for the next refresh. */
   #allowedAt = -Infinity;
 
   constructor(parts: ViewReadsParts) {
@@ -27,25 +30,34 @@ export class ViewReads {
 
   /** Null if a query can run now. Otherwise, it must run as soon as the promise resolves. */
   ready(deadline: number): Promise<void> | null {
-    const { applier, clock, signal, view } = this.#parts;
+    const { applier, view } = this.#parts;
     if (!view.isStale(applier.time)) return null;
-    const refreshed = this.#next ??= this.#refreshSoon().finally(() => this.#next = null);
-    const ended = new AbortController();
-    const expired = withAnySignal([signal, ended.signal], (stop) => wait(deadline - clock.now(), clock, stop));
+    this.#next ??= this.#refreshSoon().finally(() => this.#next = null);
+    return this.#withDeadline(this.#next, deadline);
+  }
+
+  /** Rejects at the deadline, or when the node stops. The refresh continues, because other reads may wait for it. */
+  #withDeadline(refreshed: Promise<void>, deadline: number): Promise<void> {
+    const { clock, signal } = this.#parts;
+    const timer = new AbortController();
+    const expired = withAnySignal([signal, timer.signal], (stop) => wait(deadline - clock.now(), clock, stop));
     const timedOut = expired.then(() => Promise.reject(new QueryTimeout("The query timed out.")));
-    return Promise.race([refreshed, timedOut]).finally(() => ended.abort());
+    return Promise.race([refreshed, timedOut]).finally(() => timer.abort());
   }
 
   async #refreshSoon(): Promise<void> {
     const { clock, guard, signal, trials } = this.#parts;
     if (clock.now() < this.#allowedAt) await wait(this.#allowedAt - clock.now(), clock, signal);
     // Until it has run once, `migrate` may crash the process, and a read must not cause that at every start.
-    const isUntried = trials.rehearsal.type === "Pending" || guard.refusal !== null;
-    await (isUntried ? guard.run(() => this.#refresh()) : this.#refresh());
+    // The guard notes the attempt on disk, and refuses it if the last one has crashed.
+    const awaitsFirstTrial = trials.rehearsal.type === "Pending";
+    const hasCrashed = guard.refusal !== null;
+    await (awaitsFirstTrial || hasCrashed ? guard.run(() => this.#refresh()) : this.#refresh());
   }
 
   async #refresh(): Promise<void> {
     const { applier, clock, signal, view } = this.#parts;
+    // The state must not change during the copy, so applying is held from the end of the current batch.
     const release = await new Promise<() => void>((resolve) => applier.whenAtRest(() => resolve(applier.hold())));
     const began = clock.now();
     try {

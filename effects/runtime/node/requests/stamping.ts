@@ -3,7 +3,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, isConfChange, NO_BYTES, type Proposal, proposal } from "../../../../core/entry.ts";
-import { retentionOf } from "../../session/sessions.ts";
+import { retentionOf } from "../../session/limits.ts";
 import { isStamped, type Retention, writeStamp } from "../../session/stamp.ts";
 import type { ApplyProgress } from "../replica/apply.ts";
 import type { AppendResult, NodeContext } from "../state/engine.ts";

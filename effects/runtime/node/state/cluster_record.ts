@@ -8,7 +8,7 @@ import type { Lineage } from "../../../../core/forming/handshake.ts";
 import type { Removed } from "../../../../core/forming/observation.ts";
 import { wasMember } from "../../../../core/forming/view.ts";
 import type { Switch } from "../../../../core/releases/rollout.ts";
-import type { TableLimits } from "../../session/sessions.ts";
+import type { TableLimits } from "../../session/limits.ts";
 import type { Address, Incarnation } from "../../storage/storage.ts";
 import { BASE_VERSION, supports } from "./cluster_versions.ts";
 

@@ -3,7 +3,7 @@ import * as E from "fp-ts/lib/Either.js";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
 import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
-import type { TableLimits } from "../../session/sessions.ts";
+import type { TableLimits } from "../../session/limits.ts";
 import type { MachineSwitch, RecordUpdate } from "./cluster_record.ts";
 import { recordUpdateIn } from "./record_codec.ts";
 

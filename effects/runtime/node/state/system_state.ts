@@ -3,7 +3,8 @@
 import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { LogTime } from "../../session/log_time.ts";
-import { type SessionLimits, Sessions } from "../../session/sessions.ts";
+import { Sessions } from "../../session/sessions.ts";
+import type { SessionLimits } from "../../session/limits.ts";
 import type { SystemRecord } from "../../../machine/system_record.ts";
 import type { Address } from "../../storage/storage.ts";
 import { readAddresses, readConfiguration, writeAddresses, writeConfiguration } from "../../../wire/configuration.ts";

@@ -11,7 +11,7 @@ import type {
   ProposeError,
   WhyRejected,
 } from "../../../../effects/runtime/node/contract/raft_node.ts";
-import { SESSION_LIMITS } from "../../../../effects/runtime/session/sessions.ts";
+import { SESSION_LIMITS } from "../../../../effects/runtime/session/limits.ts";
 import { left, right } from "../../../support/either.ts";
 import { withCluster } from "../cluster.ts";
 import { ledByNode1 } from "../faults.ts";

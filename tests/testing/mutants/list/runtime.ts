@@ -77,7 +77,7 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "removal-loses-the-quorum",
     area: "shell",
-    file: "effects/runtime/node/forming/membership.ts",
+    file: "effects/runtime/node/forming/live_quorum.ts",
     find: "return changes.force === true ||",
     replace: "return true ||",
     description: "Live voters can be removed while another voter is down.",
