@@ -117,7 +117,7 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
       const files = new DatabaseFiles(folder, { current: 1, next: 0, replaced: [] });
       Deno.writeTextFileSync(files.beginNext(), "");
       const synced = model(platform);
-      files.completeNext(false);
+      files.completeNext({ isDiscarded: false });
       systemDisk(folder).syncFolder("");
       assertEquals(synced, ["./pairs-2.db.part", ...directories]);
     });
