@@ -37,7 +37,8 @@ export class LiveQuorum {
   exists(): boolean {
     const { cluster, engine: { node: { configuration, id: self } }, offers } = this.#parts;
     const changes = this.#changes;
-    const isLive = (id: NodeId): boolean => id === self || (cluster.heardAt(id) > this.#since && !offers.isStranded(id));
+    const isLive = (id: NodeId): boolean =>
+      id === self || (cluster.heardAt(id) > this.#since && !offers.isStranded(id));
     return changes.force === true ||
       keepsLiveQuorum(configuration.voters, configurationAfter(configuration, changes).voters, isLive);
   }
