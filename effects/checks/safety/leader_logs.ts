@@ -42,8 +42,8 @@ export function leaderEntry(evidence: Evidence, term: number, index: number): En
 }
 
 /**
- * Finds an entry newer than `last` that `node` must still hold in `term`: one of its messages named the entry in an earlier term, and no
- * leader that reached it since could have overwritten the entry.
+ * Finds an entry newer than `last` that `node` must still hold in `term`: one of its messages named the entry in an
+ * earlier term, and no leader that reached it since could have overwritten the entry.
  */
 export function newerEntryHeld(
   evidence: Evidence,
