@@ -1,4 +1,4 @@
-// Describes the result of `shrink` line by line. A run that the reducer can repeat is told in words, and any other is quoted.
+// Describes the result of `shrink` line by line. A run that the reducer can repeat is summarized, and any other is quoted.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";

@@ -51,7 +51,7 @@ export function* slowSyncs(
   const stallsOf = new Map([...uptimes].map(([node, runs]) => [node, runs.flatMap(({ stalls }) => stalls)]));
   for (const { node, ...sync } of completedSyncs(timeline, minMs)) {
     const slowestMs = lengthOf(sync);
-    // The time in which the whole process stood still is not the disk's fault.
+    // The time in which the whole process was paused is not the disk's fault.
     const diskMs = slowestMs - coveredMs(sync, stallsOf.get(node) ?? []);
     if (!overlaps(sync, span) || diskMs < minMs) continue;
     yield fact({ type: "SlowDisk", node, leader: leaderAt(sync.from) === node, slowestMs }, sync);

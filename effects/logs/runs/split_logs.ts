@@ -114,7 +114,7 @@ function divideEvents(
   const latest = new Map<NodeId, Draft>();
   const fold = new LogFold("logged", step);
   events.forEach((event, i) => {
-    if (i % EVENTS_PER_CALL === 0) onMerged(0); // reports that the work goes on, although nothing is merged yet
+    if (i % EVENTS_PER_CALL === 0) onMerged(0); // reports progress, although nothing is merged yet
     const { happened, line, node } = event;
     const state = fold.nodes.get(node);
     fold.take(event);

@@ -1,4 +1,4 @@
-// Lets a node tell a snapshot transfer that is under way from one that its receiver has yet to accept.
+// Distinguishes a snapshot transfer that is in progress from one that its receiver has yet to accept.
 import type { InstallSnapshot } from "../../../core/message.ts";
 
 /**

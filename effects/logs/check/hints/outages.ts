@@ -213,7 +213,7 @@ export class Elections {
     this.#isLeading = true;
     this.#leaderTerm = term;
     this.outage = newOutage();
-    // A node that nobody reaches goes on campaigning, whoever leads.
+    // A node that nobody reaches keeps campaigning, whoever leads.
     for (const [id, candidacy] of ended.candidacies) {
       if (id !== leader && this.isNeverReached(candidacy)) this.outage.candidacies.set(id, candidacy);
     }

@@ -1,4 +1,4 @@
-// The recorder of a simulated node: the real file recorder, on a clock that flushes only when it is told to.
+// The recorder of a simulated node: the real file recorder, on a clock that flushes only on request.
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { Disk } from "../../../base/disk/disk.ts";
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
