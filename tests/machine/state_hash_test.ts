@@ -47,6 +47,17 @@ Deno.test("the order of keys, undefined fields, named fields of arrays and the s
   for (const hash of [hashValue, hashReply]) assertEquals(hash(disguised(SMALL, seededRandom(1))), hash(SMALL));
 });
 
+Deno.test("the records of a large table hash like other objects", () => {
+  const rows = [SMALL, { a: undefined, b: [undefined, 1n] }, [[], {}], {
+    wide: Array.from({ length: 300 }, (_, i) => ({ i })),
+  }];
+  const table = Array.from({ length: 40 }, (_, i) => structuredClone(rows[i % rows.length]));
+  // A null prototype or a named field keeps an object from being a record.
+  for (const seed of [1, 2, 3]) assertEquals(hashValue(disguised(table, seededRandom(seed))), hashValue(table));
+  const withDate = (time: number) => hashValue([...table, { nested: [new Date(time)] }]);
+  assertNotEquals(withDate(1), withDate(2));
+});
+
 Deno.test("the hash of a state sees the order of a collection, and any depth, cycle or index", () => {
   const kinds: readonly ((n: number) => unknown)[] = [
     (n) => new Set([n, 1 - n]),

@@ -5,27 +5,13 @@
 // and a `Set` counts.
 //
 // Hashes are stored, and compared across releases. Never change a result: add a kind of mark.
-import { isInstance } from "../../base/realm.ts";
 import { finish } from "../../base/steps.ts";
-import { checksum } from "../../wire/checksum.ts";
-import { kindOf } from "../values/format.ts";
-import { isLikeCollection } from "../values/instances.ts";
-import { Members } from "../values/members.ts";
 import { ObjectMap } from "../values/object_map.ts";
-import { hashChars, hashNumber, hashPrimitive, mix } from "./hash_words.ts";
+import { mix } from "./hash_words.ts";
+import { MIN_REMEMBERED_WORK, type OnForeign, PartialHash, RecordHasher, TAG, WORK_PER_STEP } from "./object_hash.ts";
 
-/** The hash of an object is remembered if computing it again would take this much work, in values. */
-const MIN_REMEMBERED_WORK = 32;
-const WORK_PER_STEP = 10_000;
-/** Hashing this many characters or bytes costs about as much as visiting one value. */
-const CHARS_PER_VALUE = 16;
 /** In a state with a cycle, the hash of an object covers what is within this many steps of it. */
 const GRAPH_ROUNDS = 4;
-
-const TAG = { object: 7, array: 6, date: 8, map: 13, set: 14, bytes: 15, graph: 16, collection: 17 };
-
-/** Called with each instance of another class than those that the default codec keeps, and with each function. */
-type OnForeign = (value: object) => void;
 
 /** Returns null if a getter throws. The state must not change between the steps. */
 export function* hashInSteps(state: unknown, onForeign?: OnForeign): Generator<void, string | null> {
@@ -42,112 +28,70 @@ export function hashValue(state: unknown): string | null {
   return finish(hashInSteps(state));
 }
 
-/** The hash of one object, while its members are added. It is a sum, so their order counts only through their positions. */
-class PartialHash {
-  readonly object: object;
-  /** The work of hashing this object again. */
-  work = 1;
-  /** Null for a date or bytes. */
-  readonly #members: Members | null = null;
-  readonly #tag: number;
-  #sum = 0;
-  /** The hash of the last key of a library's collection. */
-  #keyHash = 0;
-
-  constructor(object: object, onForeign: OnForeign | undefined) {
-    this.object = object;
-    const kind = kindOf(object);
-    if (kind === "Object" || kind === "Dictionary") this.#tag = TAG.object;
-    else if (Array.isArray(object)) this.#tag = mix(TAG.array, object.length);
-    else if (kind === "Map" || kind === "Set") this.#tag = kind === "Map" ? TAG.map : TAG.set;
-    else if (isInstance(object, Date)) {
-      this.#tag = mix(TAG.date, hashNumber(object.getTime()));
-      return;
-    } else if (ArrayBuffer.isView(object) || isInstance(object, ArrayBuffer)) {
-      this.#tag = hashBinary(object);
-      this.work += object.byteLength / CHARS_PER_VALUE;
-      return;
-    } else this.#tag = isLikeCollection(object) ? TAG.collection : TAG.object;
-    if (kind === null) onForeign?.(object);
-    this.#members = new Members(object, Array.isArray(object) ? "Array" : kind);
-  }
-
-  get result(): number {
-    return mix(this.#tag, this.#sum);
-  }
-
-  /** Adds the members up to the next one that is an object, and returns that. Returns null at the end, or after much work. */
-  nextObject(onForeign: OnForeign | undefined): object | null {
-    const members = this.#members;
-    const maxWork = this.work + WORK_PER_STEP;
-    while (members !== null && !members.isDone && this.work < maxWork) {
-      const value = members.next();
-      this.work += typeof value === "string" ? 1 + value.length / CHARS_PER_VALUE : 1;
-      if (!this.#counts(members, value)) continue;
-      if (typeof value === "object" && value !== null) return value;
-      // Some libraries of decimal numbers store the constructor in each instance.
-      if (typeof value === "function" && members.lastKey !== "constructor") onForeign?.(value);
-      this.add(hashPrimitive(value));
-    }
-    return null;
-  }
-
-  get isDone(): boolean {
-    return this.#members?.isDone ?? true;
-  }
-
-  /** Adds the hash of the member that was read last. */
-  add(hash: number): void {
-    const members = this.#members;
-    if (members === null) return;
-    const key = members.lastKey;
-    let place: number;
-    if (key !== null) place = members.kind === "Array" ? Number(key) : hashChars(key);
-    else if (this.#tag !== TAG.collection) place = members.count - 1;
-    // The order of a library's collection, such as a map of Immutable.js, depends on its history. A list has its indexes as keys.
-    else if (members.count % 2 === 1) {
-      this.#keyHash = hash;
-      return;
-    } else place = this.#keyHash;
-    this.#sum = this.#sum + mix(place, hash) | 0;
-  }
-
-  /** The snapshots of 0.16.0 have dropped the named fields of an array, such as those of the result of `RegExp.exec`. */
-  #counts({ kind, lastKey }: Members, value: unknown): boolean {
-    if (lastKey === null) return value !== undefined || kind !== "Array";
-    return value !== undefined && (kind !== "Array" || !Number.isNaN(Number(lastKey)));
-  }
-}
-
 /** Returns null if the state has a cycle. */
 function* hashTree(root: object, onForeign: OnForeign | undefined): Generator<void, number | null> {
-  const remembered = new ObjectMap<number>();
-  // The objects from the root to the current one. With this stack, a deep state needs no recursion.
-  const path = [new PartialHash(root, onForeign)];
-  let work = 0;
-  while (true) {
-    if (work >= WORK_PER_STEP) {
-      work = 0;
-      yield;
+  const walk = new TreeWalk(root, onForeign);
+  while (!walk.advance()) yield;
+  return walk.hash;
+}
+
+/** Hashes each object after its members. It keeps its own stack, so that it can pause, and a deep state needs no recursion. */
+class TreeWalk {
+  /** The hash of the root, once the walk has ended without finding a cycle. */
+  hash: number | null = null;
+  readonly #onForeign: OnForeign | undefined;
+  /** With these hashes, an object that is shared takes time only once. */
+  readonly #remembered = new ObjectMap<number>();
+  readonly #records = new RecordHasher(this.#remembered);
+  /** The objects from the root to the current one. It is empty once the walk has ended. */
+  #path: PartialHash[];
+  /** The work since the last pause. */
+  #work = 0;
+
+  constructor(root: object, onForeign: OnForeign | undefined) {
+    this.#onForeign = onForeign;
+    this.#path = [new PartialHash(root, onForeign)];
+  }
+
+  /** Does the work of one step. Returns whether the walk has ended. */
+  advance(): boolean {
+    this.#work = 0;
+    while (this.#path.length > 0 && this.#work < WORK_PER_STEP) {
+      const current = this.#path[this.#path.length - 1];
+      const workBefore = current.work;
+      const member = current.nextObject();
+      this.#work += current.work - workBefore;
+      if (member !== null) this.#visit(current, member);
+      else if (current.isDone) this.#leave(current);
     }
-    const current = path[path.length - 1];
-    const workBefore = current.work;
-    const member = current.nextObject(onForeign);
-    work += current.work - workBefore;
-    if (member !== null) {
-      const known = remembered.get(member);
-      if (known !== undefined) current.add(known);
-      // A walk that enters a cycle repeats it, so it soon meets the object that it had at half the depth.
-      else if (path[path.length >> 1]?.object === member) return null;
-      else path.push(new PartialHash(member, onForeign));
-    } else if (current.isDone) {
-      path.pop();
-      const parent = path.at(-1);
-      if (parent === undefined) return current.result;
-      parent.add(current.result);
-      if (current.work >= MIN_REMEMBERED_WORK) remembered.add(current.object, current.result);
-      else parent.work += current.work;
+    return this.#path.length === 0;
+  }
+
+  #visit(parent: PartialHash, member: object): void {
+    const known = this.#remembered.get(member);
+    if (known !== undefined) return parent.add(known);
+
+    if (parent.isTable) {
+      const hash = this.#records.hash(member);
+      this.#work += this.#records.work;
+      if (hash !== null) return parent.add(hash);
     }
+    // A walk that enters a cycle repeats it, so it soon meets the object that it had at half the depth.
+    const hasCycle = this.#path[this.#path.length >> 1]?.object === member;
+    if (hasCycle) this.#path = [];
+    else this.#path.push(new PartialHash(member, this.#onForeign));
+  }
+
+  #leave({ object, result, work }: PartialHash): void {
+    this.#path.pop();
+    const parent = this.#path.at(-1);
+    if (parent === undefined) {
+      this.hash = result;
+      return;
+    }
+    parent.add(result);
+    if (work >= MIN_REMEMBERED_WORK) this.#remembered.add(object, result);
+    else parent.work += work;
   }
 }
 
@@ -163,7 +107,7 @@ function* hashGraph(root: object, onForeign: OnForeign | undefined): Generator<v
       const partial = new PartialHash(object, onForeign);
       do {
         const workBefore = partial.work;
-        const member = partial.nextObject(onForeign);
+        const member = partial.nextObject();
         work += partial.work - workBefore;
         if (member !== null) {
           const position = positions.get(member);
@@ -181,16 +125,4 @@ function* hashGraph(root: object, onForeign: OnForeign | undefined): Generator<v
   }
   const distinct = Int32Array.from(hashes).sort().filter((hash, i, all) => hash !== all[i - 1]);
   return distinct.reduce(mix, mix(TAG.graph, hashes[0]));
-}
-
-/** Floats are hashed as numbers, because the bits of a NaN depend on the processor. */
-function hashBinary(binary: ArrayBuffer | ArrayBufferView): number {
-  // The tag of a `Buffer` is that of a `Uint8Array`, which a browser restores in its place.
-  let hash = mix(mix(TAG.bytes, hashChars(Object.prototype.toString.call(binary))), binary.byteLength);
-  if (isInstance(binary, Float32Array) || isInstance(binary, Float64Array)) {
-    for (let i = 0; i < binary.length; i++) hash = mix(hash, hashNumber(binary[i]));
-    return hash;
-  }
-  const view = ArrayBuffer.isView(binary) ? binary : new DataView(binary);
-  return mix(hash, checksum(new Uint8Array(view.buffer, view.byteOffset, view.byteLength)));
 }

@@ -98,7 +98,11 @@ class Unpacker {
     if (depth > MAX_LINE_DEPTH + 2) throw invalid("a line is nested too deeply");
     if (Array.isArray(packed) && packed[0] === TAG) return this.#unpackTagged(packed, depth + 1);
     this.#objects.push(packed);
-    for (const member of Array.isArray(packed) ? packed : Object.values(packed)) this.#numberPlain(member, depth + 1);
+    if (Array.isArray(packed)) {
+      for (const item of packed) this.#numberPlain(item, depth + 1);
+    } else {
+      for (const key of Object.keys(packed)) this.#numberPlain((packed as Record<string, unknown>)[key], depth + 1);
+    }
     return packed;
   }
 
