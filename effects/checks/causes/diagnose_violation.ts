@@ -13,7 +13,8 @@ import {
   causesOfMisorderedEntries,
   causesOfRepeatedEntry,
 } from "./diverging_logs.ts";
-import { causesOfSharedVoter, causesOfStaleVote, causesOfTwoVotes } from "./granting_votes.ts";
+import { causesOfSharedVoter, causesOfTwoVotes } from "./granting_votes.ts";
+import { causesOfStaleVote } from "./stale_vote.ts";
 import type { Circumstances, Inquiry } from "./inquiry.ts";
 import { causesOfLostEntry, offsetSuspect } from "./lost_entries.ts";
 import {

@@ -1,26 +1,19 @@
-// Finds the bugs that may explain why a node grants a second vote in one term, or a vote to a candidate with an older
-// log. `diagnose_violation.ts` calls one function here for each kind of violation.
+// Finds the bugs that may explain why a node grants a second vote in one term. `diagnose_violation.ts` calls one
+// exported function for each kind of violation.
 //
 // Each function returns its suspects in order of likelihood. A suspect is refuted if the run lacks the event that would
 // trigger the bug, or has a correct refusal that the bug would have prevented (see `correct_refusals.ts`).
+//
+// A log shows when a message was delivered, but not when it was sent. The time of a vote is therefore a `Span`: the
+// vote was cast later than `after`, and no later than `by`.
 import type { NodeId } from "../../../core/entry.ts";
 import { isSupported, type Suspect, suspect, suspectAt, unless } from "./bugs.ts";
-import {
-  hasRealTerm,
-  type History,
-  isFromLeader,
-  isResponse,
-  ofType,
-  type Span,
-  type Transit,
-  until,
-} from "./history.ts";
+import { hasRealTerm, type History, isFromLeader, isResponse, ofType, type Span, type Transit } from "./history.ts";
 import { describeCrash, type Inquiry, restartSuspects } from "./inquiry.ts";
-import { causesOfLoss } from "./lost_entries.ts";
 import { answerInLowerTerm, answerInOldTerm } from "./terms.ts";
-import { refusesOlderLog, refusesSecondVote } from "./correct_refusals.ts";
+import { refusesSecondVote } from "./correct_refusals.ts";
 
-/** A vote, and the times of sending within which it was cast. A node's own vote has no `request`. */
+/** A vote, and the span in which it was cast. A node's vote for itself has no `request`. */
 interface Vote extends Span {
   readonly isOwn: boolean;
   readonly request: Transit | undefined;
@@ -33,7 +26,7 @@ interface DoubleVote {
   readonly term: number;
   readonly earlier: Vote;
   readonly later: Vote;
-  /** The times within which both were cast. */
+  /** The span in which both votes were cast. */
   readonly span: Span;
 }
 
@@ -57,11 +50,7 @@ export function causesOfSharedVoter({ facts, history }: Inquiry<"two-leaders">):
   const granted = ofType(history.all, "RequestVote")
     .filter((request) => request.message.term === term && history.replyTo(request)?.isPositive);
   for (const voter of new Set(granted.map(({ message }) => message.to))) {
-    const votes = [rival, node].flatMap((leader): readonly Vote[] => {
-      if (leader === voter) return [ownVote(history, voter, term)];
-      const request = granted.find(({ message }) => message.from === leader && message.to === voter);
-      return request === undefined ? [] : [{ after: request.at, by: request.at, isOwn: false, request }];
-    });
+    const votes = [rival, node].flatMap((leader) => voteFor(leader, voter, term, granted, history) ?? []);
     if (votes.length < 2) continue;
     const grants = votes.flatMap(({ request }) =>
       request === undefined ? [] : { line: request.line, note: `node ${voter} grants this request` }
@@ -70,6 +59,19 @@ export function causesOfSharedVoter({ facts, history }: Inquiry<"two-leaders">):
       .map((cause) => ({ ...cause, proof: () => [...cause.proof?.(null) ?? [], ...grants] }));
   }
   return null;
+}
+
+/** The vote of `voter` for `leader`, or null if none of the `granted` requests shows one. */
+function voteFor(
+  leader: NodeId,
+  voter: NodeId,
+  term: number,
+  granted: readonly Transit[],
+  history: History,
+): Vote | null {
+  if (leader === voter) return ownVote(history, voter, term);
+  const request = granted.find(({ message }) => message.from === leader && message.to === voter);
+  return request === undefined ? null : { after: request.at, by: request.at, isOwn: false, request };
 }
 
 function ownVote(history: History, node: NodeId, term: number): Vote {
@@ -143,9 +145,9 @@ function suspectFallenTerm({ earlier, history, later, node, term }: DoubleVote):
 
 /** The node has reached a higher term, and goes back to this one for its second vote. */
 function suspectReturnFromHigherTerm({ history, later, node, term }: DoubleVote): Suspect {
-  const lifeBeganAfter = history.lifeUntil(node, later.by).after;
+  const startedAfter = history.lifeUntil(node, later.by).after;
   const inHigherTerm = history.sentBy(node)
-    .filter(({ sentBy }) => sentBy >= lifeBeganAfter && sentBy < later.after)
+    .filter(({ sentBy }) => sentBy >= startedAfter && sentBy < later.after)
     .find(({ message }) => message.term > term && hasRealTerm(message));
   const proof = history.replyTo(later.request)?.term === term ? inHigherTerm : undefined;
   return suspectAt("lower-term-adopted", proof, `node ${node} has sent this before its second vote`);
@@ -166,32 +168,6 @@ function suspectOldRequest({ history, later, node, span, term }: DoubleVote): Su
   const newer = history.receivedBy(node, span).find(({ message }) => message.term > term && hasRealTerm(message));
   const proof = history.replyTo(later.request)?.term === term ? undefined : newer;
   return suspectAt("old-request-accepted", proof, `node ${node} gets a message of term ${newer?.message.term}`);
-}
-
-/** Why a node has voted for a candidate whose log is older than its own. */
-export function causesOfStaleVote(inquiry: Inquiry<"stale-vote">): readonly Suspect[] {
-  const { facts, history, line, violations } = inquiry;
-  const votedBy = history.messageAt(line, facts.node)?.sentBy ?? Infinity;
-  const losses = causesOfLoss(inquiry, votedBy, "atMost");
-  // A voter whose log is empty after a compaction must take its last term from the snapshot, which is easy to forget.
-  const compaction = history.latest("compaction", facts.node, until(votedBy));
-  const emptying = compaction?.index === facts.held.index ? compaction : undefined;
-  // A wrong comparison must explain every stale vote of the run, unless the voters may have lost entries instead.
-  const others = losses.shown.some(isSupported) ? [] : violations.map(({ facts }) => facts);
-  const votes = [facts, ...others.filter((other) => other.kind === "stale-vote")];
-  const isLongEnough = votes.every(({ held, last }) => last.term < held.term && last.index >= held.index);
-  const comparisons = [
-    suspect("up-to-date-index-ignored", votes.every(({ held, last }) => last.term === held.term)),
-    suspect("up-to-date-check-missing", !refusesOlderLog(history)),
-  ];
-  return [
-    suspectAt("wrong-offset-after-compaction", emptying, `node ${facts.node} compacts its log up to that entry`),
-    suspect("up-to-date-index-first", isLongEnough),
-    ...losses.shown,
-    ...comparisons,
-    ...unless([...losses.shown, ...comparisons], suspect("up-to-date-wrong-entry", !isLongEnough)),
-    ...losses.hidden,
-  ];
 }
 
 /** A node can have an entry of the term in which it campaigns only if it was already in that term. */

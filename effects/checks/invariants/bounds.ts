@@ -18,61 +18,60 @@ export interface Bounds {
   readonly waiting?: number;
 }
 
+type LogLimits = Required<Pick<Bounds, "logLength" | "unapplied" | "uncommitted">>;
+
 const NAME = "Every queue has an end";
 
 /** Windows and backlogs stay within the options of each node, and within `bounds`. */
 export function queuesEnd(bounds: Bounds = {}): Check {
   const { logLength = Infinity, unapplied = Infinity, uncommitted = Infinity, reads = Infinity } = bounds;
+  const logLimits: LogLimits = { logLength, unapplied, uncommitted };
   return {
     name: NAME,
-    started: (_host, node) => verify(node),
+    started: (_host, node) => checkLog(node, logLimits),
     stepped(step) {
       const { before, after, message } = step;
       if (message.type === "Compact") checkCompaction(step, message.index);
       if (after === before) return;
-      if (after.log !== before.log || after.commit !== before.commit) verify(after);
-      if (after.heldReads !== before.heldReads) checkReads(after);
-      if (after.role === "leader" && after.own !== before.own) checkLeader(after, step);
+      if (after.log !== before.log || after.commit !== before.commit) checkLog(after, logLimits);
+      if (after.heldReads !== before.heldReads) checkReads(after, reads);
+      if (after.role === "leader" && after.own !== before.own) checkLeader(before, after, reads);
     },
   };
+}
 
-  function verify(node: Node): void {
-    const { log, commit, applied } = node;
-    assertWithinLimit(node, "entries in its log", log.length, logLength);
-    assertWithinLimit(
-      node,
-      "committed entries to apply",
-      unappliedCount(commit, applied, log.snapshot.index),
-      unapplied,
-    );
-    assertWithinLimit(node, "uncommitted entries", log.last.index - commit, uncommitted);
+function checkLog(node: Node, limits: LogLimits): void {
+  const { log, commit, applied } = node;
+  const unapplied = unappliedCount(commit, applied, log.snapshot.index);
+  assertWithinLimit(node, "entries in its log", log.length, limits.logLength);
+  assertWithinLimit(node, "committed entries to apply", unapplied, limits.unapplied);
+  assertWithinLimit(node, "uncommitted entries", log.last.index - commit, limits.uncommitted);
+}
+
+/** A request to compact the log must succeed or report a fault. Otherwise the log would grow unnoticed. */
+function checkCompaction({ host, after: { log }, outbox }: Stepped, index: number): void {
+  if (log.snapshot.index >= index || outbox.some(({ type }) => type === "Fault")) return;
+  violated(NAME, `node ${host.id} was asked to compact up to index ${index}, but its log still starts at ${log.first}`);
+}
+
+function checkReads(node: Node, maxReads: number): void {
+  const pending = node.role === "leader" ? node.own.reads.pending.length : 0;
+  assertWithinLimit(node, "reads", node.heldReads.length + pending, maxReads);
+}
+
+/** Checks the parts of a leader's state that the step has changed, which for a new leader is all of them. */
+function checkLeader(before: Node, leader: Leader, maxReads: number): void {
+  const { own, options } = leader;
+  const old = before.role === "leader" ? before.own : null;
+  if (own.reads !== old?.reads) checkReads(leader, maxReads);
+  // A single proposal may exceed the limit, but no further proposal may be accepted after it.
+  const hasAddedToBacklog = old !== null && old.uncommittedSize > 0 && own.uncommittedSize > old.uncommittedSize;
+  if (hasAddedToBacklog) {
+    assertWithinLimit(leader, "bytes of proposals", own.uncommittedSize, options.maxUncommittedSize);
   }
-
-  function checkCompaction({ host, after: { log }, outbox }: Stepped, index: number): void {
-    if (log.snapshot.index >= index || outbox.some(({ type }) => type === "Fault")) return;
-    violated(
-      NAME,
-      `node ${host.id} was asked to compact up to index ${index}, but its log still starts at ${log.first}`,
-    );
-  }
-
-  function checkReads(node: Node): void {
-    const pending = node.role === "leader" ? node.own.reads.pending.length : 0;
-    assertWithinLimit(node, "reads", node.heldReads.length + pending, reads);
-  }
-
-  function checkLeader(leader: Leader, { before }: Stepped): void {
-    const { own, options } = leader;
-    const old = before.role === "leader" ? before.own : null;
-    if (old === null || own.reads !== old.reads) checkReads(leader);
-    // A single proposal may exceed the limit, but no further proposal may be accepted after it.
-    if (old !== null && old.uncommittedSize > 0 && own.uncommittedSize > old.uncommittedSize) {
-      assertWithinLimit(leader, "bytes of proposals", own.uncommittedSize, options.maxUncommittedSize);
-    }
-    if (old !== null && own.progress === old.progress) return;
-    for (const progress of own.progress) {
-      if (progress.state === "replicate") checkWindow(leader, progress.inflights);
-    }
+  if (own.progress === old?.progress) return;
+  for (const progress of own.progress) {
+    if (progress.state === "replicate") checkWindow(leader, progress.inflights);
   }
 }
 
@@ -94,6 +93,7 @@ function unappliedCount(commit: number, applied: number, snapshot: number): numb
   return commit - Math.max(applied, snapshot);
 }
 
+/** Checks the window of appends that a leader has sent to one peer, and that are not acknowledged yet. */
 function checkWindow(leader: Leader, { count, bytes, front, back }: Inflights): void {
   const { maxInflightMsgs, maxInflightBytes } = leader.options;
   assertWithinLimit(leader, "messages in flight to a peer", count, maxInflightMsgs);

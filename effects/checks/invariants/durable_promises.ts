@@ -3,7 +3,7 @@
 // audit.
 import { entryOf } from "../../base/collections/entry_of.ts";
 import * as O from "fp-ts/lib/Option.js";
-import type { EntryId, NodeId } from "../../../core/entry.ts";
+import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState } from "../../../core/outbox.ts";
@@ -20,18 +20,22 @@ interface NodePromises {
   ack: EntryId;
 }
 
+type TermAndVote = Pick<HardState, "term" | "vote">;
+
+const NAME = "Promises are kept across crashes";
+const NEVER_VOTED: TermAndVote = { term: 0, vote: O.none };
+
 /**
  * After a restart, a node still has the votes that it gave and the entries that it acknowledged. A pre-vote promises
  * nothing.
  */
 export function promisesAreKept(committed: CommittedEntries = new CommittedEntries()): Check {
-  const name = "Promises are kept across crashes";
-  const promises = new Map<NodeId, NodePromises>();
+  const promises = new SentPromises();
   /** The latest log of each term's leader. */
   const leaderLogs = new Map<number, Log>();
   return {
-    name,
-    released: (message) => record(message),
+    name: NAME,
+    released: (message) => promises.record(message),
     started({ id }, node) {
       committed.learnStart(node);
       verify(id, node, node.log);
@@ -39,80 +43,103 @@ export function promisesAreKept(committed: CommittedEntries = new CommittedEntri
     stepped(step) {
       const { before, after, message, host } = step;
       if (after.commit !== before.commit) committed.learn(step);
-      if (after.role === "leader" && (after.log !== before.log || before.role !== "leader")) {
-        leaderLogs.set(after.term, after.log);
-      }
+      const hasNewLeaderLog = after.role === "leader" && (after.log !== before.log || before.role !== "leader");
+      if (hasNewLeaderLog) leaderLogs.set(after.term, after.log);
       // Self-addressed messages bypass the network, so record them on delivery.
-      if ("from" in message && message.from === host.id) record(message);
+      if ("from" in message && message.from === host.id) promises.record(message);
     },
-    wiped: ({ id }) => void promises.delete(id),
-    audited: ({ hardState, log }, { id }) => verify(id, O.isSome(hardState) ? hardState.value : NO_PROMISES, log),
+    wiped: ({ id }) => promises.forget(id),
+    audited: ({ hardState, log }, { id }) => verify(id, O.isSome(hardState) ? hardState.value : NEVER_VOTED, log),
   };
 
-  function record(message: PeerMessage): void {
+  function verify(id: NodeId, recovered: TermAndVote, log: Log): void {
+    const promised = promises.of(id);
+    if (promised === undefined) return;
+    checkTermAndVote(id, promised, recovered);
+    const { ack } = promised;
+    const leaderLog = recovered.term === ack.term ? leaderLogs.get(ack.term) : undefined;
+    for (let index = log.first; index <= ack.index; index++) {
+      const entry = leaderEntryAt(leaderLog, index) ?? committedEntryAt(committed, index, ack.term);
+      if (entry !== null && !holds(log, entry)) reportLostEntry(id, entry, ack.term, log);
+    }
+  }
+}
+
+function checkTermAndVote(id: NodeId, { ack, vote }: NodePromises, recovered: TermAndVote): void {
+  const { term, candidate } = vote;
+  if (recovered.term < ack.term) {
+    violated(NAME, `node ${id} acknowledged entries in term ${ack.term}, but recovered with term ${recovered.term}`);
+  }
+  if (recovered.term < term) {
+    violated(NAME, `node ${id} voted in term ${term}, but recovered with term ${recovered.term}`);
+  }
+  const votedFor = O.toNullable(recovered.vote);
+  if (recovered.term === term && votedFor !== candidate) {
+    const found = votedFor === null ? "no vote" : `a vote for node ${votedFor}`;
+    violated(NAME, `node ${id} voted for node ${candidate} in term ${term}, but recovered with ${found}`);
+  }
+}
+
+/** While a node is in the term of its acknowledgement, it must keep every acknowledged entry of that term's leader. */
+function leaderEntryAt(leaderLog: Log | undefined, index: number): Entry | null {
+  if (leaderLog === undefined) return null;
+  return index >= leaderLog.first && index <= leaderLog.last.index ? leaderLog.at(index) : null;
+}
+
+/** In later terms, a leader may overwrite acknowledged entries, except those that were committed by `ackTerm`. */
+function committedEntryAt(committed: CommittedEntries, index: number, ackTerm: number): Entry | EntryId | null {
+  const known = committed.at(index);
+  return known !== undefined && known.term <= ackTerm ? known.entry : null;
+}
+
+function reportLostEntry(id: NodeId, entry: Entry | EntryId, ackTerm: number, log: Log): void {
+  const found = entry.index > log.last.index
+    ? `its log ends at ${position(log.last)}`
+    : `it has ${quoteEntry(log.at(entry.index))}`;
+  violated(NAME, `node ${id} acknowledged entry ${quoteEntry(entry)} in term ${ackTerm}, but after recovery ${found}`);
+}
+
+/** The latest promises of every node, taken from the messages that it sends. */
+class SentPromises {
+  readonly #byNode = new Map<NodeId, NodePromises>();
+
+  of(id: NodeId): NodePromises | undefined {
+    return this.#byNode.get(id);
+  }
+
+  forget(id: NodeId): void {
+    this.#byNode.delete(id);
+  }
+
+  record(message: PeerMessage): void {
     switch (message.type) {
       case "RequestVoteResponse":
-        if (message.granted) vote(message.from, message.term, message.to);
+        if (message.granted) this.#recordVote(message.from, message.term, message.to);
         break;
       case "RequestVote": // campaigning and leading both imply a durable vote for itself
       case "Append":
       case "Heartbeat":
-        vote(message.from, message.term, message.from);
+        this.#recordVote(message.from, message.term, message.from);
         break;
       case "AppendResponse":
-        if (O.isNone(message.hint)) acknowledge(message.from, message);
+        if (O.isNone(message.hint)) this.#recordAck(message.from, message);
         break;
       default: // other messages promise nothing
     }
   }
 
-  function promisesOf(id: NodeId): NodePromises {
-    return entryOf(promises, id, () => ({ vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } }));
-  }
-
-  function vote(id: NodeId, term: number, candidate: NodeId): void {
-    const known = promisesOf(id);
+  #recordVote(id: NodeId, term: number, candidate: NodeId): void {
+    const known = entryOf(this.#byNode, id, noPromises);
     if (term > known.vote.term) known.vote = { term, candidate };
   }
 
-  function acknowledge(id: NodeId, { index, term }: EntryId): void {
-    const known = promisesOf(id);
-    if (term > known.ack.term || (term === known.ack.term && index > known.ack.index)) known.ack = { index, term };
-  }
-
-  function verify(id: NodeId, hard: Pick<HardState, "term" | "vote">, log: Log): void {
-    const known = promises.get(id);
-    if (known === undefined) return;
-    const { ack, vote: { term, candidate } } = known;
-    if (hard.term < ack.term) {
-      violated(name, `node ${id} acknowledged entries in term ${ack.term}, but recovered with term ${hard.term}`);
-    }
-    if (hard.term < term) violated(name, `node ${id} voted in term ${term}, but recovered with term ${hard.term}`);
-    if (hard.term === term && !(O.isSome(hard.vote) && hard.vote.value === candidate)) {
-      const now = O.isSome(hard.vote) ? `a vote for node ${hard.vote.value}` : "no vote";
-      violated(name, `node ${id} voted for node ${candidate} in term ${term}, but recovered with ${now}`);
-    }
-    checkLog(id, ack, log, hard.term === ack.term ? leaderLogs.get(ack.term) : undefined);
-  }
-
-  // While the node is in the term of its acknowledgement, it must have all those entries of `leaderLog`. After that, a
-  // later leader may have overwritten them, unless they were committed.
-  function checkLog(id: NodeId, ack: EntryId, log: Log, leaderLog: Log | undefined): void {
-    for (let index = log.first; index <= ack.index; index++) {
-      const known = committed.at(index);
-      const isCommitted = known !== undefined && known.term <= ack.term;
-      const isInLeaderLog = leaderLog !== undefined && index >= leaderLog.first && index <= leaderLog.last.index;
-      const entry = isInLeaderLog ? leaderLog.at(index) : isCommitted ? known.entry : null;
-      if (entry === null || holds(log, entry)) continue;
-      const has = index > log.last.index
-        ? `its log ends at ${position(log.last)}`
-        : `it has ${quoteEntry(log.at(index))}`;
-      violated(
-        name,
-        `node ${id} acknowledged entry ${quoteEntry(entry)} in term ${ack.term}, but after recovery ${has}`,
-      );
-    }
+  #recordAck(id: NodeId, { index, term }: EntryId): void {
+    const known = entryOf(this.#byNode, id, noPromises);
+    const isLater = term > known.ack.term || (term === known.ack.term && index > known.ack.index);
+    if (isLater) known.ack = { index, term };
   }
 }
 
-const NO_PROMISES: Pick<HardState, "term" | "vote"> = { term: 0, vote: O.none };
+function noPromises(): NodePromises {
+  return { vote: { term: 0, candidate: 0 }, ack: { index: 0, term: 0 } };
+}

@@ -73,8 +73,8 @@ export function leadersCountTheirOwnTerm(): Check {
     stepped({ before, after }) {
       if (after.commit === before.commit || after.role !== "leader") return;
       const { id, term, commit, log } = after;
-      if (log.termAt(commit) !== term) {
-        const entryTerm = log.termAt(commit);
+      const entryTerm = log.termAt(commit);
+      if (entryTerm !== term) {
         violated(
           name,
           `node ${id}, the leader of term ${term}, committed entry ${commit}/${entryTerm} by counting replicas`,
@@ -94,9 +94,8 @@ export function oneChangeAtATime(): Check {
       // Only an election or a newly appended change can increase the count.
       if (before.role === "leader" && !after.log.entriesSince(before.log).some(isConfChange)) return;
       const { applied, id, log } = after;
-      const pending = changesIn(log, Math.max(applied, log.snapshot.index) + 1, log.lastIndex).map((one) =>
-        quoteEntry(one)
-      );
+      const firstUnapplied = Math.max(applied, log.snapshot.index) + 1;
+      const pending = changesIn(log, firstUnapplied, log.lastIndex).map((change) => quoteEntry(change));
       if (pending.length > 1) violated(name, `leader ${id} has several unapplied changes: ${pending.join(" and ")}`);
     },
   };
@@ -109,6 +108,7 @@ export function matchesOnlyGrow(): Check {
     name,
     stepped({ host, before, after }) {
       if (before.role !== "leader" || after.role !== "leader" || before.own.progress === after.own.progress) return;
+      // Progress is indexed by position in the configuration, and each term starts it anew.
       if (before.term !== after.term || before.configuration !== after.configuration) return;
       after.own.progress.forEach(({ match }, i) => {
         const known = before.own.progress[i].match;

@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { positionOf } from "../../../core/configuration.ts";
 import type { NodeId } from "../../../core/entry.ts";
 import type { AppendResponse, RequestVoteResponse } from "../../../core/message.ts";
-import type { Leader } from "../../../core/node.ts";
+import type { Leader, Node } from "../../../core/node.ts";
 import { type Check, type Stepped, violated } from "./check.ts";
 
 /** A node is elected only by the votes of a majority (§5.2); in a joint configuration, of both majorities (§6). */
@@ -34,62 +34,76 @@ export function electionsHaveMajorities(): Check {
   }
 }
 
+const COMMIT_MAJORITY = "A commit has a majority of acknowledgements";
+
 /**
  * A leader commits an entry only after a majority has acknowledged it in the leader's term (§5.3); in a joint
  * configuration, both majorities (§6). Followers never commit ahead of a leader.
  */
 export function commitsHaveMajorities(): Check {
-  const name = "A commit has a majority of acknowledgements";
-  const acknowledged = new Map<number, Map<NodeId, number>>();
-  let highest = 0;
+  const acks = new SentAcks();
+  let highestCommit = 0;
   return {
-    name,
+    name: COMMIT_MAJORITY,
     started(_host, { commit }) {
-      highest = Math.max(highest, commit);
+      highestCommit = Math.max(highestCommit, commit);
     },
     released(message) {
-      if (message.type === "AppendResponse") record(message);
+      if (message.type === "AppendResponse") acks.record(message);
     },
     stepped(step) {
       const { before, after, message } = step;
       if (message.type === "AppendResponse") {
-        if (isSelfAddressed(step)) record(message);
-        checkMatch(step, message.from);
+        if (isSelfAddressed(step)) acks.record(message);
+        checkMatch(step, message.from, acks);
       }
       if (after.commit === before.commit) return;
-      if (after.role === "leader") verify(after);
-      else if (after.commit > highest) {
-        violated(name, `node ${after.id} committed index ${after.commit} before any leader did`);
-      }
-      highest = Math.max(highest, after.commit);
+      checkCommit(after, acks, highestCommit);
+      highestCommit = Math.max(highestCommit, after.commit);
     },
   };
+}
 
-  function record({ from, term, index, hint }: AppendResponse): void {
-    if (O.isSome(hint)) return;
-    const indexes = entryOf(acknowledged, term, () => new Map());
-    if (index > (indexes.get(from) ?? 0)) indexes.set(from, index);
+/** The highest index that each node has acknowledged in each term. */
+class SentAcks {
+  readonly #byTerm = new Map<number, Map<NodeId, number>>();
+
+  highest(term: number, id: NodeId): number {
+    return this.#byTerm.get(term)?.get(id) ?? 0;
   }
 
-  function checkMatch({ before, after }: Stepped, peer: NodeId): void {
-    if (before.role !== "leader" || after.role !== "leader") return;
-    const position = positionOf(after.configuration, peer);
-    if (position < 0 || before.own.progress.length <= position) return;
-    const { match } = after.own.progress[position];
-    const acked = acknowledged.get(after.term)?.get(peer) ?? 0;
-    if (match <= before.own.progress[position].match || match <= acked) return;
-    violated(
-      name,
-      `leader ${after.id} has match index ${match} for node ${peer}, which acknowledged only ${acked} in term ${after.term}`,
-    );
+  record({ from, term, index, hint }: AppendResponse): void {
+    const isRejection = O.isSome(hint);
+    if (isRejection || index <= this.highest(term, from)) return;
+    entryOf(this.#byTerm, term, () => new Map()).set(from, index);
   }
+}
 
-  function verify(leader: Leader): void {
-    const { id, term, commit } = leader;
-    const indexes = acknowledged.get(term);
-    const missing = describeMissingMajority(leader, (peer) => (indexes?.get(peer) ?? 0) >= commit);
-    if (missing !== null) violated(name, `leader ${id} committed index ${commit} in term ${term} without ${missing}`);
+/** A leader must not raise the match index of `peer` beyond the index that `peer` has acknowledged. */
+function checkMatch({ before, after }: Stepped, peer: NodeId, acks: SentAcks): void {
+  if (before.role !== "leader" || after.role !== "leader") return;
+  const position = positionOf(after.configuration, peer);
+  const hasProgress = position >= 0 && position < before.own.progress.length;
+  if (!hasProgress) return;
+  const { match } = after.own.progress[position];
+  const acked = acks.highest(after.term, peer);
+  if (match <= before.own.progress[position].match || match <= acked) return;
+  violated(
+    COMMIT_MAJORITY,
+    `leader ${after.id} has match index ${match} for node ${peer}, which acknowledged only ${acked} in term ${after.term}`,
+  );
+}
+
+/** Checks a node's new commit index. `highestCommit` is the highest one of any node before this step. */
+function checkCommit(node: Node, acks: SentAcks, highestCommit: number): void {
+  const { id, term, commit } = node;
+  if (node.role !== "leader") {
+    if (commit > highestCommit) violated(COMMIT_MAJORITY, `node ${id} committed index ${commit} before any leader did`);
+    return;
   }
+  const missing = describeMissingMajority(node, (peer) => acks.highest(term, peer) >= commit);
+  if (missing === null) return;
+  violated(COMMIT_MAJORITY, `leader ${id} committed index ${commit} in term ${term} without ${missing}`);
 }
 
 // Self-addressed messages bypass the network, so they are recorded on delivery.

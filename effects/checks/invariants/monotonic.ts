@@ -1,7 +1,7 @@
 // Monotonicity invariants: terms, indexes and committed entries never regress.
 import type { Entry, EntryId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
-import { type Check, type HostView, violated } from "./check.ts";
+import { type Check, type HostView, type Stepped, violated } from "./check.ts";
 import { type Commits, CommittedEntries, type CommitTracker } from "./committed.ts";
 import { entriesMatch, position, quoteEntry } from "../entries.ts";
 
@@ -14,13 +14,13 @@ export function nothingGoesBack(): Check {
   return {
     name,
     stepped({ host, before, after }) {
-      if (after.term < before.term) back(host, "term", before.term, after.term);
-      if (after.commit < before.commit) back(host, "commit index", before.commit, after.commit);
-      if (after.applied < before.applied) back(host, "applied index", before.applied, after.applied);
+      if (after.term < before.term) reportDecrease(host, "term", before.term, after.term);
+      if (after.commit < before.commit) reportDecrease(host, "commit index", before.commit, after.commit);
+      if (after.applied < before.applied) reportDecrease(host, "applied index", before.applied, after.applied);
     },
   };
 
-  function back({ id }: HostView, what: string, from: number, to: number): void {
+  function reportDecrease({ id }: HostView, what: string, from: number, to: number): void {
     violated(name, `the ${what} of node ${id} decreased from ${from} to ${to}`);
   }
 }
@@ -55,36 +55,40 @@ export function committedStaysIn(committed: CommitTracker): Check {
     name: COMMITTED_STAYS,
     started(host, node) {
       committed.learnStart(node);
-      verify(host, node.log, node.log.first, node.commit);
+      checkRange(host, node.log, node.log.first, node.commit, committed);
     },
     stepped(step) {
       const { host, before, after } = step;
-      const { log, commit } = after;
-      if (commit !== before.commit) {
+      if (after.commit !== before.commit) {
         committed.learn(step);
-        verify(host, log, Math.max(before.commit + 1, log.first), commit);
+        checkRange(host, after.log, Math.max(before.commit + 1, after.log.first), after.commit, committed);
       }
-      if (log === before.log) return;
-      if (log.last.index < commit) reportMismatch(host, log.last.index + 1, "nothing", committed);
-      for (const entry of log.entriesSince(before.log)) {
-        if (entry.index <= commit) assertMatchesCommitted(host, entry, committed);
-      }
-      if (log.snapshot !== before.log.snapshot) checkSnapshot(host, log);
+      if (after.log !== before.log) checkLogChange(step, committed);
     },
   };
+}
 
-  function verify(host: HostView, log: Log, from: number, to: number): void {
-    for (let index = from; index <= to; index++) {
-      if (index > log.last.index) reportMismatch(host, index, "nothing", committed);
-      assertMatchesCommitted(host, log.at(index), committed);
-    }
+/** Asserts that `log` has the committed entries at the indexes `first` to `last`. */
+function checkRange(host: HostView, log: Log, first: number, last: number, committed: Commits): void {
+  for (let index = first; index <= last; index++) {
+    if (index > log.last.index) reportMismatch(host, index, "nothing", committed);
+    assertMatchesCommitted(host, log.at(index), committed);
   }
+}
 
-  function checkSnapshot(host: HostView, { snapshot }: Log): void {
-    const known = committed.at(snapshot.index);
-    if (known !== undefined && known.entry.term !== snapshot.term) {
-      reportMismatch(host, snapshot.index, `a snapshot of ${position(snapshot)}`, committed);
-    }
+/** Asserts that a step has not removed or replaced a committed entry by truncating, appending or compacting. */
+function checkLogChange({ host, before, after: { commit, log } }: Stepped, committed: Commits): void {
+  if (log.last.index < commit) reportMismatch(host, log.last.index + 1, "nothing", committed);
+  for (const entry of log.entriesSince(before.log)) {
+    if (entry.index <= commit) assertMatchesCommitted(host, entry, committed);
+  }
+  if (log.snapshot !== before.log.snapshot) checkSnapshot(host, log, committed);
+}
+
+function checkSnapshot(host: HostView, { snapshot }: Log, committed: Commits): void {
+  const known = committed.at(snapshot.index);
+  if (known !== undefined && known.entry.term !== snapshot.term) {
+    reportMismatch(host, snapshot.index, `a snapshot of ${position(snapshot)}`, committed);
   }
 }
 

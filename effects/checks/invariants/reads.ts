@@ -9,7 +9,7 @@
 import { isSingleton } from "../../../core/configuration.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { checksEveryRead } from "../../../core/etcd_quirks.ts";
-import type { ReadIndex } from "../../../core/message.ts";
+import type { Effect } from "../../../core/outbox.ts";
 import type { Node } from "../../../core/node.ts";
 import { type Check, type HostView, type Stepped, violated } from "./check.ts";
 import { CommittedEntries } from "./committed.ts";
@@ -25,6 +25,15 @@ export interface ReadOptions {
   readonly committed?: CommittedEntries;
 }
 
+/** The floor of each requested read, which is the lowest index at which it may be served, by the read's key. */
+type Floors = Map<string, number>;
+
+interface ServedRead {
+  /** A local read is identified by its ticket, and a forwarded read by its context. */
+  readonly key: string;
+  readonly index: number;
+}
+
 /** The name of {@linkcode readsAreLinearizable}. */
 export const LINEARIZABLE_READS = "Reads are linearizable";
 
@@ -32,44 +41,51 @@ export const LINEARIZABLE_READS = "Reads are linearizable";
 export function readsAreLinearizable(
   { loneVoters = false, committed = new CommittedEntries() }: ReadOptions = {},
 ): Check {
-  const name = LINEARIZABLE_READS;
-  /** For each pending read, the lowest index at which it may be served. */
-  const floors = new Map<string, number>();
+  const floors: Floors = new Map();
   return {
-    name,
+    name: LINEARIZABLE_READS,
     started: (_host, node) => committed.learnStart(node),
     stepped(step) {
-      const { host, message, outbox } = step;
-      if (message.type === "ReadIndex") recordRequest(step, message);
-      if (message.type === "LeaseRead" || message.type === "WitnessedRead") {
-        floors.set(ticketKey(host, message.ticket), step.before.commit);
-      }
+      recordRequest(floors, step, committed.highest);
       committed.learn(step);
-      for (let i = 0; i < outbox.length; i++) {
-        const effect = outbox[i];
-        if (effect.type === "ReadReady") verify(step.after, ticketKey(host, effect.ticket), effect.index);
-        else if (effect.type === "ForwardedReadReady") verify(step.after, contextKey(effect.context), effect.index);
-        else if (effect.type === "Send" && effect.message.type === "ReadIndexResponse") {
-          verify(step.after, contextKey(effect.message.context), effect.message.index);
-        }
+      for (let i = 0; i < step.outbox.length; i++) {
+        const served = servedReadIn(step.outbox[i], step.host);
+        if (served === null) continue;
+        if (!loneVoters && mayServeStaleReads(step.after)) floors.set(served.key, 0);
+        checkServedRead(step.after.id, served, floors, committed.highest);
       }
     },
   };
+}
 
-  function recordRequest({ host, before }: Stepped, { ticket, context }: ReadIndex): void {
-    const floor = before.options.readOnlyOption === "safe" ? committed.highest : before.commit;
-    floors.set(ticketKey(host, ticket), floor);
-    floors.set(contextKey(context), floor);
+/** If the step requests a read, records the read's floor. `highestCommit` is that of all nodes before the step. */
+function recordRequest(floors: Floors, { host, before, message }: Stepped, highestCommit: number): void {
+  if (message.type === "ReadIndex") {
+    const floor = before.options.readOnlyOption === "safe" ? highestCommit : before.commit;
+    floors.set(ticketKey(host, message.ticket), floor);
+    floors.set(contextKey(message.context), floor);
+  } else if (message.type === "LeaseRead" || message.type === "WitnessedRead") {
+    floors.set(ticketKey(host, message.ticket), before.commit);
   }
+}
 
-  function verify(node: Node, read: string, index: number): void {
-    const wasUnchecked = node.role === "leader" && isSingleton(node.configuration) && !checksEveryRead(node.options);
-    if (wasUnchecked && !loneVoters) floors.set(read, 0);
-    const floor = floors.get(read);
-    if (floor === undefined) return violated(name, `node ${node.id} served a read that was never requested: ${read}`);
-    assertFreshRead(node.id, index, floor);
-    if (index > committed.highest) violated(name, `node ${node.id} served a read at uncommitted index ${index}`);
-  }
+function servedReadIn(effect: Effect, host: HostView): ServedRead | null {
+  if (effect.type === "ReadReady") return { key: ticketKey(host, effect.ticket), index: effect.index };
+  if (effect.type === "ForwardedReadReady") return { key: contextKey(effect.context), index: effect.index };
+  if (effect.type !== "Send" || effect.message.type !== "ReadIndexResponse") return null;
+  return { key: contextKey(effect.message.context), index: effect.message.index };
+}
+
+/** Whether the node is a single voter that behaves as in release 0.16.0 or older. See {@linkcode ReadOptions}. */
+function mayServeStaleReads(node: Node): boolean {
+  return node.role === "leader" && isSingleton(node.configuration) && !checksEveryRead(node.options);
+}
+
+function checkServedRead(id: NodeId, { key, index }: ServedRead, floors: Floors, highestCommit: number): void {
+  const floor = floors.get(key);
+  if (floor === undefined) violated(LINEARIZABLE_READS, `node ${id} served a read that was never requested: ${key}`);
+  assertFreshRead(id, index, floor);
+  if (index > highestCommit) violated(LINEARIZABLE_READS, `node ${id} served a read at uncommitted index ${index}`);
 }
 
 /** Asserts that a read index is at least `floor`, the commit index when the read was requested. */

@@ -1,7 +1,7 @@
 // Checks the entries and snapshots that nodes pass to their state machines (§5.3, §5.4.3).
 import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import { type Check, type HostView, violated } from "./check.ts";
+import { type Check, violated } from "./check.ts";
 import { isSameEntry, position, quoteEntry } from "../entries.ts";
 
 /**
@@ -9,59 +9,66 @@ import { isSameEntry, position, quoteEntry } from "../entries.ts";
  * histories; each one gets its entries in order, without a gap, and none twice.
  */
 export function stateMachineSafety(): Check {
-  const name = "State Machine Safety";
-  const applied = new Map<number, Entry>();
-  const lastApplied = new Map<NodeId, number>();
+  const machines = new StateMachines();
   return {
-    name,
+    name: NAME,
     started(host, node, outbox) {
-      lastApplied.set(host.id, node.applied);
-      verify(host, outbox);
+      machines.start(host.id, node.applied);
+      machines.execute(host.id, outbox);
     },
-    stepped: ({ host, outbox }) => verify(host, outbox),
+    stepped: ({ host, outbox }) => machines.execute(host.id, outbox),
   };
+}
 
-  function verify(host: HostView, outbox: Outbox): void {
+const NAME = "State Machine Safety";
+
+/** What the state machines of all nodes have applied. Its methods throw a `Violation` for an effect that conflicts. */
+class StateMachines {
+  /** The first entry that any node applied at each index. */
+  readonly #entries = new Map<number, Entry>();
+  readonly #lastApplied = new Map<NodeId, number>();
+
+  start(id: NodeId, applied: number): void {
+    this.#lastApplied.set(id, applied);
+  }
+
+  execute(id: NodeId, outbox: Outbox): void {
     for (let i = 0; i < outbox.length; i++) {
       const effect = outbox[i];
-      if (effect.type === "Apply") checkApply(host, effect.entries);
-      else if (effect.type === "RestoreSnapshot") restore(host, effect.snapshot);
+      if (effect.type === "Apply") this.#apply(id, effect.entries);
+      else if (effect.type === "RestoreSnapshot") this.#restore(id, effect.snapshot);
     }
   }
 
-  function checkApply(host: HostView, entries: readonly Entry[]): void {
-    if (entries.length === 0) violated(name, `node ${host.id} emitted an Apply without entries`);
-    let last = lastApplied.get(host.id);
+  #apply(id: NodeId, entries: readonly Entry[]): void {
+    if (entries.length === 0) violated(NAME, `node ${id} emitted an Apply without entries`);
+    let last = this.#lastApplied.get(id);
     for (const entry of entries) {
       if (last !== undefined && entry.index !== last + 1) {
-        violated(name, `node ${host.id} applied index ${entry.index}, expected ${last + 1}`);
+        violated(NAME, `node ${id} applied index ${entry.index}, expected ${last + 1}`);
       }
+      this.#compareWithOtherNodes(id, entry);
       last = entry.index;
-      const first = applied.get(entry.index);
-      if (first === undefined) applied.set(entry.index, entry);
-      else if (!isSameEntry(first, entry)) {
-        violated(
-          name,
-          `node ${host.id} applied ${quoteEntry(entry)}, but another node applied ${quoteEntry(first)}`,
-        );
-      }
     }
-    if (last !== undefined) lastApplied.set(host.id, last);
+    if (last !== undefined) this.#lastApplied.set(id, last);
   }
 
-  function restore(host: HostView, { index, term }: EntryId): void {
-    const last = lastApplied.get(host.id) ?? 0;
-    if (index <= last) {
-      violated(name, `node ${host.id} restored a snapshot at index ${index} after applying index ${last}`);
+  #compareWithOtherNodes(id: NodeId, entry: Entry): void {
+    const first = this.#entries.get(entry.index);
+    if (first === undefined) this.#entries.set(entry.index, entry);
+    else if (!isSameEntry(first, entry)) {
+      violated(NAME, `node ${id} applied ${quoteEntry(entry)}, but another node applied ${quoteEntry(first)}`);
     }
-    const first = applied.get(index);
+  }
+
+  #restore(id: NodeId, { index, term }: EntryId): void {
+    const last = this.#lastApplied.get(id) ?? 0;
+    if (index <= last) violated(NAME, `node ${id} restored a snapshot at index ${index} after applying index ${last}`);
+    const first = this.#entries.get(index);
     if (first !== undefined && first.term !== term) {
       const snapshot = position({ index, term });
-      violated(
-        name,
-        `node ${host.id} restored a snapshot at ${snapshot}, but another node applied ${quoteEntry(first)}`,
-      );
+      violated(NAME, `node ${id} restored a snapshot at ${snapshot}, but another node applied ${quoteEntry(first)}`);
     }
-    lastApplied.set(host.id, index);
+    this.#lastApplied.set(id, index);
   }
 }

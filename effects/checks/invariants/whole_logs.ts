@@ -1,5 +1,5 @@
 // Checks that compare whole logs entry by entry, for runs with short logs. The other checks trust `entriesSince`.
-import type { NodeId } from "../../../core/entry.ts";
+import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Log } from "../../../core/log.ts";
 import { type Check, violated } from "./check.ts";
 import { isSameEntry, position, quoteEntry } from "../entries.ts";
@@ -11,43 +11,59 @@ export const WHOLE_LOGS_MATCH = "Whole logs match";
 
 export function assertLogsMatch(id: NodeId, log: Log, otherId: NodeId, other: Log): void {
   const index = firstMismatch(log, other);
-  if (index === 0) return;
+  if (index === 0) return; // the logs match
   const entries = `${quoteEntry(log.at(index))} and ${quoteEntry(other.at(index))}`;
   violated(WHOLE_LOGS_MATCH, `the logs of nodes ${id} and ${otherId} match at a later index, but have ${entries}`);
 }
 
 /** A log changes only at the indexes that it reports as written. */
 export function logWritesAreReported(): Check {
-  const name = "A log says what was written";
   return {
-    name,
+    name: REPORTED_WRITES,
     stepped({ host, before, after }) {
-      const { log } = after;
-      if (before.log === log) return;
-      const written = log.entriesSince(before.log);
-      const last = log.last;
-      const end = written.at(-1) ?? (log.length > 0 ? before.log.last : log.snapshot);
-      if (end.index !== last.index || end.term !== last.term) {
-        violated(
-          name,
-          `the log of node ${host.id} ends at ${position(last)}, but its last reported write ends at ${position(end)}`,
-        );
-      }
-
-      // The entries before the first reported write must be unchanged.
-      const kept = Math.min(before.log.last.index, written.length > 0 ? written[0].index - 1 : last.index);
-      for (let index = Math.max(log.first, before.log.first); index <= kept; index++) {
-        if (isSameEntry(before.log.at(index), log.at(index))) continue;
-        violated(name, `node ${host.id} replaced ${quoteEntry(before.log.at(index))} without reporting the write`);
-      }
-
-      for (const entry of written) {
-        if (log.at(entry.index) !== entry) {
-          violated(name, `node ${host.id} reported writing ${quoteEntry(entry)}, but lacks it`);
-        }
-      }
+      if (before.log === after.log) return;
+      const change = { id: host.id, before: before.log, after: after.log, written: after.log.entriesSince(before.log) };
+      assertEndsAtLastWrite(change);
+      assertEarlierEntriesUnchanged(change);
+      assertHasWrittenEntries(change);
     },
   };
+}
+
+const REPORTED_WRITES = "A log says what was written";
+
+/** A node's log before and after a step, and the entries that the new log reports as written. */
+interface LogChange {
+  readonly id: NodeId;
+  readonly before: Log;
+  readonly after: Log;
+  readonly written: readonly Entry[];
+}
+
+function assertEndsAtLastWrite({ id, before, after, written }: LogChange): void {
+  // Without a write, the log ends where it did, unless a snapshot has replaced all of its entries.
+  const expected = written.at(-1) ?? (after.length > 0 ? before.last : after.snapshot);
+  const { last } = after;
+  if (expected.index === last.index && expected.term === last.term) return;
+  violated(
+    REPORTED_WRITES,
+    `the log of node ${id} ends at ${position(last)}, but its last reported write ends at ${position(expected)}`,
+  );
+}
+
+function assertEarlierEntriesUnchanged({ id, before, after, written }: LogChange): void {
+  const lastKept = Math.min(before.last.index, written.length > 0 ? written[0].index - 1 : after.last.index);
+  for (let index = Math.max(after.first, before.first); index <= lastKept; index++) {
+    if (isSameEntry(before.at(index), after.at(index))) continue;
+    violated(REPORTED_WRITES, `node ${id} replaced ${quoteEntry(before.at(index))} without reporting the write`);
+  }
+}
+
+function assertHasWrittenEntries({ id, after, written }: LogChange): void {
+  const missing = written.find((entry) => after.at(entry.index) !== entry);
+  if (missing !== undefined) {
+    violated(REPORTED_WRITES, `node ${id} reported writing ${quoteEntry(missing)}, but lacks it`);
+  }
 }
 
 /** A node never overwrites entries up to its own commit index. This is the stateless part of `committedStays`. */
@@ -56,10 +72,15 @@ export function ownCommitsAreImmutable(): Check {
     name: COMMITTED_STAYS,
     stepped({ host, before, after }) {
       if (before.log === after.log) return;
-      const replaced = firstReplaced(before.log, after.log);
-      const lost = after.log.last.index < before.commit ? after.log.last.index + 1 : 0;
-      const index = replaced > 0 && replaced <= before.commit ? replaced : lost;
-      if (index > 0) violated(COMMITTED_STAYS, `node ${host.id} replaced or removed its committed entry ${index}`);
+      const index = firstLostCommit(before.log, after.log, before.commit);
+      if (index !== null) violated(COMMITTED_STAYS, `node ${host.id} replaced or removed its committed entry ${index}`);
     },
   };
+}
+
+/** The first index up to `commit` whose entry `after` has replaced or removed, or null if there is none. */
+function firstLostCommit(before: Log, after: Log, commit: number): number | null {
+  const replaced = firstReplaced(before, after); // 0 if no entry was replaced
+  if (replaced > 0 && replaced <= commit) return replaced;
+  return after.last.index < commit ? after.last.index + 1 : null;
 }

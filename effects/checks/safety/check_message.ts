@@ -14,7 +14,8 @@ import { checkCommit } from "./commits.ts";
 import { describeViolation } from "./describe_violation.ts";
 import { checkGrantedVote, checkLeader, checkVoteRequest } from "./elections.ts";
 import { type CheckResult, type Evidence, lastOwnTerm } from "./evidence.ts";
-import { checkAck, checkAppend, recordSnapshot } from "./replication.ts";
+import { checkAppend, recordSnapshot } from "./replication.ts";
+import { checkAck } from "./acknowledgements.ts";
 import type { SafetyViolation } from "./rules.ts";
 import { type FoundViolation, withProof } from "./violation.ts";
 

@@ -1,15 +1,13 @@
-// The safety rules for appends and acknowledgements (§5.3): two entries with the same index and term are equal and have
-// the same predecessor, and a node acknowledges only entries that have reached it.
+// The safety rules for appends (§5.3): an append lists its entries in order, and two entries with the same index and
+// term are equal and have the same predecessor. `acknowledgements.ts` checks the responses.
 //
 // Each `check…` function takes the `Evidence` so far and one delivered message. It returns the updated evidence, and
 // the violations that the message proves. The `record…` and `credit…` functions only update the evidence.
 import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
-import type { Append, AppendResponse, Header } from "../../../core/message.ts";
+import type { Append, Header } from "../../../core/message.ts";
 import { entryFacts, withEntryFacts } from "./entry_table.ts";
 import {
-  answeredRequest,
   type CheckResult,
-  creditedTerms,
   digestOf,
   type Evidence,
   linkFacts,
@@ -21,34 +19,45 @@ import {
   withRequest,
 } from "./evidence.ts";
 import { insert, lookup } from "./int_map.ts";
-import { leaderEntry } from "./leader_logs.ts";
 import { type FoundViolation, violation } from "./violation.ts";
 
+/** Checks an append, and reports at most one violation. */
 export function checkAppend(before: Evidence, message: Append): CheckResult {
-  const { entries, from, prev, term, to } = message;
   let evidence = recordRequest(before, message);
   let violations = checkEntryOrder(message, evidence.line);
-  let last = prev;
-  for (const entry of entries) {
+  let previous = message.prev;
+  for (const entry of message.entries) {
     // Term 0 marks a placeholder entry, or a format that does not log the terms of entries.
     if (entry.term === 0 || entry.index === 0) continue;
-    const isPreviousKnown = entry.index === last.index + 1 && (last.term > 0 || last.index === 0);
-    const [after, found] = checkEntry(evidence, entry, isPreviousKnown ? last.term : null, message);
+    const [after, found] = checkEntry(evidence, entry, termBefore(entry, previous), message);
     evidence = after;
-    last = entry;
+    previous = entry;
     if (violations.length === 0) violations = found;
   }
-
-  if (prev.index < nodeFacts(evidence, to, term).minPrevIndex) {
-    evidence = updateNode(evidence, to, term, { minPrevIndex: prev.index });
-  }
+  evidence = recordPrevIndex(evidence, message);
   // An empty append proves less: some implementations take its previous index from the follower's hint.
-  if (last === prev) return [evidence, violations];
-  if (last.index > termFacts(evidence, term).lastIndex) {
-    evidence = updateTerm(evidence, term, { lastIndex: last.index });
-  }
+  const isEmpty = previous === message.prev;
+  return [isEmpty ? evidence : recordLeaderEntry(evidence, message, previous), violations];
+}
+
+/** The term of the entry before `entry`, or null if `previous` is not that entry or its term was not logged. */
+function termBefore(entry: EntryId, previous: EntryId): number | null {
+  const hasTerm = previous.term > 0 || previous.index === 0;
+  return entry.index === previous.index + 1 && hasTerm ? previous.term : null;
+}
+
+/** Records that the append may have overwritten its receiver's log after `prev`. */
+function recordPrevIndex(evidence: Evidence, { prev, term, to }: Append): Evidence {
+  if (prev.index >= nodeFacts(evidence, to, term).minPrevIndex) return evidence;
+  return updateNode(evidence, to, term, { minPrevIndex: prev.index });
+}
+
+/** Records that the leader's log reaches `last`, and that the leader has stored it, unless a restart may have lost it. */
+function recordLeaderEntry(before: Evidence, { from, term }: Append, last: EntryId): Evidence {
+  const isLonger = last.index > termFacts(before, term).lastIndex;
+  const evidence = isLonger ? updateTerm(before, term, { lastIndex: last.index }) : before;
   const isDurable = evidence.trustsAppends && !evidence.assumptions.restarted.includes(from);
-  return [isDurable ? recordHeld(evidence, from, term, last) : evidence, violations];
+  return isDurable ? recordHeld(evidence, from, term, last) : evidence;
 }
 
 /** Indexes that jump ahead prove nothing, because the line may have lost an entry. */
@@ -82,6 +91,7 @@ function checkEntry(
   }
 
   if (known.receivers.includes(receiver)) return [evidence, violations];
+  // The first entry of a term reveals the term's `base`, the entry after which its leader began to append.
   const startsTerm = known.receivers.length === 0 && previousTerm !== null && previousTerm < term;
   const after = updateTerm(evidence, term, {
     entries: withEntryFacts(entries, index, { ...known, receivers: known.receivers.concat(receiver) }),
@@ -113,62 +123,8 @@ function recordRequest(evidence: Evidence, { from, term, to }: Header): Evidence
   return updateLink(evidence, from, to, { appends: withRequest(appends, { term, line: evidence.line }) });
 }
 
-function recordHeld(evidence: Evidence, node: NodeId, term: number, entry: EntryId): Evidence {
+/** Records that the log of `node` contained `entry` during `term`. */
+export function recordHeld(evidence: Evidence, node: NodeId, term: number, entry: EntryId): Evidence {
   if (entry.index <= (nodeFacts(evidence, node, term).held?.index ?? 0)) return evidence;
   return updateNode(evidence, node, term, { held: { index: entry.index, term: entry.term, line: evidence.line } });
-}
-
-/** Records that the leader of `term` may count `follower` as a replica up to `index`. */
-export function creditAck(evidence: Evidence, follower: NodeId, term: number, index: number): Evidence {
-  const { acks } = termFacts(evidence, term);
-  if (index <= (lookup(acks, follower)?.index ?? 0)) return evidence;
-  return updateTerm(evidence, term, { acks: insert(acks, follower, { index, line: evidence.line }) });
-}
-
-/** Checks an append response that reports success. */
-export function checkAck(before: Evidence, { from, index, term, to }: AppendResponse): CheckResult {
-  if (!before.assumptions.complete || index === 0) return [before, []];
-
-  // The response helps its receiver in every term that it could answer. It binds its sender only if that is certain.
-  const { appends } = linkFacts(before, to, from);
-  const evidence = creditedTerms(before, appends, term)
-    .filter((term) => nodeFacts(before, to, term).hasLed)
-    .reduce((evidence, term) => creditAck(evidence, from, term, index), before);
-  const request = answeredRequest(evidence, appends, term);
-  if (request === undefined) return [evidence, []];
-  const { lastIndex, leader } = termFacts(evidence, request.term);
-  const acked = leader?.node === to ? leaderEntry(evidence, request.term, Math.min(index, lastIndex)) : null;
-  if (acked === null) return [evidence, []];
-
-  const [after, missing] = findUnreceived(evidence, from, acked);
-  if (missing === null) return [recordHeld(after, from, request.term, acked), []];
-  const sent = entryFacts(termFacts(evidence, missing.term).entries, missing.index);
-  const facts = { kind: "false-ack", node: from, term: request.term, leader: to, index, missing } as const;
-  const proof = [
-    { line: sent?.line ?? 0, note: "the entry is sent to another node" },
-    { line: request.line, note: `the leader's latest append to node ${from}` },
-  ];
-  return [after, [violation(evidence.line, facts, proof)]];
-}
-
-/** Finds an entry up to `last` that `node` neither received nor wrote. Each entry is examined once per node. */
-function findUnreceived(evidence: Evidence, node: NodeId, last: EntryId): readonly [Evidence, EntryId | null] {
-  const snapshotIndex = lookup(evidence.snapshots, node) ?? 0;
-  // Walks backwards through the leader's log, one term at a time.
-  for (let end: EntryId | null = last; end !== null && end.term > 0;) {
-    const term: number = end.term;
-    const { base, entries, hasTwoLeaders, leader } = termFacts(evidence, term);
-    if (hasTwoLeaders) break;
-    const { hasLed, verified, votesFrom } = nodeFacts(evidence, node, term);
-    // A leader whose appends were all lost is visible only through the votes that it received.
-    const mayHaveWrittenThem = hasLed || (leader === null && votesFrom.length > 0);
-    if (mayHaveWrittenThem || end.index <= verified) break;
-    evidence = updateNode(evidence, node, term, { verified: end.index });
-    const checked = Math.max(verified, snapshotIndex, base?.index ?? end.index - 1);
-    for (let index = end.index; index > checked; index--) {
-      if (!entryFacts(entries, index)?.receivers.includes(node)) return [evidence, { index, term }];
-    }
-    end = base;
-  }
-  return [evidence, null];
 }

@@ -22,7 +22,8 @@ import { changesMembership } from "./check_message.ts";
 import { creditVote } from "./elections.ts";
 import { digestOf, type Evidence, initialEvidence, type Overwrites, updateNode, updateTerm } from "./evidence.ts";
 import type { Gap, GapKind } from "./gaps.ts";
-import { creditAck, creditEntries } from "./replication.ts";
+import { creditEntries } from "./replication.ts";
+import { creditAck } from "./acknowledgements.ts";
 
 /** Proposals only date the entries near the start of a log, so later ones need not be kept. */
 const MAX_PROPOSALS = 1_000;
