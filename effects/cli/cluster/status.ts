@@ -52,6 +52,8 @@ const NO_CLUSTER: ClusterStatus = {
   observer: 0,
 };
 
+const UNEXPECTED_RESPONSE = "unexpected response; use the node's HTTP port, with --tls or --tls-ca if it serves TLS";
+
 const HTTP_STATUS_HINTS: Readonly<Record<number, string>> = {
   401: `missing or wrong token; use --token-file or ${TOKEN_VARIABLE}`,
   403: "this host name is not allowed; see serve --allow-host",
@@ -68,22 +70,37 @@ export function status(
     if (E.isLeft(urls)) return urls;
     const token = clientToken(tokenFile, { clock: systemClock, token: tokenFromEnvironment });
     if (E.isLeft(token)) return token;
-    const failures: string[] = [];
-    let overview: ClusterStatus | undefined;
-    for (const url of urls.right) {
-      const answer = await fetchStatus(url, authorizationHeaders(token.right), tls);
-      if (E.isLeft(answer)) {
-        failures.push(`${url} (${answer.left})`);
-      } else if (overview === undefined || answer.right.members.length > 0) {
-        overview = answer.right; // a member says more than a node that has not joined yet
-      }
-      // An unavailable node may be on the minority side of a partition, so the next one is asked too.
-      if (overview !== undefined && overview.health !== "unavailable") break;
-    }
-    if (overview === undefined) return refused(`No node returned its status: ${failures.join(", ")}.`);
-    output.out(json ? JSON.stringify(overview) : statusText(overview));
-    return E.right(meetsJobRequirement({ requireJob }, overview, output) && overview.health === "healthy" ? 0 : 1);
+    const overview = await bestStatusOf(urls.right, authorizationHeaders(token.right), tls);
+    if (E.isLeft(overview)) return overview;
+    output.out(json ? JSON.stringify(overview.right) : statusText(overview.right));
+    const isHealthy = meetsJobRequirement({ requireJob }, overview.right, output) &&
+      overview.right.health === "healthy";
+    return E.right(isHealthy ? 0 : 1);
   };
+}
+
+/**
+ * Asks the nodes in turn until one reports an available cluster. A node that reports an unavailable cluster may be on
+ * the minority side of a partition, so its answer is used only if no better one follows.
+ */
+async function bestStatusOf(
+  urls: readonly string[],
+  headers: HeadersInit,
+  tls: TlsChoice,
+): Promise<Either<Problem, ClusterStatus>> {
+  const failures: string[] = [];
+  let best: ClusterStatus | undefined;
+  for (const url of urls) {
+    const answer = await fetchStatus(url, headers, tls);
+    if (E.isLeft(answer)) {
+      failures.push(`${url} (${answer.left})`);
+      continue;
+    }
+    // A member knows more than a node that has not joined yet.
+    if (best === undefined || answer.right.members.length > 0) best = answer.right;
+    if (best.health !== "unavailable") break;
+  }
+  return best === undefined ? refused(`No node returned its status: ${failures.join(", ")}.`) : E.right(best);
 }
 
 function baseUrl(node: string, tls: TlsChoice): Either<Problem, string> {
@@ -93,22 +110,27 @@ function baseUrl(node: string, tls: TlsChoice): Either<Problem, string> {
     : refused(`A node must be host:port or an HTTP(S) URL, got "${node}".`);
 }
 
+/** One node's overview, or the reason why it gave none. */
 async function fetchStatus(url: string, headers: HeadersInit, tls: TlsChoice): Promise<Either<string, ClusterStatus>> {
-  const notStatus = E.left("unexpected response; use the node's HTTP port, with --tls or --tls-ca if it serves TLS");
   try {
-    const response = await fetchFromNode(tls, `${url}/cluster`, {
-      headers,
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
-    const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);
-    const waiting = response.status === 503 ? discoveryMessageIn(body) : null;
-    if (waiting !== null) return E.right({ ...NO_CLUSTER, problems: [waiting] });
-    if (!response.ok) return E.left(HTTP_STATUS_HINTS[response.status] ?? `HTTP status ${response.status}`);
-    const value: unknown = JSON.parse(new TextDecoder().decode(O.toUndefined(body)));
-    return ClusterStatus.is(value) ? E.right(value) : notStatus;
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    return await readStatus(await fetchFromNode(tls, `${url}/cluster`, { headers, signal }));
   } catch (error) {
-    const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
-    if (error instanceof SyntaxError || /invalid HTTP/i.test(why)) return notStatus;
-    return E.left(/refused/i.test(why) ? "connection refused" : why);
+    return E.left(describeFailure(error));
   }
+}
+
+async function readStatus(response: Response): Promise<Either<string, ClusterStatus>> {
+  const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_RESPONSE_BYTES);
+  const waiting = response.status === 503 ? discoveryMessageIn(body) : null;
+  if (waiting !== null) return E.right({ ...NO_CLUSTER, problems: [waiting] });
+  if (!response.ok) return E.left(HTTP_STATUS_HINTS[response.status] ?? `HTTP status ${response.status}`);
+  const value: unknown = JSON.parse(new TextDecoder().decode(O.toUndefined(body)));
+  return ClusterStatus.is(value) ? E.right(value) : E.left(UNEXPECTED_RESPONSE);
+}
+
+function describeFailure(error: unknown): string {
+  const why = reasonOf(error instanceof Error ? error.cause ?? error : error);
+  if (error instanceof SyntaxError || /invalid HTTP/i.test(why)) return UNEXPECTED_RESPONSE;
+  return /refused/i.test(why) ? "connection refused" : why;
 }

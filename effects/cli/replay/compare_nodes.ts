@@ -1,6 +1,5 @@
-// The comparison behind `diff`. It has two sides: a cluster's recordings, and either other recordings or another reducer.
-// It pairs the recordings by node, and finds the first difference of each pair.
-import * as O from "fp-ts/lib/Option.js";
+// The comparison behind `diff`: finds the first difference in each pair from `pair_recordings.ts`, and sorts the nodes
+// by when their difference occurred.
 import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import {
@@ -11,15 +10,12 @@ import {
   type Timeline,
 } from "../../debugger/mod.ts";
 import type { OpenRecording } from "../../debugger/open/mod.ts";
-import type { Reducer, Run, SegmentRecord } from "../../recording/mod.ts";
-import { BadInput } from "../../base/input/bad_input.ts";
+import type { Reducer, Run } from "../../recording/mod.ts";
 import type { Output } from "../terminal/output.ts";
 import { type Progress, underProgressBar } from "../terminal/progress.ts";
 import { CommandInput } from "./input.ts";
 import { countingReducer, type LoadedRecording, readRuns } from "./runs.ts";
-
-/** The two recordings, or the recording and the module of the other reducer, as the user has named them. */
-export type SideNames = readonly [string, string];
+import { type NodePair, pairRecordings, pairWithReducer, type SideNames } from "./pair_recordings.ts";
 
 /** The first difference in a node's recordings. A run is identified by its first segment. */
 export interface NodeDifference {
@@ -55,80 +51,34 @@ export async function compareNodes(
   other: CommandInput | Reducer,
   output: Output,
 ): Promise<readonly NodeComparison[]> {
-  const second = other instanceof CommandInput ? other : first;
-  const reducer = other instanceof CommandInput ? null : other;
-  const left = await indexByNode(firstName, first);
-  const right = reducer === null ? await indexByNode(otherName, second) : left;
-  requireComparable([firstName, otherName], left, right);
-  const nodes = [...new Set([...left.nodes.keys(), ...right.nodes.keys()])].sort((a, b) => a - b);
-  const pairs = nodes.map((node) => ({ node, a: left.nodes.get(node), b: right.nodes.get(node) }));
-  let totalBytes = 0;
-  for (const { a, b } of pairs) {
-    if (a && b) totalBytes += 2 * a.bytes + (reducer === null ? b.bytes : 0); // as `NodeComparer` counts them
-  }
+  const names: SideNames = [firstName, otherName];
+  const pairs = other instanceof CommandInput
+    ? await pairRecordings(names, first, other)
+    : await pairWithReducer(names, first, other);
   const compared: NodeComparison[] = [];
-  const compareAll = async (bar: Progress): Promise<void> => {
+  const totalBytes = pairs.reduce((sum, { left, right }) => sum + progressBytes(left, right), 0);
+  await underProgressBar(output, totalBytes, async (bar) => {
     await bar.ready(); // comparing never yields to the event loop, so load the bar first
     const comparer = new NodeComparer(bar);
-    for (const { a, b, node } of pairs) {
-      const names = [a?.name ?? null, reducer === null ? b?.name ?? null : otherName] as const;
-      if (a && b) {
-        compared.push({ node, names, only: null, found: await comparer.compare(a, reducer ?? b), number: null });
-      } else compared.push({ node, names, only: a ? "first" : "second", found: null, number: null });
-    }
-  };
-  await underProgressBar(output, totalBytes, compareAll);
-  first.warn(second);
+    for (const pair of pairs) compared.push(await comparePair(pair, comparer));
+  });
+  first.warn(other instanceof CommandInput ? other : first);
   return compared.length === 1 ? compared : sortComparisons(compared, first);
 }
 
-function requireComparable([leftName, rightName]: SideNames, left: RecordingsByNode, right: RecordingsByNode): void {
-  const [leftNode] = left.nodes.keys();
-  const [rightNode] = right.nodes.keys();
-  if (left.nodes.size === 1 && right.nodes.size === 1 && leftNode !== rightNode) {
-    throw new BadInput(`${leftName} is a recording of node ${leftNode}, and ${rightName} of node ${rightNode}.`);
-  }
-  if (left.cluster !== null && right.cluster !== null && left.cluster !== right.cluster) {
-    throw new BadInput(
-      `${leftName} belongs to cluster "${left.cluster}", but ${rightName} belongs to "${right.cluster}".`,
-    );
-  }
+async function comparePair({ node, names, left, right }: NodePair, comparer: NodeComparer): Promise<NodeComparison> {
+  if (left === undefined) return { node, names, only: "second", found: null, number: null };
+  if (right === undefined) return { node, names, only: "first", found: null, number: null };
+  return { node, names, only: null, found: await comparer.compare(left, right), number: null };
 }
 
-interface RecordingsByNode {
-  readonly cluster: string | null;
-  readonly nodes: ReadonlyMap<NodeId, OpenRecording>;
+/** The progress bar counts each byte when it is read, and the left side's bytes again when they are compared. */
+function progressBytes(left: OpenRecording | undefined, right: OpenRecording | Reducer | undefined): number {
+  if (left === undefined || right === undefined) return 0;
+  return 2 * left.bytes + (typeof right === "function" ? 0 : right.bytes);
 }
 
-async function indexByNode(path: string, { recordings }: CommandInput): Promise<RecordingsByNode> {
-  const nodes = new Map<NodeId, OpenRecording>();
-  const clusters = new Set<string>();
-  for (const recording of recordings) {
-    const { cluster, node } = await firstSegment(recording);
-    const before = nodes.get(node);
-    if (before !== undefined) {
-      throw new BadInput(
-        `${path}: ${before.name} and ${recording.name} are both recordings of node ${node}. Pass one recording per node.`,
-      );
-    }
-    nodes.set(node, recording);
-    if (O.isSome(cluster)) clusters.add(cluster.value);
-  }
-  const [cluster = null, another] = clusters;
-  if (another === undefined) return { cluster, nodes };
-  throw new BadInput(
-    `${path}: found recordings of two clusters, "${cluster}" and "${another}". Pass the recordings of one cluster.`,
-  );
-}
-
-async function firstSegment({ name, records }: OpenRecording): Promise<SegmentRecord> {
-  for await (const batch of records()) {
-    for (const { record } of batch) if (record.type === "Segment") return record;
-  }
-  throw new BadInput(`${name}: this recording has no segment record, so its node is unknown.`);
-}
-
-/** Progress counts each byte when it is read, and the first side's bytes again when they are compared. */
+/** Compares the nodes one after another, and advances one progress bar over all of them. */
 class NodeComparer {
   readonly #bar: Progress;
   #bytes = 0;
@@ -205,9 +155,12 @@ async function sortComparisons(compared: readonly NodeComparison[], first: Comma
   return [...differing, ...others];
 }
 
-/** The step's timeline number. If the first side lacks the step, a fraction that sorts just after the node's last one. */
+/** Added to a timeline number, this sorts after that step and before the next one. */
+const HALF_STEP = 0.5;
+
+/** The step's timeline number. A step that the first side lacks sorts just after the node's last step. */
 function sortKey({ difference, node, run }: NodeDifference, timeline: Timeline): number {
   const runs = runsOfNode(timeline, node).filter((candidate) => candidate.run <= run);
-  if (difference.what === "start") return runs.find((candidate) => candidate.run === run)?.first ?? 0.5;
-  return timeline.find(node, run, difference.step) ?? (runs.at(-1)?.last ?? 0) + 0.5;
+  if (difference.what === "start") return runs.find((candidate) => candidate.run === run)?.first ?? HALF_STEP;
+  return timeline.find(node, run, difference.step) ?? (runs.at(-1)?.last ?? 0) + HALF_STEP;
 }
