@@ -2,7 +2,7 @@
 // after it. `read_source.ts` reads the files, and this file turns their log entries into commands.
 import * as E from "fp-ts/lib/Either.js";
 import { fileURLToPath } from "node:url";
-import { type Bytes, isConfChange, NO_BYTES } from "../../core/entry.ts";
+import { type Bytes, type Entry, isConfChange, NO_BYTES } from "../../core/entry.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { decodeOrThrow } from "../base/options/decode.ts";
 import type { Codec } from "../machine/state_machine.ts";
@@ -16,7 +16,8 @@ import { COMMAND_CODEC } from "../embedded/mod.ts";
 import type { SessionLimits } from "../runtime/session/limits.ts";
 import { unreadable } from "./locate.ts";
 import type { NodeHistory } from "./node_history.ts";
-import { COPY_AGAIN, isFenceData, OF_REPLICATE, readSource, type Source } from "./read_source.ts";
+import { COPY_AGAIN, readSource, type Source } from "./read_source.ts";
+import { isFenceData, OF_REPLICATE } from "./built_in_machines.ts";
 
 type Settings = NonNullable<Parameters<typeof readHistory>[1]>;
 
@@ -87,46 +88,70 @@ function replay(
 ): { readonly history: NodeHistory; readonly damage: readonly string[] } {
   const system = new SystemState(firstSessionLimitsIn(log) ?? sessions);
   if (start !== null) system.restore(start.records);
-  let version = system.cluster.machineVersion ?? 0;
-  let { hasExactInitial = false } = system.cluster;
-  const snapshot = start && { index: start.index, time: system.time.now, data: start.data, ...versionField(version) };
-  const commands: NodeHistory["commands"][number][] = [];
-  const switches: NonNullable<NodeHistory["switches"]>[number][] = [];
-  const allDamage = [...damage];
-
+  const builder = new HistoryBuilder(start, system, skipEntries);
   // The entry on which `apply` has thrown usually lies beyond the stored commit index, so the whole log counts.
   for (let index = (start?.index ?? 0) + 1; index <= log.last.index; index++) {
-    const entry = log.at(index);
-    const update = updateIn(entry);
-    const change = update.machineSwitch;
-    if (change !== undefined && change.to > version) {
-      switches.push({ index, ...change });
-      version = change.to;
-    }
-    if (isConfChange(entry)) {
-      system.sessions.limits = update.sessionLimits ?? system.sessions.limits;
-      hasExactInitial ||= update.hasExactInitial === true;
-      continue;
-    }
+    const failure = builder.add(log.at(index));
+    if (failure !== null) return { history: builder.history(), damage: [...damage, failure] };
+  }
+  return { history: builder.history(), damage };
+}
 
-    const batch = new ApplyBatch({ command: RAW, reply: RAW }, system, skipEntries);
+/** Collects the commands and the switches of the machine's version from the entries after a snapshot. */
+class HistoryBuilder {
+  readonly #system: SystemState;
+  readonly #skipEntries: readonly number[] | undefined;
+  readonly #snapshot: NodeHistory["snapshot"];
+  readonly #commands: NodeHistory["commands"][number][] = [];
+  readonly #switches: NonNullable<NodeHistory["switches"]>[number][] = [];
+  /** The version of the state machine at the latest entry. */
+  #version: number;
+  /** The opposite of `NodeHistory.hasOldInitial`. */
+  #hasExactInitial: boolean;
+
+  /** `system` must have been restored from `start`. */
+  constructor(start: Source["start"], system: SystemState, skipEntries: readonly number[] | undefined) {
+    this.#system = system;
+    this.#skipEntries = skipEntries;
+    this.#version = system.cluster.machineVersion ?? 0;
+    this.#hasExactInitial = system.cluster.hasExactInitial ?? false;
+    this.#snapshot = start &&
+      { index: start.index, time: system.time.now, data: start.data, ...versionField(this.#version) };
+  }
+
+  /** Adds the next entry. Returns the reason if the entry cannot be decoded, and otherwise null. */
+  add(entry: Entry): string | null {
+    const { hasExactInitial, machineSwitch, sessionLimits } = updateIn(entry);
+    if (machineSwitch !== undefined && machineSwitch.to > this.#version) {
+      this.#switches.push({ index: entry.index, ...machineSwitch });
+      this.#version = machineSwitch.to;
+    }
+    if (!isConfChange(entry)) return this.#addCommands(entry);
+    if (sessionLimits !== undefined) this.#system.sessions.limits = sessionLimits;
+    if (hasExactInitial === true) this.#hasExactInitial = true;
+    return null;
+  }
+
+  history(): NodeHistory {
+    const switches = this.#switches.length > 0 ? { switches: this.#switches } : {};
+    const initial = this.#hasExactInitial ? {} : { hasOldInitial: true } as const;
+    return { snapshot: this.#snapshot, commands: this.#commands, ...switches, ...initial };
+  }
+
+  #addCommands(entry: Entry): string | null {
+    const batch = new ApplyBatch({ command: RAW, reply: RAW }, this.#system, this.#skipEntries);
     try {
       batch.add(entry);
     } catch (error) {
-      allDamage.push(reasonOf(error));
-      break;
+      return reasonOf(error);
     }
+    // The sessions need a reply for each command to recognize its retries. Any value serves, because none is read.
     batch.settle(batch.commands);
-    for (const data of batch.commands) commands.push({ index, time: batch.time, data, ...versionField(version) });
+    for (const data of batch.commands) {
+      this.#commands.push({ index: entry.index, time: batch.time, data, ...versionField(this.#version) });
+    }
+    return null;
   }
-
-  const history: NodeHistory = {
-    snapshot,
-    commands,
-    ...switches.length > 0 && { switches },
-    ...!hasExactInitial && { hasOldInitial: true },
-  };
-  return { history, damage: allDamage };
 }
 
 /** A machine without versions has the version 0, which a history omits. */

@@ -13,16 +13,16 @@ import type { DiskFile } from "../base/disk/disk.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { readRecords } from "../runtime/node/state/snapshot_contents.ts";
 import { Problem, reasonOf } from "../base/problem.ts";
-import { isStoreSnapshot } from "../embedded/mod.ts";
 import type { SystemRecord } from "../machine/system_record.ts";
 import { isCorruption } from "../runtime/storage/health.ts";
 import { SYNC_MARK } from "../runtime/storage/log/sync_mark.ts";
 import { sequenceOf } from "../runtime/storage/log/segment.ts";
 import { readChunks, readEnds, snapshotName } from "../runtime/storage/snapshots/snapshot_format.ts";
 import { StorageFailure } from "../runtime/storage/storage.ts";
-import { locate, OF_RAFTKV, unreadable } from "./locate.ts";
+import { locate, unreadable } from "./locate.ts";
 import { openReadOnly } from "./read_only.ts";
 import { readStoredLog, type StoredLog } from "./stored_log.ts";
+import { refuseOtherMachines } from "./built_in_machines.ts";
 
 /** A snapshot, the log that continues it, and the damage because of which they may lack entries. */
 export interface Source {
@@ -85,17 +85,23 @@ async function readDirectory(path: string): Promise<Source> {
       const file = openIfPresent(join(path, name));
       if (file !== null) snapshots.push({ path: join(path, name), at: parsed.at, file });
     }
-    const files = new Map<string, Bytes>();
-    const load = (name: string): void => {
-      const file = openIfPresent(join(path, name));
-      if (file !== null) files.set(name, contentOf(file));
-    };
-    load(SYNC_MARK);
-    fs.readdirSync(path).filter((name) => sequenceOf(name) > 0).sort().reverse().forEach(load);
-    return await chooseStart(snapshots.toSorted((a, b) => b.at.index - a.at.index), readStoredLog(files, path), path);
+    const stored = readStoredLog(readLogFiles(path), path);
+    return await chooseStart(snapshots.toSorted((a, b) => b.at.index - a.at.index), stored, path);
   } finally {
     for (const { file } of snapshots) file.close();
   }
+}
+
+/** The contents of the sync mark and of the segments, by file name, read in the order that `readDirectory` explains. */
+function readLogFiles(path: string): Map<string, Bytes> {
+  const files = new Map<string, Bytes>();
+  const load = (name: string): void => {
+    const file = openIfPresent(join(path, name));
+    if (file !== null) files.set(name, contentOf(file));
+  };
+  load(SYNC_MARK);
+  fs.readdirSync(path).filter((name) => sequenceOf(name) > 0).sort().reverse().forEach(load);
+  return files;
 }
 
 /** A running node may delete a file at any time. */
@@ -116,6 +122,7 @@ async function chooseStart(snapshots: readonly OpenSnapshot[], stored: StoredLog
   const beginsAtFirstEntry = log.snapshot.index === 0;
 
   const starts = snapshots.filter(isContinued);
+  // After the replicas have diverged, the newest snapshot has the faulty state, so an earlier start is more useful.
   const skipsNewest = stored.isSplit === true && (starts.length > 1 || beginsAtFirstEntry);
   const continued = await readFirstIntact(starts.slice(skipsNewest ? 1 : 0), damage);
   if (continued !== null) return { start: continued, log, damage };
@@ -128,11 +135,15 @@ async function chooseStart(snapshots: readonly OpenSnapshot[], stored: StoredLog
   if (alone !== null) return { start: alone, log: Log.after(), damage };
   if (beginsAtFirstEntry) return { start: null, log, damage };
 
+  throw missingSnapshotError(path, log, damage);
+}
+
+function missingSnapshotError(path: string, log: Log, damage: readonly string[]): BadInput {
   const found = `its log begins at entry ${log.first}, and no intact snapshot holds the earlier state.`;
-  if (damage.length > 0) throw new BadInput(`Cannot read a history from ${path}: ${found} ${damage[0]} ${COPY_AGAIN}`);
-  throw unreadable(
+  if (damage.length > 0) return new BadInput(`Cannot read a history from ${path}: ${found} ${damage[0]} ${COPY_AGAIN}`);
+  return unreadable(
     path,
-    `${found} The copy is incomplete, or the machine has its own database, as RaftKV does. ${OF_SQLITE}`,
+    `${found} The copy is incomplete, or the machine has its own database, as RaftKV does. ${SQLITE_ADVICE}`,
   );
 }
 
@@ -163,25 +174,4 @@ async function readStart(file: DiskFile, path: string): Promise<Start> {
   return { index: ends.right.snapshot.index, records, data: concatBytes(parts) };
 }
 
-const OF_SQLITE = "For a machine in SQLite, give checkMachine the option directory in place of history.";
-export const OF_REPLICATE = "it holds the data of replicate or runOnLeader, whose log has no commands of a machine.";
-
-/** Enough of a snapshot or a command to recognize those of the built-in machines. */
-const OPENING_BYTES = 64;
-
-function openingOf(data: Bytes): string {
-  return new TextDecoder().decode(data.subarray(0, OPENING_BYTES));
-}
-
-/** Whether a snapshot or a command belongs to the built-in machine that hands out the fences of `runOnLeader`. */
-export function isFenceData(data: Bytes): boolean {
-  return /^fence base \d+$/.test(openingOf(data));
-}
-
-/** Throws if the snapshot belongs to one of raftfold's own machines, which `checkMachine` cannot run. */
-function refuseOtherMachines(firstChunk: Bytes, path: string): void {
-  const opening = openingOf(firstChunk);
-  if (opening.startsWith("RFKV")) throw unreadable(path, OF_RAFTKV);
-  const isOfStore = isStoreSnapshot(opening) && /"store":\[\d+\]\}/.test(opening);
-  if (isOfStore || isFenceData(firstChunk)) throw unreadable(path, OF_REPLICATE);
-}
+const SQLITE_ADVICE = "For a machine in SQLite, give checkMachine the option directory in place of history.";

@@ -172,7 +172,7 @@ export const MACHINES: readonly Mutant[] = [
     description: "A history has the commands that the node has skipped.",
     file: "effects/history/read_history.ts",
     find: "system, skipEntries);",
-    replace: "system);",
+    replace: "system, undefined);",
     area: "shell",
     detector: { by: "tests", file: "tests/history/read_history_landing_test.ts", filter: "applied index" },
     expected: ["a history gives the node's state"],
