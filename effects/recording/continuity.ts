@@ -25,7 +25,7 @@ type ExpectedRecord = "Segment" | "Keyframe" | "Steps";
 
 /** The part of a keyframe's log that has not been read yet. */
 interface UnreadEntries {
-  prev: EntryId;
+  readonly prev: EntryId;
   readonly last: EntryId;
 }
 
@@ -124,39 +124,25 @@ export class Continuity {
     this.#ended = false;
   }
 
-  #checkKeyframe({ applies, before, cause, last, node }: KeyframeRecord, place: Place): void {
+  #checkKeyframe(keyframe: KeyframeRecord, place: Place): void {
+    const { before, cause, last, node } = keyframe;
     if (this.#expected === "Segment") throw this.#outOfPlace("Keyframe", place);
     if (before !== this.#steps) throw this.#stepsMissing(before, place);
+    // A gap may swallow the rest of the previous keyframe's log.
     if (this.#unreadEntries !== null && !this.#afterGap) throw this.#logIncomplete(place);
-    if (cause === "start" && (before !== 0 || this.#expected !== "Keyframe")) throw this.#outOfPlace("Keyframe", place);
+    const isFirstOfRun = before === 0 && this.#expected === "Keyframe";
+    if (cause === "start" && !isFirstOfRun) throw this.#outOfPlace("Keyframe", place);
     if (node.id !== this.#segment?.node) throw new RecordingError(place, `the keyframe belongs to node ${node.id}`);
+    requireValidLogRange(keyframe, place);
     const prev = node.log.snapshot;
-    if (last.index < prev.index) throw new RecordingError(place, "the log ends before it begins");
-    if (applies > 0 && (cause !== "start" || applies > last.index || node.applied < prev.index)) {
-      throw new RecordingError(place, `the log cannot be applied up to ${applies}`);
-    }
     this.#unreadEntries = last.index === prev.index ? null : { prev, last };
     this.#expected = "Steps";
     this.#afterGap = false;
   }
 
-  #checkEntries({ prev, entries }: EntriesRecord, place: Place): void {
-    const missing = this.#unreadEntries;
-    if (this.#expected !== "Steps" || missing === null) throw this.#outOfPlace("Entries", place);
-    if (prev.index !== missing.prev.index || prev.term !== missing.prev.term || entries.length === 0) {
-      throw new RecordingError(
-        place,
-        `the log of the keyframe continues after ${missing.prev.index}, not ${prev.index}`,
-      );
-    }
-    entries.forEach(({ index }, i) => {
-      if (index !== prev.index + 1 + i) throw new RecordingError(place, `entry ${prev.index + 1 + i} is missing`);
-    });
-    const { index, term } = entries[entries.length - 1];
-    if (index > missing.last.index || (index === missing.last.index && term !== missing.last.term)) {
-      throw new RecordingError(place, `the log of the keyframe does not end at ${missing.last.index}`);
-    }
-    this.#unreadEntries = index === missing.last.index ? null : { prev: { index, term }, last: missing.last };
+  #checkEntries(record: EntriesRecord, place: Place): void {
+    if (this.#expected !== "Steps" || this.#unreadEntries === null) throw this.#outOfPlace("Entries", place);
+    this.#unreadEntries = unreadAfter(record, this.#unreadEntries, place);
   }
 
   #checkSteps({ before, messages }: StepsRecord, place: Place): void {
@@ -195,6 +181,31 @@ export class Continuity {
   #logIncomplete(place: Place): RecordingError {
     return new RecordingError(place, "the log of the last keyframe is not complete");
   }
+}
+
+function requireValidLogRange({ applies, cause, last, node }: KeyframeRecord, place: Place): void {
+  const snapshotIndex = node.log.snapshot.index;
+  if (last.index < snapshotIndex) throw new RecordingError(place, "the log ends before it begins");
+  // `applies` is the index up to which a starting node applies its log again, or 0 if it applies nothing.
+  const canApply = cause === "start" && applies <= last.index && node.applied >= snapshotIndex;
+  if (applies > 0 && !canApply) throw new RecordingError(place, `the log cannot be applied up to ${applies}`);
+}
+
+/** Throws unless the record is the next piece of `unread`. Returns the rest, or null if the log is complete. */
+function unreadAfter({ prev, entries }: EntriesRecord, unread: UnreadEntries, place: Place): UnreadEntries | null {
+  const isNextPiece = prev.index === unread.prev.index && prev.term === unread.prev.term && entries.length > 0;
+  if (!isNextPiece) {
+    throw new RecordingError(place, `the log of the keyframe continues after ${unread.prev.index}, not ${prev.index}`);
+  }
+  entries.forEach(({ index }, i) => {
+    const expected = prev.index + 1 + i;
+    if (index !== expected) throw new RecordingError(place, `entry ${expected} is missing`);
+  });
+  const { last } = unread;
+  const { index, term } = entries[entries.length - 1];
+  if (index < last.index) return { prev: { index, term }, last };
+  if (index === last.index && term === last.term) return null;
+  throw new RecordingError(place, `the log of the keyframe does not end at ${last.index}`);
 }
 
 /** Throws unless `segment` is a later one of the same node and cluster. */

@@ -48,12 +48,14 @@ class RecordReader {
   readonly #continuity = new Continuity();
   #line = 0;
   #hasHeader = false;
+  /** Whether a newer release has written the file, which may then have unknown kinds of lines. */
   #isNewerMinor = false;
   /** Whether the format version requires text checksums. */
   #requiresSeals = false;
   #sum = INITIAL_CHECKSUM;
   /** The last line up to which the text was checked. */
   #checkedUpTo = 0;
+  /** Whether the line that closes the file has been read. */
   #complete = false;
   #holdsSteps = false;
   /** The steps of the batch that is still open. */
@@ -73,24 +75,26 @@ class RecordReader {
     if (!this.#hasHeader) throw this.#failure("the recording header is missing");
     if (this.#complete) throw this.#failure("unexpected line after the end of the recording");
     if (kind === null) {
-      if (this.#isNewerMinor && isSkippable(value)) return this.#addText(text, false);
+      if (this.#isNewerMinor && isSkippable(value)) return this.#addText(text, { needsSeal: false });
       throw this.#failure("unknown kind of line");
     }
-    this.#addText(text, kind !== "step");
-    if (this.#steps.length > 0 && kind !== "step" && kind !== "hashes") throw this.#hashesMissing();
+    this.#addText(text, { needsSeal: kind !== "step" });
+    const belongsToBatch = kind === "step" || kind === "hashes";
+    if (this.#steps.length > 0 && !belongsToBatch) throw this.#failure("the hashes of the preceding steps are missing");
     this.#read(kind, value, records);
   }
 
-  /** Adds a line to the checksum and verifies the line's own checksum, which is required if `needsSeal` is set. */
-  #addText(text: string, needsSeal: boolean): void {
+  /** Adds a line to the checksum, and verifies the line's seal if it has one. */
+  #addText(text: string, { needsSeal }: { readonly needsSeal: boolean }): void {
     const seal = CHECKSUM_FIELD.exec(text);
     this.#sum = addToChecksum(this.#sum, text.slice(0, seal?.index));
-    if (seal === null) {
-      if (needsSeal && this.#requiresSeals) throw this.#failure('the line lacks its "text" checksum');
-      return;
-    }
-    const first = this.#checkedUpTo + 1;
-    if (finalizeChecksum(this.#sum) !== parseInt(seal[1], 16)) {
+    if (seal !== null) this.#verifySeal(parseInt(seal[1], 16));
+    else if (needsSeal && this.#requiresSeals) throw this.#failure('the line lacks its "text" checksum');
+  }
+
+  #verifySeal(checksum: number): void {
+    if (finalizeChecksum(this.#sum) !== checksum) {
+      const first = this.#checkedUpTo + 1;
       const which = first === this.#line ? "this line is" : `lines ${first} to ${this.#line} are`;
       throw this.#failure(`${which} corrupt, or a line is missing, duplicated or moved: the "text" checksum differs`);
     }
@@ -98,10 +102,11 @@ class RecordReader {
   }
 
   end(): void {
-    this.#line++;
+    this.#line++; // errors point after the last line
     if (!this.#hasHeader) throw this.#failure("the file is empty");
-    const isCut = this.#steps.length > 0 || !this.#continuity.complete || (this.#requiresSeals && !this.#complete);
-    if (isCut) throw this.#failure("the recording is truncated here");
+    const isWithinRun = this.#steps.length > 0 || !this.#continuity.complete;
+    const lacksClosingLine = this.#requiresSeals && !this.#complete; // format 1.0 has neither seals nor that line
+    if (isWithinRun || lacksClosingLine) throw this.#failure("the recording is truncated here");
     if (!this.#holdsSteps) throw this.#failure("the recording is empty: it holds no steps");
   }
 
@@ -193,16 +198,12 @@ class RecordReader {
 
   #decode<A>(codec: JsonCodec<A>, value: unknown): A {
     const decoded = codec.decode(value);
-    if (E.isLeft(decoded)) throw this.#failure(`${describeErrors(decoded.left)}`);
+    if (E.isLeft(decoded)) throw this.#failure(describeErrors(decoded.left));
     return decoded.right;
   }
 
   get #place(): Place {
     return { file: this.#file, at: this.#line, unit: "line" };
-  }
-
-  #hashesMissing(): RecordingError {
-    return this.#failure("the hashes of the preceding steps are missing");
   }
 
   #failure(reason: string): RecordingError {

@@ -1,5 +1,7 @@
 // Reads one node's segments as a stream of records, from any source of bytes.
 //
+// A run is the time from one start of the node to its stop, and consists of one or more segment files.
+//
 // A run may lack its end record because the node crashed or is still running. Its last segment may then end in a torn
 // record or zeros, which yields a `Cut` record. Any other damage throws a {@linkcode RecordingError} with file and
 // offset.
@@ -74,11 +76,8 @@ class RecordReader {
   push(chunk: Bytes): readonly PlacedRecord[] {
     const records: PlacedRecord[] = [];
     for (const decoded of this.#decoder.push(chunk)) {
-      const placed = decoded.record.type === "Segment"
-        ? { ...decoded, record: this.#continuity.withMissing(decoded.record) }
-        : decoded;
-      const { record, place } = placed;
-      if (record.type === "Segment") this.#beginSegment(record, place, records);
+      const { record, place } = decoded;
+      const placed = record.type === "Segment" ? this.#beginSegment(record, place, records) : decoded;
       if (record.type === "Steps") this.#holdsSteps = true;
       this.#continuity.check(placed);
       records.push(placed);
@@ -104,12 +103,13 @@ class RecordReader {
     if (!this.#holdsSteps) {
       throw new RecordingError(this.#lastFileEnd.place, "the recording is empty: it holds no steps");
     }
-    const records: PlacedRecord[] = [];
-    this.#endRun(false, records);
-    return records;
+    // No later start has recorded the size of the last file, so its end may have been lost.
+    return this.#endRun({ isWhole: false });
   }
 
-  #beginSegment(segment: SegmentRecord, place: Place, records: PlacedRecord[]): void {
+  /** Adds to `records` the `Cut` records that precede this segment, and returns the segment's own record. */
+  #beginSegment(decoded: SegmentRecord, place: Place, records: PlacedRecord[]): PlacedRecord {
+    const segment = this.#continuity.withMissing(decoded);
     const number = sequenceOf(baseName(this.#file));
     if (O.isSome(number) && number.value !== segment.sequence) {
       throw new RecordingError(
@@ -119,10 +119,11 @@ class RecordReader {
     }
     this.#hasSegmentRecord = true;
     const isWhole = this.#verifyPreviousSize(segment);
-    if (this.#continuity.continuesRun(segment)) this.#continueRun();
+    if (this.#continuity.continuesRun(segment)) this.#requireIntactPredecessors();
     // If segments are missing, the previous run may have continued in them.
-    else if (segment.missing === undefined) this.#endRun(isWhole, records);
+    else if (segment.missing === undefined) records.push(...this.#endRun({ isWhole }));
     this.#emptyFiles = [];
+    return { record: segment, place };
   }
 
   /** Verifies the previous file's size against the size recorded at restart. Returns false if none was recorded. */
@@ -137,7 +138,7 @@ class RecordReader {
   }
 
   /** Only the last segment of a run may be torn or empty. */
-  #continueRun(): void {
+  #requireIntactPredecessors(): void {
     const torn = this.#lastSegmentEnd !== null && this.#lastSegmentEnd.bytes > 0
       ? this.#lastSegmentEnd
       : this.#emptyFiles[0];
@@ -145,20 +146,22 @@ class RecordReader {
     throw new RecordingError(torn.place, `the file is truncated here, although the run continues in ${this.#file}`);
   }
 
-  /** Ends the current run and any failed starts after it. `isWhole` means that no data was lost. */
-  #endRun(isWhole: boolean, records: PlacedRecord[]): void {
-    const empty = this.#emptyFiles;
+  /**
+   * Returns a `Cut` record for the current run if it lacks an end record, and one for each failed start after it.
+   * `isWhole` means that the last file still has the size that the node found at its next start, so no data was lost.
+   */
+  #endRun({ isWhole }: { readonly isWhole: boolean }): PlacedRecord[] {
+    const cuts: PlacedRecord[] = [];
     const end = this.#lastSegmentEnd;
-    if (!this.#continuity.complete && end !== null) {
-      records.push(this.#cut(end, isWhole && empty.length === 0));
+    if (end !== null && !this.#continuity.complete) {
+      cuts.push(this.#cut(end, { isWhole: isWhole && this.#emptyFiles.length === 0 }));
     } else if (end !== null && end.bytes > 0) {
       throw new RecordingError(end.place, `${end.bytes} unexpected bytes follow the end of the run`);
     }
-    if (isWhole) return;
-    for (const emptyFile of empty) records.push(this.#cut(emptyFile, false));
+    return isWhole ? cuts : [...cuts, ...this.#emptyFiles.map((file) => this.#cut(file, { isWhole }))];
   }
 
-  #cut({ place, bytes }: FileEnd, isWhole: boolean): PlacedRecord {
+  #cut({ place, bytes }: FileEnd, { isWhole }: { readonly isWhole: boolean }): PlacedRecord {
     const placed: PlacedRecord = { record: this.#continuity.cut(bytes, isWhole), place };
     this.#continuity.check(placed);
     return placed;

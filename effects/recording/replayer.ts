@@ -8,13 +8,14 @@ import type { Message } from "../../core/message.ts";
 import type { Node } from "../../core/node.ts";
 import type { Outbox } from "../../core/outbox.ts";
 import { type Step, step } from "../../core/step.ts";
-import { sameHash } from "../wire/hash.ts";
+import { type Hash, sameHash } from "../wire/hash.ts";
 import { Keyframe } from "./keyframe.ts";
 import type { CutRecord, Place, PlacedRecord, SegmentRecord, StepsRecord } from "./record.ts";
 import { stateHash } from "./state_hash.ts";
 import { StepChecks } from "./step_checks.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../describe/run_summary.ts";
 import type { CutEnd, Difference, Watch } from "./replayed.ts";
+import type { Option } from "fp-ts/lib/Option.js";
 
 /** Options for a replay. */
 export interface ReplayOptions {
@@ -30,6 +31,17 @@ export interface ReplayOptions {
 interface BufferedSteps {
   readonly steps: StepsRecord;
   readonly place: Place;
+}
+
+/** A keyframe whose log is still arriving. */
+interface PendingKeyframe {
+  readonly keyframe: Keyframe;
+  readonly place: Place;
+  /**
+   * The hash of the replayed state at the keyframe's step, to compare once the log is complete. It is none if nothing is
+   * to be compared, and null if there is no replayed state, so that the replay starts from this keyframe.
+   */
+  readonly replayedHash: Option<Hash> | null;
 }
 
 /** Replays the recording of one node, record by record. */
@@ -49,10 +61,7 @@ export class Replayer {
   #checks = new StepChecks("full");
   /** The replayed state, once a keyframe has provided it. */
   #node: Node | null = null;
-  #keyframe: Keyframe | null = null;
-  #keyframePlace: Place | null = null;
-  /** Compares the replayed state with the keyframe once its log is complete. */
-  #compare: (() => void) | null = null;
+  #pending: PendingKeyframe | null = null;
   #buffered: BufferedSteps[] = [];
   #hasDiverged = false;
 
@@ -69,12 +78,10 @@ export class Replayer {
       case "Segment":
         return this.#beginSegment(record);
       case "Keyframe":
-        this.#keyframe = new Keyframe(record);
-        this.#keyframePlace = place;
-        if (this.#node !== null && !this.#hasDiverged) this.#compareKeyframe(this.#node, this.#keyframe, place);
+        this.#pending = { keyframe: new Keyframe(record), place, replayedHash: this.#hashAtKeyframe() };
         return this.#completeKeyframe();
       case "Entries":
-        this.#keyframe?.add(record);
+        this.#pending?.keyframe.add(record);
         return this.#completeKeyframe();
       case "Steps":
         if (this.#hasDiverged) return;
@@ -116,39 +123,36 @@ export class Replayer {
   #discardState(): void {
     for (const { steps } of this.#buffered) this.summary.unreachable += steps.messages.length;
     this.#node = null;
-    this.#keyframe = null;
-    this.#compare = null;
+    this.#pending = null;
     this.#buffered = [];
   }
 
-  /** Schedules the comparison of the replayed state with a keyframe. */
-  #compareKeyframe(node: Node, keyframe: Keyframe, place: Place): void {
-    if (!this.#verify) {
-      this.#compare = () => {};
-      return;
-    }
-    const state = this.#checks.hashes(node).state;
+  /** Returns the `replayedHash` of a keyframe, and restarts the running hashes, as the recorder does at a keyframe. */
+  #hashAtKeyframe(): Option<Hash> | null {
+    if (this.#node === null || this.#hasDiverged) return null;
+    if (!this.#verify) return O.none;
+    const { state } = this.#checks.hashes(this.#node);
     this.#checks.restart();
-    const payloads = this.#segment?.payloads ?? "full";
-    this.#compare = (): void => {
-      if (O.isNone(state) || sameHash(state.value, stateHash(keyframe.node(), payloads))) return;
-      const { before } = keyframe.record;
-      const details = `the state after step ${before} does not match the keyframe`;
-      this.#reportDifference({ step: before, message: null, what: "keyframe", details, place });
-    };
+    return state;
   }
 
+  /** Once the pending keyframe's log is complete, compares the keyframe with the replayed state, or starts from it. */
   #completeKeyframe(): void {
-    const keyframe = this.#keyframe;
-    const keyframePlace = this.#keyframePlace;
-    if (keyframe === null || keyframePlace === null || !keyframe.complete) return;
-    this.#keyframe = null;
-    if (this.#compare !== null) {
-      this.#compare();
-      this.#compare = null;
-    } else if (!this.#hasDiverged) {
-      this.#begin(keyframe, keyframePlace);
+    if (this.#pending === null || !this.#pending.keyframe.complete) return;
+    const { keyframe, place, replayedHash } = this.#pending;
+    this.#pending = null;
+    if (replayedHash === null) {
+      if (!this.#hasDiverged) this.#begin(keyframe, place);
+    } else if (O.isSome(replayedHash)) {
+      this.#compareKeyframe(keyframe, replayedHash.value, place);
     }
+  }
+
+  #compareKeyframe(keyframe: Keyframe, replayedHash: Hash, place: Place): void {
+    if (sameHash(replayedHash, stateHash(keyframe.node(), this.#segment?.payloads ?? "full"))) return;
+    const { before } = keyframe.record;
+    const details = `the state after step ${before} does not match the keyframe`;
+    this.#reportDifference({ step: before, message: null, what: "keyframe", details, place });
   }
 
   #begin(keyframe: Keyframe, place: Place): void {
