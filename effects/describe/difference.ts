@@ -87,27 +87,42 @@ export function plain(value: unknown): unknown {
   return Object.fromEntries(Object.entries(unwrapped).map(([name, field]) => [name, plain(field)]));
 }
 
+/** Appends the differences between `a` and `b` to `list`. */
 function compare(path: string, a: unknown, b: unknown, list: Difference[]): void {
   if (a === b || Object.is(a, b)) return;
   if (a instanceof Log && b instanceof Log) return compareLogs(path, a, b, list);
   const left = unwrapOuter(a);
   const right = unwrapOuter(b);
   if (Object.is(left, right)) return;
-  if (Array.isArray(left) && Array.isArray(right)) {
-    const length = Math.max(left.length, right.length);
-    for (let i = 0; i < length; i++) {
-      compare(`${path}[${i}]`, i < left.length ? left[i] : MISSING, i < right.length ? right[i] : MISSING, list);
-    }
-  } else if (isRecord(left) && isRecord(right) && left.type === right.type) {
-    const prefix = path === "" ? "" : `${path}.`;
-    for (const name of Object.keys(left)) {
-      const other = name in right ? right[name] : MISSING;
-      if (left[name] !== other) compare(prefix + name, left[name], other, list);
-    }
-    for (const name of Object.keys(right)) if (!(name in left)) compare(prefix + name, MISSING, right[name], list);
-  } else {
-    list.push({ path, expected: plainOrMissing(a), actual: plainOrMissing(b) });
+  if (Array.isArray(left) && Array.isArray(right)) return compareArrays(path, left, right, list);
+  // Two variants of a union, such as two kinds of message, are one difference and not one per field.
+  if (isRecord(left) && isRecord(right) && left.type === right.type) return compareRecords(path, left, right, list);
+  list.push({ path, expected: plainOrMissing(a), actual: plainOrMissing(b) });
+}
+
+function compareArrays(path: string, a: readonly unknown[], b: readonly unknown[], list: Difference[]): void {
+  const length = Math.max(a.length, b.length);
+  for (let i = 0; i < length; i++) compare(`${path}[${i}]`, elementAt(a, i), elementAt(b, i), list);
+}
+
+function compareRecords(
+  path: string,
+  a: Record<string, unknown>,
+  b: Record<string, unknown>,
+  list: Difference[],
+): void {
+  const prefix = path === "" ? "" : `${path}.`;
+  for (const name of Object.keys(a)) {
+    const other = name in b ? b[name] : MISSING;
+    if (a[name] !== other) compare(prefix + name, a[name], other, list);
   }
+  for (const name of Object.keys(b)) {
+    if (!(name in a)) compare(prefix + name, MISSING, b[name], list);
+  }
+}
+
+function elementAt(array: readonly unknown[], i: number): unknown {
+  return i < array.length ? array[i] : MISSING;
 }
 
 /** Skips the entries that both logs share by reference, which keeps long logs cheap to compare. */
@@ -134,7 +149,8 @@ function unwrapOuter(value: unknown): unknown {
     return { snapshot: value.snapshot, ...Object.fromEntries(entries.map((entry) => [entry.index, entry])) };
   }
   if (!isRecord(value)) return value;
-  if ("_tag" in value) return "value" in value ? unwrapOuter(value.value) : null;
+  const isOption = "_tag" in value;
+  if (isOption) return "value" in value ? unwrapOuter(value.value) : null;
   if (isInflights(value)) return { count: value.count, bytes: value.bytes, messages: listInflights(value) };
   return withProgressById(value);
 }
@@ -166,7 +182,7 @@ function valueAtPath(node: Node, path: string): unknown {
 function childOf(parent: unknown, name: string): unknown {
   if (parent instanceof Log && name !== "snapshot") return entryAtIndex(parent, Number(name));
   const unwrapped = unwrapOuter(parent);
-  if (Array.isArray(unwrapped)) return Number(name) < unwrapped.length ? unwrapped[Number(name)] : MISSING;
+  if (Array.isArray(unwrapped)) return elementAt(unwrapped, Number(name));
   return isRecord(unwrapped) && name in unwrapped ? unwrapped[name] : MISSING;
 }
 

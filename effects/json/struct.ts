@@ -61,50 +61,71 @@ function objectCodec<A extends object>(
 ): JsonCodec<A> {
   const isHandwritten = input === "handwritten";
   const entries: readonly (readonly [string, Field<unknown>])[] = Object.entries(definitions);
-  // All fields get the same shape, because the loops below run for every entry of every message.
-  const fields = entries.map(([key, { absent, codec, isDerived = false, isOmissible = false }]) => ({
-    key,
-    absent,
-    codec,
-    isDerived,
-    isOmissible,
-  }));
-  const is = (value: unknown): value is A =>
-    isObject(value) &&
-    fields.every(({ codec, isOmissible, key }) => (isOmissible && value[key] === undefined) || codec.is(value[key]));
+  const fields = entries.map(([key, { absent, codec, isDerived = false, isOmissible = false }]): NamedField => {
+    const hasDefault = absent !== undefined && (isHandwritten || isDerived);
+    return { key, absent, codec, hasDefault, isDerived, isOmissible };
+  });
 
   function validate(value: unknown, context: t.Context): t.Validation<A> {
     if (!isObject(value)) return t.failure(value, context, `${name} must be an object, got ${previewJson(value)}`);
-    const decoded: Record<string, unknown> = {};
-    for (const { absent, codec, isDerived, isOmissible, key } of fields) {
-      const given = value[key];
-      if (given !== undefined) {
-        const fieldValue = validatePart(codec, given, context, key);
-        if (E.isLeft(fieldValue)) return fieldValue;
-        decoded[key] = fieldValue.right;
-      } else if (!isOmissible) {
-        const hasDefault = absent !== undefined && (isHandwritten || isDerived);
-        if (!hasDefault) return fieldFailure(value, context, key, `it is missing, but ${name} requires it`);
-        decoded[key] = absent;
-      }
-    }
-    const unknown = isHandwritten ? Object.keys(value).find((key) => !Object.hasOwn(definitions, key)) : undefined;
-    if (unknown === undefined) return t.success(decoded as A); // every field of `A` was decoded
+    const decoded = decodeFields<A>(name, fields, value, context);
+    if (E.isLeft(decoded) || !isHandwritten) return decoded;
+    const unknown = Object.keys(value).find((key) => !Object.hasOwn(definitions, key));
+    if (unknown === undefined) return decoded;
     const why = describeUnknownField(name, unknown, Object.keys(definitions).filter((key) => key !== "type"));
     return fieldFailure(value, context, unknown, why, UNKNOWN_FIELD);
   }
 
-  function encode(value: A): unknown {
-    const json: Record<string, unknown> = {};
-    for (const { absent, codec, isDerived, isOmissible, key } of fields) {
-      const fieldValue = value[key as keyof A];
-      const isLeftOut = isDerived ? fieldValue === absent : isOmissible && fieldValue === undefined;
-      if (!isLeftOut) json[key] = codec.encode(fieldValue);
-    }
-    return json;
-  }
+  const is = (value: unknown): value is A => isObject(value) && hasFields(fields, value);
+  return new t.Type<A, unknown>(name, is, validate, (value) => encodeFields(fields, value));
+}
 
-  return new t.Type<A, unknown>(name, is, validate, encode);
+/** A `Field` with every property present. One shape keeps the loops below fast, which run for every log entry. */
+interface NamedField {
+  readonly key: string;
+  readonly codec: JsonCodec<unknown>;
+  readonly absent: unknown;
+  /** Whether decoding uses `absent` in place of a missing value. */
+  readonly hasDefault: boolean;
+  readonly isDerived: boolean;
+  readonly isOmissible: boolean;
+}
+
+function hasFields(fields: readonly NamedField[], value: Readonly<Record<string, unknown>>): boolean {
+  return fields.every(({ codec, isOmissible, key }) =>
+    (isOmissible && value[key] === undefined) || codec.is(value[key])
+  );
+}
+
+function decodeFields<A>(
+  name: string,
+  fields: readonly NamedField[],
+  value: Readonly<Record<string, unknown>>,
+  context: t.Context,
+): t.Validation<A> {
+  const decoded: Record<string, unknown> = {};
+  for (const { absent, codec, hasDefault, isOmissible, key } of fields) {
+    const given = value[key];
+    if (given !== undefined) {
+      const fieldValue = validatePart(codec, given, context, key);
+      if (E.isLeft(fieldValue)) return fieldValue;
+      decoded[key] = fieldValue.right;
+    } else if (!isOmissible) {
+      if (!hasDefault) return fieldFailure(value, context, key, `it is missing, but ${name} requires it`);
+      decoded[key] = absent;
+    }
+  }
+  return t.success(decoded as A); // every field of `A` was decoded
+}
+
+function encodeFields<A>(fields: readonly NamedField[], value: A): unknown {
+  const json: Record<string, unknown> = {};
+  for (const { absent, codec, isDerived, isOmissible, key } of fields) {
+    const fieldValue = value[key as keyof A];
+    const isLeftOut = isDerived ? fieldValue === absent : isOmissible && fieldValue === undefined;
+    if (!isLeftOut) json[key] = codec.encode(fieldValue);
+  }
+  return json;
 }
 
 function describeUnknownField(object: string, unknown: string, known: readonly string[]): string {
