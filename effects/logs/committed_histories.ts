@@ -19,7 +19,9 @@ import { LogFold } from "./fold/log_fold.ts";
 import type { DiskMode } from "./native/log_line.ts";
 import { replayText } from "./read_log.ts";
 
+/** A timestamp of `startNode` is plausible from this time on. */
 const MIN_STAMP_TIME = Date.UTC(2000, 0);
+/** The shortest plausible session TTL in such a timestamp. */
 const MIN_REMEMBER_MS = 1_000;
 
 const START_NODE_REASON = "it is a log of startNode, whose commands checkMachine cannot read. " +
@@ -34,10 +36,7 @@ interface Run {
 
 /** A history for each run, and another one for each snapshot at which a run resumes after lost entries. */
 export function committedHistories(log: string | Bytes | Iterable<string>): readonly History[] {
-  if (typeof log === "string" && /^[^\n{]+$/.test(log)) {
-    throw unusableLog("it is one line without JSON. If that is a path, read the file and pass its content.");
-  }
-  if (isInstance(log, Uint8Array) && E.isRight(readFormat(log, "recording"))) throw unusableLog(START_NODE_REASON);
+  refuseOtherInput(log);
   const { log: { origin }, story } = replayText(log, {}, () => ({ defersCauses: true })).findings;
   if (origin.kind === "foreign") {
     throw unusableLog(
@@ -55,6 +54,14 @@ export function committedHistories(log: string | Bytes | Iterable<string>): read
   );
 }
 
+/** Throws for the two likely mistakes: a path in place of the file's content, and a binary recording. */
+function refuseOtherInput(log: string | Bytes | Iterable<string>): void {
+  if (typeof log === "string" && /^[^\n{]+$/.test(log)) {
+    throw unusableLog("it is one line without JSON. If that is a path, read the file and pass its content.");
+  }
+  if (isInstance(log, Uint8Array) && E.isRight(readFormat(log, "recording"))) throw unusableLog(START_NODE_REASON);
+}
+
 /** Reads each node's log up to its commit index, because a restarted host applies entries outside of any step. */
 function foldRun(events: Events, disk: DiskMode): Run {
   const run: Run = { entries: new Map(), snapshots: new Map() };
@@ -67,29 +74,38 @@ function foldRun(events: Events, disk: DiskMode): Run {
 }
 
 /** Adds what is new in `node` since its state `before`. */
-function collect({ entries, snapshots }: Run, before: Node | null, node: Node): void {
-  const { commit, id, log, snapshot } = node;
-  for (let index = Math.max(log.first, (before?.commit ?? 0) + 1); index <= Math.min(commit, log.lastIndex); index++) {
+function collect(run: Run, before: Node | null, node: Node): void {
+  collectEntries(run, node, (before?.commit ?? 0) + 1);
+  if (node.snapshot !== before?.snapshot) collectSnapshot(run, node);
+}
+
+function collectEntries({ entries }: Run, { commit, id, log }: Node, firstNew: number): void {
+  for (let index = Math.max(log.first, firstNew); index <= Math.min(commit, log.lastIndex); index++) {
     const entry = log.at(index);
     const known = entries.get(index) ?? entry;
     if (known.term !== entry.term || !equalBytes(known.data, entry.data)) throw conflictAt(index, id);
     entries.set(index, known);
   }
-  if (O.isNone(snapshot) || snapshot === before?.snapshot || snapshot.value.index === 0) return;
-  const { data, index } = snapshot.value;
-  const known = snapshots.get(index) ?? [];
-  if (known.some((one) => one.node === id && equalBytes(one.data, data))) return;
-  snapshots.set(index, [...known, { node: id, index, data }]);
 }
 
+function collectSnapshot({ snapshots }: Run, { id, snapshot }: Node): void {
+  if (O.isNone(snapshot) || snapshot.value.index === 0) return;
+  const { data, index } = snapshot.value;
+  const known = snapshots.get(index) ?? [];
+  const isKnown = known.some((other) => other.node === id && equalBytes(other.data, data));
+  if (!isKnown) snapshots.set(index, [...known, { node: id, index, data }]);
+}
+
+/** A history starts at index 0, and at each snapshot that no earlier history reaches. */
 function historiesOf({ entries, snapshots }: Run, suffix: string): readonly History[] {
   const histories: History[] = [];
-  let coveredUpTo = -1;
+  let firstUncovered = 0;
   for (const start of [0, ...snapshots.keys()].sort((a, b) => a - b)) {
-    if (start <= coveredUpTo) continue;
+    if (start < firstUncovered) continue;
     const following = entriesAfter(start, entries);
-    coveredUpTo = start + following.length;
-    const isEmpty = coveredUpTo === 0 && !snapshots.has(start);
+    const last = start + following.length;
+    firstUncovered = last + 1;
+    const isEmpty = last === 0 && !snapshots.has(start);
     if (!isEmpty) histories.push(buildHistory(start, following, snapshots, suffix));
   }
   return histories;

@@ -6,7 +6,8 @@ import { describePosition, type Divergence, type FoundViolation, type ProofLine,
 import { CommandTexts } from "../events/command_text.ts";
 import type { DrivenRun } from "../foreign/test_output/driven_run.ts";
 import { type AppliedCommand, type Events, type NodeNames, peerMessageOf } from "../events/log_event.ts";
-import { divergenceOf, type EntryHistory, entryHistoryOf } from "./entry_history.ts";
+import { type EntryHistory, entryHistoryOf } from "./entry_history.ts";
+import { divergenceOf } from "./divergence.ts";
 
 /** The number of conflicts to report. Each costs a search of the log, and the later ones usually follow from the first. */
 const MAX_REPORTED = 5;

@@ -1,9 +1,11 @@
-// Traces one index of a node's log through the messages, and finds where two nodes' logs came to differ at that index.
-// `applied.ts` uses it to explain why they applied different commands.
+// Traces one index of a node's log through the messages: which entries the node had there, and when it learned that the
+// index is committed. `divergence.ts` compares these histories to explain why two nodes applied different commands.
+//
+// `driven` describes the run if `raftfold fuzz` has written the log, and is otherwise undefined.
 import * as O from "fp-ts/lib/Option.js";
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import type { Append, Heartbeat, PeerMessage } from "../../../core/message.ts";
-import { describePosition, digestOf, type Divergence, type ProofLine } from "../../checks/mod.ts";
+import { digestOf } from "../../checks/mod.ts";
 import type { DrivenRun } from "../foreign/test_output/driven_run.ts";
 import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 
@@ -12,12 +14,13 @@ export interface EntryHistory {
   readonly node: NodeId;
   /** Whether it led before the first of its `copies`, and so may have written an entry that no message shows. */
   hadLed: boolean;
-  /** The different entries that it sent or was sent, in order. */
+  /** The different entries that the node has sent or accepted at the index, in order. */
   readonly copies: { readonly entry: Entry; readonly line: number; readonly from: NodeId }[];
-  /** The first message since the last of them whose commit index or snapshot covers the index. */
+  /** The first message after the last copy whose commit index or snapshot covers the index. */
   commit: CommitNotice | null;
 }
 
+/** A message that says that the index is committed. */
 interface CommitNotice {
   /** The position among the events. */
   readonly at: number;
@@ -28,17 +31,11 @@ interface CommitNotice {
   readonly isVerified: boolean;
 }
 
-/** A node applies an index, at this position among the events. */
+/** The event at position `at`, in which `node` applies `index`. */
 interface Target {
   readonly at: number;
   readonly index: number;
   readonly node: NodeId;
-}
-
-/** How two logs diverge, and the step at which they do if the messages show it. */
-interface Explanation {
-  readonly divergence: Divergence;
-  readonly step?: ProofLine;
 }
 
 /** The history of the target's index, up to the moment at which its node applies it. */
@@ -47,7 +44,8 @@ export function entryHistoryOf(events: Events, target: Target, driven: DrivenRun
   for (let at = 0; at < events.length; at++) {
     // A handler that applies entries prints them before its own line, so the node's next request may belong here too.
     // `fuzz` logs each message before its handler runs.
-    if (at >= target.at && (tracer.history.commit !== null || driven !== undefined)) break;
+    const needsNextRequest = tracer.history.commit === null && driven === undefined;
+    if (at >= target.at && !needsNextRequest) break;
     const event = events.get(at);
     const message = peerMessageOf(event);
     if (message === null || (message.from !== target.node && message.to !== target.node)) continue;
@@ -65,7 +63,7 @@ class EntryTracer {
   readonly history: EntryHistory;
   readonly #target: Target;
   #latestTerm = 0;
-  /** An append without a response on its line counts as accepted, until a later rejection puts that in doubt. */
+  /** The position of the node's latest rejection of an append. */
   #lastRejectionAt = -Infinity;
 
   constructor(target: Target) {
@@ -73,6 +71,7 @@ class EntryTracer {
     this.history = { node: target.node, hadLed: false, copies: [], commit: null };
   }
 
+  /** Takes any message of the node. Appends and heartbeats go to `takeLeaderMessage` afterwards. */
   take(message: PeerMessage, { line }: LogEvent, at: number): void {
     const { history } = this;
     const { from, term, to } = message;
@@ -99,118 +98,32 @@ class EntryTracer {
 
     const isSender = from === node;
     const isAccepted = isSender || (handlerReplyOf(event)?.isPositive ?? true);
-    const append = isAccepted && message.type === "Append" ? message : null;
-    const entry = append?.entries.find((entry) => entry.index === index);
-    if (entry !== undefined && !isSameEntry(entry, history.copies.at(-1)?.entry)) {
-      history.copies.push({ entry, line: event.line, from });
-      history.commit = null;
-    }
+    const accepted = isAccepted && message.type === "Append" ? message : null;
+    if (accepted !== null) this.#addCopy(accepted, event.line);
 
     if (message.commit < index) return;
-    const isVerified = isSender || (append !== null && append.prev.index + append.entries.length >= index);
+    const isVerified = isSender || (accepted !== null && accepted.prev.index + accepted.entries.length >= index);
     const mayReplaceDoubted = message.type === "Heartbeat" || (isVerified && !isSender);
-    if (!history.commit?.isVerified || (mayReplaceDoubted && this.#lastRejectionAt > history.commit.at)) {
+    if (!history.commit?.isVerified || (mayReplaceDoubted && this.#isInDoubt(history.commit))) {
       history.commit = { at, line: event.line, from, term, isVerified };
     }
   }
+
+  /** Records the append's entry at the index, if it is a new one. An earlier commit notice was about another entry. */
+  #addCopy({ entries, from }: Append, line: number): void {
+    const { history } = this;
+    const entry = entries.find(({ index }) => index === this.#target.index);
+    if (entry === undefined || isSameEntry(entry, history.copies.at(-1)?.entry)) return;
+    history.copies.push({ entry, line, from });
+    history.commit = null;
+  }
+
+  /** An append without a response on its line counts as accepted, until a later rejection puts that in doubt. */
+  #isInDoubt(notice: CommitNotice): boolean {
+    return this.#lastRejectionAt > notice.at;
+  }
 }
 
-function isSameEntry(a: Entry, b: Entry | undefined): boolean {
+export function isSameEntry(a: Entry, b: Entry | undefined): boolean {
   return a.term === b?.term && digestOf(a.data) === digestOf(b.data);
-}
-
-/** Explains how the logs of two nodes came to differ at `index`. */
-export function divergenceOf(
-  events: Events,
-  histories: readonly EntryHistory[],
-  index: number,
-  driven: DrivenRun | undefined,
-): Explanation {
-  for (const history of histories) {
-    const explanation = findUnacceptedEntry(events, history, index, driven);
-    if (explanation !== null) return explanation;
-  }
-
-  const [a, b] = histories.map(({ copies }) => copies.at(-1));
-  if (a === undefined || b === undefined) return { divergence: { kind: "unknown" } };
-  if (isSameEntry(a.entry, b.entry)) return explainSameEntry(histories, a.entry);
-
-  const { entry, from, line } = a.entry.term > b.entry.term ? a : b;
-  const areCommitted = histories.every(({ commit }) => commit?.isVerified);
-  const step = divergeAt(line, `leader ${from} sends another entry, ${describePosition(entry)}`);
-  return { divergence: { kind: "differentEntries", areCommitted }, step };
-}
-
-/** Explains a follower that takes the index for committed, although it has not accepted the leader's entry there. */
-function findUnacceptedEntry(
-  events: Events,
-  { commit, copies, node }: EntryHistory,
-  index: number,
-  driven: DrivenRun | undefined,
-): Explanation | null {
-  if (commit === null || commit.from === node) return null;
-  // A leader does not resend an inherited entry if every follower claims to have it.
-  const ofLeader = entrySentIn(events, commit.term, index) ??
-    entryHistoryOf(events, { at: commit.at, index, node: commit.from }, driven).copies.at(-1)?.entry;
-  if (ofLeader === undefined || ofLeader.term === copies.at(-1)?.entry.term) return null;
-  if (commit.isVerified && copies.length === 0 && mayHold(events, node, ofLeader, driven)) return null;
-
-  const what =
-    `node ${node} learns that index ${index} is committed, but has not accepted the leader's entry of term ${ofLeader.term}`;
-  return {
-    divergence: { kind: "neverAccepted", node, line: commit.line, coversIndex: commit.isVerified },
-    step: divergeAt(commit.line, what),
-  };
-}
-
-/** Both nodes were last sent the same entry, so one of them may have failed to replace an older one with it. */
-function explainSameEntry(histories: readonly EntryHistory[], entry: Entry): Explanation {
-  const { term } = entry;
-  // Two entries of one term have no conflict that a follower could notice.
-  const withOldEntry = histories.findLast(({ copies, node }) =>
-    copies.at(-1)?.from !== node && copies.some((copy) => copy.entry.term !== term)
-  );
-  if (withOldEntry !== undefined) {
-    const { copies, node } = withOldEntry;
-    return {
-      divergence: { kind: "notReplaced", node, term, isOldEntryShown: true },
-      step: divergeAt(
-        copies[copies.length - 1].line,
-        `node ${node} must replace its entry with ${describePosition(entry)}`,
-      ),
-    };
-  }
-
-  const formerLeader = histories.findLast(({ copies, hadLed, node }) => hadLed && copies[0].from !== node);
-  if (formerLeader === undefined) return { divergence: { kind: "sameEntry" } };
-  return { divergence: { kind: "notReplaced", node: formerLeader.node, term, isOldEntryShown: false } };
-}
-
-function divergeAt(line: number, what: string): ProofLine {
-  return { line, note: `the logs diverge: ${what}` };
-}
-
-/** Only a log of `fuzz` can show that a node has got an entry neither in an append nor in a snapshot. */
-function mayHold(events: Events, node: NodeId, wanted: Entry, driven: DrivenRun | undefined): boolean {
-  if (!driven?.isComplete || driven.facts.some((fact) => fact.kind === "possibleSnapshot" && fact.node === node)) {
-    return true;
-  }
-  return events.some((event) => {
-    const message = peerMessageOf(event);
-    if (message?.type === "InstallSnapshot") return message.to === node;
-    return message?.type === "Append" && (message.to === node || message.from === node) &&
-      message.entries.some(({ index, term }) => index === wanted.index && term === wanted.term);
-  });
-}
-
-/** The entry at `index` that the leader of `term` sends to any node. */
-function entrySentIn(events: Events, term: number, index: number): Entry | undefined {
-  for (const event of events) {
-    const message = peerMessageOf(event);
-    const entry = message?.type === "Append" && message.term === term
-      ? message.entries.find((one) => one.index === index)
-      : undefined;
-    if (entry !== undefined) return entry;
-  }
-  return undefined;
 }

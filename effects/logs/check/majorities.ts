@@ -17,7 +17,8 @@ import {
 } from "../../checks/mod.ts";
 import { nodesInWords } from "../../base/words.ts";
 import type { Events, Hint, LogEvent } from "../events/log_event.ts";
-import { AssumedVoters, outsidersIn, StatedVoters } from "./voters.ts";
+import { AssumedVoters, outsidersIn } from "./voters.ts";
+import { StatedVoters } from "./stated_voters.ts";
 
 export interface MajorityOptions {
   /** The voters in the header of a native log. */

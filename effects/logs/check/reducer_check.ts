@@ -5,8 +5,8 @@
 // only where no omission explains it. After the first difference, the replayed states may be wrong. A conflict between
 // nodes then counts only if it follows from the messages and from the "stated" states, which the log itself gives.
 import * as O from "fp-ts/lib/Option.js";
-import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { PeerMessage, RequestVote } from "../../../core/message.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { capital } from "../../base/words.ts";
 import {
@@ -15,7 +15,6 @@ import {
   type Evidence,
   type FoundViolation,
   initialEvidence,
-  isNewer,
   violation,
 } from "../../checks/mod.ts";
 import { forEachSent, isFromLeader, isFromPeer } from "../../../core/message_origin.ts";
@@ -24,6 +23,7 @@ import { SentMessages } from "./sent_messages.ts";
 import { explainDifference, isOppositeAnswer } from "./message_difference.ts";
 import type { LatestSends } from "./latest_sends.ts";
 import { type BrokenInvariant, ReplayedInvariants } from "./replayed_invariants.ts";
+import { CertainRefusals } from "./certain_refusals.ts";
 
 /** The violation for a message that its sender's reducer never produced. */
 export function unsentMessageViolation(logged: PeerMessage, line: number, inputLine = 0): FoundViolation {
@@ -61,12 +61,7 @@ export class ReducerCheck {
   /** Election Safety over both kinds of leaders: those that the reducer elects and those that only send messages. */
   #leaders = initialEvidence();
   readonly #commits: CommitProof;
-  /** The nodes that have differed from their reducers, or may have, since their latest stated state. */
-  readonly #doubtful = new Set<NodeId>();
-  /** The last entry in each node's latest stated state. */
-  readonly #statedEnds = new Map<NodeId, EntryId>();
-  /** By voter and candidate, the term of the latest vote request whose log is older than that entry. */
-  readonly #staleTerms = new Map<string, number>();
+  readonly #refusals = new CertainRefusals();
   /** Whether a reducer has produced every message so far. A message from a node without inputs also makes it false. */
   #areAllMessagesReplayed = true;
   /** Whether the replayed states can be trusted. A recorded node's state does not depend on the logs of its peers. */
@@ -88,8 +83,7 @@ export class ReducerCheck {
   started(node: Node, line: number): void {
     if (node.role === "leader") this.#addLeader(node.id, node.term, line);
     this.#commits.stated(node, line);
-    this.#doubtful.delete(node.id);
-    this.#statedEnds.set(node.id, node.log.last);
+    this.#refusals.stated(node);
     this.#invariants.started(node, line);
   }
 
@@ -100,12 +94,9 @@ export class ReducerCheck {
     if (isElected && (!this.hasWrongStart || this.#commits.hasFixedVoters)) this.#addLeader(after.id, after.term, line);
     if (this.hasWrongStart) return;
 
-    if (before.role === "leader" && after.commit > before.commit && message.type === "AppendResponse") {
-      this.#commits.counted(after, line);
-    }
-    if (message.type === "RequestVote") this.#addVoteRequest(before, message);
-    // An omitted input may have kept the real node from timing out, or from writing the entries of its term.
-    if (isElected || (message.type === "Tick" && after.term > before.term)) this.#doubtful.add(after.id);
+    const hasCountedReplicas = before.role === "leader" && message.type === "AppendResponse";
+    if (hasCountedReplicas && after.commit > before.commit) this.#commits.counted(after, line);
+    this.#refusals.stepped(step);
     forEachSent(outbox, (sent) => {
       if (COMPARED_TYPES.has(sent.type) && isFromPeer(sent)) this.#sent.add(sent);
     });
@@ -127,9 +118,9 @@ export class ReducerCheck {
     if (isUnsent && !this.hasWrongStart && !this.#options.mayBeLost?.(logged, line)) {
       this.#addDifference(logged, sender, line);
     }
-    this.#hasMatched ||= !isUnsent && COMPARED_TYPES.has(logged.type);
+    if (!isUnsent && COMPARED_TYPES.has(logged.type)) this.#hasMatched = true;
     // Before the first unsent message, the invariants find the same conflicts in the replayed states.
-    this.#commits.isActive ||= isUnsent;
+    if (isUnsent) this.#commits.isActive = true;
     this.#commits.delivered(logged, line, isUnsent);
   }
 
@@ -160,10 +151,10 @@ export class ReducerCheck {
         this.#noteDifference(logged, sender, line);
       }
       this.hasDifference = true;
-      this.#doubtful.add(sender.id);
+      this.#refusals.doubt(sender.id);
     }
     this.#areAllMessagesReplayed = false;
-    this.#areStatesExact &&= isRecorded && !this.hasDifference;
+    if (!isRecorded || this.hasDifference) this.#areStatesExact = false;
   }
 
   /** Notes the first difference. That one is often harmless, so the first wrong answer after it is noted too. */
@@ -188,27 +179,18 @@ export class ReducerCheck {
     const { isComplete, isRecorded } = this.#options;
     const isExact = isComplete() && this.#areAllMessagesReplayed;
     if (isRecorded && isExact) return true;
-    if (logged.type === "RequestVoteResponse" && sent?.type === logged.type && sent.term === logged.term) {
+    const isSameExchange = sent?.type === logged.type && sent.term === logged.term;
+    if (logged.type === "RequestVoteResponse" && isSameExchange) {
       // An omitted input can explain a refusal, but hardly a vote.
       if (!logged.granted) return isExact;
-      return this.#areAllMessagesReplayed || (!isRecorded && this.#mustRefuse(logged));
+      return this.#areAllMessagesReplayed || (!isRecorded && this.#refusals.isCertain(logged));
     }
-    if (logged.type === "AppendResponse" && sent?.type === logged.type && sent.term === logged.term) {
-      return isExact && O.isNone(logged.hint) !== O.isNone(sent.hint);
+    if (logged.type === "AppendResponse" && sent?.type === "AppendResponse" && isSameExchange) {
+      const isOpposite = O.isNone(logged.hint) !== O.isNone(sent.hint);
+      return isExact && isOpposite;
     }
     const claimsToLead = logged.type === "Append" || logged.type === "Heartbeat";
     return isExact && claimsToLead && sender.role === "candidate" && sender.term === logged.term;
-  }
-
-  /** Whether the reducer's refusal stands after a difference. If the voter is doubtful, only its stated log counts. */
-  #mustRefuse({ from, term, to }: PeerMessage): boolean {
-    return !this.#doubtful.has(from) || this.#staleTerms.get(`${from} ${to}`) === term;
-  }
-
-  #addVoteRequest({ id, log }: Node, { from, last, term }: RequestVote): void {
-    const stated = this.#statedEnds.get(id);
-    if (stated === undefined || !isNewer(stated, last) || !log.matches(stated.index, stated.term)) return;
-    this.#staleTerms.set(`${id} ${from}`, term);
   }
 
   #addLeader(from: NodeId, term: number, line: number): void {

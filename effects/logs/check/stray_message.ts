@@ -5,12 +5,9 @@ import type { Bytes, Entry } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { isSameEntry } from "../../checks/entries.ts";
 import { type Difference, differencesOf } from "../../describe/difference.ts";
-import { entryOf } from "../../base/collections/entry_of.ts";
-import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
-import { MessageKeys } from "../../wire/message_keys.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import type { LogFold } from "../fold/log_fold.ts";
-import { dataDigestOf } from "../parse/process_log.ts";
+import { type Copies, missingOnLink } from "./missing_messages.ts";
 
 /** @ignore */
 export interface StrayMessage {
@@ -37,14 +34,6 @@ export interface Original {
 export interface FieldDifference extends Difference {
   /** Set if the field is the data of an entry. */
   readonly data?: { readonly sent: Bytes; readonly received: Bytes };
-}
-
-/** The equal messages on one link. */
-interface Copies {
-  readonly message: PeerMessage;
-  readonly line: number;
-  missing: number;
-  hasArrived: boolean;
 }
 
 /** Returns null if the delivered message was sent. `fold` must be unused. */
@@ -75,69 +64,6 @@ function closestOriginal(stray: PeerMessage, line: number, missing: readonly Cop
 
 function isEmptyAppend(message: PeerMessage): boolean {
   return message.type === "Append" && message.entries.length === 0;
-}
-
-/** Bounds the memory for a link that loses many messages. */
-const MAX_MISSING = 10_000;
-
-/** In a joined run, the original may be placed after the stray message. The search continues for this many lines. */
-const LOOKAHEAD_LINES = 4_096;
-
-/** The messages of the same type and link that are sent and do not arrive. Null if `stray` itself is sent before `line`. */
-function missingOnLink(stray: PeerMessage, line: number, events: Events, fold: LogFold): readonly Copies[] | null {
-  const isOnLink = ({ from, to, type }: PeerMessage): boolean =>
-    type === stray.type && from === stray.from && to === stray.to;
-  const inFlight = new MessagesInFlight();
-  const strayKey = inFlight.keyOf(stray);
-  let receiversLastLine = 0;
-  for (const event of events) {
-    if (event.line > line + LOOKAHEAD_LINES) break;
-    if (event.node === stray.to) receiversLastLine = event.line;
-    const received = peerMessageOf(event);
-    if (received !== null && isOnLink(received)) inFlight.arrived(received);
-    if (event.node !== stray.from) continue;
-    for (const { outbox } of fold.take(event)) {
-      forEachSent(outbox, (message) => {
-        if (isFromPeer(message) && isOnLink(message)) inFlight.sent(message, event.line);
-      });
-    }
-    if (event.line < line && inFlight.byKey.has(strayKey)) return null;
-    inFlight.forgetOldestIfFull();
-  }
-  // What is sent after the receiver's last step had no chance to arrive.
-  return [...inFlight.byKey.values()].filter((copies) => copies.line < receiversLastLine);
-}
-
-/** The messages on one link that were sent more often than they have arrived. */
-class MessagesInFlight {
-  readonly byKey: Map<number, Copies> = new Map();
-  readonly #keys = new MessageKeys();
-  /** An entry is deleted when its last copy arrives. This lets a repetition of that message still count as known. */
-  #lastArrival: number | undefined;
-
-  keyOf(message: PeerMessage): number {
-    return this.#keys.hashOf(message, message.to) + dataDigestOf(message);
-  }
-
-  sent(message: PeerMessage, line: number): void {
-    const key = this.keyOf(message);
-    const hasArrived = key === this.#lastArrival;
-    entryOf(this.byKey, key, () => ({ message, line, missing: 0, hasArrived })).missing++;
-  }
-
-  arrived(message: PeerMessage): void {
-    this.#lastArrival = this.keyOf(message);
-    const copies = this.byKey.get(this.#lastArrival);
-    if (copies === undefined) return;
-    copies.hasArrived = true;
-    copies.missing--;
-    if (copies.missing === 0) this.byKey.delete(this.#lastArrival);
-  }
-
-  forgetOldestIfFull(): void {
-    if (this.byKey.size <= MAX_MISSING) return;
-    for (const key of [...this.byKey.keys()].slice(0, MAX_MISSING / 2)) this.byKey.delete(key);
-  }
 }
 
 /** The entries of an append count as one field. */

@@ -49,19 +49,26 @@ function createSurvey(events: Events, { format, gap, isReordered, origin }: Grou
   if (FORMATS[format].isDefaultLog && gap !== null) survey.markPartial(gap);
   survey.hasEarlyResponses = hasWholeCalls && isReordered;
 
-  // A program states its voters when it starts, so a statement before the first message shows the start.
-  const opening = events.find((event) => event.happened.kind === "voters" || peerMessageOf(event) !== null);
-  survey.hasStart = opening?.happened.kind === "voters";
-
-  // A sole voter wins its election without a message.
-  const first = isFromRecorder(origin) ? events.get(0).happened : null;
-  const startsAlone = first?.kind === "state" && first.state.configuration.voters.length === 1;
-  const hasStart = startsAlone || survey.hasStart;
+  survey.hasStart = opensWithVoters(events);
+  const hasStart = survey.hasStart || (isFromRecorder(origin) && opensWithSoleVoter(events));
   const appointment = hasWholeCalls || hasStart ? appointmentIn(events, { hasStart }) : null;
   if (appointment !== null) survey.appoint(appointment.term, appointment.index);
   return survey;
 }
 
+/** A program states its voters when it starts, so a statement before the first message shows the start of the run. */
+function opensWithVoters(events: Events): boolean {
+  const opening = events.find((event) => event.happened.kind === "voters" || peerMessageOf(event) !== null);
+  return opening?.happened.kind === "voters";
+}
+
+/** A sole voter wins its election without a message, so it looks like an appointed leader. */
+function opensWithSoleVoter(events: Events): boolean {
+  const { happened } = events.get(0);
+  return happened.kind === "state" && happened.state.configuration.voters.length === 1;
+}
+
+/** Feeds the events of a group to its `Survey`, and collects the other fields of `SurveyedEvents`. */
 class Surveyor {
   readonly #doubtfulAcks = new Map<number, Gap>();
   readonly #recordingEnds = new Map<NodeId, number>();
@@ -73,7 +80,8 @@ class Surveyor {
   /** What was missing up to the latest `doubt` event. Undefined if there is no such event. */
   #gapBeforeDoubt: Gap | null | undefined;
   #followerGap: Gap | null = null;
-  #firstUnreadableLine = 0;
+  #firstUnreadableLine: number | null = null;
+  /** Whether the log has `Persisted` inputs, as a recording of real nodes does. */
   #hasDisks = false;
 
   constructor(readonly survey: Survey, readonly options: GroupOptions) {}
@@ -100,10 +108,7 @@ class Surveyor {
         for (const id of nodesOf(event)) survey.nodes.add(id);
         return;
       case "marker":
-        if (isStart(event)) this.#noteStart(node);
-        if (happened.marker === "restart") survey.restarted.add(node);
-        if (isUnreadable(event)) this.#firstUnreadableLine ||= line;
-        return;
+        return this.#takeMarker(event, happened);
       case "applied":
       case "possibleChange":
       case "possibleVote":
@@ -136,7 +141,7 @@ class Surveyor {
     const { survey } = this;
     // An unreadable line counts only once a message follows: at the end of a file, it hides nothing that came before.
     // In a log of whole calls, it hides just that call. In other formats, it may be a restart or a membership change.
-    if (this.#firstUnreadableLine > 0 && !FORMATS[this.options.format].hasWholeCalls) {
+    if (this.#firstUnreadableLine !== null && !FORMATS[this.options.format].hasWholeCalls) {
       survey.markPartial({ kind: "unreadable", line: this.#firstUnreadableLine });
     }
     if (at !== null && !survey.restarted.has(node)) this.#recordingEnds.set(node, line);
@@ -153,9 +158,9 @@ class Surveyor {
     this.#voters ??= configuration.voters;
     survey.addState(state);
     const isFresh = term === 0 && log.last.index === 0;
-    const hasRun = survey.receivers.has(node);
-    if (hasRun || !isFresh) survey.restarted.add(node);
-    if (hasRun || isFresh) return;
+    const hasReceived = survey.receivers.has(node);
+    if (hasReceived || !isFresh) survey.restarted.add(node);
+    if (hasReceived || isFresh) return;
 
     // The log begins in the middle of this node's history.
     if (isRepeated) survey.markPartial({ kind: "lostSteps", nodes: [node], line });
@@ -163,6 +168,12 @@ class Surveyor {
     if (!isRecordedRestart) survey.markPartial({ kind: "existingState", nodes: [node] });
     survey.inherit(log.last);
     this.#resumed.push(node);
+  }
+
+  #takeMarker(event: LogEvent, { marker }: Extract<Happened, { kind: "marker" }>): void {
+    if (isStart(event)) this.#noteStart(event.node);
+    if (marker === "restart") this.survey.restarted.add(event.node);
+    if (isUnreadable(event)) this.#firstUnreadableLine ??= event.line;
   }
 
   #takeGap({ gap: kind, keepsMajorityRules }: Extract<Happened, { kind: "gap" }>, line: number): void {

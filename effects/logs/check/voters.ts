@@ -1,135 +1,15 @@
-// Decides whose votes and acknowledgements a leader needs, for `majorities.ts`.
+// Guesses whose votes and acknowledgements a leader needs, in a log that does not state its voters. `majorities.ts` is
+// the caller, and `stated_voters.ts` handles the other logs.
 //
-// A program can print its voters with the line `raftfold: voters A B C`, which is called a statement. `StatedVoters`
-// follows those lines. Without them, `AssumedVoters` takes the nodes that appear in elections. Both err on the side of
-// the leader: a `Claim`, which is an election or a commit, is a violation only if no possible set of voters supports
-// it.
-import * as O from "fp-ts/lib/Option.js";
+// The voters are taken to be the nodes that appear in elections. If the log suggests a membership change, the guess
+// errs on the side of the leader: a `Claim`, which is an election or a commit, is checked against the fewest voters
+// that fit the log.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
+import type { PeerMessage, RequestVote } from "../../../core/message.ts";
 import type { Claim, VoterSet } from "../../checks/mod.ts";
-import { entryOf } from "../../base/collections/entry_of.ts";
 import { isFromLeader } from "../../../core/message_origin.ts";
-import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../events/log_event.ts";
-
-/** For each term and candidate, the candidate and the nodes that its vote requests reach. */
-class Campaigns {
-  readonly #asked = new Map<string, Set<NodeId>>();
-
-  add({ from, term, to }: PeerMessage): void {
-    entryOf(this.#asked, `${term} ${from}`, () => new Set([from])).add(to);
-  }
-
-  askedBy({ leader, term }: Claim): readonly NodeId[] {
-    return [...this.#asked.get(`${term} ${leader}`) ?? [leader]];
-  }
-}
-
-/** A stated set of voters, and the part of the run in which a correct node may use it. */
-interface Membership extends Required<VoterSet> {
-  /** The commit index at its first statement. Nodes use a change before they commit and print it. */
-  readonly firstIndex: number;
-  /** Whether the check has reached its statement. */
-  isStated: boolean;
-  /** An index that the entry which replaces it does not exceed. */
-  endIndex: number;
-  /** For each node that has seen that index committed, the lowest term in which it did. */
-  readonly leftIn: Map<NodeId, number>;
-}
-
-/** The nodes switch to new voters at different times, so each set counts until a node has certainly left it. */
-export class StatedVoters {
-  readonly #memberships = new Map<string, Membership>();
-  readonly #campaigns = new Campaigns();
-
-  /** `isOrdered` is false in a merged log, where the place of a statement says nothing. */
-  constructor(events: Events, { isOrdered }: { readonly isOrdered: boolean }) {
-    let commit = 0;
-    let lastIndex = 0;
-    const responders = new Set<NodeId>();
-    for (const event of events) {
-      const { happened, line } = event;
-      if (happened.kind === "voters") {
-        this.#addStatement(happened.voters, line, { commit, maxChangeIndex: isOrdered ? lastIndex + 1 : Infinity });
-      }
-      const message = isOrdered ? peerMessageOf(event) : null;
-      if (message === null) continue;
-
-      if (message.type === "RequestVote") this.#campaigns.add(message);
-      if (message.type === "Append") lastIndex = Math.max(lastIndex, message.prev.index + message.entries.length);
-      if ("commit" in message) commit = Math.max(commit, message.commit);
-      if (message.type === "AppendResponse" && O.isNone(message.hint) && !responders.has(message.from)) {
-        responders.add(message.from);
-        this.#allowCatchUp(message.from, lastIndex);
-      }
-    }
-  }
-
-  /** A leader may let a new node catch up before it appends the change, so the sets without that node last longer. */
-  #allowCatchUp(node: NodeId, lastIndex: number): void {
-    for (const membership of this.#memberships.values()) {
-      if (!membership.voters.includes(node)) membership.endIndex = Math.max(membership.endIndex, lastIndex);
-    }
-  }
-
-  /** `maxChangeIndex` is the highest index that the entry with these voters can have. */
-  #addStatement(
-    voters: readonly NodeId[],
-    line: number,
-    { commit, maxChangeIndex }: { readonly commit: number; readonly maxChangeIndex: number },
-  ): void {
-    const known = this.#memberships.get(voters.join());
-    // The cluster may have returned to these voters, or a lagging node is applying an old change.
-    if (known !== undefined) {
-      known.endIndex = Infinity;
-      return;
-    }
-    for (const earlier of this.#memberships.values()) {
-      const isSameCluster = earlier.voters.some((id) => voters.includes(id));
-      if (isSameCluster) earlier.endIndex = Math.min(earlier.endIndex, maxChangeIndex);
-    }
-    this.#memberships.set(voters.join(), {
-      voters,
-      line,
-      firstIndex: Math.max(1, commit),
-      isStated: this.#memberships.size === 0 || maxChangeIndex === Infinity,
-      endIndex: Infinity,
-      leftIn: new Map(),
-    });
-  }
-
-  /** The number of different sets. */
-  get size(): number {
-    return this.#memberships.size;
-  }
-
-  /** Call after an event is checked. */
-  take(event: LogEvent): void {
-    const { line } = event;
-    const message = peerMessageOf(event);
-    for (const membership of this.#memberships.values()) {
-      membership.isStated ||= membership.line === line;
-      if (message?.type !== "Append" || message.commit < membership.endIndex) continue;
-      const isAccepted = handlerReplyOf(event)?.isPositive &&
-        message.prev.index + message.entries.length >= membership.endIndex;
-      for (const node of isAccepted ? [message.from, message.to] : [message.from]) {
-        membership.leftIn.set(node, Math.min(message.term, membership.leftIn.get(node) ?? Infinity));
-      }
-    }
-  }
-
-  /** The sets that the claim's leader may have used. Stated ones come first, and the latest first among those. */
-  setsFor(claim: Claim): readonly VoterSet[] {
-    const possible = [...this.#memberships.values()].filter(({ firstIndex, isStated, leftIn }) =>
-      (isStated || claim.lastIndex >= firstIndex) && claim.term < (leftIn.get(claim.leader) ?? Infinity)
-    );
-    // A candidate asks its own voters.
-    const asked = claim.kind === "election" ? this.#campaigns.askedBy(claim) : [];
-    const fitting = possible.filter(({ voters }) => asked.every((id) => voters.includes(id)));
-    const chosen = fitting.some(({ isStated }) => isStated) ? fitting : possible;
-    return chosen.reverse().sort((a, b) => Number(b.isStated) - Number(a.isStated));
-  }
-}
+import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { Campaigns } from "./asked_voters.ts";
 
 /** The voters of a log that does not state them, and how few they may have been if the log suggests a change. */
 export class AssumedVoters {
@@ -138,40 +18,55 @@ export class AssumedVoters {
   /** For each voter, the lowest term in which it takes part in an election. Any other node may be a learner. */
   readonly #firstTerms = new Map<NodeId, number>();
   readonly #campaigns = new Campaigns();
+  /** The nodes that have sent or received a message so far. */
+  readonly #seen = new Set<NodeId>();
   /** The nodes that first appear when a leader with committed entries contacts them. */
   readonly #newcomers = new Set<NodeId>();
-  /** The lowest and the highest index of the entries that may change the membership. */
+  /** The lowest index of an entry that may change the membership. */
   #firstChange = Infinity;
+  /** The highest index of such an entry, or 0. */
   #lastChange = 0;
-  /** The highest term among them. */
+  /** The highest term of such an entry. */
   #changeTerm = 0;
-  /** The nodes that take part in an election after all of those. One that only gets entries may be a learner by then. */
+  /** The nodes that take part in an election after all changes. A node that only gets entries may be a learner by then. */
   readonly #remaining = new Set<NodeId>();
   /** The highest commit index that the leader of each term has announced so far. */
   readonly #commits = new Map<number, number>();
 
   /** The majority rules stop at `endLine`. */
   constructor(events: Events, appointedTerm: number, endLine: number | null) {
-    const seen = new Set<NodeId>();
     for (const event of events) {
       const { happened, line } = event;
-      const message = peerMessageOf(event);
       if (line === endLine) break;
       if (happened.kind === "possibleChange") this.#addChange(happened.possibleChange, line);
+      const message = peerMessageOf(event);
       if (message === null) continue;
-      const { from, term, to, type } = message;
-      const commit = commitIndexIn(message);
-      // An appointed leader has no election, so its first appends stand in for its vote requests.
-      if (type === "RequestVote" || (term === appointedTerm && commit === 0)) this.#addCampaign(message);
-      if (term === appointedTerm && commit !== null) this.#firstTerms.set(from, term);
-
-      if (!seen.has(to) && commit !== null && commit > 0) {
-        this.#newcomers.add(to);
-        this.changeLine ||= line;
-      }
-      seen.add(from).add(to);
-      if (type === "RequestVote" && this.#followsAllChanges(message.last)) this.#remaining.add(from).add(to);
+      if (message.term === appointedTerm) this.#addAppointedMessage(message);
+      if (message.type === "RequestVote") this.#addVoteRequest(message);
+      this.#addParticipants(message, line);
     }
+  }
+
+  /** An appointed leader has no election, so its first appends stand in for its vote requests. */
+  #addAppointedMessage(message: PeerMessage): void {
+    const commit = commitIndexIn(message);
+    if (commit === 0) this.#addCampaign(message);
+    if (commit !== null) this.#firstTerms.set(message.from, message.term);
+  }
+
+  #addVoteRequest(request: RequestVote): void {
+    this.#addCampaign(request);
+    if (this.#followsAllChanges(request.last)) this.#remaining.add(request.from).add(request.to);
+  }
+
+  #addParticipants(message: PeerMessage, line: number): void {
+    const { from, to } = message;
+    const hasCommittedEntries = (commitIndexIn(message) ?? 0) > 0;
+    if (hasCommittedEntries && !this.#seen.has(to)) {
+      this.#newcomers.add(to);
+      this.changeLine ||= line;
+    }
+    this.#seen.add(from).add(to);
   }
 
   #addCampaign(request: PeerMessage): void {

@@ -14,7 +14,8 @@ import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.t
 import type { Hole } from "./holes.ts";
 import { type Excerpt, isEmpty, type JoinHooks, type MarkedRun, type ProcessLog } from "../parse/process_log.ts";
 import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
-import { findIntactRuns, isWhole, type Merge, mergeCluster, nodesIn, type Run } from "./find_runs.ts";
+import { findIntactRuns, type Run } from "./find_runs.ts";
+import { isWhole, type Merge, mergeCluster, nodesIn } from "./merge_cluster.ts";
 
 /** Files that get one report. They hold several runs if a cluster was created again. */
 export interface JoinedFiles {

@@ -11,6 +11,9 @@ const BACKSLASH = 0x5c;
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
 
+/** What may stand between two objects. */
+const SEPARATOR = /[\s,[\]]/;
+
 /** An object and the line on which it starts. */
 export interface JsonObject {
   readonly value: Readonly<Record<string, unknown>>;
@@ -44,34 +47,51 @@ export class JsonObjectSplitter {
 
   #scan(text: string, line: number): readonly JsonObject[] {
     const objects: JsonObject[] = [];
-    for (let at = 0; at < text.length; at++) {
-      const char = text[at];
-      if (text.startsWith(this.#inComment ? "*/" : "/*", at)) {
-        this.#inComment = !this.#inComment;
-        at++;
-        continue;
-      }
-      const isSeparator = this.#depth === 0 && /[\s,[\]]/.test(char);
-      if (this.#inComment || isSeparator) continue;
-      const isLineComment = char === "#" || text.startsWith("//", at) || text.startsWith("```", at);
-      if (isLineComment) break;
-
-      if (this.#depth === 0) {
-        if (char !== "{") throw this.#fail(`expected a JSON object, got ${previewJson(text.slice(at))}`, line);
-        this.#pending = "";
-        this.#firstLine = line;
-      }
-      // A string is copied whole, because braces and comment marks in it do not count.
-      const end = char === '"' ? closingQuote(text, at) : at;
-      this.#pending += text.slice(at, end + 1);
-      at = end;
-      if (char === "{") this.#depth++;
-      if (char === "}" && --this.#depth === 0) objects.push(this.#parse());
+    let at = this.#skipIgnored(text, 0);
+    while (at < text.length) {
+      // A string is one token, because braces and comment marks in it do not count.
+      const end = (text[at] === '"' ? closingQuote(text, at) : at) + 1;
+      if (this.#depth === 0) this.#open(text.slice(at), line);
+      const isComplete = this.#append(text.slice(at, end));
+      if (isComplete) objects.push(this.#parse());
       // An object of this size has surely lost its closing brace.
       if (this.#pending.length > MAX_LINE_CHARS) this.finish();
+      at = this.#skipIgnored(text, end);
     }
     if (this.#depth > 0) this.#pending += "\n";
     return objects;
+  }
+
+  /** Skips comments, and the separators between objects. Returns the position of the next token, or the end of the line. */
+  #skipIgnored(text: string, from: number): number {
+    let at = from;
+    while (at < text.length) {
+      const commentMark = this.#inComment ? "*/" : "/*";
+      if (text.startsWith(commentMark, at)) {
+        this.#inComment = !this.#inComment;
+        at += commentMark.length;
+      } else if (this.#inComment || (this.#depth === 0 && SEPARATOR.test(text[at]))) {
+        at++;
+      } else {
+        return startsLineComment(text, at) ? text.length : at;
+      }
+    }
+    return at;
+  }
+
+  /** Begins an object at the start of `rest`. */
+  #open(rest: string, line: number): void {
+    if (!rest.startsWith("{")) throw this.#fail(`expected a JSON object, got ${previewJson(rest)}`, line);
+    this.#pending = "";
+    this.#firstLine = line;
+  }
+
+  /** Adds a character or a string to the open object, and returns whether that closes it. */
+  #append(token: string): boolean {
+    this.#pending += token;
+    if (token === "{") this.#depth++;
+    if (token === "}") this.#depth--;
+    return this.#depth === 0;
   }
 
   /** The line on which the object starts that is still open, or 0. */
@@ -114,6 +134,11 @@ export function valueEnd(text: string, start: number): number | null {
   return null;
 }
 
+function startsLineComment(text: string, at: number): boolean {
+  return text[at] === "#" || text.startsWith("//", at) || text.startsWith("```", at);
+}
+
+/** The position of the quote that closes the string at `opening`. It is beyond the text if the string does not close. */
 function closingQuote(text: string, opening: number): number {
   let at = opening + 1;
   while (at < text.length && text.charCodeAt(at) !== QUOTE) at += text.charCodeAt(at) === BACKSLASH ? 2 : 1;

@@ -35,7 +35,8 @@ import {
 } from "./log_line.ts";
 import { newNode, partialNodeCodec } from "./partial_node.ts";
 import { plainMessage } from "./plain_message.ts";
-import { expandShorthand, isRemark, withPlainSpelling } from "./shorthand.ts";
+import { expandShorthand, isRemark } from "./shorthand.ts";
+import { withPlainSpelling } from "./plain_spelling.ts";
 import { StatedLogs } from "./stated_logs.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../json/struct.ts";
 import { orNull } from "../../base/or_null.ts";

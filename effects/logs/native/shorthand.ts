@@ -21,81 +21,10 @@ const POSITION_FIELDS: ReadonlyMap<string, readonly [field: string, part: string
   ["lastLogTerm", ["last", "term"]],
 ]);
 
-/** The paper's names for the fields of a state. Figure 4 calls the role a server's state. */
-export const STATE_FIELD_NAMES: ReadonlyMap<string, string> = new Map([
-  ["currentTerm", "term"],
-  ["votedFor", "vote"],
-  ["commitIndex", "commit"],
-  ["lastApplied", "applied"],
-  ["leaderId", "lead"],
-  ["state", "role"],
-]);
-
 const ENTRY_FIELDS: ReadonlySet<string> = new Set(["index", "term", "type", "size"]);
 const ENTRY_TYPES: ReadonlySet<unknown> = new Set([undefined, "normal", "confChange", "confChangeV2", "empty"]);
 
-const ID_FIELDS = ["node", "id", "from", "to", "leaderId", "candidateId", "peer", "transferee"];
-const NUMBER_FIELDS = new Set([
-  ...ID_FIELDS,
-  ...["term", "index", "commit", "ticket", "count", "vote", "votedFor", "currentTerm", "commitIndex", "lastApplied"],
-  ...["leaderCommit", "prevLogIndex", "prevLogTerm", "lastLogIndex", "lastLogTerm", "matchIndex"],
-]);
-/** The fields that hold further numbers. Entries are not among them, because their fields may belong to a command. */
-const OBJECT_FIELDS = new Set(["prev", "last", "hint"]);
-
-const PAPER_TYPES = ["AppendEntries", "AppendEntriesResponse", "AppendEntriesReply", "RequestVoteReply"];
-const TYPES_IN_LOWER_CASE: ReadonlyMap<string, string> = new Map(
-  [...MESSAGE_TYPES.names, ...PAPER_TYPES].map((type) => [type.toLowerCase(), type]),
-);
-
 const TYPES: ReadonlySet<string> = new Set(MESSAGE_TYPES.names);
-
-/**
- * Removes the quotes around the ids, terms and indexes of a line, reads a type such as `REQUEST_VOTE` as `RequestVote`, and expands
- * states that are written as in the paper. The logs of other implementations have all of these too, so they must not
- * decide which format a log has.
- */
-export function withPlainSpelling(line: Json, isNested = false): Json {
-  const plain = { ...line };
-  const respell = (value: unknown): unknown => {
-    if (isObject(value) && !isNested) return withPlainSpelling(value, true);
-    return typeof value === "string" && /^\d{1,15}$/.test(value) ? Number(value) : value;
-  };
-  for (const [name, value] of Object.entries(line)) {
-    if (NUMBER_FIELDS.has(name) || name === "message" || name === "state") plain[name] = respell(value);
-    else if (OBJECT_FIELDS.has(name) && isObject(value)) {
-      plain[name] = { ...value, index: respell(value.index), term: respell(value.term) };
-    }
-  }
-  if (Array.isArray(line.nodes)) plain.nodes = line.nodes.map(respell).map(expandState);
-  if (!isNested && "state" in line) plain.state = expandState(plain.state);
-  if (typeof line.type === "string") {
-    plain.type = TYPES_IN_LOWER_CASE.get(line.type.toLowerCase().replace(/[_-]/g, "")) ?? line.type;
-  }
-  return plain;
-}
-
-function expandState(state: unknown): unknown {
-  if (!isObject(state)) return state;
-  const expanded = Object.fromEntries(
-    Object.entries(state).map(([name, value]) => {
-      const field = STATE_FIELD_NAMES.get(name);
-      // If the state has both names, the codec reports the paper's.
-      return field === undefined || field in state ? [name, value] : [field, value];
-    }),
-  );
-  if (expanded.vote === -1) expanded.vote = null;
-  if (typeof expanded.role === "string" && expanded.role !== "preCandidate") {
-    expanded.role = expanded.role.toLowerCase();
-  }
-  if (expanded.role === "leader" || expanded.role === "candidate" || expanded.role === "preCandidate") {
-    expanded.own ??= NEW_IN_ROLE;
-  }
-  return expanded;
-}
-
-/** In place of a state's field `own`: the node has just taken its role. JSON cannot express this value. */
-export const NEW_IN_ROLE: unique symbol = Symbol("new in role");
 
 /** What the paper calls the field at `path` of a message, such as `prevLogIndex` for `prev.index`. */
 export function paperNameOf(path: string): string | undefined {
@@ -155,9 +84,8 @@ export function expandEntry(entry: unknown): unknown {
   // With a term it is meant as an entry, and the codec reports the misspelled field.
   if (hasOwnFields) return "term" in entry ? entry : commandText(entry);
   if (command !== undefined) return { ...position, data: commandText(command) };
-  return data === undefined || (isObject(data) && isEncodedBytes(data))
-    ? entry
-    : { ...position, data: commandText(data) };
+  const isReadable = data === undefined || (isObject(data) && isEncodedBytes(data));
+  return isReadable ? entry : { ...position, data: commandText(data) };
 }
 
 /** Whether an object is one of the forms in which JSON holds bytes, such as a serialized `Buffer` or `Uint8Array`. */

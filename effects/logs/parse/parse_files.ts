@@ -6,7 +6,8 @@ import { NodeNames } from "../events/log_event.ts";
 import { LogReader } from "../native/log_reader.ts";
 import { StatedLogs } from "../native/stated_logs.ts";
 import type { Passes, SavedLog } from "../lines/saved_log.ts";
-import { type ParsedFile, parseForeign, parseNative } from "./parse_log.ts";
+import { type ParsedFile, parseForeign } from "./parse_log.ts";
+import { parseNative } from "./parse_native.ts";
 
 /** A file without any message. `error` is thrown later unless other files excuse it. */
 interface EmptyFile {

@@ -3,35 +3,16 @@
 // A history orders its events by a logical time, `at`. That is the event's position in the group, or its line if
 // `raftfold fuzz` drove the run, because the driver's own facts have only lines. `fuzz` also passes the messages that it
 // `observed`, which adds what a log cannot show: when each message was sent, and which ones were lost.
-import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { History, isResponse, type LoggedMessage, type NodeEvent, type Transit } from "../../checks/mod.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
 import type { Findings } from "./findings.ts";
-import { isStart } from "../runs/groups.ts";
-import { handlerReplyOf, type LogEvent, messageOf } from "../events/log_event.ts";
 import { isFromRecorder } from "../check/log_origin.ts";
-
-/** The events that a history covers, from `start` up to but not including `end`. */
-export interface EventRange {
-  readonly start: number;
-  readonly end: number;
-}
-
-/** The observed messages by the line that shows their delivery. */
-type ObservedByLine = ReadonlyMap<number, readonly Transit[]>;
+import { type EventRange, type ObservedByLine, readTimeline } from "./read_timeline.ts";
 
 /** The line of an observed message that was never delivered. */
 const NO_LINE = 0;
-
-/** What the lines of a range of events show. */
-interface Timeline {
-  readonly messages: readonly LoggedMessage[];
-  readonly nodeEvents: readonly NodeEvent[];
-  /** False if some response shares the line of its request, so that the time of its arrival is unknown. */
-  readonly hasExactArrivals: boolean;
-}
 
 export function historyOf(
   log: Findings["log"],
@@ -55,68 +36,6 @@ export function historyOf(
     hasExactArrivals,
     hasSkippedMatches: log.hasSkippedMatches,
   });
-}
-
-function readTimeline(
-  { driven, events }: CheckedGroup,
-  { end, start }: EventRange,
-  observed: ObservedByLine,
-  indexOffset: number,
-): Timeline {
-  const messages: LoggedMessage[] = [];
-  const nodeEvents: NodeEvent[] = [];
-  let hasExactArrivals = true;
-  // The driver writes this fact on the line before the delivery that it describes.
-  const linesSentBeforeCrash = new Set(
-    driven?.facts.filter(({ kind }) => kind === "sentBeforeCrash").map(({ line }) => line + 1),
-  );
-  /** The time of the first delivery on each line. */
-  const timesByLine = new Map<number | undefined, number>();
-  /** The nodes that have sent or received a message. */
-  const activeNodes = new Set<NodeId>();
-
-  for (let position = start; position < end; position++) {
-    const event = events.get(position);
-    const { causeLine, happened, line, node } = event;
-    const at = driven === undefined ? position : line;
-    const message = messageOf(event);
-    if (message === null) {
-      if (happened.kind === "applied") {
-        const { index, node } = happened.applied;
-        nodeEvents.push({ kind: "apply", node, line, at, index: index + indexOffset, isRestart: false });
-      } else if (activeNodes.has(node) && showsStart(event)) {
-        nodeEvents.push({ kind: "crash", node, line, at, index: 0, isRestart: true });
-      }
-      continue;
-    }
-
-    activeNodes.add(node).add(message.from);
-    const requestAt = driven === undefined && isResponse(message) ? timesByLine.get(line) : undefined;
-    hasExactArrivals &&= requestAt === undefined;
-    if (happened.kind === "sent") {
-      messages.push({ message, line, at: Infinity, sentAt: at });
-      continue;
-    }
-
-    const seen = observed.get(line)?.at(0);
-    messages.push({
-      message,
-      line,
-      at,
-      sentAt: seen && Math.floor(seen.sentBy),
-      triggerAt: seen?.triggerAt ?? requestAt ?? timesByLine.get(driven?.requests.get(line) ?? causeLine),
-      reply: handlerReplyOf(event),
-      isFromEarlierLife: linesSentBeforeCrash.has(line),
-    });
-    if (!timesByLine.has(line)) timesByLine.set(line, at);
-  }
-  return { messages, nodeEvents, hasExactArrivals };
-}
-
-/** Whether the event's node starts. If that node has run before, it must have crashed. */
-function showsStart(event: LogEvent): boolean {
-  const { happened } = event;
-  return isStart(event) || (happened.kind === "state" && !happened.isInferred && !happened.isRepeated);
 }
 
 /** The crashes, compactions and restores that the driver of `fuzz` has logged. */

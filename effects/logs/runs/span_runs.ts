@@ -3,26 +3,18 @@
 // A span reaches from one line `raftfold: test NAME` to the next. Each span starts as a run of its own. Two spans are
 // united if a node keeps running from one into the other, or if a message that is sent in one arrives in the other.
 import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { DisjointSets } from "../../base/collections/disjoint_sets.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
-import { MessageKeys } from "../../wire/message_keys.ts";
-import { type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import type { LogEvent } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 import { isEqual } from "../fold/host_contract/recent_steps.ts";
 import { isJustStarted } from "../fold/host_contract/watcher.ts";
 import { LogFold } from "../fold/log_fold.ts";
 import type { TestLine, TestSpan, TestSpans } from "../parse/numbered/test_spans.ts";
-import {
-  dataDigestOf,
-  EVENTS_PER_CALL,
-  type JoinHooks,
-  type MarkedRun,
-  type ProcessLog,
-} from "../parse/process_log.ts";
+import { EVENTS_PER_CALL, type JoinHooks, type MarkedRun, type ProcessLog } from "../parse/process_log.ts";
+import { SpanMessages } from "./span_messages.ts";
 
 /** A test's line that does not begin a run, although steps precede it. */
 export interface IgnoredTestLine extends TestLine {
@@ -32,18 +24,6 @@ export interface IgnoredTestLine extends TestLine {
     | { readonly kind: "unordered" };
 }
 
-/** A message, by the hash of its content, and a span in which it was sent or received. */
-interface MessageInSpan {
-  readonly key: number;
-  readonly span: TestSpan;
-}
-
-/** How often one message was sent and received. */
-interface Copies {
-  sent: number;
-  received: number;
-}
-
 /** Unites the spans that belong to one run. */
 export class SpanRuns {
   readonly ignored: IgnoredTestLine[] = [];
@@ -51,9 +31,7 @@ export class SpanRuns {
   readonly interleaved = new Set<ProcessLog>();
   readonly #sets: DisjointSets<TestSpan>;
   readonly #hooks: JoinHooks;
-  readonly #keys = new MessageKeys();
-  /** For each span with steps, its messages by their keys. */
-  readonly #messages = new Map<TestSpan, Map<number, Copies>>();
+  readonly #messages = new SpanMessages();
   readonly #runs = new Map<readonly TestSpan[], MarkedRun>();
 
   constructor(spans: TestSpans, hooks: JoinHooks) {
@@ -65,43 +43,22 @@ export class SpanRuns {
   addLog(log: ProcessLog, spanOf: (event: LogEvent) => TestSpan): void {
     const fold = new LogFold("logged", this.#hooks.step);
     const latestSpans = new Map<NodeId, TestSpan>();
-    const statesBeforeRestart = new Map<NodeId, Node>();
+    const restarts = new RestartWatch();
     log.events.forEach((event, i) => {
-      if (i % EVENTS_PER_CALL === 0) this.#hooks.onMerged(0);
+      if (i % EVENTS_PER_CALL === 0) this.#hooks.onMerged(0); // reports progress, although nothing is merged yet
       if (isStatement(event)) return;
-      const { happened, node } = event;
+      const { node } = event;
       const span = spanOf(event);
       const previousSpan = latestSpans.get(node) ?? span;
       latestSpans.set(node, span);
 
       const state = fold.nodes.get(node);
-      if (state !== undefined && happened.kind === "message") {
-        // A recorder writes no state for a node that starts in the state that the log has already given it.
-        const keepsRunning = previousSpan !== span && !isJustStarted(state);
-        if (keepsRunning) this.#uniteBack(span, previousSpan, { kind: "running", node });
+      if (previousSpan !== span && keepsRunning(event, state)) {
+        this.#uniteBack(span, previousSpan, { kind: "running", node });
       }
-      if (state !== undefined && happened.kind === "state" && !happened.isRepeated) {
-        const abandoned = statesBeforeRestart.get(node);
-        if (isJustStarted(happened.state)) statesBeforeRestart.set(node, state);
-        else if (abandoned !== undefined && isEqual(abandoned, happened.state)) this.interleaved.add(log);
-      }
-      this.#countMessages(span, event, fold);
+      if (restarts.resumesAbandonedState(event, state)) this.interleaved.add(log);
+      this.#messages.count(span, event, fold);
     });
-  }
-
-  /** Passes the event to `fold`, and counts the message that it delivers and those that it causes. */
-  #countMessages(span: TestSpan, event: LogEvent, fold: LogFold): void {
-    const messages = entryOf(this.#messages, span, () => new Map());
-    const copiesOf = (message: PeerMessage): Copies =>
-      entryOf(messages, this.#keys.hashOf(message, message.to) + dataDigestOf(message), noCopies);
-
-    const received = peerMessageOf(event);
-    if (received !== null) copiesOf(received).received++;
-    for (const { outbox } of fold.take(event)) {
-      forEachSent(outbox, (message) => {
-        if (isFromPeer(message)) copiesOf(message).sent++;
-      });
-    }
   }
 
   /**
@@ -109,48 +66,21 @@ export class SpanRuns {
    * Tests begin with the same messages, so within one output only the previous run counts, and only if no line is lost.
    */
   uniteByMessages({ hasLostLines }: { readonly hasLostLines: boolean }): void {
-    const { inFlight, unsent } = this.#findUnmatchedMessages();
-    const senders = groupBy(inFlight, ({ key }) => key);
-    for (const { key, span } of unsent) {
-      for (const { span: sender } of senders.get(key) ?? []) {
-        const run = this.#sets.of(span);
-        if (run === this.#sets.of(sender)) continue;
-        if (run.every(({ output }) => output !== sender.output)) this.#sets.unite(span, sender);
-        const earlier = hasLostLines ? null : this.#runBefore(span);
-        if (earlier !== null && this.#inSameRun(earlier, sender)) this.#uniteBack(span, earlier, { kind: "message" });
-      }
-    }
-  }
-
-  /** The messages that a run sends more often than it receives them, and those that it receives but never sends. */
-  #findUnmatchedMessages(): { readonly inFlight: MessageInSpan[]; readonly unsent: MessageInSpan[] } {
-    const inFlight: MessageInSpan[] = [];
-    const unsent: MessageInSpan[] = [];
     // A span that follows a gap in the line numbers belongs to an unknown test.
     const runsOfKnownTests = this.#sets.all.filter((run) => run.some(({ key, testKey }) => key === testKey));
-    for (const run of runsOfKnownTests) {
-      const totals = this.#totalsOf(run);
-      for (const span of run) {
-        for (const [key, copies] of this.#messages.get(span) ?? []) {
-          const total = entryOf(totals, key, noCopies);
-          if (total.sent === 0) unsent.push({ key, span });
-          else if (copies.sent > 0 && total.sent > total.received) inFlight.push({ key, span });
-        }
-      }
+    const { inFlight, unsent } = this.#messages.unmatchedIn(runsOfKnownTests);
+    const senders = groupBy(inFlight, ({ key }) => key);
+    for (const { key, span } of unsent) {
+      for (const sender of senders.get(key) ?? []) this.#uniteWithSender(span, sender.span, hasLostLines);
     }
-    return { inFlight, unsent };
   }
 
-  #totalsOf(run: readonly TestSpan[]): Map<number, Copies> {
-    const totals = new Map<number, Copies>();
-    for (const span of run) {
-      for (const [key, { received, sent }] of this.#messages.get(span) ?? []) {
-        const total = entryOf(totals, key, noCopies);
-        total.sent += sent;
-        total.received += received;
-      }
-    }
-    return totals;
+  #uniteWithSender(receiver: TestSpan, sender: TestSpan, hasLostLines: boolean): void {
+    if (this.#inSameRun(receiver, sender)) return;
+    const isInOtherOutput = this.#sets.of(receiver).every(({ output }) => output !== sender.output);
+    if (isInOtherOutput) this.#sets.unite(receiver, sender);
+    const earlier = hasLostLines ? null : this.#runBefore(receiver);
+    if (earlier !== null && this.#inSameRun(earlier, sender)) this.#uniteBack(receiver, earlier, { kind: "message" });
   }
 
   #inSameRun(a: TestSpan, b: TestSpan): boolean {
@@ -166,7 +96,7 @@ export class SpanRuns {
   /** The latest span with steps before `span` that belongs to another run. */
   #runBefore(span: TestSpan): TestSpan | null {
     let current = span.previous;
-    while (current !== null && (!this.#messages.has(current) || this.#inSameRun(current, span))) {
+    while (current !== null && (!this.#messages.hasSteps(current) || this.#inSameRun(current, span))) {
       current = current.previous;
     }
     return current;
@@ -185,6 +115,23 @@ export class SpanRuns {
   }
 }
 
-function noCopies(): Copies {
-  return { sent: 0, received: 0 };
+/** Whether the event is a step of a node that is not fresh. A recorder writes no state for a restart into the same state. */
+function keepsRunning({ happened }: LogEvent, state: Node | undefined): boolean {
+  return happened.kind === "message" && state !== undefined && !isJustStarted(state);
+}
+
+/** Remembers the state that each node of one log had before its latest restart. */
+class RestartWatch {
+  readonly #abandoned = new Map<NodeId, Node>();
+
+  /** Whether the event returns its node to that state. `current` is the node's state before the event. */
+  resumesAbandonedState({ happened, node }: LogEvent, current: Node | undefined): boolean {
+    if (current === undefined || happened.kind !== "state" || happened.isRepeated) return false;
+    if (isJustStarted(happened.state)) {
+      this.#abandoned.set(node, current);
+      return false;
+    }
+    const abandoned = this.#abandoned.get(node);
+    return abandoned !== undefined && isEqual(abandoned, happened.state);
+  }
 }

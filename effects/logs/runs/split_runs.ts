@@ -3,20 +3,13 @@
 // Such a log is often the output of several tests in a row. Checked as one run, it would seem to show nodes that lose
 // their terms and logs. A new run shows as an election from the initial log, in which two nodes have forgotten what
 // they did. A single node that forgets is a fault, and must not be explained away as a new run.
-import * as O from "fp-ts/lib/Option.js";
-import type { NodeId } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { MAX_LOOKAHEAD, splitAt } from "./groups.ts";
 import { type Events, peerMessageOf } from "../events/log_event.ts";
 import { isStatement } from "../events/statements.ts";
 import { RunFacts } from "./run_facts.ts";
-
-/** A run that seems new is accepted once this many events have needed nothing from the old one. */
-const MIN_INDEPENDENT_EVENTS = 200;
-/** Each repeated vote starts a search of its own, so a search may end after this many. That keeps the time linear. */
-const MAX_REPEATED_VOTES = 16;
-/** The number of nodes that a run must have shown before an unknown node suggests a new, larger cluster. */
-const MIN_KNOWN_NODES = 3;
+import { startsOver } from "./starts_over.ts";
+import { TermFloors } from "./term_floors.ts";
 
 /** A vote or pre-vote message, with the position of its event. */
 type ElectionMessage = PeerMessage & { readonly at: number };
@@ -27,48 +20,6 @@ type ElectionMessage = PeerMessage & { readonly at: number };
  */
 export function splitRuns(events: Events, { hasSeveralRuns = false } = {}): readonly Events[] {
   return splitAt(events, new RunSplitter(events, hasSeveralRuns).findStarts());
-}
-
-/** The terms that the nodes of the current run have left behind. A node that acts in one of them has forgotten. */
-class TermFloors {
-  /** For each node, the lowest term in which it could still campaign with the initial log. */
-  readonly #campaigns = new Map<NodeId, number>();
-  /** For each node, the lowest term in which it could still vote for a candidate with the initial log. */
-  readonly #votes = new Map<NodeId, number>();
-  #highestTerm = 0;
-
-  /** Adds a message of an election that has ended. */
-  addElectionMessage({ from, term, type }: PeerMessage): void {
-    if (!type.includes("PreVote")) raise(this.#votes, from, term + 1);
-  }
-
-  /** Adds a message that is not part of an election. */
-  addReplicationMessage(message: PeerMessage, initialIndex: number): void {
-    this.#highestTerm = Math.max(this.#highestTerm, message.term);
-    const hasEntries = message.type === "AppendResponse" && O.isNone(message.hint) && message.index > initialIndex;
-    raise(this.#campaigns, message.from, hasEntries ? Infinity : message.term + 1);
-    if (hasEntries) raise(this.#votes, message.from, Infinity);
-  }
-
-  hasVoterForgotten({ from, term }: PeerMessage): boolean {
-    return term < (this.#votes.get(from) ?? 0);
-  }
-
-  hasCandidateForgotten({ term, to }: PeerMessage): boolean {
-    return term < (this.#campaigns.get(to) ?? 0);
-  }
-
-  /** A larger cluster has nodes that the earlier one lacked. In a vote with such a node, only the other can forget. */
-  suggestsLargerCluster(vote: PeerMessage): boolean {
-    if (this.#campaigns.size < MIN_KNOWN_NODES) return false;
-    const candidateFloor = this.#campaigns.get(vote.to);
-    if (candidateFloor === undefined) return this.hasVoterForgotten(vote) && vote.term <= this.#highestTerm;
-    return !this.#campaigns.has(vote.from) && vote.term + 1 < candidateFloor;
-  }
-}
-
-function raise(floors: Map<NodeId, number>, node: NodeId, term: number): void {
-  floors.set(node, Math.max(term, floors.get(node) ?? 0));
 }
 
 /** One pass over the events, which tests each granted vote for the start of a run. */
@@ -148,35 +99,14 @@ class RunSplitter {
     this.#floors = new TermFloors();
   }
 
-  /**
-   * A late or duplicated vote looks like a new run that elects the same leader, so the events from that election on
-   * decide. A new run needs nothing from the old one, and differs from it unless the log announces another run.
-   */
   #startsOverAt(start: number): boolean {
-    const oldRun = this.#currentRun;
-    const newRun = new RunFacts();
-    const isAnnounced = this.#hasSeveralRuns || (start > 0 && this.#events.get(start - 1).happened.kind === "voters");
-    const hadProgress = oldRun.commit > this.#initialIndex || oldRun.ledTerms.size > 1;
-    const seemsNew = (): boolean =>
-      isAnnounced || (newRun.hasWholeElection && (hadProgress || newRun.nodeCount !== oldRun.nodeCount));
-    const isSettled = (): boolean =>
-      seemsNew() || !newRun.hasWholeElection || newRun.repeatedVotes > MAX_REPEATED_VOTES;
-
-    for (let at = start; at < this.#events.length; at++) {
-      if (at - start >= MIN_INDEPENDENT_EVENTS && isSettled()) break;
-      const event = this.#events.get(at);
-      // One duplicated vote must not excuse a node that forgets, so two voters besides the candidate must repeat theirs.
-      const isReelected = newRun.firstVotes > 2 && newRun.hasWholeElection;
-      if (isReelected && oldRun.isForgottenIn(event) && !newRun.isForgottenIn(event)) return true;
-
-      newRun.addApplied(event);
-      const message = peerMessageOf(event);
-      if (message === null) continue;
-      if (newRun.lacksCauseOf(message, this.#initialIndex)) return false;
-      if (message.type === "Append" && message.entries.some((entry) => oldRun.hasOtherData(entry))) return true;
-      newRun.add(message);
-    }
-    return seemsNew();
+    const followsStatement = start > 0 && this.#events.get(start - 1).happened.kind === "voters";
+    const isAnnounced = this.#hasSeveralRuns || followsStatement;
+    return startsOver(this.#events.slice(start), {
+      run: this.#currentRun,
+      initialIndex: this.#initialIndex,
+      isAnnounced,
+    });
   }
 }
 

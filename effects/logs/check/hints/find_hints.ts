@@ -22,7 +22,8 @@ import type { FoundHint, HintKind } from "./hint_facts.ts";
 import { hintOf, isHandlerHint } from "./kinds.ts";
 import { leaderChangeFinders } from "./leader_changes.ts";
 import { replicationFinders } from "./replication.ts";
-import { findComplaints, findFailedRepairs, findLostDataHints } from "./self_reports.ts";
+import { findComplaints, findFailedRepairs } from "./self_reports.ts";
+import { findLostDataHints } from "./lost_data.ts";
 
 const MAX_HINTS = 4;
 

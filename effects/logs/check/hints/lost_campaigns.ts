@@ -1,58 +1,33 @@
 // Describes why one candidate keeps losing its elections during an outage. `elections.ts` calls this if no more
 // specific pattern applies. A `Candidacy` has all campaigns ("rounds") of one node, and what each voter did in them.
 //
-// The peers are sorted into those that refuse, those that get the requests but do not answer, and those that the
-// requests do not reach. A hint is given if these peers block a majority, in enough rounds to rule out ordinary message
-// loss.
-import type { NodeId } from "../../../../core/entry.ts";
+// A hint is given if the opposing peers (see `opposition.ts`) block a majority, in enough rounds to rule out ordinary
+// message loss. Fewer rounds suffice if the test has waited for a leader in vain (`hasWaited`), or in a server's
+// default log. A quote whose line is 0 is left out of the hint.
 import { FORMATS } from "../../events/format_traits.ts";
 import type { LogGroup } from "../../events/log_event.ts";
-import { hasFailed, hasWaited, isDefaultLog, majorityOf } from "./hint.ts";
-import type { FoundHint, Refusal } from "./hint_facts.ts";
+import { hasFailed, hasWaited, isDefaultLog } from "./hint.ts";
+import type { FoundHint } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";
 import { nodesIn } from "./kinds/row.ts";
-import { type Candidacy, type Elections, type Outage, type Voter, voterOf } from "./outages.ts";
+import type { Candidacy, Elections, Outage } from "./outages.ts";
+import { blocksMajority, type Opposition, oppositionTo } from "./opposition.ts";
 
 /** A voter's timer expires within a few of another node's campaigns, unless their requests reset it. */
 const MIN_ROUNDS_WITHOUT_RIVAL = 5;
 
-type Peer = Voter & { readonly id: NodeId };
-
-/** What the peers of a losing candidate do. */
-interface Opposition {
-  readonly peers: readonly Peer[];
-  /** Its requests reach them, but no answer arrives. */
-  readonly deaf: readonly Peer[];
-  /** Its requests do not reach them. */
-  readonly silent: readonly Peer[];
-  readonly refusing: readonly Refuser[];
-  /** Whether the log shows no ground for some refusal. */
-  readonly hasUnexplainedRefusal: boolean;
-}
-
-interface Refuser {
-  readonly id: NodeId;
-  readonly line: number;
-  readonly term: number;
-  readonly reason: Refusal["reason"];
-}
-
 export function findLostCampaigns(candidacy: Candidacy, outage: Outage, elections: Elections): readonly FoundHint[] {
   const { group } = elections;
-  const { hasWon, hasYielded, node, rounds, term } = candidacy;
+  const { hasWon, hasYielded, node, rounds } = candidacy;
   const { hasWholeCalls, hidesFoundLeaders } = FORMATS[group.format];
-  // It may have found a leader, which such a log would not say.
+  // A candidate that has become a follower may have found a leader, which such a log would not say.
   if (hasYielded && hidesFoundLeaders && rounds < 3) return [];
   const opposition = oppositionTo(candidacy, elections);
   const { deaf, refusing, silent } = opposition;
-  // After one failed campaign, the node has not tried again, although the test waited for a leader.
-  const isOnlyAttempt = rounds === 1 && (elections.seenTerms.get(node) ?? 0) < term + MIN_ROUNDS_WITHOUT_RIVAL;
-  const hasGivenUp = isOnlyAttempt && hasWholeCalls === true && hasWaited(group) && deaf.length === 0;
-
+  const hasGivenUp = hasWholeCalls === true && deaf.length === 0 && neverRetries(candidacy, elections);
   const campaigns = hasWon ? rounds - 1 : rounds;
   const minRounds = hasGivenUp ? 1 : minRoundsFor(opposition, group);
-  if (campaigns === 0 || rounds < minRounds) return [];
-  if (!explainsDefeat(opposition, rounds, group)) return [];
+  if (campaigns === 0 || rounds < minRounds || !explainsDefeat(opposition, rounds, group)) return [];
   return [{
     facts: {
       kind: hasGivenUp ? "no-new-election" : kindOfDefeat(opposition),
@@ -68,45 +43,11 @@ export function findLostCampaigns(candidacy: Candidacy, outage: Outage, election
   }];
 }
 
-function oppositionTo(candidacy: Candidacy, elections: Elections): Opposition {
-  const isDefault = isDefaultLog(elections.group);
-  const peers = votersAskedBy(candidacy, elections).filter((id) => id !== candidacy.node)
-    .map((id) => ({ id, ...voterOf(candidacy, id) }));
-  // The counts are those since a peer's last answer, so two more requests make an old answer obsolete.
-  const quiet = peers.filter(({ answer, delivered, failed, sent }) =>
-    answer === null || Math.max(sent, delivered, failed) >= 2
-  );
-  const refusing = peers.filter((peer) => !quiet.includes(peer)).flatMap(({ answer, id }) =>
-    answer === null || answer.verdict === "granted"
-      ? []
-      : [{ id, line: answer.line, term: answer.term, reason: answer.verdict }]
-  );
-  return {
-    peers,
-    deaf: isDefault ? [] : quiet.filter(({ delivered }) => delivered >= Math.min(2, candidacy.rounds)),
-    // Where sends are logged, a peer without a request is not known to have been asked.
-    silent: quiet.filter(({ delivered, requestLine }) => delivered === 0 && (requestLine > 0 || !isDefault)),
-    refusing,
-    hasUnexplainedRefusal: refusing.some(({ reason }) => reason === "unexplained"),
-  };
-}
-
-function votersAskedBy({ node, voters }: Candidacy, elections: Elections): readonly NodeId[] {
-  const { group, ownVoters, seenTerms, statedVoters } = elections;
-  if (statedVoters !== null) return statedVoters;
-  // If no request and no answer has arrived, only the node's state shows whom it asks.
-  const inState = voters.size === 0 && !seenTerms.has(node) ? ownVoters.get(node) : undefined;
-  if (inState !== undefined) return inState;
-  // A removed node, or one with an uncommitted change, has other voters than its group.
-  const asked = [...voters.keys()];
-  const sharesVoters = !isDefaultLog(group) && [node, ...asked].every((id) => group.voters?.includes(id));
-  return sharesVoters ? group.voters ?? asked : asked;
-}
-
-/** Whether the candidate cannot win without `count` of its peers. */
-function blocksMajority(count: number, { peers }: Opposition): boolean {
-  const voters = peers.length + 1;
-  return voters - count < majorityOf(voters);
+/** Whether the node has campaigned only once, although the test went on waiting for a leader. */
+function neverRetries({ node, rounds, term }: Candidacy, { group, seenTerms }: Elections): boolean {
+  // The campaigns of other nodes may have kept resetting its timer.
+  const hasSeenManyRivals = (seenTerms.get(node) ?? 0) >= term + MIN_ROUNDS_WITHOUT_RIVAL;
+  return rounds === 1 && !hasSeenManyRivals && hasWaited(group);
 }
 
 /** The more the log suggests that something is wrong, the fewer lost campaigns a hint needs. */
@@ -120,6 +61,7 @@ function minRoundsFor(opposition: Opposition, group: LogGroup): number {
   return hasFailed(group) ? 3 : 6;
 }
 
+/** Whether the opposing peers are the reason why the candidate does not win. */
 function explainsDefeat(opposition: Opposition, rounds: number, group: LogGroup): boolean {
   const { deaf, peers, refusing, silent } = opposition;
   const opposed = deaf.length + silent.length + refusing.length;

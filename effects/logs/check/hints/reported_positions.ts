@@ -1,45 +1,14 @@
-// Handler hints about requests that misreport their sender's own log (see `handlers.ts`): entries with wrong indexes, a
-// candidate's last entry that it cannot have, and a previous term that contradicts the leader's other appends.
+// Handler hints about requests that misreport their sender's own log (see `handlers.ts`): a candidate's last entry that
+// it cannot have, and a previous term that contradicts the leader's other appends.
+//
+// A first pass collects what all messages show about the logs, and a second pass checks each request against that.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Observation, Report, RunOverview } from "./run_overview.ts";
 import type { Append, PeerMessage, RequestVote } from "../../../../core/message.ts";
 import { isFromLeader } from "../../../../core/message_origin.ts";
 import { HeldEntries } from "../../events/held_entries.ts";
-import { type LogEvent, type LogGroup, messageOf } from "../../events/log_event.ts";
+import { messageOf } from "../../events/log_event.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
-
-/** Turns the gaps that the reader has noted for appends with wrong indexes into hints. */
-export function checkEntryIndexes({ events }: LogGroup, report: Report): void {
-  const repeated = events.find(hasRepeatedIndex);
-  if (repeated !== undefined) {
-    const leader = messageOf(repeated)?.from;
-    const hasFollowed = events.some((event) =>
-      event.line < repeated.line && event.node === leader && entryCountOf(event) > 0
-    );
-    const dependsOnLength = events.some((event) => entryCountOf(event) === 1) &&
-      !events.some((event) => entryCountOf(event) > 1 && !hasRepeatedIndex(event));
-    const facts = { kind: "index-repeated", hasFollowed, dependsOnLength } as const;
-    report({ facts, quotes: [[repeated.line, "the append"]], key: repeated.line });
-  }
-
-  const misplaced = events.filter(({ happened }) => happened.kind === "gap" && happened.gap === "misplacedEntries");
-  if (misplaced.length === 0) return;
-  // A correct handler that trims its request before it is logged misplaces the entries of only some appends.
-  const appends = events.filter((event) => entryCountOf(event) > 0);
-  if (2 * misplaced.length <= appends.length) return;
-  const { line } = misplaced.get(0);
-  const facts = { kind: "misplaced-entries", misplaced: misplaced.length, appends: appends.length } as const;
-  report({ facts, quotes: [[line, "the first one"]], key: line });
-}
-
-function hasRepeatedIndex({ happened }: LogEvent): boolean {
-  return happened.kind === "gap" && happened.gap === "repeatedEntries";
-}
-
-function entryCountOf(event: LogEvent): number {
-  const message = messageOf(event);
-  return message?.type === "Append" ? message.entries.length : 0;
-}
 
 /** An entry of a leader's log, and the first line that shows it. */
 interface ShownEntry {
@@ -59,31 +28,35 @@ interface ShownLogs {
 }
 
 /** What the messages so far show of one node in one term. */
-interface Reign {
+interface Leadership {
   /** The lowest index that an entry of its own can have. */
   firstOwnIndex: number;
-  /** The first line on which it leads, or 0. */
-  line: number;
+  /** The first line on which it leads, or null if it has not led. */
+  line: number | null;
 }
 
 /** Checks the positions that leaders and candidates report for their own logs. */
 export function checkPositions(run: RunOverview, report: Report): void {
   const logs = readShownLogs(run);
   /** By `node term`. */
-  const reigns = new Map<string, Reign>();
+  const leaderships = new Map<string, Leadership>();
   for (const event of run.group.events) {
     const message = messageOf(event);
     if (message === null) continue;
     const { line } = event;
-    const reign = entryOf(reigns, `${message.from} ${message.term}`, () => ({ firstOwnIndex: Infinity, line: 0 }));
-    if (isFromLeader(message)) reign.line ||= line;
-    reign.firstOwnIndex = Math.min(reign.firstOwnIndex, firstOwnIndexIn(message));
+    const leadership = entryOf(
+      leaderships,
+      `${message.from} ${message.term}`,
+      () => ({ firstOwnIndex: Infinity, line: null }),
+    );
+    if (isFromLeader(message)) leadership.line ??= line;
+    leadership.firstOwnIndex = Math.min(leadership.firstOwnIndex, firstOwnIndexIn(message));
 
     let observation: Observation | null = null;
     if (message.type === "Append") {
       observation = findWrongPrevTerm(message, line, logs);
     } else if (message.type === "RequestVote" && isCheckable(message, run)) {
-      observation = findReusedTerm(message, line, reigns, run) ?? findWrongLastEntry(message, line, logs, run);
+      observation = findReusedTerm(message, line, leaderships, run) ?? findWrongLastEntry(message, line, logs, run);
     }
     if (observation !== null) report(observation);
   }
@@ -96,23 +69,23 @@ function readShownLogs(run: RunOverview): ShownLogs {
   for (const event of run.group.events) {
     const message = messageOf(event);
     if (message === null) continue;
-    const { from, term, to } = message;
-    const addToLeaderLog = (entry: EntryId): void => {
-      if (entry.term <= 0) return;
-      const shown = { term: entry.term, line: event.line, isFromCampaign: message.type === "RequestVote" };
-      entryOf(entryOf(ofLeaders, term, () => new Map()), entry.index, () => shown);
-    };
-
-    if (message.type === "InstallSnapshot") received.add(to, message.snapshot);
-    if (message.type === "RequestVote" && run.leaders.get(term) === from) addToLeaderLog(message.last);
-    if (message.type !== "Append") continue;
-    if (message.prev.term === 0 || run.isInitial(message.prev)) knownFromStart.add(to).add(from);
-    for (const entry of message.entries) {
-      addToLeaderLog(entry);
-      received.add(to, entry);
+    for (const { index, term } of leaderEntriesIn(message, run)) {
+      const shown = { term, line: event.line, isFromCampaign: message.type === "RequestVote" };
+      entryOf(entryOf(ofLeaders, message.term, () => new Map()), index, () => shown);
     }
+    if (message.type === "InstallSnapshot") received.add(message.to, message.snapshot);
+    if (message.type !== "Append") continue;
+    for (const entry of message.entries) received.add(message.to, entry);
+    if (message.prev.term === 0 || run.isInitial(message.prev)) knownFromStart.add(message.to).add(message.from);
   }
   return { ofLeaders, received, knownFromStart };
+}
+
+/** The entries that the message shows in the log of its term's leader. Entries of term 0 are placeholders. */
+function leaderEntriesIn(message: PeerMessage, run: RunOverview): readonly EntryId[] {
+  if (message.type === "Append") return message.entries.filter(({ term }) => term > 0);
+  const isWinningRequest = message.type === "RequestVote" && run.leaders.get(message.term) === message.from;
+  return isWinningRequest && message.last.term > 0 ? [message.last] : [];
 }
 
 /** The index at which the message shows that its sender's entries of this term can begin, or `Infinity`. */
@@ -131,12 +104,12 @@ function isCheckable({ last, term }: RequestVote, { firstCampaign, group }: RunO
 function findReusedTerm(
   { from: node, last, term }: RequestVote,
   line: number,
-  reigns: ReadonlyMap<string, Reign>,
+  leaderships: ReadonlyMap<string, Leadership>,
   { group }: RunOverview,
 ): Observation | null {
-  const reign = last.term >= term ? reigns.get(`${node} ${last.term}`) : undefined;
-  if (reign === undefined || reign.line === 0 || last.index < reign.firstOwnIndex) return null;
-  const mayHaveRestarted = group.mayRestart(node, reign.line, line);
+  const leadership = last.term >= term ? leaderships.get(`${node} ${last.term}`) : undefined;
+  if (leadership === undefined || leadership.line === null || last.index < leadership.firstOwnIndex) return null;
+  const mayHaveRestarted = group.mayRestart(node, leadership.line, line);
   return {
     facts: {
       kind: "term-decreases",
@@ -147,7 +120,7 @@ function findReusedTerm(
       isObeyed: false,
       isCampaign: true,
     },
-    quotes: [[reign.line, `it leads term ${last.term}`], [line, `it campaigns in term ${term}`]],
+    quotes: [[leadership.line, `it leads term ${last.term}`], [line, `it campaigns in term ${term}`]],
     key: line,
   };
 }

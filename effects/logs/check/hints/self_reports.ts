@@ -1,13 +1,12 @@
 // Finds hints in what nodes report about themselves in a server's default log (etcd, Consul and the like): that they
-// are not voters, cannot repair a follower, or have lost their data. These hints do not argue from a missing line, so
-// they apply to incomplete logs too.
+// cannot take part in the cluster, or cannot repair a follower. The reader has turned each such line into a `Remark`.
+// These hints do not argue from a missing line, so they apply to incomplete logs too.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { LogEvent, LogGroup, NodeStatus, Remark } from "../../events/log_event.ts";
+import type { LogEvent, LogGroup, Remark } from "../../events/log_event.ts";
 import { campaignOf, leaderOf } from "./campaigns.ts";
 import type { FoundHint } from "./hint_facts.ts";
 import { Streak } from "./streak.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
-import type { Quote } from "../../events/notes.ts";
 
 type Complaint = "not-a-voter" | "other-cluster" | "bad-certificate" | "removed";
 
@@ -25,6 +24,7 @@ export function findComplaints(group: LogGroup): readonly FoundHint[] {
     const { happened } = event;
     if (happened.kind === "remark") open.set(happened.remark.type, event);
     if (leaderOf(event) !== null) open.clear();
+    // A node that campaigns has become a voter.
     if (happened.kind === "status" && campaignOf(event)?.candidate === open.get("notVoter")?.node) {
       open.delete("notVoter");
     }
@@ -57,69 +57,20 @@ export function findFailedRepairs({ events }: LogGroup): readonly FoundHint[] {
     }
   }
   return (["failedSnapshot", "rejectedAppend"] as const).flatMap((type) =>
-    [...leaders].flatMap(([node, leader]): readonly FoundHint[] => {
-      const { kind, minCount } = FAILED_REPAIRS[type];
-      const streak = failures[type].get(node);
-      if (streak === undefined || streak.count < minCount) return [];
-      return [{
-        facts: { kind, leader, node, count: streak.count },
-        quotes: [[streak.first, "the first failure"], [streak.last, "the last one"]],
-      }];
-    })
+    [...leaders].flatMap(([node, leader]) => repairHint(type, leader, node, failures[type].get(node)) ?? [])
   );
 }
 
-/** The nodes that have lost their data directory or acknowledged entries. */
-export function findLostDataHints(group: LogGroup): readonly FoundHint[] {
-  const finder = new LostDataFinder(group);
-  for (const { happened, line, node } of group.events) {
-    if (happened.kind === "remark" && happened.remark.type === "lostEntries") finder.takeAdmission(node, line);
-    if (happened.kind === "status") finder.takeStatus(node, happened.status, line);
-  }
-  return [...finder.confirmed].map(([node, quotes]) => ({ facts: { kind: "lost-data", node }, quotes }));
-}
-
-class LostDataFinder {
-  /** The proof for each node whose loss is certain. */
-  readonly confirmed = new Map<NodeId, readonly Quote[]>();
-  /** The latest term in which each node has led or followed a leader. */
-  readonly #lastTerms = new Map<NodeId, { readonly term: number; readonly line: number }>();
-  readonly #startLines = new Map<NodeId, number>();
-  /** The nodes that have restarted empty. `activeLine` shows the term that they had before. */
-  readonly #emptied = new Map<NodeId, { readonly activeLine: number; readonly quotes: readonly Quote[] }>();
-
-  constructor(readonly group: LogGroup) {}
-
-  /** The node itself says that entries are missing from its log. */
-  takeAdmission(node: NodeId, line: number): void {
-    if (this.confirmed.has(node)) return;
-    const before = this.#emptied.get(node)?.quotes ?? [[this.#startLines.get(node) ?? 0, "it starts"]];
-    this.confirmed.set(node, [...before, [line, "its log lacks entries that it acknowledged"]]);
-  }
-
-  takeStatus(node: NodeId, { isStart, last, leader, role, term = 0 }: NodeStatus, line: number): void {
-    if (isStart) this.#startLines.set(node, line);
-    const earlier = this.#lastTerms.get(node);
-    const startsEmpty = isStart && last?.index === 0 && term === 0;
-    if (startsEmpty && earlier !== undefined) {
-      const quotes: Quote[] = [
-        [earlier.line, `it is in term ${earlier.term}`],
-        [line, "it restarts with an empty log"],
-      ];
-      this.#emptied.set(node, { activeLine: earlier.line, quotes });
-      this.#lastTerms.delete(node);
-    } else if (term > 0 && (leader || role === "leader")) {
-      this.#lastTerms.set(node, { term, line });
-    }
-    if (leader && leader !== node) this.#checkRejoin(node, leader, line);
-  }
-
-  /** An empty restart is harmless if the whole cluster was created again. It was not if the leader has kept running. */
-  #checkRejoin(node: NodeId, leader: NodeId, line: number): void {
-    const emptied = this.#emptied.get(node);
-    if (emptied === undefined || this.confirmed.has(node) || this.#emptied.has(leader)) return;
-    const leaderHasSurvived = (this.#startLines.get(leader) ?? Infinity) < emptied.activeLine;
-    if (!leaderHasSurvived) return;
-    this.confirmed.set(node, [...emptied.quotes, [line, `it rejoins under leader ${this.group.nameOf(leader)}`]]);
-  }
+function repairHint(
+  type: keyof typeof FAILED_REPAIRS,
+  leader: NodeId,
+  node: NodeId,
+  failures: Streak | undefined,
+): FoundHint | null {
+  const { kind, minCount } = FAILED_REPAIRS[type];
+  if (failures === undefined || failures.count < minCount) return null;
+  return {
+    facts: { kind, leader, node, count: failures.count },
+    quotes: [[failures.first, "the first failure"], [failures.last, "the last one"]],
+  };
 }

@@ -5,7 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Applied, Persisted, ReadIndex, SnapshotAvailable } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { Fault, Refused } from "../../../../core/outbox.ts";
+import type { Effect, Fault, Refused } from "../../../../core/outbox.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { isTooLong, msBetween } from "./waiting.ts";
@@ -28,8 +28,9 @@ interface Read {
 }
 
 /** One node between two starts. */
-interface Life {
+interface Incarnation {
   readonly startLine: number;
+  /** Whether the log begins while the node is running, so that a report may answer a request from before the log. */
   readonly isResumed: boolean;
   /** By the key of each expected `Persisted`, the line that asks for it. Oldest first. */
   readonly writes: Map<string, number>;
@@ -39,20 +40,22 @@ interface Life {
   persisted: { readonly request: number; readonly line: number };
   /** The highest index that the state machine was given. */
   offered: number;
+  /** The latest `Applied`. Its line is 0 if there is none. */
   applied: { readonly index: number; readonly line: number };
+  /** The first `Fault`, after which the host must stop the node, and the number of ticks since then. */
   fault: { readonly line: number; readonly at: number | null; ticks: number } | null;
 }
 
 export class WrongReports implements Watcher {
   readonly #findings = new Findings();
-  readonly #lives = new Map<NodeId, Life>();
+  readonly #incarnations = new Map<NodeId, Incarnation>();
   /** For each node, its forwarded reads by their context. */
   readonly #reads = new Map<NodeId, Map<string, Read>>();
 
   started({ commit, id }: Node, startLine: number, isResumed: boolean): void {
     const persisted = { request: 0, line: 0 };
     const applied = { index: 0, line: 0 };
-    this.#lives.set(id, {
+    this.#incarnations.set(id, {
       startLine,
       isResumed,
       writes: new Map(),
@@ -66,22 +69,17 @@ export class WrongReports implements Watcher {
 
   stepped(step: HostStep): void {
     const { after, before, line, message, outbox } = step;
-    const life = this.#lives.get(after.id);
-    if (life === undefined) return;
+    const incarnation = this.#incarnations.get(after.id);
+    if (incarnation === undefined) return;
     const [head] = outbox;
-    if (head?.type === "Refused" || head?.type === "Fault") return this.#takeObjection(life, head, step);
-    if (message.type === "Persisted") this.#takePersisted(life, after.id, message, line);
-    if (message.type === "Applied") this.#takeApplied(life, before, message, line);
-    if (message.type === "SnapshotAvailable") this.#takeSnapshot(life, before, message, line);
-    if (message.type === "Tick") this.#takeTick(life, step);
-    for (const effect of outbox) {
-      if (effect.type === "Apply") life.offered = Math.max(life.offered, effect.entries.at(-1)?.index ?? 0);
-      if (effect.type === "Persist" && O.isSome(effect.snapshot)) life.offered = effect.snapshot.value.index;
-      const asked = effect.type === "Persist" ? effect.then.at(-1) : undefined;
-      if (asked?.type === "Persisted") entryOf(life.writes, keyOf(asked), () => line);
-      if (message.type === "ReadIndex" && effect.type === "Send" && effect.message.type === "ForwardedReadIndex") {
-        this.#takeForwardedRead(life, after.id, message, line);
-      }
+    if (head?.type === "Refused" || head?.type === "Fault") return this.#takeObjection(incarnation, head, step);
+    if (message.type === "Persisted") this.#takePersisted(incarnation, after.id, message, line);
+    if (message.type === "Applied") this.#takeApplied(incarnation, before, message, line);
+    if (message.type === "SnapshotAvailable") this.#takeSnapshot(incarnation, before, message, line);
+    if (message.type === "Tick") this.#takeTick(incarnation, step);
+    for (const effect of outbox) recordRequest(incarnation, effect, line);
+    if (message.type === "ReadIndex" && outbox.some(forwardsRead)) {
+      this.#takeForwardedRead(incarnation, after.id, message, line);
     }
   }
 
@@ -89,7 +87,7 @@ export class WrongReports implements Watcher {
     return this.#findings.all;
   }
 
-  #takeTick({ fault }: Life, { after, at, line }: HostStep): void {
+  #takeTick({ fault }: Incarnation, { after, at, line }: HostStep): void {
     if (fault === null) return;
     fault.ticks++;
     if (!isTooLong({ ticks: fault.ticks, ms: msBetween(fault.at, at) }, after)) return;
@@ -97,9 +95,13 @@ export class WrongReports implements Watcher {
     this.#findings.add(mistake, [fault.line, "the Fault"], [line, "the node still gets ticks"]);
   }
 
-  #takeObjection(life: Life, { reason, type }: Fault | Refused, { at, before, line, message }: HostStep): void {
-    if (type === "Fault") life.fault ??= { line, at, ticks: 0 };
-    const lacksApplied = reason.type === "CompactBeyondApplied" && life.applied.line === 0;
+  #takeObjection(
+    incarnation: Incarnation,
+    { reason, type }: Fault | Refused,
+    { at, before, line, message }: HostStep,
+  ): void {
+    if (type === "Fault") incarnation.fault ??= { line, at, ticks: 0 };
+    const lacksApplied = reason.type === "CompactBeyondApplied" && incarnation.applied.line === 0;
     // The other watchers report what restarts and snapshots have done, and their hints come first.
     const past = { isAtStart: false, mayHaveRestarted: true, mayHaveOverwritten: false, mayHaveSnapshot: false };
     const peer = isFromPeer(message) ? message.from : undefined;
@@ -107,11 +109,11 @@ export class WrongReports implements Watcher {
     this.#findings.add({ kind: "objection", ...facts, ...past, peer }, [line, "the input"]);
   }
 
-  #takePersisted(life: Life, id: NodeId, message: Persisted, line: number): void {
-    const { persisted, writes } = life;
+  #takePersisted(incarnation: Incarnation, id: NodeId, message: Persisted, line: number): void {
+    const { persisted, writes } = incarnation;
     const request = writes.get(keyOf(message));
     if (request === undefined) {
-      if (!life.isResumed) this.#findings.add({ kind: "persisted-made-up", node: id }, [line, "the report"]);
+      if (!incarnation.isResumed) this.#findings.add({ kind: "persisted-made-up", node: id }, [line, "the report"]);
     } else if (request < persisted.request) {
       this.#findings.add(
         { kind: "persisted-out-of-order", node: id },
@@ -121,13 +123,13 @@ export class WrongReports implements Watcher {
         [line, "the earlier write is reported"],
       );
     } else {
-      life.persisted = { request, line };
-      forgetOldWrites(life, request);
+      incarnation.persisted = { request, line };
+      forgetOldWrites(incarnation, request);
     }
   }
 
-  #takeApplied(life: Life, { id }: Node, { index }: Applied, line: number): void {
-    const { applied, offered } = life;
+  #takeApplied(incarnation: Incarnation, { id }: Node, { index }: Applied, line: number): void {
+    const { applied, offered } = incarnation;
     if (index > offered) {
       this.#findings.add({ kind: "applied-too-far", node: id, index, offered }, [line, "the report"]);
     } else if (index < applied.index) {
@@ -137,11 +139,11 @@ export class WrongReports implements Watcher {
         [line, "the earlier entry"],
       );
     } else {
-      life.applied = { index, line };
+      incarnation.applied = { index, line };
     }
   }
 
-  #takeSnapshot({ offered }: Life, { id, log }: Node, { index, term }: SnapshotAvailable, line: number): void {
+  #takeSnapshot({ offered }: Incarnation, { id, log }: Node, { index, term }: SnapshotAvailable, line: number): void {
     const facts = { node: id, snapshot: { index, term } };
     if (index > offered) {
       this.#findings.add({ kind: "snapshot-too-far", ...facts, offered }, [line, "the snapshot"]);
@@ -151,8 +153,8 @@ export class WrongReports implements Watcher {
     }
   }
 
-  #takeForwardedRead(life: Life, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
-    const { isResumed, startLine } = life;
+  #takeForwardedRead(incarnation: Incarnation, id: NodeId, { context, ticket }: ReadIndex, line: number): void {
+    const { isResumed, startLine } = incarnation;
     const reads = entryOf(this.#reads, id, () => new Map<string, Read>());
     forgetMiddleReads(reads);
     const first = entryOf(reads, context.join(), () => ({ startLine, ticket, line }));
@@ -163,13 +165,26 @@ export class WrongReports implements Watcher {
   }
 }
 
+/** Records what the effect asks of the host, and so which reports the host may give later. */
+function recordRequest(incarnation: Incarnation, effect: Effect, line: number): void {
+  if (effect.type === "Apply") incarnation.offered = Math.max(incarnation.offered, effect.entries.at(-1)?.index ?? 0);
+  if (effect.type !== "Persist") return;
+  if (O.isSome(effect.snapshot)) incarnation.offered = effect.snapshot.value.index;
+  const expected = effect.then.at(-1);
+  if (expected?.type === "Persisted") entryOf(incarnation.writes, keyOf(expected), () => line);
+}
+
+function forwardsRead(effect: Effect): boolean {
+  return effect.type === "Send" && effect.message.type === "ForwardedReadIndex";
+}
+
 /** Works in batches, so it keeps between one and two times `REMEMBERED_LINES`. */
-function forgetOldWrites(life: Life, latestRequest: number): void {
-  if (latestRequest < life.forgottenUpTo + 2 * REMEMBERED_LINES) return;
-  life.forgottenUpTo = latestRequest - REMEMBERED_LINES;
-  for (const [key, line] of life.writes) {
-    if (line > life.forgottenUpTo) break;
-    life.writes.delete(key);
+function forgetOldWrites(incarnation: Incarnation, latestRequest: number): void {
+  if (latestRequest < incarnation.forgottenUpTo + 2 * REMEMBERED_LINES) return;
+  incarnation.forgottenUpTo = latestRequest - REMEMBERED_LINES;
+  for (const [key, line] of incarnation.writes) {
+    if (line > incarnation.forgottenUpTo) break;
+    incarnation.writes.delete(key);
   }
 }
 

@@ -26,6 +26,7 @@ import type { GroupOptions } from "../../check/group_options.ts";
 import { RuleCheck } from "../../check/rule_check.ts";
 import type { SurveyedEvents } from "../../check/survey_events.ts";
 import type { ForeignGroupOrigin } from "../../check/log_origin.ts";
+import { removedPeers } from "./removed_peers.ts";
 
 /** The rules that rely on a node to keep its state. */
 const DURABILITY_RULES: readonly SafetyRule[] = ["two-votes", "vote-for-stale-log", "acked-entry-lost"];
@@ -45,12 +46,10 @@ export class ForeignCheck extends RuleCheck {
   readonly #removed = new Set<NodeId>();
   /** Whether a reader has reported that the log may be incomplete or out of order from here on. */
   #isInDoubt = false;
-  /**
-   * For each unreadable event of a log of RPCs, by its position: its line, and the highest term that it can belong to.
-   */
-  readonly #lostTerms = new Map<number, { readonly line: number; readonly term: number }>();
+  /** By its position, each unreadable event in a log of whole calls. */
+  readonly #lostLines: ReadonlyMap<number, LostLine>;
   /** The highest term whose rules were relaxed for such a line. */
-  #lostTerm = 0;
+  #creditedTerm = 0;
   /** The places so far at which lines may be lost, each with the number of deliveries before it. */
   readonly #seams: { readonly line: number; readonly deliveries: number }[] = [];
   #deliveries = 0;
@@ -60,21 +59,17 @@ export class ForeignCheck extends RuleCheck {
     super(events, options, surveyed);
     this.#hasExactTerms = options.origin.exactTerms;
     this.#isTraced = events.some(({ happened }) => happened.kind === "step");
-    if (FORMATS[options.format].hasWholeCalls) this.#findLostTerms(events);
-    if (this.gap === null) this.#allowForLostTerms();
+    this.#lostLines = FORMATS[options.format].hasWholeCalls ? findLostLines(events, options) : new Map();
+    if (this.gap === null) this.#skipRulesForLostLines();
   }
 
   protected checkEvent(event: LogEvent, position: number): void {
     const { at, happened, line, node } = event;
-    if (this.nodes.size === 0) {
-      for (const state of initialStates(this.survey)) {
-        this.#apply({ node: state.id, at, line: line - 1, happened: { kind: "state", state } });
-      }
-    }
+    if (this.nodes.size === 0) this.#startIllustration(event);
     switch (happened.kind) {
       case "message":
         for (const input of inputsFor(this.nodes, node, happened.message, this.survey.usesPreVote)) {
-          this.#apply({ node: input.node, at, line, happened: input.happened });
+          this.#illustrate({ node: input.node, at, line, happened: input.happened });
         }
         return this.#takeDelivery(happened.message, line);
       case "sent":
@@ -98,7 +93,7 @@ export class ForeignCheck extends RuleCheck {
         if (!isUnreadable(event)) return;
         // The line may have held a step, such as a vote, that later steps depend on.
         this.#steps = new StepChecker();
-        return this.#creditLost(this.#lostTerms.get(position)?.term ?? 0);
+        return this.#creditLost(this.#lostLines.get(position)?.term ?? 0);
       case "applied":
       case "gap":
       case "possibleChange":
@@ -140,28 +135,11 @@ export class ForeignCheck extends RuleCheck {
     return true;
   }
 
-  /** Fills `#lostTerms`. */
-  #findLostTerms(events: Events): void {
-    // An unreadable last line is only a truncated file.
-    const end = this.options.isReordered
-      ? events.length
-      : events.findLastIndex((event) => peerMessageOf(event) !== null) + 1;
-    const unreadablePositions = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
-    if (unreadablePositions.length === 0) return;
-    const messagesAndUnreadable = events.slice(0, end).filter((event) =>
-      isUnreadable(event) || peerMessageOf(event) !== null
-    );
-    termsOfLostMessages(messagesAndUnreadable.map(peerMessageOf)).forEach((term, i) => {
-      const position = unreadablePositions.get(i);
-      this.#lostTerms.set(position, { line: events.get(position).line, term });
-    });
-  }
-
   /** Lists the rules that unreadable lines turn off for a part of the log. */
-  #allowForLostTerms(): void {
-    const [first] = this.#lostTerms.values();
+  #skipRulesForLostLines(): void {
+    const [first] = this.#lostLines.values();
     if (first === undefined) return;
-    const term = [...this.#lostTerms.values()].reduce((max, { term }) => Math.max(max, term), 0);
+    const term = [...this.#lostLines.values()].reduce((max, { term }) => Math.max(max, term), 0);
     this.skip(COMPLETE_LOG_RULES, { kind: "unreadableUpToTerm", line: first.line, term });
     // In a merged log, the line may belong earlier than it was placed.
     if (this.options.isReordered) this.#creditLost(term);
@@ -169,13 +147,20 @@ export class ForeignCheck extends RuleCheck {
 
   /** Credits the nodes with any vote or acknowledgement up to `term` that an unreadable line may have held. */
   #creditLost(term: number): void {
-    if (term <= this.#lostTerm || this.gap !== null) return;
-    this.evidence = this.survey.creditLostMessages(this.evidence, this.#lostTerm, term);
-    this.#lostTerm = term;
+    if (term <= this.#creditedTerm || this.gap !== null) return;
+    this.evidence = this.survey.creditLostMessages(this.evidence, this.#creditedTerm, term);
+    this.#creditedTerm = term;
+  }
+
+  /** Gives each node an initial state, just before the line of the first event. */
+  #startIllustration({ at, line }: LogEvent): void {
+    for (const state of initialStates(this.survey)) {
+      this.#illustrate({ node: state.id, at, line: line - 1, happened: { kind: "state", state } });
+    }
   }
 
   /** Steps the reducer, for the illustration. */
-  #apply(event: LogEvent): void {
+  #illustrate(event: LogEvent): void {
     const steps = this.fold.take(event);
     for (const step of steps) this.sends.add(step);
     this.options.onEvent?.(event, steps, false);
@@ -232,20 +217,25 @@ export class ForeignCheck extends RuleCheck {
   }
 }
 
-/** How eraftpb's `ConfChange` begins if it removes a peer: field 1 with the value 1, and the tag of field 2. */
-const REMOVAL_PREFIX = [0x08, 0x01, 0x10];
-const MAX_PEER_ID_BYTES = 4;
-
-/** The peers that the membership changes in a message remove. */
-function removedPeers(message: Message): readonly NodeId[] {
-  if (message.type !== "Append") return [];
-  return message.entries
-    .filter(({ data, type }) => type !== "normal" && REMOVAL_PREFIX.every((byte, i) => data[i] === byte))
-    .map(({ data }) => readVarint(data.subarray(REMOVAL_PREFIX.length, REMOVAL_PREFIX.length + MAX_PEER_ID_BYTES)));
+/** An unreadable line, and the highest term that a message on it can have had. */
+interface LostLine {
+  readonly line: number;
+  readonly term: number;
 }
 
-/** Decodes the protobuf varint at the start of `bytes`. Returns 0 if it does not end within them. */
-function readVarint(bytes: Uint8Array): number {
-  const length = bytes.findIndex((byte) => byte < 128) + 1;
-  return bytes.subarray(0, length).reduceRight((value, byte) => value * 128 + byte % 128, 0);
+/** The unreadable lines, by their position among the events. */
+function findLostLines(events: Events, { isReordered }: GroupOptions): ReadonlyMap<number, LostLine> {
+  const lost = new Map<number, LostLine>();
+  // An unreadable line after the last message is only a truncated file.
+  const end = isReordered ? events.length : events.findLastIndex((event) => peerMessageOf(event) !== null) + 1;
+  const positions = new LazyList(end, (i) => i).filter((i) => isUnreadable(events.get(i)));
+  if (positions.length === 0) return lost;
+  const messagesAndUnreadable = events.slice(0, end).filter((event) =>
+    isUnreadable(event) || peerMessageOf(event) !== null
+  );
+  termsOfLostMessages(messagesAndUnreadable.map(peerMessageOf)).forEach((term, i) => {
+    const position = positions.get(i);
+    lost.set(position, { line: events.get(position).line, term });
+  });
+  return lost;
 }

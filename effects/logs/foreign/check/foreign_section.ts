@@ -3,49 +3,21 @@
 // A section is the output of one test, or the whole log if it has no tests. It may hold several clusters, one after the
 // other or at once. So its events are first put in causal order, then split in time into clusters, and each cluster
 // into Raft groups. `checkGroup` applies the safety rules to each group.
-import type { NodeId } from "../../../../core/entry.ts";
 import type { Gap } from "../../../checks/mod.ts";
 import { many } from "../../../describe/describe.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
-import { RecordingError } from "../../../base/input/recording_error.ts";
-import { nodesOf } from "../../events/event_nodes.ts";
 import { FORMATS } from "../../events/format_traits.ts";
 import { type Events, type LogEvent, messageOf } from "../../events/log_event.ts";
-import { showsUnsentEntry, withOrderChecked } from "../formats/call_order.ts";
-import type { DrivenRun } from "../test_output/driven_run.ts";
+import { showsUnsentEntry } from "../formats/call_order.ts";
 import { mergeConcatenated, mergeInterleaved } from "../join/foreign_merge.ts";
 import type { FilledSection } from "../join/sections.ts";
-import {
-  isStart,
-  isUnitTest,
-  playedNodes,
-  splitDeployments,
-  splitGroups,
-  splitRows,
-  withOwnVoters,
-} from "../../runs/groups.ts";
+import { isStart, splitDeployments, withOwnVoters } from "../../runs/groups.ts";
+import { isUnitTest, splitRows } from "../../runs/unit_tests.ts";
+import { splitGroups } from "../../runs/connected_groups.ts";
 import { splitRuns } from "../../runs/split_runs.ts";
-import { checkGroup, hasAnythingToCheck } from "../../check/check_group.ts";
-import { type CheckedGroup, checkedGroupOf, type ParsedLog } from "../../check/checked_log.ts";
-import { MAX_NODES, type ReplayHooks } from "../../check/group_options.ts";
-import { STRAY_VOTERS, withoutStrayVoters, withoutUnclearVoters } from "../../check/voter_statements.ts";
-import type { ForeignGroupOrigin, ForeignOrigin } from "../../check/log_origin.ts";
-
-type ForeignLog = ParsedLog & { readonly origin: ForeignOrigin };
-
-/** What the groups of one section share. */
-interface SectionContext {
-  readonly log: ForeignLog;
-  readonly section: FilledSection;
-  readonly hooks: ReplayHooks;
-  readonly notes: Set<string>;
-  readonly gap: Gap | null;
-  readonly driven: DrivenRun | undefined;
-  /** Whether a test may have built the nodes by hand and made up messages. */
-  readonly isUnit: boolean;
-  /** Whether the events are in another order than the lines. */
-  readonly isReordered: boolean;
-}
+import type { CheckedGroup, ParsedLog } from "../../check/checked_log.ts";
+import type { ReplayHooks } from "../../check/group_options.ts";
+import { checkRaftGroup, type ForeignLog, type SectionContext } from "./section_group.ts";
 
 /** The names and titles of the 6.5840 tests in which a leader may send snapshots. */
 const SNAPSHOT_TEST = /snapshot|[23]D\b/i;
@@ -68,22 +40,37 @@ export function checkForeignSection(
 ): readonly CheckedGroup[] {
   const isUnit = log.hasTestOutput && isUnitTest(log.format, section.events);
   const driven = log.isReordered ? undefined : section.driven;
+  const context = {
+    log,
+    section,
+    hooks,
+    notes,
+    gap: gapOf(log, section),
+    driven,
+    isUnit,
+    isReordered: log.isReordered,
+  };
   const isOneRun = log.format === "raftfold" || driven !== undefined;
-  const gap = gapOf(log, section);
-  const events = log.isReordered || isOneRun ? section.events : inCausalOrder(section.events, log);
-  const isRegrouped = events !== section.events;
-  const context = { log, section, hooks, notes, gap, driven, isUnit, isReordered: log.isReordered || isRegrouped };
-  if (isOneRun) return checkRaftGroup(events, context);
-  if (hasMixedTests(log, section)) {
-    if (log.hasTestOutput) notes.add(MIXED_TESTS);
-    return checkRaftGroup(section.events.filter(({ happened }) => happened.kind === "step"), context);
-  }
-  if (isRegrouped) {
-    const order = log.isInterleaved ? "come from several processes" : "are grouped by node";
-    notes.add(`The lines ${order}, so they were merged by cause and time.`);
-  }
+  if (isOneRun) return checkRaftGroup(section.events, context);
+
+  const events = log.isReordered ? section.events : inCausalOrder(section.events, log);
+  const isMerged = events !== section.events;
+  const merged = { ...context, isReordered: log.isReordered || isMerged };
+  if (hasMixedTests(log, section)) return checkTracedSteps(merged);
+  if (isMerged) notes.add(describeMerge(log));
   if (section.isUntitled && section.events.length > 0) notes.add(UNTITLED_TESTS);
-  return checkClusters(withOwnVoters(splitClusters(events, context)), context);
+  return checkClusters(withOwnVoters(splitClusters(events, merged)), merged);
+}
+
+/** A traced step has the states before and after it, so it can be checked without knowing its test. */
+function checkTracedSteps(context: SectionContext): readonly CheckedGroup[] {
+  if (context.log.hasTestOutput) context.notes.add(MIXED_TESTS);
+  return checkRaftGroup(context.section.events.filter(({ happened }) => happened.kind === "step"), context);
+}
+
+function describeMerge({ isInterleaved }: ParsedLog): string {
+  const order = isInterleaved ? "come from several processes" : "are grouped by node";
+  return `The lines ${order}, so they were merged by cause and time.`;
 }
 
 /** Whether the events come from several tests, and nothing shows which one belongs to which. */
@@ -118,69 +105,25 @@ function splitClusters(events: Events, { isUnit, section }: SectionContext): rea
 
 /** Checks consecutive clusters, each of which may consist of several Raft groups. */
 function checkClusters(clusters: readonly Events[], context: SectionContext): readonly CheckedGroup[] {
-  const { isUnit, log: { format }, notes, section: { isUntitled, test } } = context;
-  const isDefaultLog = FORMATS[format].isDefaultLog === true;
+  const { isUnit, log, notes, section } = context;
+  const checked: CheckedGroup[] = [];
+  // A doubt about the order also holds for the clusters that follow.
   let doubts: Events = LazyList.of([]);
-  return clusters.flatMap((cluster, i) => {
-    // A doubt about the order also holds for the clusters that follow.
-    const events = LazyList.concat([doubts, cluster]);
+  for (const [i, cluster] of clusters.entries()) {
+    const events: Events = LazyList.concat([doubts, cluster]);
     doubts = events.filter(({ happened }) => happened.kind === "doubt");
-    if (!isUnit && !isUntitled && i === 1) notes.add(CREATED_AGAIN);
-    const groups = splitGroups(events, isDefaultLog);
-    if (!isUnit && groups.length > 1) {
-      // A default log rarely names a node's peers, so the parts may well be one cluster.
-      const parts = isDefaultLog
-        ? `${groups.length} sets of nodes that no line connects`
-        : many(groups.length, "Raft group");
-      notes.add(`${test === null ? "The log" : test.name} has ${parts}, each checked separately.`);
-    }
-    return groups.flatMap((group) => checkRaftGroup(group, context));
-  });
-}
-
-/** Checks the events of one Raft group. Returns no group if they hold nothing to check. */
-function checkRaftGroup(all: Events, context: SectionContext): readonly CheckedGroup[] {
-  const { driven, gap, hooks, isReordered, isUnit, log } = context;
-  const { numbered, test, unfolded } = context.section;
-  const nodes = sortedNodesOf(all);
-  const events = withUsableVoters(all, nodes, context);
-  if (!hasAnythingToCheck(events, nodes)) return [];
-  if (nodes.length > MAX_NODES) {
-    const place = { file: log.name, at: 1, unit: "line" } as const;
-    throw new RecordingError(place, `the log has more than ${MAX_NODES} nodes. Filter it to one Raft group`);
+    if (i > 0 && !isUnit && !section.isUntitled) notes.add(CREATED_AGAIN);
+    const groups = splitGroups(events, FORMATS[log.format].isDefaultLog === true);
+    if (!isUnit && groups.length > 1) notes.add(describeGroups(groups.length, context));
+    for (const group of groups) checked.push(...checkRaftGroup(group, context));
   }
-
-  // The nodes whose messages a unit test makes up.
-  const played = isUnit ? playedNodes(events) : new Set<NodeId>();
-  // A unit test that passes expects the panic that it provokes.
-  const checked = isUnit && test?.outcome === "passed"
-    ? events.filter(({ happened }) => happened.kind !== "violation")
-    : events;
-  const hasCalls = FORMATS[log.format].hasWholeCalls === true;
-  const origin: ForeignGroupOrigin = {
-    kind: "foreign",
-    exactTerms: log.origin.exactTerms || (!hasCalls && driven?.hasExactTerms === true),
-    driven,
-    allowsOutsiders: hasCalls && driven === undefined && test !== null && test.outcome !== "failed",
-    played,
-  };
-  const options = { ...log, ...hooks, origin, gap, unfolded, numbered, isReordered };
-  const result = checkGroup(hasCalls ? withOrderChecked(checked) : checked, options);
-  return [checkedGroupOf(log, { test, events, nodes, played, isUnit, driven, result })];
+  return checked;
 }
 
-/** Drops the statements of voters that belong to another group, or that are ambiguous. */
-function withUsableVoters(all: Events, nodes: readonly NodeId[], { log, notes, section }: SectionContext): Events {
-  const related = withoutStrayVoters(all, nodes, log);
-  const events = withoutUnclearVoters(related, nodes, log, notes);
-  const hadStrayVoters = related !== all;
-  const isOutsideTests = section.test === null && log.tests.length > 0;
-  if (hadStrayVoters && (nodes.length > 0 || isOutsideTests)) notes.add(STRAY_VOTERS);
-  return events;
-}
-
-function sortedNodesOf(events: Events): readonly NodeId[] {
-  const ids = new Set<NodeId>();
-  for (const event of events) for (const id of nodesOf(event)) ids.add(id);
-  return [...ids].sort((a, b) => a - b);
+function describeGroups(count: number, { log, section: { test } }: SectionContext): string {
+  // A default log rarely names a node's peers, so the parts may well be one cluster.
+  const parts = FORMATS[log.format].isDefaultLog
+    ? `${count} sets of nodes that no line connects`
+    : many(count, "Raft group");
+  return `${test === null ? "The log" : test.name} has ${parts}, each checked separately.`;
 }

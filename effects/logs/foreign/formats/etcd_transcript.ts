@@ -7,7 +7,7 @@ import type { Gap } from "../../../checks/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { type Fields, type FieldValue, MALFORMED, type Reading, saysSent } from "./fields.ts";
 import { translateMessage } from "./raftpb.ts";
-import { unescape } from "./struct_parser.ts";
+import { unescape } from "./unescape.ts";
 
 const MESSAGE = /\b(\w{1,16})->(\w{1,16}) (Msg\w{1,40}) Term:(\d+) Log:(\d+)\/(\d+)/;
 const DETAILS = /^(?: Rejected(?: \(Hint: (\d+)\))?)?(?: Commit:(\d+))?(?: Vote:\d+)?/;

@@ -5,24 +5,20 @@
 //
 // The line is already parsed into structs. A "part" is a struct that is a request or a response (`find_parts.ts`), and
 // its "envelopes" are the structs around it. A line has a request, a response, or both, which makes it a whole call.
-import { type Fields, MALFORMED, type Struct, textField } from "./fields.ts";
+import { type Fields, MALFORMED, type Struct } from "./fields.ts";
 import type { LoggedRpc, RpcForm } from "../../events/logged_rpc.ts";
 import { isNull, lookUp, NAMES, type Names, natural, pick } from "./rpc_fields.ts";
 import { TIMESTAMP } from "./timestamp.ts";
 import { isHashicorp, MAX_ENVELOPES, type Part, RPC_NAME, typeName } from "./rpc_part.ts";
-import { responseOf, structOfResponse, verdictOf } from "./rpc_response.ts";
+import { responseOf } from "./rpc_response.ts";
 import { requestOf } from "./rpc_request.ts";
-import { type IdOf, type Route, routeOf } from "./rpc_route.ts";
+import { type IdOf, routeOf } from "./rpc_route.ts";
 import { partsOf } from "./find_parts.ts";
+import { callOf, type RpcLine } from "./call_outcome.ts";
 
 /** A line with one of these words may be an RPC in any form. The test keeps unrelated lines cheap. */
 export const FIGURE_2_WORDS =
   /log[_-]?term|(?:prev|last|snapshot|included?)[_-]?term|grant|succe|reply[_-]?to|append[_-]?entries|request[_-]?vote|install[_-]?snap|"(?:response|reply)":/i;
-
-/** How a caller logs the result of the call itself: a nil response, an error, or Go's `ok` before or after the RPC. */
-const FAILED_CALL = /\} (?:\w{1,20}[=:] ?)?(?:<nil>|null|None)|\berr(?:or)?[=:] ?(?!<nil>)\S/;
-const OK_BEFORE = /\bok[=:] ?(true|false)\b/;
-const OK_AFTER = /\} ok[=:] ?(true|false)\b/;
 
 /** Only this much of the text before an RPC is searched for its nodes. */
 const MAX_PREFIX_CHARS = 500;
@@ -52,16 +48,6 @@ export function readRpc(text: string, structs: readonly Struct[], idOf: IdOf, te
 function looksLikeRpc(text: string, structs: readonly Struct[]): boolean {
   const isCall = structs.length > 1 && RPC_NAME.test(text) && pick(structs[0].fields, NAMES.term) !== undefined;
   return isCall || structs.some(({ fields }) => holdsRpc(fields, 0));
-}
-
-/** What is known about a line before its request or response is read. */
-interface RpcLine {
-  readonly text: string;
-  readonly structs: readonly Struct[];
-  /** The text before the first struct, without its timestamp. */
-  readonly prefix: string;
-  readonly route: Route;
-  readonly termOffset: number;
 }
 
 function readLoneResponse({ prefix, route, structs, termOffset }: RpcLine, { envelopes, fields }: Part): LoggedRpc {
@@ -105,40 +91,6 @@ function readRequest(line: RpcLine, request: Part, responsePart: Part | undefine
     entryKinds: content.entryKinds,
     gap: content.gap,
   };
-}
-
-/** How the call of a request has ended. Null if the line has only the request. */
-function callOf(
-  { route, structs, termOffset, text }: RpcLine,
-  request: Part,
-  responsePart: Part | undefined,
-): Pick<LoggedRpc, "form" | "response" | "stage"> | null {
-  const { envelopes, kind, start } = request;
-  const responseField = envelopes.map((one) => pick(one, NAMES.response)).find((values) => values !== undefined);
-  const nextStruct = structs.find((struct) => struct.start > start)?.fields;
-  // The response to a snapshot has no verdict by which it could be recognized.
-  const isNextTheAnswer = nextStruct !== undefined && (kind === "snapshot" || verdictOf(nextStruct) !== null);
-  const answer = responsePart?.fields ?? structOfResponse(responseField) ?? (isNextTheAnswer ? nextStruct : undefined);
-  const response = answer === undefined ? null : responseOf(answer, "", termOffset);
-  if (response?.verdict === null && kind !== "snapshot" && kind !== "heartbeat") throw MALFORMED;
-
-  const form = responseField !== undefined && envelopes.length > 1 ? "envelope" : "call";
-  const ok = okOf(text, request);
-  // If a Go call has failed, its response still has its zero values.
-  const looksFailed = response === null
-    ? (responseField !== undefined && isNull(responseField[0])) || FAILED_CALL.test(text)
-    : route.isFromSender && response.term <= termOffset && !response.verdict;
-  if (ok === "false" || looksFailed) return { form, response: null, stage: "failed" };
-  if (response !== null) return { form, response, stage: ok === undefined ? "delivered" : "returned" };
-  // A struct with a term is probably a response that was not recognized.
-  if (nextStruct !== undefined && pick(nextStruct, NAMES.term) !== undefined) throw MALFORMED;
-  return null;
-}
-
-/** The text of the `ok` with which a caller in Go logs whether the call has returned. */
-function okOf(text: string, { envelopes, start }: Part): string | undefined {
-  const field = envelopes.map((envelope) => textField(envelope, "ok")).find(Boolean);
-  return field ?? OK_BEFORE.exec(text.slice(0, start))?.[1] ?? OK_AFTER.exec(text)?.[1];
 }
 
 function hasRequestField(envelopes: readonly Fields[]): boolean {

@@ -1,11 +1,10 @@
-// Reads what hashicorp/raft logs by default, as in Consul, Nomad and Vault, in text or JSON.
-//
-// Only the lines about a new role name their node, by its address. Any other line belongs to the node that the same
-// source named last. A source is a logger, together with the host or container in front of the line.
+// Reads what hashicorp/raft logs by default, as in Consul, Nomad and Vault, in text or JSON. The lines show roles,
+// votes and failures to reach a peer, but no entries. Most lines do not name their node, so `hashicorp_sources.ts`
+// attributes them by their source, which is the logger and the host.
 import type { NodeId } from "../../../../core/entry.ts";
 import type { NodeNames, NodeStatus, RefusalReason, Remark } from "../../events/log_event.ts";
 import type { Reading } from "./fields.ts";
-import { TIMESTAMP } from "./timestamp.ts";
+import { type Source, Sources } from "./hashicorp_sources.ts";
 
 /** Releases before 1.2 capitalize the messages and put the values into them. */
 const MESSAGE = new RegExp(
@@ -31,9 +30,6 @@ const SERVER =
   /\{(?:Voter|Nonvoter|Staging) (\S{1,255}) ([^\s}]{1,255})\}|ID"?:"?([^\s"]{1,255})"?[ ,]"?Address"?:"?([^\s"}]{1,255})/g;
 const PEER = /\b(?:peer|from|candidate)(?:"?[=:]"?| (?=[^=]{1,255}$))([^\s",]{1,255})| to ([^\s",]{1,255}): /;
 const TERM = /(?<![-\w])term(?:"?[=:]| )(\d{1,15})\b/;
-
-/** The host or container at the start of a line without its time, as journald, Docker Compose and kubectl print it. */
-const HOST = /^[\s>]{0,20}(?:\[(pod\/[^\s\]]{1,255})\]|([A-Za-z][\w.-]{0,254})(?= ))/;
 
 const REFUSALS: Readonly<Record<string, RefusalReason>> = {
   "we have": "leader",
@@ -62,30 +58,14 @@ interface MessageLine {
   readonly term: number;
 }
 
-interface Source {
-  /** What to call its node until a line names it. */
-  readonly label: string;
-  /** Its node under that label, or 0. The next role line has the real name. */
-  unnamed: NodeId;
-  /** The node that the source named last. */
-  node: NodeId;
-  /** Whether it has named several nodes, so that `node` is only a guess. */
-  isShared: boolean;
-  /** The term of each of its current candidates. */
-  readonly candidates: Map<NodeId, number>;
-  /** The voters of a node that has started but not yet named itself. */
-  starting: readonly NodeId[] | null;
-}
-
 export class HashicorpLogReader {
-  readonly #names: NodeNames;
   readonly #idOf: (name: string) => NodeId;
-  readonly #sources = new Map<string, Source>();
+  readonly #sources: Sources;
   /** The node of each server id. */
   readonly #servers = new Map<string, NodeId>();
 
   constructor(names: NodeNames) {
-    this.#names = names;
+    this.#sources = new Sources(names);
     this.#idOf = names.idOf;
   }
 
@@ -94,7 +74,7 @@ export class HashicorpLogReader {
     const match = MESSAGE.exec(text);
     if (match?.groups === undefined || !LOGGER.test(text)) return null;
     const { groups } = match;
-    const source = this.#sourceOf(text, match.index);
+    const source = this.#sources.of(text, match.index);
     const rest = text.slice(match.index);
     const servers = this.#learnServers(rest);
     const term = Number(TERM.exec(rest)?.[1] ?? 0);
@@ -107,7 +87,7 @@ export class HashicorpLogReader {
     const line = { groups, rest, servers, term };
     const remark = this.#remarkOf(line);
     if (remark === null) return this.#readElection(source, line);
-    return [{ node: this.#nodeOf(source), happened: { kind: "remark", remark } }];
+    return [{ node: source.node(), happened: { kind: "remark", remark } }];
   }
 
   /** Returns the servers that a line lists, and remembers the address of each id. */
@@ -162,21 +142,15 @@ export class HashicorpLogReader {
 
   #readRole(source: Source, role: string, text: string, term: number): readonly Reading[] {
     const address = /Node at (\S{1,255}) \[/.exec(text)?.[1];
-    if (source.unnamed !== 0 && address !== undefined) this.#names.rename(source.unnamed, address);
-    source.unnamed = 0;
-    const node = address === undefined ? this.#nodeOf(source) : this.#idOf(address);
-    source.isShared ||= source.node !== 0 && source.node !== node;
-    source.node = node;
+    const node = source.identify(address);
     const soughtTerm = source.candidates.get(node) ?? 0;
     source.candidates.delete(node);
 
-    if (role === "candidate") {
-      if (address !== undefined && source.candidates.size < MAX_CANDIDATES) source.candidates.set(node, term);
-      // The line also announces a pre-vote, so the node may never enter that term.
-      return [statusOf(node, term === 0 ? { role } : { role, soughtTerm: term })];
-    }
+    if (role === "follower") return [statusOf(node, this.#followerStatus(source, text))];
     if (role === "leader") return [statusOf(node, soughtTerm === 0 ? { role } : { role, term: soughtTerm })];
-    return [statusOf(node, this.#followerStatus(source, text))];
+    if (address !== undefined && source.candidates.size < MAX_CANDIDATES) source.candidates.set(node, term);
+    // The line also announces a pre-vote, so the node may never enter that term.
+    return [statusOf(node, term === 0 ? { role: "candidate" } : { role: "candidate", soughtTerm: term })];
   }
 
   /** A node that has just started names itself for the first time in its follower line. */
@@ -190,27 +164,6 @@ export class HashicorpLogReader {
     const leader = /\bleader(?:-address)?(?:"?[=:] ?"?)([^\s",)]{1,255})/i.exec(text)?.[1];
     // If the leader is empty, the pattern matches the next field instead.
     return leader === undefined || leader.includes("=") ? status : { ...status, leader: this.#idOf(leader) };
-  }
-
-  #nodeOf(source: Source): NodeId {
-    if (source.node) return source.node;
-    source.unnamed = this.#idOf(source.label);
-    return source.unnamed;
-  }
-
-  #sourceOf(text: string, end: number): Source {
-    const json = text.indexOf('{"@');
-    const prefix = json < 0 ? text.slice(0, end) : text.slice(0, json) + /"@module":"[^"]*"/.exec(text)?.[0];
-    // Log levels, process ids and positions in the source code vary between the lines of one node.
-    const untimed = prefix.replace(TIMESTAMP, "");
-    const key = untimed.replace(/\[\w*\]|\w{1,40}\.go:\d+|\s/g, "");
-    const [, pod, host] = HOST.exec(untimed) ?? [];
-    // The Z of a time in UTC is not part of the timestamp's pattern.
-    const label = pod ?? (host === undefined || host === "Z" ? "(unnamed)" : host);
-    const source = this.#sources.get(key) ??
-      { label, unnamed: 0, node: 0, isShared: false, candidates: new Map(), starting: null };
-    this.#sources.set(key, source);
-    return source;
   }
 }
 

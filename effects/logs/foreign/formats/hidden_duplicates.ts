@@ -10,7 +10,7 @@ import type { Append, RequestVote } from "../../../../core/message.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
 import type { LoggedRpc, RpcRequest } from "../../events/logged_rpc.ts";
-import type { Pairing } from "./pair_responses.ts";
+import type { Pairing } from "./content_matcher.ts";
 import { endOf } from "./request_index.ts";
 
 /** What one follower did in one term. */

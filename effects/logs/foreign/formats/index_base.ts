@@ -5,8 +5,8 @@
 // index each get their own offset. Where the lines allow two readings, the one that blames nobody is chosen.
 import type { EntryId } from "../../../../core/entry.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
-import { HeldEntries } from "../../events/held_entries.ts";
 import type { RpcRequest } from "../../events/logged_rpc.ts";
+import { lastEntriesFit, type Requests } from "./last_entry_fit.ts";
 
 /** What the lines `raftfold: first-index=0` and `raftfold: commit=index` state. */
 export interface StatedBase {
@@ -22,8 +22,6 @@ export interface IndexBase {
   /** Whether the commit index may be one higher than it is read. */
   readonly isCommitAmbiguous: boolean;
 }
-
-type Requests = LazyList<RpcRequest | null>;
 
 /** The positions that the requests mention. Only the lowest indexes differ between conventions, so a few samples do. */
 interface Samples {
@@ -46,10 +44,10 @@ export function inferIndexBase(runs: readonly Requests[], stated: StatedBase): I
 function sample(runs: readonly Requests[]): Samples {
   const samples: Samples = { prevs: [], prevsWithEntries: [], lasts: [], hasNegativeCommit: false };
   for (const request of LazyList.concat(runs)) {
-    if (request !== null && "last" in request) addKind(samples.lasts, request.last);
+    if (request !== null && "last" in request) addSample(samples.lasts, request.last);
     if (request?.type !== "Append") continue;
-    addKind(samples.prevs, request.prev);
-    if (request.entries.length > 0) addKind(samples.prevsWithEntries, request.prev);
+    addSample(samples.prevs, request.prev);
+    if (request.entries.length > 0) addSample(samples.prevsWithEntries, request.prev);
     samples.hasNegativeCommit ||= request.commit < 0;
   }
   return samples;
@@ -98,12 +96,13 @@ function isRealEntryAtZero({ index, term }: EntryId): boolean {
 }
 
 /**
- * Adds `position` unless one of its kind is listed. All indexes above 1 are of one kind, and so are all terms above 0.
+ * Adds `position` unless an equivalent one is listed. Indexes are clamped to -1 to 2, and terms to at most 1, because
+ * higher values say nothing about the numbering.
  */
-function addKind(kinds: EntryId[], position: EntryId): void {
+function addSample(samples: EntryId[], position: EntryId): void {
   const index = Math.max(-1, Math.min(position.index, 2));
   const term = Math.min(position.term, 1);
-  if (!kinds.some((one) => one.index === index && one.term === term)) kinds.push({ index, term });
+  if (!samples.some((known) => known.index === index && known.term === term)) samples.push({ index, term });
 }
 
 /** An empty log is -1, or index 0 stands both for an empty log and for an entry. */
@@ -121,50 +120,6 @@ function commitsItsLength(run: Requests): boolean {
     ends.set(term, Math.max(prev.index + entries.length, ends.get(term) ?? -1));
   }
   return appends.some(({ commit, term }) => commit > 0 && commit === (ends.get(term) ?? 0) + 1);
-}
-
-/**
- * Scores how well the last entries in vote requests fit the appends, with these offsets for both fields. A candidate
- * must have received its last entry, unless it wrote it. If it wins, its own entries start right after it.
- */
-function lastEntriesFit(runs: readonly Requests[], prevOffset: number, lastOffset: number): number {
-  let score = 0;
-  for (const run of runs) {
-    const { leaders, received, takeovers } = surveyAppends(run);
-    const requests = [...run.filter((one) => one?.type === "RequestVote")];
-    const initial = requests.reduce((min, { last }) => Math.min(min, last.index), Infinity);
-    for (const { from, last, term } of requests) {
-      if (last.term === 0) continue;
-      const index = last.index + lastOffset - prevOffset;
-      // An entry of the term that a candidate seeks is one that all nodes start with, and not the first that it writes.
-      if (last.term < term && takeovers.has(`${from} ${term} ${index}`)) score++;
-      // The nodes may start with entries that no append carries.
-      if (last.index === initial) continue;
-      if (!leaders.has(`${from} ${last.term}`) && !received.has(from, { index, term: last.term })) score--;
-    }
-  }
-  return score;
-}
-
-interface AppendSurvey {
-  /** `node term` for each leader. */
-  readonly leaders: Set<string>;
-  /** `node term index` for each leader, with the index before the first entry of its own term. */
-  readonly takeovers: Set<string>;
-  readonly received: HeldEntries;
-}
-
-function surveyAppends(run: Requests): AppendSurvey {
-  const survey: AppendSurvey = { leaders: new Set(), takeovers: new Set(), received: new HeldEntries() };
-  for (const { entries, from, prev, term, to } of run.filter((one) => one?.type === "Append")) {
-    survey.leaders.add(`${from} ${term}`);
-    entries.forEach((entry, i) => {
-      survey.received.add(to, entry);
-      const isFirstOfTerm = entry.term === term && (entries[i - 1] ?? prev).term < term;
-      if (isFirstOfTerm) survey.takeovers.add(`${from} ${term} ${entry.index - 1}`);
-    });
-  }
-  return survey;
 }
 
 /** The request with its indexes counted from 1. */

@@ -1,23 +1,12 @@
 // Translates the messages of etcd (raftpb), and of TinyKV and raft-rs (eraftpb), into the reducer's messages. The input
 // is the `Fields` that were parsed from one line, whose names are in lower case and without underscores.
-//
-// Most printers of protobuf omit a field whose value is zero, so a missing field usually means 0. If the line may
-// instead be damaged, or use an unknown name for the field, it is refused as malformed: a wrong guess could blame a
-// correct node.
+// `raftpb_fields.ts` decides what a missing field means.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_MEMBERS } from "../../../../core/configuration.ts";
-import {
-  type Bytes,
-  type Entry,
-  entryAt,
-  NO_BYTES,
-  NO_ENTRIES,
-  type NodeId,
-  proposal,
-} from "../../../../core/entry.ts";
+import { NO_BYTES, type NodeId, proposal } from "../../../../core/entry.ts";
 import type { Message, MessageType } from "../../../../core/message.ts";
-import { isInstance } from "../../../base/realm.ts";
-import { type Fields, type FieldValue, integerField, MALFORMED, structField, textField } from "./fields.ts";
+import { type Fields, integerField, MALFORMED, structField, textField } from "./fields.ts";
+import { entriesOf, hintField, isRejection, numberField, requireReadable } from "./raftpb_fields.ts";
 
 type TypeTable = readonly (readonly [number: number, name: string, type: MessageType])[];
 
@@ -72,13 +61,6 @@ export function typeNameOf(dialect: "etcd" | "tinykv", number: number): string |
 const IGNORED_TYPES =
   /^(?:\d+|Msg(?:Unreachable|SnapStatus|CheckQuorum|TransferLeader|ForgetLeader|(?:ReadIndex|Storage|(?:De)?Fortify)\w*))$/;
 
-/** The fields of messages and entries in any dialect, and the numbers that loggers add beside them. */
-const KNOWN_FIELDS =
-  /^(?:(?:msg|entry)?type|to|from|(?:log|commit)?term|index|entries|commit|snapshot|metadata|data|reject(?:hint)?|context|vote|responses|requestsnapshot|\w*priority|synclog|xxx\w+|node|at|ts|time\w*|\w*id)$/;
-
-/** A message with this many fields, some of them zero, comes from a printer that omits none. */
-const MIN_FULL_FIELDS = 9;
-
 /** The dialect of a message, or null if `fields` is not a message. */
 export function dialectOf(fields: Fields): "etcd" | "tinykv" | null {
   const from = textField(fields, "from");
@@ -103,7 +85,7 @@ export function translateMessage(
   const from = idOf(textField(fields, "from") ?? "0");
   const to = idOf(textField(fields, "to") ?? "0");
 
-  // A local message may name its node in either field.
+  // An absent field is node 0. A local message may name its node in either field.
   const node = to || from;
   if (type === "Campaign" || type === "Beat") return node === 0 ? null : { node, message: { type } };
   if (type === "Propose") {
@@ -112,7 +94,10 @@ export function translateMessage(
   }
 
   // Unit tests of TinyKV and etcd make up messages without a receiver. No node of a cluster gets one.
-  if (to === 0 && (requireReadable(fields, "to").has("to") || from !== 0)) return null;
+  if (to === 0) {
+    requireReadable(fields, "to");
+    if (fields.has("to") || from !== 0) return null;
+  }
   if (from === 0 || to === 0) throw MALFORMED;
   return { node, message: peerMessage(type, from, to, fields) };
 }
@@ -125,23 +110,6 @@ function messageTypeOf(fields: Fields): MessageType | null {
   const type = TYPES[fields.has("msgtype") ? "tinykv" : "etcd"].get(String(name));
   if (type === undefined && !IGNORED_TYPES.test(String(name))) throw MALFORMED;
   return type ?? null;
-}
-
-function numberField(type: MessageType, fields: Fields, name: string): number {
-  // A printer may write null for a field that is not set. That means 0 only for the commit index and an empty log.
-  const isNull = (field: string): boolean => fields.get(field)?.length === 0;
-  if (isNull(name) && name !== "commit") {
-    const isEmptyLog = isNull("index") && isNull("logterm") && type !== "AppendResponse";
-    if (name === "term" || !isEmptyLog) throw MALFORMED;
-  }
-  return integerField(requireReadable(fields, name), name);
-}
-
-function isRejection(type: MessageType, fields: Fields): boolean {
-  if (type === "AppendResponse" || type.endsWith("VoteResponse")) requireReadable(fields, "reject");
-  const reject = textField(fields, "reject") ?? "false";
-  if (reject !== "true" && reject !== "false") throw MALFORMED;
-  return reject === "true";
 }
 
 function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields): Message {
@@ -190,58 +158,4 @@ function peerMessage(type: MessageType, from: NodeId, to: NodeId, fields: Fields
     default:
       return { type: "TimeoutNow", from, to, term };
   }
-}
-
-/**
- * Returns `fields`, unless the field `name` is missing and that may not mean zero: the printer omits no zeros, or an
- * unknown field could be this one under another name.
- */
-function requireReadable(fields: Fields, name: string): Fields {
-  if (fields.has(name)) return fields;
-  for (const [otherName, [value]] of fields) {
-    // Some printers omit an empty list but not a zero.
-    const isZero = name === "entries" ? value === undefined : value === "0" || value === "false";
-    if (fields.size >= MIN_FULL_FIELDS && isZero) throw MALFORMED;
-    if (!KNOWN_FIELDS.test(otherName) && couldBeValueOf(name, value)) throw MALFORMED;
-  }
-  return fields;
-}
-
-/** Whether the field `name` could have this value, and would then not be zero. */
-function couldBeValueOf(name: string, value: FieldValue | undefined): boolean {
-  switch (name) {
-    case "data":
-      return true;
-    case "entries":
-      return value instanceof Map;
-    case "reject":
-      return String(value) === "true";
-    default:
-      return /^[1-9]\d*$/.test(String(value));
-  }
-}
-
-/** A field of a rejection. One that is not a safe integer reads as 0. */
-function hintField(fields: Fields, name: string): number {
-  return /^\d{1,15}$/.test(textField(fields, name) ?? "") ? integerField(fields, name) : 0;
-}
-
-function entriesOf(fields: Fields): readonly Entry[] {
-  const entries = fields.get("entries") ?? [];
-  if (entries.length === 0) return NO_ENTRIES;
-  return entries.map((entry) => {
-    if (!(entry instanceof Map)) throw MALFORMED;
-    const type = textField(entry, "entrytype") ?? textField(entry, "type") ?? "";
-    const content = proposal(
-      bytesOf(requireReadable(entry, "data").get("data") ?? []),
-      /^[12]$|ConfChange/.test(type) ? "confChange" : "normal",
-    );
-    return entryAt(content, integerField(entry, "index"), integerField(entry, "term"));
-  });
-}
-
-/** `%+v` prints bytes as a list of numbers. */
-function bytesOf(values: readonly FieldValue[]): Bytes {
-  const [first = NO_BYTES] = values;
-  return isInstance(first, Uint8Array) ? first : new Uint8Array(values.map(Number));
 }

@@ -7,18 +7,14 @@ import { type Bytes, entryAt, type EntryId, NO_ENTRIES, proposal } from "../../.
 import type { Append } from "../../../../core/message.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { LeftOut } from "../../../wire/left_out.ts";
-import { cached } from "../../../base/collections/cached.ts";
 import { type Fields, type FieldValue, MALFORMED, textField, utf8Of } from "./fields.ts";
 import type { LoggedRpc } from "../../events/logged_rpc.ts";
-import { canonical, isNull, lookUp, NAMES, natural, pick } from "./rpc_fields.ts";
+import { canonical, lookUp, NAMES, natural, pick } from "./rpc_fields.ts";
+import { entryKindOf } from "./entry_kinds.ts";
 
 /** What Node and Deno print in place of the parts of an object that are nested too deeply or too long. */
 const ELIDED = /^\[(?:Array|Object)\]$|^(?:Array|Object|\.\.\.)$/;
 
-/** The words for a membership change in the type or the field names of an entry, and those that count in its data too. */
-const CHANGE_NAME = /conf(?!l|irm)|cfg|member|voter|peers|servers|nodes|joint|cluster|learner/i;
-const CHANGE_COMMAND =
-  /(?:add|remove|promote|demote)[_ -]?(?:node|server|peer|member|voter|learner)|conf(?:ig)?[_-]?change|membership|voters/i;
 /** A payload that the log does not show. It matches any other payload. */
 const UNKNOWN_PAYLOAD: Bytes = new LeftOut(0, O.none);
 
@@ -51,21 +47,28 @@ export function entriesOf(values: readonly FieldValue[], context: AppendContext)
 
   // Some logs begin with a placeholder of term 0, and send it like any other entry.
   const isAtLogStart = prev.term === 0 && prev.index <= 0;
-  if (isAtLogStart && terms[0] === 0 && pick(structs[0], NAMES.entryTerm) !== undefined) {
+  const statesTermZero = terms[0] === 0 && pick(structs[0], NAMES.entryTerm) !== undefined;
+  if (isAtLogStart && statesTermZero) {
     return entriesOf(values.slice(1), { ...context, written: { index: first, term: 0 } });
   }
 
-  if (terms.length < values.length || !arePlausibleTerms(terms, leaderTerm) || !areInPlace(indexes, first)) {
+  const areUsable = terms.length === values.length && arePlausibleTerms(terms, leaderTerm) &&
+    areInPlace(indexes, first);
+  if (!areUsable) {
     const placeholders = values.map((_, i) => entryAt(proposal(UNKNOWN_PAYLOAD), first + i, 0));
     return { prev, entries: placeholders, gap: gapOf(structs, indexes, first) };
   }
 
-  const entries = structs.map((entry, i) => {
-    const isConfChange = hasEntryTypes && HASHICORP_CONF_CHANGE.test(textField(entry, "type") ?? "");
-    return entryAt(proposal(payloadOf(entry), isConfChange ? "confChange" : "normal"), first + i, terms[i]);
-  });
-  const entryKinds = hasEntryTypes ? [] : structs.map(entryKindOf);
+  const entries = structs.map((entry, i) =>
+    entryAt(proposal(payloadOf(entry), typeOf(entry, context)), first + i, terms[i])
+  );
+  if (hasEntryTypes) return { prev, entries };
+  const entryKinds = structs.map(entryKindOf);
   return entryKinds.some((kind) => kind !== null) ? { prev, entries, entryKinds } : { prev, entries };
+}
+
+function typeOf(entry: Fields, { hasEntryTypes }: AppendContext): "confChange" | "normal" {
+  return hasEntryTypes && HASHICORP_CONF_CHANGE.test(textField(entry, "type") ?? "") ? "confChange" : "normal";
 }
 
 /** The entries as structs. Empty if they are all scalars, such as bare commands. */
@@ -97,29 +100,6 @@ function gapOf(structs: readonly Fields[], indexes: readonly number[], first: nu
   const distinct = new Set(indexes).size;
   const isRepeated = indexes[0] === first && distinct < indexes.length && (distinct > 1 || first > 1);
   return isRepeated ? "repeatedEntries" : "misplacedEntries";
-}
-
-function entryKindOf(entry: Fields): "change" | number | null {
-  if (suggestsChange(entry)) return "change";
-  const type = lookUp([entry], NAMES.entryType) ?? "";
-  return /^\d{1,3}$/.test(type) ? Number(type) : null;
-}
-
-const namesChange = cached((name) => CHANGE_NAME.test(name) || CHANGE_COMMAND.test(name));
-
-/** Whether any field that is set, at any depth, has a word for a membership change. */
-function suggestsChange(fields: Fields): boolean {
-  for (const [name, [value]] of fields) {
-    const isUnset = isNull(value) || (typeof value === "string" && /^(?:false|0|)$/i.test(value));
-    if (!isUnset && (namesChange(name) || valueSuggestsChange(name, value))) return true;
-  }
-  return false;
-}
-
-function valueSuggestsChange(name: string, value: FieldValue): boolean {
-  if (value instanceof Map) return suggestsChange(value);
-  const text = canonical(value);
-  return CHANGE_COMMAND.test(text) || (NAMES.entryType.has(name) && CHANGE_NAME.test(text));
 }
 
 /** Reads the tuple `(term, command)` as an entry. With a second number in it, the term could be either one. */

@@ -4,7 +4,8 @@
 // struct is a list of `name: value` fields in `{}`, `()` or `<>`. A value is a word, a quoted string, a list or another
 // struct. Every method throws `MALFORMED` if the text does not fit.
 import { pushTo } from "../../../base/collections/push_to.ts";
-import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName, utf8Of } from "./fields.ts";
+import { type Fields, type FieldValue, MALFORMED, MAX_DEPTH, normalizeName } from "./fields.ts";
+import { unescape } from "./unescape.ts";
 
 /** raft-rs prints no colon before a nested message. */
 const NAME = /\w{1,64}:|[a-z_]{1,64} (?=\{)/y;
@@ -17,10 +18,9 @@ const UNREAD_FIELDS = /^[^",\]]{0,999}?\b(?:entries|commit|reject|index|log_?ter
 const CUT_END = /^([a-z_]{0,16}) ?(\[?(?:\.\.\.|…)\]?|>)?\s*$/i;
 const FIELD_NAMES = ["from", "term", "logterm", "index", "entries", "commit", "snapshot", "rejecthint"];
 
-/** The escapes of Go, Rust and protobuf: octal, `\x`, `\u`, `\U`, and a single character. */
-const ESCAPE = /\\(?:([0-7]{1,3})|x([\da-fA-F]{1,2})|u([\da-fA-F]{4})|U(00(?:0[\da-fA-F]|10)[\da-fA-F]{4})|(.))/gs;
-const CONTROLS: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
-const UTF_8 = new TextEncoder();
+/** How much text is examined for the first field of a message, and after its last one. */
+const FIRST_FIELD_CHARS = 64;
+const MAX_REST_CHARS = 1_024;
 
 export class StructParser {
   readonly #text: string;
@@ -45,16 +45,11 @@ export class StructParser {
   message(): Fields {
     if (this.#accept("{")) return this.struct("}", 0);
     // Unless the message itself uses commas, a comma starts the logger's own fields.
-    const usesCommas = /^\S+ ?\w*,/.test(this.#text.slice(this.#at, this.#at + 64));
+    const usesCommas = /^\S+ ?\w*,/.test(this.#text.slice(this.#at, this.#at + FIRST_FIELD_CHARS));
     const isBracketed = this.#text[this.#at - 1] === "<";
     const fields = this.#fields(0, usesCommas ? "" : ",");
 
-    const rest = this.#text.slice(this.#at, this.#at + 1_024);
-    if (UNREAD_FIELDS.test(rest)) throw MALFORMED;
-    // Zero values are omitted, so a refusal that has lost its end would read as consent.
-    const [, word = "", mark] = CUT_END.exec(rest) ?? [];
-    if (mark !== undefined && !(isBracketed && mark === ">")) throw MALFORMED;
-    if (word !== "" && FIELD_NAMES.some((name) => name.startsWith(normalizeName(word)))) throw MALFORMED;
+    requireCleanEnd(this.#text.slice(this.#at, this.#at + MAX_REST_CHARS), { isBracketed });
     return fields;
   }
 
@@ -68,15 +63,16 @@ export class StructParser {
   /** Parses the string that begins at the current position. */
   quoted(): Uint8Array {
     const text = this.#text;
-    const start = ++this.#at;
+    this.#at++; // the opening quote
+    const start = this.#at;
     while (this.#at < text.length && text[this.#at] !== '"') this.#at += text[this.#at] === "\\" ? 2 : 1;
     if (!this.#accept('"')) throw MALFORMED;
     return unescape(text.slice(start, this.#at - 1));
   }
 
   /**
-   * Reads up to `close`. `%+v` prints a list of pointers without delimiters, so there a struct ends where the next
-   * starts.
+   * Parses fields up to `close`, which it does not consume. With `"]"`, it parses one element of a list of pointers.
+   * `%+v` prints those without delimiters, so the next element shows only by a double space or a repeated field.
    */
   #fields(depth: number, close: string): Fields {
     const fields: Fields = new Map();
@@ -84,7 +80,8 @@ export class StructParser {
     while (true) {
       const start = this.#at;
       const spaces = this.#skipSpaces();
-      if (close === "," && this.#text.slice(start, this.#at).includes(",")) {
+      const endsAtComma = close === "," && this.#text.slice(start, this.#at).includes(",");
+      if (endsAtComma) {
         this.#at = this.#text.indexOf(",", start);
         return fields;
       }
@@ -92,13 +89,14 @@ export class StructParser {
       const label = this.#peek(this.#name);
       if (label === "") {
         // In loose text, a value without a name continues the previous field.
-        if (!this.#isLoose || this.#at >= this.#text.length || this.#text[this.#at] === close) return fields;
+        if (!this.#isLoose || this.#isAtEnd(close)) return fields;
         pushTo(fields, name, this.#item(depth + 1));
         continue;
       }
 
       name = normalizeName(this.#isLoose ? label.replace(/\W/g, "") : label.slice(0, -1));
-      if (close === "]" && (spaces > 1 || fields.has(name))) return fields;
+      const startsNextElement = close === "]" && (spaces > 1 || fields.has(name));
+      if (startsNextElement) return fields;
       this.#at += label.length;
       this.#readField(fields, name, depth + 1);
     }
@@ -120,12 +118,16 @@ export class StructParser {
 
   #value(depth: number): FieldValue {
     if (depth > MAX_DEPTH) throw MALFORMED;
-    if (this.#text.startsWith('b"', this.#at)) this.#at++;
+    if (this.#text.startsWith('b"', this.#at)) this.#at++; // Rust's prefix for bytes
     if (this.#text[this.#at] === '"') return this.quoted();
     if (!this.#isLoose && this.#accept("<")) return this.struct(">", depth);
     if (this.#accept("{") || this.#accept("&{")) return this.struct("}", depth);
     if (this.#accept("[") || this.#accept("map[")) return new Map([["", this.#list("]", depth + 1)]]);
+    return this.#wordOrTyped(depth);
+  }
 
+  /** Parses a word, and the tuple or struct that follows if the word is the name of a type. */
+  #wordOrTyped(depth: number): FieldValue {
     const word = this.#peek(WORD);
     this.#at += word.length;
     if (this.#accept("(")) {
@@ -134,7 +136,8 @@ export class StructParser {
       return items.length > 1 && this.#isLoose ? new Map([["", items]]) : items[0] ?? word;
     }
     // Rust and Java put the name of the type before a struct.
-    return /^[A-Z]/.test(word) && (this.#accept("{") || this.#accept(" { ")) ? this.struct("}", depth) : word;
+    if (!/^[A-Z]/.test(word)) return word;
+    return this.#accept("{") || this.#accept(" { ") ? this.struct("}", depth) : word;
   }
 
   /** A value that is not empty. Unquoted text may have any character. */
@@ -143,7 +146,8 @@ export class StructParser {
     const value = this.#value(depth);
     if (this.#at > start) return value;
     if (!this.#isLoose || this.#at >= this.#text.length) throw MALFORMED;
-    return this.#text[this.#at++];
+    this.#at++;
+    return this.#text[start];
   }
 
   #list(close: string, depth: number): FieldValue[] {
@@ -153,6 +157,10 @@ export class StructParser {
       values.push(this.#peek(this.#name) === "" ? this.#item(depth) : this.#fields(depth, close));
     }
     return values;
+  }
+
+  #isAtEnd(close: string): boolean {
+    return this.#at >= this.#text.length || this.#text[this.#at] === close;
   }
 
   #peek(pattern: RegExp): string {
@@ -174,24 +182,14 @@ export class StructParser {
   }
 }
 
-/** The bytes of a quoted string's contents. */
-export function unescape(text: string): Uint8Array {
-  if (!text.includes("\\")) return utf8Of(text);
-  const bytes = UTF_8.encode(text);
-  // An escape is never shorter than the bytes that it stands for, so the result fits into the same array.
-  let length = 0;
-  let from = 0;
-  const write = (part: string): void => {
-    if (part !== "") length += UTF_8.encodeInto(part, bytes.subarray(length)).written;
-  };
-  for (const match of text.matchAll(ESCAPE)) {
-    const [escape, octal, hex, short, long, other] = match;
-    write(text.slice(from, match.index));
-    from = match.index + escape.length;
-    if (other !== undefined) write(CONTROLS[other] ?? other);
-    else if ((short ?? long) !== undefined) write(String.fromCodePoint(parseInt(short ?? long, 16)));
-    else bytes[length++] = octal === undefined ? parseInt(hex, 16) : parseInt(octal, 8);
-  }
-  write(text.slice(from));
-  return bytes.subarray(0, length);
+/**
+ * Throws if the text after a message shows that the message has lost its end. Zero values are omitted, so a refusal
+ * without its last field would read as consent. `isBracketed` means that a `>` closes the message.
+ */
+function requireCleanEnd(rest: string, { isBracketed }: { readonly isBracketed: boolean }): void {
+  if (UNREAD_FIELDS.test(rest)) throw MALFORMED;
+  const [, word = "", mark] = CUT_END.exec(rest) ?? [];
+  const hasTruncationMark = mark !== undefined && !(isBracketed && mark === ">");
+  const hasPartialName = word !== "" && FIELD_NAMES.some((name) => name.startsWith(normalizeName(word)));
+  if (hasTruncationMark || hasPartialName) throw MALFORMED;
 }

@@ -6,32 +6,24 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId } from "../../../../core/entry.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
-import { requestOfOldTerm } from "../../../checks/mod.ts";
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
-import { pushTo } from "../../../base/collections/push_to.ts";
-import {
-  type Events,
-  type Happened,
-  isUnreadable,
-  type LogEvent,
-  type Reply,
-  unreadable,
-} from "../../events/log_event.ts";
+import { type Events, type Happened, isUnreadable, type LogEvent, unreadable } from "../../events/log_event.ts";
 import { hiddenDuplicates } from "./hidden_duplicates.ts";
 import { type IndexBase, renumbered } from "./index_base.ts";
 import type { LoggedRpc, RpcRequest, RpcResponse } from "../../events/logged_rpc.ts";
 import type { EventPacker } from "../../events/packed_events.ts";
-import { type Pairing, pairResponses } from "./pair_responses.ts";
-import { endOf } from "./request_index.ts";
+import { pairResponses } from "./pair_responses.ts";
+import type { Pairing } from "./content_matcher.ts";
 import { withPreVotesMarked } from "./pre_votes.ts";
 import { withUntypedMarked } from "./untyped_responses.ts";
 import { isGroupedByNode, rpcOf, type Rpcs } from "./rpc_lists.ts";
-
-/** The hint of a rejected append. A foreign log does not say where the follower's log ends. */
-const REJECTED = O.some({ index: 0, term: 0 });
+import { possibleChanges } from "./possible_changes.ts";
+import { answerOfKind, answerTo, checkTerms, replyOf } from "./response_messages.ts";
 
 /** The node of an event that concerns no node in particular. */
 const NO_NODE = 0;
+
+const NO_RESPONSE = -1;
 
 /** Makes an event with the time and the line of the RPC that is being translated. */
 type MakeEvent = (node: number, happened: Happened) => LogEvent;
@@ -45,7 +37,7 @@ export class Translation {
   readonly #lines: LazyList<number>;
   readonly #pairings: readonly (Pairing | undefined)[];
   readonly #possibleDuplicates: ReadonlySet<number>;
-  /** For each request, the position of its response if that has a line of its own, or -1. */
+  /** For each request, the position of its response if that has a line of its own, or `NO_RESPONSE`. */
   readonly #responses: Int32Array;
   /** The first line on which each message with an id is sent. */
   readonly #sends = new Map<string, number>();
@@ -66,14 +58,17 @@ export class Translation {
     this.#pairings = pairResponses(this.#rpcs, isOrdered, base.prev);
     this.#possibleDuplicates = hiddenDuplicates(this.#rpcs, this.#pairings);
     this.#changes = possibleChanges(this.#rpcs);
-    this.#responses = new Int32Array(events.length).fill(-1);
+    this.#responses = new Int32Array(events.length).fill(NO_RESPONSE);
     this.#rpcs.forEach((rpc, at) => this.#index(rpc, at));
 
     let position = 0;
     const start = packer.events.length;
     for (const event of logged) {
       if (event.happened.kind !== "rpc") packer.push(event);
-      else for (const translated of this.#translate(event, position++)) packer.push(translated);
+      else {
+        for (const translated of this.#translate(event, position)) packer.push(translated);
+        position++;
+      }
     }
     this.events = packer.events.slice(start);
   }
@@ -81,17 +76,26 @@ export class Translation {
   /** Notes what the translation of other lines needs to know about the RPC at position `at`. */
   #index(rpc: LoggedRpc, at: number): void {
     const { from, id, request, response, stage, to } = rpc;
-    const pairing = this.#pairings[at];
-    const asked = pairing?.at ?? -1;
-    if (response !== null && asked >= 0 && !this.#possibleDuplicates.has(at)) {
-      // A handler may drop a request, so only an id ties it to a refusal of a later term.
-      const isCertain = id !== undefined || response.term <= (this.#rpcs.get(asked).request?.term ?? 0);
-      if (isCertain && !pairing?.hasCopies) this.#responses[asked] = at;
-    }
+    if (response !== null) this.#linkToRequest(rpc, response, at);
     if (request !== null) this.#asked.add(`${from} ${to} ${request.term} ${"last" in request}`);
     if (stage === "sent" && id !== undefined && !this.#sends.has(keyOf(rpc))) {
       this.#sends.set(keyOf(rpc), this.#lines.get(at));
     }
+  }
+
+  /** Records the response at position `at` as the answer to its request, if that is certain. */
+  #linkToRequest({ id }: LoggedRpc, response: RpcResponse, at: number): void {
+    const asked = this.#requestPositionOf(at);
+    if (asked === null || this.#possibleDuplicates.has(at) || this.#pairings[at]?.hasCopies) return;
+    // A handler may drop a request, so only an id ties it to a refusal of a later term.
+    const isCertain = id !== undefined || response.term <= (this.#rpcs.get(asked).request?.term ?? 0);
+    if (isCertain) this.#responses[asked] = at;
+  }
+
+  /** The position of the request that the response at position `at` answers, or null if it is unknown. */
+  #requestPositionOf(at: number): number | null {
+    const pairing = this.#pairings[at];
+    return pairing === undefined || pairing.at < 0 ? null : pairing.at;
   }
 
   #translate({ at: time, line }: LogEvent, at: number): readonly LogEvent[] {
@@ -113,7 +117,8 @@ export class Translation {
       ];
     }
 
-    const answer = response ?? (this.#responses[at] < 0 ? null : this.#rpcs.get(this.#responses[at]).response);
+    const answer = response ??
+      (this.#responses[at] === NO_RESPONSE ? null : this.#rpcs.get(this.#responses[at]).response);
     const delivery: Happened = answer === null
       ? { kind: "message", message: request }
       : { kind: "message", message: request, reply: replyOf(request, answer, { isOnSameLine: response !== null }) };
@@ -152,8 +157,8 @@ export class Translation {
     const rpc = this.#rpcs.get(at);
     const pairing = this.#pairings[at];
     const { from, stage, to } = rpc;
-    const asked = pairing?.at ?? -1;
-    const paired = asked < 0 ? undefined : this.#rpcs.get(asked);
+    const asked = this.#requestPositionOf(at);
+    const paired = asked === null ? undefined : this.#rpcs.get(asked);
     const request = paired?.request ?? null;
     const message = request === null
       ? this.#unpairedAnswer(rpc, response, pairing)
@@ -161,23 +166,30 @@ export class Translation {
     if (message === null) return [unreadable(this.#lines.get(at))];
     if (stage === "sent") return [event(from, { kind: "sent", sent: message })];
 
-    const causeLine = this.#sendOf(rpc) ?? (asked < 0 ? undefined : this.#lines.get(asked));
+    const causeLine = this.#sendOf(rpc) ?? (asked === null ? undefined : this.#lines.get(asked));
     const events: LogEvent[] = [Object.assign(event(to, { kind: "message", message }), { causeLine })];
     if (request !== null) {
       for (const violation of checkTerms(request, response, this.#lines.get(at))) events.push(event(to, violation));
     }
     const isPairedById = rpc.id !== undefined && request !== null;
-    for (const term of isPairedById ? [] : response.mayVoteIn ?? []) {
+    const possibleVoteTerms = isPairedById ? [] : response.mayVoteIn ?? [];
+    for (const term of possibleVoteTerms) {
       events.push({ ...event(to, { kind: "possibleVote", possibleVote: { from, to, term } }), writer: to });
     }
-
-    if (pairing?.isBound && message.type === "AppendResponse" && O.isNone(message.hint)) {
-      events.push(
-        event(NO_NODE, { kind: "gap", gap: pairing.isOrphan ? "orphan" : "unpaired", keepsMajorityRules: true }),
-      );
-    }
-    if (this.#possibleDuplicates.has(at)) events.push(event(NO_NODE, { kind: "gap", gap: "possibleDuplicate" }));
+    for (const gap of this.#gapsOfResponse(at, message)) events.push(event(NO_NODE, gap));
     return events;
+  }
+
+  /** The reasons why the response at position `at` proves less than it seems to. */
+  #gapsOfResponse(at: number, message: PeerMessage): readonly Happened[] {
+    const pairing = this.#pairings[at];
+    const gaps: Happened[] = [];
+    const isAck = message.type === "AppendResponse" && O.isNone(message.hint);
+    if (isAck && pairing?.isBound) {
+      gaps.push({ kind: "gap", gap: pairing.isOrphan ? "orphan" : "unpaired", keepsMajorityRules: true });
+    }
+    if (this.#possibleDuplicates.has(at)) gaps.push({ kind: "gap", gap: "possibleDuplicate" });
+    return gaps;
   }
 
   /** The message for a response whose request is unknown. Null for a vote without a verdict. */
@@ -190,15 +202,9 @@ export class Translation {
     const hadVoteRequest = this.#asked.has(`${to} ${from} ${term} true`);
     const hadAppend = this.#asked.has(`${to} ${from} ${term} false`);
     const kind = answers ?? (hadVoteRequest && !hadAppend && !pairing?.isOrphan ? "vote" : "append");
-    if (verdict && kind !== "preVote") this.hasInexactTerms ||= kind === "vote" ? !hadVoteRequest : !hadAppend;
-
-    if (kind !== "append") {
-      const type = kind === "vote" ? "RequestVoteResponse" : "RequestPreVoteResponse";
-      return verdict === null ? null : { type, ...header, granted: verdict };
-    }
-    return verdict === false
-      ? { type: "AppendResponse", ...header, index: 0, hint: REJECTED }
-      : { type: "AppendResponse", ...header, index: pairing?.index ?? 0, hint: O.none };
+    const hadRequest = kind === "vote" ? hadVoteRequest : hadAppend;
+    if (verdict && kind !== "preVote" && !hadRequest) this.hasInexactTerms = true;
+    return answerOfKind(kind, header, verdict, pairing?.index ?? 0);
   }
 }
 
@@ -213,73 +219,7 @@ function rpcsAfterUnreadable(events: Events): ReadonlySet<number> {
   return positions;
 }
 
-/**
- * The entries that may change the membership, by the position of the first RPC that carries each. Numeric types 0 and 1
- * are usually a command and a leader's empty entry, so they count only if entries with data have both.
- */
-function possibleChanges(rpcs: Rpcs): ReadonlyMap<number, readonly EntryId[]> {
-  const found = new Map<string, { readonly at: number; readonly entry: EntryId; readonly kind: "change" | number }>();
-  rpcs.forEach(({ entryKinds, request }, at) =>
-    entryKinds?.forEach((kind, i) => {
-      if (kind === null || request?.type !== "Append") return;
-      const entry = request.entries[i];
-      const previous = request.entries[i - 1] ?? request.prev;
-      const isEmpty = kind !== "change" && entry.data.length === 0 && entry.term > previous.term;
-      const key = `${entry.index}/${entry.term}`;
-      if (!isEmpty && !found.has(key)) found.set(key, { at, entry, kind });
-    })
-  );
-  const types = new Set([...found.values()].map(({ kind }) => kind).filter((kind) => kind !== "change"));
-  const hasOnlyTypes0And1 = types.size > 1 && [...types].every((type) => type <= 1);
-  const changes = new Map<number, EntryId[]>();
-  for (const { at, entry, kind } of found.values()) {
-    if (kind === "change" || kind > 1 || hasOnlyTypes0And1) pushTo(changes, at, entry);
-  }
-  return changes;
-}
-
 /** Identifies a message with an id, so that its delivery can be matched with its sending. */
 function keyOf({ from, id, request, response, to }: LoggedRpc): string {
   return `${from} ${to} ${id} ${request === null} ${(request ?? response)?.term}`;
-}
-
-/** A response without a verdict, like that to a snapshot, is positive unless it has a higher term. */
-function isPositive(request: RpcRequest, { term, verdict }: RpcResponse): boolean {
-  return verdict ?? term <= request.term;
-}
-
-function replyOf(request: RpcRequest, response: RpcResponse, { isOnSameLine }: { isOnSameLine: boolean }): Reply {
-  const match = response.index?.isMatch ? response.index.value : null;
-  return { term: response.term, isPositive: isPositive(request, response), match, isOnSameLine };
-}
-
-/** A positive response with a higher term than its request proves that the receiver obeyed an outdated request. */
-function checkTerms(
-  request: RpcRequest,
-  { term, verdict }: RpcResponse,
-  line: number,
-): readonly Happened[] {
-  const isObeyed = verdict && term > request.term && (request.type === "Append" || request.type === "RequestVote");
-  return isObeyed ? [{ kind: "violation", violation: requestOfOldTerm(request, term, line) }] : [];
-}
-
-/** The response to `request`. A positive one counts for the request's term, whichever term it carries. */
-function answerTo(request: RpcRequest, response: RpcResponse, isChunk = false, acked = 0): PeerMessage {
-  const granted = isPositive(request, response);
-  const header = { from: request.to, to: request.from, term: granted ? request.term : response.term };
-  switch (request.type) {
-    case "RequestVote":
-      return { type: "RequestVoteResponse", ...header, granted };
-    case "RequestPreVote":
-      return { type: "RequestPreVoteResponse", ...header, granted };
-    case "Heartbeat":
-      return { type: "HeartbeatResponse", ...header, read: O.none };
-    default: {
-      // The chunk of a snapshot acknowledges nothing yet.
-      const reached = isChunk ? 0 : Math.max(acked, endOf(request));
-      const index = request.type === "Append" && !granted ? request.prev.index : reached;
-      const { from, term, to } = header;
-      return { type: "AppendResponse", from, to, term, index, hint: granted ? O.none : REJECTED };
-    }
-  }
 }

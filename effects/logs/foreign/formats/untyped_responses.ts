@@ -7,14 +7,6 @@ import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { LazyList } from "../../../base/collections/lazy_list.ts";
 import type { LoggedRpc, RpcResponse } from "../../events/logged_rpc.ts";
 
-/** The requests on one link. */
-interface Link {
-  /** The number of requests, minus that of responses. */
-  unanswered: number;
-  /** The term and position of the latest vote request. */
-  vote: { readonly term: number; readonly at: number } | null;
-}
-
 /**
  * `isOrdered` means that the RPCs of all nodes are in their true order. `followsUnreadable` computes the positions of
  * the RPCs that come directly after an unreadable line.
@@ -49,27 +41,55 @@ function marked(rpc: LoggedRpc, mark: Partial<RpcResponse>): LoggedRpc {
 function doubtfulVotes(rpcs: LazyList<LoggedRpc>, followsUnreadable: ReadonlySet<number>): ReadonlyMap<number, number> {
   const doubtful = new Map<number, number>();
   const links = new Map<string, Link>();
-  // `sender receiver term` of the recognized appends, with which a response can be paired correctly.
-  const appended = new Set<string>();
-  let lastUnreadableAt = -1;
-  rpcs.forEach((rpc, at) => {
-    const { from, id, request, response, stage, to } = rpc;
+  let lastUnreadableAt = -Infinity;
+  for (let at = 0; at < rpcs.length; at++) {
+    const rpc = rpcs.get(at);
     if (followsUnreadable.has(at)) lastUnreadableAt = at;
-    if (stage !== "delivered") return;
+    if (rpc.stage !== "delivered") continue;
 
-    const key = request === null ? `${to} ${from}` : `${from} ${to}`;
-    const link = entryOf(links, key, () => ({ unanswered: 0, vote: null }));
-    link.unanswered += Number(request !== null) - Number(response !== null);
-    const isSurplus = link.unanswered < 0;
-    if (isSurplus) link.unanswered = 0;
-    if (request !== null && !("last" in request)) appended.add(`${key} ${request.term}`);
-    if (request?.type === "RequestVote") link.vote = { term: request.term, at };
-
-    // A response with an id names its request.
-    if (!isUntypedSuccess(rpc) || id !== undefined) return;
-    const { vote } = link;
-    if (vote === null || vote.term !== response?.term || appended.has(`${key} ${vote.term}`)) return;
-    if (isSurplus || lastUnreadableAt > vote.at) doubtful.set(at, vote.term);
-  });
+    const link = entryOf(links, linkKeyOf(rpc), () => new Link());
+    const isSurplus = link.add(rpc, at);
+    const vote = link.voteRequestFor(rpc);
+    if (vote !== null && (isSurplus || lastUnreadableAt > vote.at)) doubtful.set(at, vote.term);
+  }
   return doubtful;
+}
+
+/** A request and its response have the same key. */
+function linkKeyOf({ from, request, to }: LoggedRpc): string {
+  return request === null ? `${to} ${from}` : `${from} ${to}`;
+}
+
+interface VoteRequest {
+  readonly term: number;
+  /** Its position among the RPCs. */
+  readonly at: number;
+}
+
+/** The delivered requests from one node to another. */
+class Link {
+  #unanswered = 0;
+  #latestVote: VoteRequest | null = null;
+  /** The terms that have a recognized append, with which a response can be paired correctly. */
+  readonly #appendTerms = new Set<number>();
+
+  /** Counts the RPC at position `at`. Returns whether it is a response for which no request is left. */
+  add({ request, response }: LoggedRpc, at: number): boolean {
+    if (request !== null) {
+      this.#unanswered++;
+      if (!("last" in request)) this.#appendTerms.add(request.term);
+      if (request.type === "RequestVote") this.#latestVote = { term: request.term, at };
+    }
+    if (response === null) return false;
+    if (this.#unanswered === 0) return true;
+    this.#unanswered--;
+    return false;
+  }
+
+  /** The vote request with which an untyped response would be paired, or null. A response with an id names its request. */
+  voteRequestFor(rpc: LoggedRpc): VoteRequest | null {
+    const vote = this.#latestVote;
+    if (vote === null || !isUntypedSuccess(rpc) || rpc.id !== undefined) return null;
+    return vote.term === rpc.response?.term && !this.#appendTerms.has(vote.term) ? vote : null;
+  }
 }

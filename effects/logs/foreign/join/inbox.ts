@@ -2,86 +2,13 @@
 // `merge_causes.ts` uses it to order the logs of several nodes.
 //
 // For example, a node's acknowledgement of index 7 is explained once its inbox has an append that it could accept up to
-// that index. The `Overview` has the facts that only all logs together show, such as who the voters are.
+// that index.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage } from "../../../../core/message.ts";
+import type { PeerMessage, RequestVote } from "../../../../core/message.ts";
 import { isMajority, majorityIndex, type VoterSet } from "../../../checks/mod.ts";
-import { pushTo } from "../../../base/collections/push_to.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
-import { type Events, peerMessageOf } from "../../events/log_event.ts";
-
-/** What all streams together show. */
-export interface Overview {
-  /** The lowest index among the appended entries of each term. */
-  readonly firstIndexes: ReadonlyMap<number, number>;
-  readonly firstAppended: number;
-  /** The last index that a node may start with, as the first candidate does. */
-  readonly initialIndexOf: (node: NodeId) => number;
-  /** Whether some vote carries an earlier term than its request, so that it could answer several. */
-  readonly hasOldTerms: boolean;
-  /** The nodes that take part in the elections of each node's group. */
-  readonly voters: ReadonlyMap<NodeId, ReadonlySet<NodeId>>;
-  /** The sets of voters that the log states. */
-  readonly stated: readonly VoterSet[];
-  /** `node term` for each leader before the first election, which has no votes to wait for. */
-  readonly appointed: ReadonlySet<string>;
-}
-
-export function overviewOf(events: Events): Overview {
-  const firstIndexes = new Map<number, number>();
-  const voters = new Map<NodeId, Set<NodeId>>();
-  const messages = events.map(peerMessageOf).filter((message) => message !== null);
-  const requests = new Map<string, number[]>();
-  const campaigns = messages.filter((message) => message.type === "RequestVote");
-  let firstElection = Infinity;
-  for (const { term } of campaigns) firstElection = Math.min(firstElection, term);
-  const appointed = new Set<string>();
-  for (const message of messages) {
-    for (const { index, term } of message.type === "Append" ? message.entries : []) {
-      firstIndexes.set(term, Math.min(index, firstIndexes.get(term) ?? index));
-    }
-    const isAppointed = "commit" in message && message.term < firstElection;
-    if (isAppointed) appointed.add(`${message.from} ${message.term}`);
-    if (message.type === "RequestVote") pushTo(requests, `${message.from} ${message.to}`, message.term);
-    // An appointed leader's first appends stand in for its vote requests.
-    if (message.type === "RequestVote" || (isAppointed && message.commit <= 0)) joinVoters(voters, message);
-  }
-
-  const hasOldTerms = messages.some((message) => {
-    if (message.type !== "RequestVoteResponse" || !message.granted) return false;
-    const terms = requests.get(`${message.to} ${message.from}`) ?? [];
-    return !terms.includes(message.term) && terms.some((term) => term > message.term);
-  });
-  const firstAppended = [...firstIndexes.values()].reduce((a, b) => Math.min(a, b), Infinity);
-  const stated = new Map<string, VoterSet>();
-  for (const { happened, line } of events) {
-    if (happened.kind === "voters") stated.set(happened.voters.join(), { voters: happened.voters, line });
-  }
-
-  const initialIndex = campaigns.find(({ term }) => term === firstElection)?.last.index ?? 0;
-  // An appointed leader does not show its initial log. A node may start with one entry, unless it is sent that entry.
-  const startEmpty = new Set<NodeId>();
-  for (const message of messages) {
-    if (message.type === "Append" && message.entries.at(0)?.index === 1) startEmpty.add(message.to);
-  }
-  return {
-    firstIndexes,
-    firstAppended,
-    initialIndexOf: (node) => appointed.size === 0 ? initialIndex : Number(!startEmpty.has(node)),
-    hasOldTerms,
-    voters,
-    stated: [...stated.values()],
-    appointed,
-  };
-}
-
-/** Unites the groups of voters to which the message's sender and receiver belong. */
-function joinVoters(groups: Map<NodeId, Set<NodeId>>, { from, to }: PeerMessage): void {
-  if (groups.get(from)?.has(to)) return;
-  const joined = new Set([from, to].flatMap((id) => [...groups.get(id) ?? [id]]));
-  for (const id of joined) groups.set(id, joined);
-}
+import type { Overview } from "./overview.ts";
 
 /** What one node has received. */
 export class Inbox {
@@ -110,6 +37,7 @@ export class Inbox {
     this.#overview = overview;
     this.#node = node;
     const isStated = overview.stated.some(({ voters }) => voters.includes(node));
+    // A node without an election gets the placeholder 0 as a peer, so that it does not pass for a sole voter.
     this.#voterSets = isStated ? overview.stated : [{ voters: [...overview.voters.get(node) ?? [node, 0]] }];
   }
 
@@ -135,7 +63,10 @@ export class Inbox {
       case "Append":
         if (!this.#mayHold(message.prev)) return;
         for (const entry of message.entries) {
-          entryOf(this.#entries, entry.term, () => new Map()).set(entry.index, Math.min(term, this.#arrival(entry)));
+          entryOf(this.#entries, entry.term, () => new Map()).set(
+            entry.index,
+            Math.min(term, this.#arrivalTerm(entry)),
+          );
         }
         return raise(this.#held, `${from} ${term}`, message.prev.index + message.entries.length);
       case "AppendResponse":
@@ -152,35 +83,43 @@ export class Inbox {
     if (replicated >= (this.#overview.firstIndexes.get(term) ?? 0)) raise(this.commits, term, replicated);
   }
 
-  /** Whether it has what precedes `message`, which this node sent, in every correct run. `whole` has all it ever gets. */
+  /**
+   * Whether the node has received everything that precedes its own `message` in a correct run. `whole` is the inbox at the
+   * end of the node's log.
+   */
   explains(message: PeerMessage, whole: Inbox | undefined): boolean {
     const { term, to } = message;
     switch (message.type) {
-      case "RequestVote": {
-        const { last } = message;
-        const hasLast = (inbox: Inbox): boolean =>
-          inbox.#arrival(last) < term ||
-          (last.term < term && inbox.#wonTerms.has(last.term));
-        return whole === undefined || !hasLast(whole) || hasLast(this);
-      }
+      case "RequestVote":
+        // A last entry that never arrives cannot be waited for.
+        return whole === undefined || !whole.#hasLastEntryOf(message) || this.#hasLastEntryOf(message);
       case "RequestVoteResponse":
         return message.granted ? this.#voteRequests.has(`${to} ${term}`) : this.#contacts.has(to);
-      case "AppendResponse":
-        return O.isSome(message.hint) || message.index === 0
-          ? this.#contacts.has(to)
-          : (this.#held.get(`${to} ${term}`) ?? 0) >= message.index;
+      case "AppendResponse": {
+        const acknowledgesEntries = O.isNone(message.hint) && message.index !== 0;
+        return acknowledgesEntries ? (this.#held.get(`${to} ${term}`) ?? 0) >= message.index : this.#contacts.has(to);
+      }
       case "HeartbeatResponse":
       case "RequestPreVoteResponse":
         return this.#contacts.has(to);
       case "Append":
       case "Heartbeat":
+        return this.#isSoleVoter() || (this.#isElected(term) && this.#learnCommit(message.commit, term));
       case "InstallSnapshot":
-        // A sole voter needs no message to lead or to commit.
-        return this.#isMajority([]) ||
-          (this.#isElected(term) && (!("commit" in message) || this.#knowsCommit(message.commit, term)));
+        return this.#isSoleVoter() || this.#isElected(term);
       default:
         return true;
     }
+  }
+
+  /** Whether the candidate has received its last entry before the term of its campaign, or has written it as leader. */
+  #hasLastEntryOf({ last, term }: RequestVote): boolean {
+    return this.#arrivalTerm(last) < term || (last.term < term && this.#wonTerms.has(last.term));
+  }
+
+  /** A sole voter needs no message to lead or to commit. */
+  #isSoleVoter(): boolean {
+    return this.#isMajority([]);
   }
 
   /** Whether any peer has voted for the node in this term, or it leads without votes. */
@@ -193,7 +132,7 @@ export class Inbox {
   }
 
   /** The lowest term in which the entry has arrived, or `Infinity`. */
-  #arrival({ index, term }: EntryId): number {
+  #arrivalTerm({ index, term }: EntryId): number {
     return this.#entries.get(term)?.get(index) ?? Infinity;
   }
 
@@ -201,7 +140,11 @@ export class Inbox {
     return this.#wonTerms.has(term) || this.#overview.appointed.has(`${this.#node} ${term}`);
   }
 
-  #knowsCommit(commit: number, term: number): boolean {
+  /**
+   * Whether the leader of `term` can know that `commit` is committed. If `commits` shows it, `#commit` is raised as a
+   * cache.
+   */
+  #learnCommit(commit: number, term: number): boolean {
     // A log starts with entries that count as committed, although no message says so.
     if (commit < this.#overview.firstAppended || commit <= this.#commit) return true;
     for (const [earlier, known] of this.commits) {
@@ -215,7 +158,7 @@ export class Inbox {
   /** The node also holds entries that it wrote as leader, and entries that no append carries. */
   #mayHold(entry: EntryId): boolean {
     return entry.index <= Math.max(this.#snapshotIndex, this.#overview.initialIndexOf(this.#node)) ||
-      this.#arrival(entry) < Infinity ||
+      this.#arrivalTerm(entry) < Infinity ||
       this.#isElected(entry.term) ||
       entry.index < (this.#overview.firstIndexes.get(entry.term) ?? Infinity);
   }

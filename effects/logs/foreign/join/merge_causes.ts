@@ -7,7 +7,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { type Events, handlerReplyOf, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
-import { Inbox, type Overview, overviewOf } from "./inbox.ts";
+import { Inbox } from "./inbox.ts";
+import { type Overview, overviewOf } from "./overview.ts";
 
 /** Decides whether the events that a message depends on are merged yet. */
 export class Causes {

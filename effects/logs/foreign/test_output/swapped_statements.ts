@@ -5,11 +5,11 @@
 // be confirmed: by the entries in the messages, by an impossible number of nodes, or by the order of the lines.
 import type { NodeId } from "../../../../core/entry.ts";
 import { lastUpTo } from "../../../base/collections/binary_search.ts";
-import { entryOf } from "../../../base/collections/entry_of.ts";
 import { pushTo } from "../../../base/collections/push_to.ts";
 import { CommandTexts, entriesIn } from "../../events/command_text.ts";
 import { namedNodesOf } from "../../events/event_nodes.ts";
 import type { AppliedCommand, Events } from "../../events/log_event.ts";
+import { showsSwap } from "./swap_pattern.ts";
 
 /** One print statement writes all lines, so the first ones decide. */
 const MAX_SAMPLES = 1_000;
@@ -47,11 +47,7 @@ export function findSwap(
   if (names.size > 0 && !samples.every(({ applied }) => names.has(String(applied.index)))) return "none";
 
   const texts = new CommandTexts(evidence, nameOf);
-  const testOf = (line: number): number => lastUpTo(testLines.length, (i) => testLines[i], line - 1);
-  const tests = new Map<number, AppliedCommand[]>();
-  for (const { applied, line } of samples) {
-    pushTo(tests, testOf(line), { ...applied, text: texts.commandOf(applied) });
-  }
+  const tests = commandsByTest(samples, texts, testLines);
   const hasVoters = evidence.some(({ happened }) => happened.kind === "voters");
   const maxNodes = hasVoters ? names.size : Math.max(names.size, ASSUMED_NODES);
   const suspects = [...tests].filter(([, commands]) => showsSwap(commands, maxNodes));
@@ -62,12 +58,30 @@ export function findSwap(
   if (fit !== "unclear") return fit === "swapped" ? "confirmed" : "none";
 
   const nodeCount = new Set(commands.map(({ node }) => node)).size;
-  if (nodeCount > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES)) return "confirmed";
+  const hasTooManyNodes = nodeCount > (names.size > 0 ? maxNodes : MAX_UNNAMED_NODES);
+  if (hasTooManyNodes) return "confirmed";
 
-  for (const [test] of suspects.slice(0, MAX_TESTS_SEARCHED)) {
-    if (orderShowsSwap(events.filter(({ line }) => testOf(line) === test), nameOf)) return "confirmed";
+  const eventsOf = (test: number): Events => events.filter(({ line }) => testAt(line, testLines) === test);
+  const isShownByOrder = suspects.slice(0, MAX_TESTS_SEARCHED).some(([test]) => orderShowsSwap(eventsOf(test), nameOf));
+  return isShownByOrder ? "confirmed" : "suspected";
+}
+
+/** The sampled commands, without the logger's fields, by the number of their test. */
+function commandsByTest(
+  samples: readonly Sample[],
+  texts: CommandTexts,
+  testLines: readonly number[],
+): ReadonlyMap<number, readonly AppliedCommand[]> {
+  const tests = new Map<number, AppliedCommand[]>();
+  for (const { applied, line } of samples) {
+    pushTo(tests, testAt(line, testLines), { ...applied, text: texts.commandOf(applied) });
   }
-  return "suspected";
+  return tests;
+}
+
+/** The number of the last test that starts before `line`. */
+function testAt(line: number, testLines: readonly number[]): number {
+  return lastUpTo(testLines.length, (i) => testLines[i], line - 1);
 }
 
 /** The first `applied` statements. Null if one of them names its node by anything but a number. */
@@ -134,33 +148,4 @@ function isEncoding(pairs: readonly TextAndPayload[]): boolean {
   const payloads = new Map(pairs.map(({ payload, text }) => [text, payload]));
   return new Set(payloads.values()).size === payloads.size &&
     pairs.every(({ payload, text }) => payload !== null && payloads.get(text) === payload);
-}
-
-/**
- * Whether the commands of one test have the pattern of a swap. Fewer conflicts in the swapped reading are not enough,
- * because that would hide a real conflict.
- */
-function showsSwap(commands: readonly AppliedCommand[], maxNodes: number): boolean {
-  const textsByIndex = distinct(commands, "index", "text");
-  const textsByNode = distinct(commands, "node", "text");
-  if (conflictsIn(textsByNode) >= conflictsIn(textsByIndex)) return false;
-  // One index would have more commands than there are nodes.
-  if (textsByNode.size > maxNodes && [...textsByIndex.values()].some(({ size }) => size > maxNodes)) return true;
-  // Several nodes would each apply a command of their own again and again.
-  const indexesByNode = distinct(commands, "node", "index");
-  const repeated = [...textsByNode].filter(([node, { size }]) => size === 1 && indexesByNode.get(node)?.size !== 1);
-  return new Set(repeated.flatMap(([, texts]) => [...texts])).size > 1;
-}
-
-type Values = ReadonlyMap<number, ReadonlySet<number | string>>;
-
-/** Groups the commands by `key`, and collects the different values of `field` in each group. */
-function distinct(commands: readonly AppliedCommand[], key: "index" | "node", field: "index" | "text"): Values {
-  const values = new Map<number, Set<number | string>>();
-  for (const command of commands) entryOf(values, command[key], () => new Set()).add(command[field]);
-  return values;
-}
-
-function conflictsIn(texts: Values): number {
-  return [...texts.values()].reduce((sum, { size }) => sum + size - 1, 0);
 }

@@ -8,7 +8,7 @@ import type { Node } from "../../../../core/node.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { type Excerpt, type ProcessLog, type ProcessLogs, stateOf } from "../process_log.ts";
 import type { Events } from "../../events/log_event.ts";
-import type { Stretch } from "./recorder_lines.ts";
+import type { Stretch } from "./stretches.ts";
 
 /** `packed` are the events to which the rows of the stretches refer. */
 export function logsOfStretches(file: number, stretches: readonly Stretch[], packed: Events): ProcessLogs {

@@ -11,16 +11,7 @@ import { endsLikeRecordedHeader, REPEATED_HEADER_END } from "../../native/log_li
 import type { EventPacker } from "../../events/packed_events.ts";
 import type { LineDecoder } from "./line_decoder.ts";
 import type { NumberedLine } from "../../../recorder/mod.ts";
-
-/** Lines with consecutive numbers. */
-export interface Stretch {
-  /** The states in which it begins. Null if they are unknown. */
-  readonly header: readonly LogEvent[] | null;
-  /** The rows of its other events in the packer. */
-  readonly rows: Uint32Array;
-  /** The row of each node's first event. */
-  readonly firstRows: ReadonlyMap<NodeId, number>;
-}
+import { type Stretch, StretchBuilder } from "./stretches.ts";
 
 /** Missing numbers. */
 export interface Gap {
@@ -62,7 +53,9 @@ export class RecorderLines {
   /** By number, the rows of the statements that follow the line. */
   readonly #statements = new Map<number, number[]>();
   #statementCount = 0;
+  /** The number of the line that was added last. */
   #latest = 0;
+  /** Whether the numbers have only risen so far. */
   #isSorted = true;
   /** Whether consecutive lines lead from a header to the latest line. */
   #followsHeader = false;
@@ -102,96 +95,79 @@ export class RecorderLines {
   /** Sorts the lines, drops exact copies, and finds the gaps. `fileOf` identifies the file of a line. */
   inOrder(fileOf: (line: number) => unknown, listener: OrderListener): OrderedLines {
     const numbers = this.#numbers;
-    const sorted = this.#isSorted ? null : this.#sortedPositions(fileOf);
+    const sorted = this.#isSorted ? null : sortedPositions(numbers, (i) => fileOf(this.#lines.get(i)));
     const stretches = new StretchBuilder(numbers.length + this.#statementCount);
     const gaps: Gap[] = [];
     let messages = 0;
-    let lastNumber = 0;
-    let lastLine = 0;
-    let lastChecksum = 0;
+    const previous = { number: 0, line: 0, checksum: 0 };
     for (let position = 0; position < numbers.length; position++) {
       const i = sorted === null ? position : sorted[position];
       const number = numbers.get(i);
       const line = this.#lines.get(i);
-      if (number === lastNumber) {
-        if (this.#checksums.get(i) !== lastChecksum) listener.conflict(number, line, lastLine);
+      if (number === previous.number) {
+        if (this.#checksums.get(i) !== previous.checksum) listener.conflict(number, line, previous.line);
         continue;
       }
-      listener.follows(lastLine, line);
+      listener.follows(previous.line, line);
 
-      const followsGap = number > lastNumber + 1;
-      if (followsGap) gaps.push({ first: lastNumber + 1, last: number - 1, line });
-      const node = this.#nodes.get(i);
-      stretches.beginIfNeeded(node === HEADER ? this.#headers.get(i) ?? null : null, followsGap);
-      if (node !== HEADER) {
-        stretches.addEvent(node, this.#rows.get(i));
-        if (!this.#states.has(number)) messages++;
-      }
-      if (this.#statementCount > 0) stretches.addStatements(this.#statements.get(number) ?? []);
+      const followsGap = number > previous.number + 1;
+      if (followsGap) gaps.push({ first: previous.number + 1, last: number - 1, line });
+      this.#addToStretches(stretches, i, followsGap);
+      if (this.#isMessage(i)) messages++;
 
-      lastNumber = number;
-      lastLine = line;
-      lastChecksum = this.#checksums.get(i);
+      previous.number = number;
+      previous.line = line;
+      previous.checksum = this.#checksums.get(i);
     }
-    return { stretches: stretches.finish(), gaps, lastNumber, messages };
+    return { stretches: stretches.finish(), gaps, lastNumber: previous.number, messages };
   }
 
-  /**
-   * Sorts the lines by number. Of the copies of a line, the one in the longest ascending run of a file comes first. It is
-   * the original, whose place shows the order of the files and the processes.
-   */
-  #sortedPositions(fileOf: (line: number) => unknown): Uint32Array {
-    const numbers = this.#numbers;
-    const runOf = new Uint32Array(numbers.length);
-    const runLengths = [0]; // run 0 has the lines that follow a higher number in their file
-    let file: unknown = null;
-    let highest = -1;
-    for (let i = 0; i < numbers.length; i++) {
-      const ownFile = fileOf(this.#lines.get(i));
-      if (ownFile !== file) highest = -1;
-      file = ownFile;
-      if (numbers.get(i) <= highest) continue;
-      if (numbers.get(i) > highest + 1) runLengths.push(0);
-      highest = numbers.get(i);
-      runOf[i] = runLengths.length - 1;
-      runLengths[runOf[i]]++;
-    }
-    return runOf.map((_, i) => i)
-      .sort((a, b) => numbers.get(a) - numbers.get(b) || runLengths[runOf[b]] - runLengths[runOf[a]] || a - b);
+  /** Adds the line at position `i`, and the statements that follow it. */
+  #addToStretches(stretches: StretchBuilder, i: number, followsGap: boolean): void {
+    const node = this.#nodes.get(i);
+    const header = node === HEADER ? this.#headers.get(i) : undefined;
+    stretches.beginIfNeeded(header ?? null, followsGap);
+    if (node !== HEADER) stretches.addEvent(node, this.#rows.get(i));
+    if (this.#statementCount > 0) stretches.addStatements(this.#statements.get(this.#numbers.get(i)) ?? []);
+  }
+
+  #isMessage(i: number): boolean {
+    return this.#nodes.get(i) !== HEADER && !this.#states.has(this.#numbers.get(i));
   }
 }
 
-/** Divides rows into stretches, which share one array. */
-class StretchBuilder {
-  readonly #rows: Uint32Array;
-  #length = 0;
-  readonly #stretches: { header: Stretch["header"]; firstRows: Map<NodeId, number>; start: number }[] = [];
+/**
+ * The positions of `numbers`, sorted by number. Of the copies of a line, the one in the longest sequence of consecutive
+ * numbers comes first. It is the original, whose place shows the order of the files and the processes.
+ */
+function sortedPositions(numbers: PackedNumbers, fileAt: (position: number) => unknown): Uint32Array {
+  const { lengths, sequenceOf } = findSequences(numbers, fileAt);
+  return sequenceOf.map((_, i) => i)
+    .sort((a, b) => numbers.get(a) - numbers.get(b) || lengths[sequenceOf[b]] - lengths[sequenceOf[a]] || a - b);
+}
 
-  constructor(maxRows: number) {
-    this.#rows = new Uint32Array(maxRows);
+/**
+ * Assigns each position to a sequence of consecutive numbers. A line that follows a higher number in its file stays in
+ * sequence 0, and does not count for its length.
+ */
+function findSequences(
+  numbers: PackedNumbers,
+  fileAt: (position: number) => unknown,
+): { readonly sequenceOf: Uint32Array; readonly lengths: readonly number[] } {
+  const sequenceOf = new Uint32Array(numbers.length);
+  const lengths = [0];
+  let file: unknown = null;
+  let highestInFile = -1;
+  for (let i = 0; i < numbers.length; i++) {
+    const ownFile = fileAt(i);
+    if (ownFile !== file) highestInFile = -1;
+    file = ownFile;
+    const number = numbers.get(i);
+    if (number <= highestInFile) continue;
+    if (number > highestInFile + 1) lengths.push(0);
+    highestInFile = number;
+    sequenceOf[i] = lengths.length - 1;
+    lengths[sequenceOf[i]]++;
   }
-
-  /** Call for each line. A stretch with a header ends at a gap, and one without ends at the next header. */
-  beginIfNeeded(header: Stretch["header"], followsGap: boolean): void {
-    const current = this.#stretches.at(-1);
-    const begins = current === undefined || (current.header === null ? header !== null : followsGap);
-    if (begins) this.#stretches.push({ header, firstRows: new Map(), start: this.#length });
-  }
-
-  addEvent(node: NodeId, row: number): void {
-    const { firstRows } = this.#stretches[this.#stretches.length - 1];
-    if (!firstRows.has(node)) firstRows.set(node, row);
-    this.#rows[this.#length++] = row;
-  }
-
-  addStatements(rows: readonly number[]): void {
-    for (const row of rows) this.#rows[this.#length++] = row;
-  }
-
-  finish(): readonly Stretch[] {
-    return this.#stretches.map(({ firstRows, header, start }, i) => {
-      const end = this.#stretches[i + 1]?.start ?? this.#length;
-      return { header, firstRows, rows: this.#rows.subarray(start, end) };
-    });
-  }
+  return { sequenceOf, lengths };
 }

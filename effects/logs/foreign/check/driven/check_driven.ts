@@ -4,7 +4,8 @@ import type { FoundViolation, SkippedRules } from "../../../../checks/mod.ts";
 import type { Events, LogEvent } from "../../../events/log_event.ts";
 import { ApplyOrder } from "./apply_order.ts";
 import type { DrivenRun, Fact } from "../../test_output/driven_run.ts";
-import { refusesInOwnTerm, TermOrder } from "./term_order.ts";
+import { TermOrder } from "./term_order.ts";
+import { refusesInOwnTerm } from "./refusal_terms.ts";
 
 interface CheckedOrder {
   /** At most one for each checker, because later violations follow from the first. */

@@ -31,7 +31,7 @@ interface Link {
   /** The vote request of the highest term. */
   vote?: Observed<RequestVote>;
   /** The highest term of any request. */
-  term: number;
+  highestTerm: number;
   /** The terms of the requests of each type, which a response may repeat. */
   readonly asked: Set<`${PeerMessage["type"]} ${number}`>;
   /** The terms of the requests that the receiver has answered with an earlier term. */
@@ -40,44 +40,6 @@ interface Link {
   readonly acceptable: Map<number, number>;
   /** The appends with new entries that arrived after the receiver had shown a higher term. */
   readonly stale: Observed<{ readonly append: Append; readonly stored: StoredTerm }>[];
-}
-
-/**
- * Whether the term in the refusal of a vote is the sender's own. A node that has a leader may refuse a vote without
- * adopting the term, and repeat that of the request. So some refusal must have a term that no request had, and no node
- * may accept entries of an earlier term after a refusal, except after a crash.
- */
-export function refusesInOwnTerm(steps: readonly (LogEvent | Fact)[]): boolean {
-  /** The vote requests, as `from to term`. */
-  const asked = new Set<string>();
-  /** For each node, the highest term in which it has refused a vote since its latest crash. */
-  const refused = new Map<NodeId, number>();
-  /** For each node, the terms of the appends that it has received since its refusal in a later term. */
-  const outdated = new Map<NodeId, Set<number>>();
-  let hasOwnTerm = false;
-  let lineFromBeforeCrash = 0;
-  for (const step of steps) {
-    if ("kind" in step) {
-      if (step.kind === "sentBeforeCrash") lineFromBeforeCrash = step.line + 1;
-      if (step.kind === "crash") {
-        refused.delete(step.node);
-        outdated.delete(step.node);
-      }
-      continue;
-    }
-    const message = peerMessageOf(step);
-    if (message === null) continue;
-
-    const { from, term, to, type } = message;
-    if (type === "RequestVote") asked.add(`${from} ${to} ${term}`);
-    if (type === "RequestVoteResponse" && !message.granted && term > 0) {
-      hasOwnTerm ||= !asked.has(`${to} ${from} ${term}`);
-      if (step.line !== lineFromBeforeCrash) refused.set(from, Math.max(term, refused.get(from) ?? 0));
-    }
-    if (type === "Append" && term < (refused.get(to) ?? 0)) entryOf(outdated, to, () => new Set()).add(term);
-    if (type === "AppendResponse" && O.isNone(message.hint) && outdated.get(from)?.has(term)) return false;
-  }
-  return hasOwnTerm;
 }
 
 /** Takes the driver's facts and the delivered messages in order, and returns the violation that each one shows. */
@@ -92,13 +54,17 @@ export class TermOrder {
   #lineFromBeforeCrash = 0;
   #hasCompaction = false;
 
-  /** `hasExactAcks` is false if the index of some acknowledgement had to be guessed. */
+  /**
+   * `hasExactAcks` is false if the index of some acknowledgement had to be guessed. See `refusal_terms.ts` for the
+   * other flag.
+   */
   constructor(readonly hasExactAcks: boolean, readonly refusesInOwnTerm: boolean) {}
 
+  /** A fact alone never shows a violation. */
   takeFact({ kind, line, node }: Fact): null {
     if (kind === "crash") this.#crashes.set(node, { line, stored: this.#stored.get(node) });
-    if (kind === "sentBeforeCrash") this.#lineFromBeforeCrash = line + 1;
-    this.#hasCompaction ||= kind === "compaction";
+    if (kind === "sentBeforeCrash") this.#lineFromBeforeCrash = line + 1; // the message follows the fact
+    if (kind === "compaction") this.#hasCompaction = true;
     return null;
   }
 
@@ -135,7 +101,7 @@ export class TermOrder {
     this.#store(ack, line);
     if (!this.hasExactAcks) return null;
     // The response to an outdated snapshot, or one without an index, may look positive although it is a refusal.
-    const mayBeRefusal = ack.index === 0 || this.#mayRepeat(ack, "InstallSnapshot");
+    const mayBeRefusal = ack.index === 0 || this.#mayEcho(ack, "InstallSnapshot");
     return this.#checkAck(ack, line) ?? (mayBeRefusal ? null : this.#checkRestart(ack, line));
   }
 
@@ -151,7 +117,7 @@ export class TermOrder {
   }
 
   /** Whether the response may only echo the term of a request of one of these types. */
-  #mayRepeat({ from, term, to }: PeerMessage, ...types: readonly PeerMessage["type"][]): boolean {
+  #mayEcho({ from, term, to }: PeerMessage, ...types: readonly PeerMessage["type"][]): boolean {
     return types.some((type) => this.#link(to, from).asked.has(`${type} ${term}`));
   }
 
@@ -159,8 +125,8 @@ export class TermOrder {
   #takeRefusal(refusal: PeerMessage, line: number): FoundViolation | null {
     const isVote = refusal.type === "RequestVoteResponse";
     const isOwnTerm = isVote
-      ? !this.#mayRepeat(refusal, "RequestVote", "RequestPreVote")
-      : !this.#mayRepeat(refusal, "Append", "Heartbeat", "InstallSnapshot");
+      ? !this.#mayEcho(refusal, "RequestVote", "RequestPreVote")
+      : !this.#mayEcho(refusal, "Append", "Heartbeat", "InstallSnapshot");
     if (isOwnTerm || !isVote || this.refusesInOwnTerm) this.#store(refusal, line);
     return isOwnTerm ? this.#checkRestart(refusal, line) : null;
   }
@@ -182,6 +148,7 @@ export class TermOrder {
     const crash = this.#crashes.get(from);
     if (crash?.stored === undefined || line === this.#lineFromBeforeCrash) return null;
     const isCampaign = type === "RequestVote";
+    // A candidate has just incremented its term.
     const termBefore = isCampaign ? term - 1 : term;
     if (termBefore >= crash.stored.term) return null;
 
@@ -201,7 +168,7 @@ export class TermOrder {
 
   /** A vote must not have a higher term than every request of its candidate. */
   #checkGrant({ from, term, to }: PeerMessage, line: number): FoundViolation | null {
-    const { term: highest, vote } = this.#link(to, from);
+    const { highestTerm: highest, vote } = this.#link(to, from);
     if (vote === undefined || highest >= term) return null;
     return { ...requestOfOldTerm(vote, term, line), evidence: [{ line: vote.line, note: "the request" }] };
   }
@@ -210,7 +177,7 @@ export class TermOrder {
   #checkAck({ from, index, term, to }: AppendResponse, line: number): FoundViolation | null {
     const link = this.#link(to, from);
     const mayBeAnswered = (append: Append): boolean =>
-      endOf(append) === index && (append.term === term || link.term < term);
+      endOf(append) === index && (append.term === term || link.highestTerm < term);
     const hasNoOtherSource = (append: Append): boolean => index > (link.acceptable.get(append.term) ?? 0);
     const accepted = link.stale.findLast(({ append }) => mayBeAnswered(append) && hasNoOtherSource(append));
     if (accepted === undefined) return null;
@@ -238,13 +205,13 @@ export class TermOrder {
     return entryOf(
       this.#links,
       `${from} ${to}`,
-      (): Link => ({ term: 0, asked: new Set(), answeredEarlier: new Set(), acceptable: new Map(), stale: [] }),
+      (): Link => ({ highestTerm: 0, asked: new Set(), answeredEarlier: new Set(), acceptable: new Map(), stale: [] }),
     );
   }
 }
 
 function recordRequest(link: Link, { term, type }: PeerMessage, event: LogEvent): void {
-  link.term = Math.max(link.term, term);
+  link.highestTerm = Math.max(link.highestTerm, term);
   link.asked.add(`${type} ${term}`);
   const reply = handlerReplyOf(event);
   if (reply !== undefined && reply.term < term) link.answeredEarlier.add(term);
