@@ -5,7 +5,7 @@ import { eventsOfFork } from "../../effects/debugger/edit/fork_runs.ts";
 import { eventsOfTimeline, type RunEvent } from "../../effects/debugger/edit/run_events.ts";
 import { playScenario } from "../../effects/debugger/edit/scenario/play_scenario.ts";
 import { scenarioOf } from "../../effects/debugger/edit/scenario/build_scenario.ts";
-import { eventsOfScript } from "../../effects/debugger/edit/script.ts";
+import { eventsOfScript } from "../../effects/debugger/edit/play_script.ts";
 import { writeLog } from "../../effects/debugger/edit/write_log.ts";
 import { checkLog, type LogReport } from "../../effects/logs/public.ts";
 import { translateLogs } from "../../effects/debugger/open/translate_log.ts";

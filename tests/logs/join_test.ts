@@ -7,7 +7,7 @@ import { checkLog } from "../../effects/logs/public.ts";
 import { replayLogs } from "../../effects/logs/read_log.ts";
 import { translateLogs } from "../../effects/debugger/open/translate_log.ts";
 import { buildTimeline } from "../../effects/debugger/public.ts";
-import { stepAtPlace } from "../../effects/debugger/timeline/logged_timeline.ts";
+import { stepAtPlace } from "../../effects/debugger/timeline/step_at_line.ts";
 import { run } from "../cli/replay/command_line.ts";
 import { tempDirectory } from "../support/directory.ts";
 import { right } from "../support/either.ts";

@@ -4,21 +4,18 @@
 // inputs until one of them changes. From then on it has "diverged", and a model of its host completes its writes.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
-import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
+import { isFromPeer } from "../../../core/message_origin.ts";
 import type { Node } from "../../../core/node.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import type { Disruption } from "../../recorder/mod.ts";
-import { restartedStates } from "../timeline/index/disruptions.ts";
-import { laterRun, latestRun } from "../timeline/index/runs.ts";
-import { stepsWhere } from "../timeline/index/steps.ts";
 import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
 import type { ForkedOrigin, ForkedStep, ForkedTimeline, ForkTimelineOptions } from "./forked.ts";
 import { ForkedDisruptions } from "./forked_disruptions.ts";
 import { ForkedNetwork, messageKey } from "./forked_network.ts";
-import { ForkedNode, type SentMessage } from "./forked_node.ts";
+import type { ForkedNode, SentMessage } from "./forked_node.ts";
 import { type Origin, originsIn } from "./recorded_hosts.ts";
 import { FROM_DURABLE_DISK, recover } from "./recovery.ts";
-import { eventsOfTimeline } from "./run_events.ts";
+import { hostsAfter, isCompletion, isDown, recordedReports, restartsAfter } from "./fork_base.ts";
 
 /** The default limit on steps after a fork. */
 export const DEFAULT_MAX_STEPS = 100_000;
@@ -36,14 +33,16 @@ export class ForkSimulation {
   /** The last step before the fork. */
   readonly #forkPoint: number;
   readonly #maxSteps: number;
-  readonly #hosts = new Map<NodeId, ForkedNode>();
+  readonly #hosts: ReadonlyMap<NodeId, ForkedNode>;
   readonly #network: ForkedNetwork;
   /** How each recorded restart or jump came about, by the step that follows it. */
   readonly #origins: ReadonlyMap<number, Origin>;
   /** Null unless the log states its disruptions. */
   readonly #disruptions: ForkedDisruptions | null;
   readonly #steps: ForkedStep[] = [];
+  /** The recorded steps that do not occur in the fork. */
   readonly #vanished: number[] = [];
+  /** For each diverged node, the length of `#steps` when it diverged. */
   readonly #diverged = new Map<NodeId, number>();
   /** Ordered by `due`, and otherwise by the time of sending. */
   readonly #inFlight: Envelope[] = [];
@@ -60,13 +59,7 @@ export class ForkSimulation {
     this.#network = new ForkedNetwork(timeline, at);
     this.#disruptions = timeline.disruptions === undefined ? null : new ForkedDisruptions(timeline, at);
     this.#origins = this.#disruptions === null ? originsIn(timeline) : new Map();
-    for (const node of timeline.state(0).values()) this.#hosts.set(node.id, new ForkedNode(node, step));
-    // A later restart depends on the snapshots and configurations from before the fork.
-    for (const event of eventsOfTimeline(timeline, at)) {
-      if (event.type === "step") this.#hosts.get(event.after.id)?.follow(event);
-      else if ("state" in event) this.#hosts.get(event.state.id)?.begin(event.state);
-    }
-    for (const [id, state] of restartedStates(timeline, at)) this.#hosts.get(id)?.begin(state);
+    this.#hosts = hostsAfter(timeline, at, step);
   }
 
   get isAtLimit(): boolean {
@@ -155,7 +148,7 @@ export class ForkSimulation {
   #deliverNew(message: PeerMessage, number: number): void {
     const reason = this.#disruptions?.whyLost(message.from, message.to) ?? null;
     if (reason !== null) return this.#disrupt({ type: "loss", reason, message });
-    if (this.#disruptions === null && this.#isDown(message.to, number)) return;
+    if (this.#disruptions === null && isDown(this.#timeline, message.to, number)) return;
     this.#diverge(message.to, this.#now);
     this.#step(message.to, message, "new", null);
   }
@@ -166,7 +159,9 @@ export class ForkSimulation {
     // The recording does not show whether this message arrived. It must not arrive in a fork that has changed nothing,
     // or if the sender's recorded restart may lack the write that it waited for.
     if (this.#diverged.size === 0) return;
-    if (waitsFor !== null && !this.#diverged.has(from) && this.#restartsLater(from)) return;
+    const mayLoseWrite = waitsFor !== null && !this.#diverged.has(from) &&
+      restartsAfter(this.#timeline, from, this.#now);
+    if (mayLoseWrite) return;
     for (const due of arrivals) {
       const position = this.#inFlight.findLastIndex((earlier) => earlier.due <= due) + 1;
       this.#inFlight.splice(position, 0, { message, due });
@@ -204,12 +199,8 @@ export class ForkSimulation {
     const host = this.#hosts.get(id);
     if (host === undefined || this.#diverged.has(id)) return;
     this.#diverged.set(id, this.#steps.length);
-    const endOfRun = latestRun(this.#timeline, id, firstReport - 1)?.last ?? 0;
-    for (const number of stepsWhere(this.#timeline, { node: id, first: firstReport, last: endOfRun })) {
-      const { cause } = this.#timeline.step(number);
-      if (cause === null || cause > last) continue;
-      const { message } = this.#timeline.step(number);
-      if (isSelfAddressed(message)) this.#step(id, message, "report", null);
+    for (const report of recordedReports(this.#timeline, id, last, firstReport)) {
+      this.#step(id, report, "report", null);
     }
     host.completeWritesUpTo(Infinity);
     this.#completeWork(host);
@@ -217,12 +208,10 @@ export class ForkSimulation {
 
   /** A diverged node's writes and applies complete immediately. */
   #completeWork(host: ForkedNode): void {
-    for (
-      let reports = host.completeNextWork();
-      reports !== null && !this.isAtLimit;
-      reports = host.completeNextWork()
-    ) {
+    let reports = host.completeNextWork();
+    while (reports !== null && !this.isAtLimit) {
       this.#report(host, reports);
+      reports = host.completeNextWork();
     }
   }
 
@@ -239,13 +228,14 @@ export class ForkSimulation {
     if (origin === undefined || host === undefined) return;
     const { recovery } = origin;
     const recorded = this.#timeline.before(number);
-    if (!this.#diverged.has(node)) {
-      if (recovery === undefined) host.begin(recorded);
-      else this.#restart(host, recorded);
-    } else if (recovery !== undefined) {
-      this.#restart(host, recover(host.crash, recovery, recorded));
-      this.#completeWork(host);
+    const isDiverged = this.#diverged.has(node);
+    // A jump has no recovery. Its recorded state means nothing to a diverged node.
+    if (recovery === undefined) {
+      if (!isDiverged) host.begin(recorded);
+      return;
     }
+    this.#restart(host, isDiverged ? recover(host.crash, recovery, recorded) : recorded);
+    if (isDiverged) this.#completeWork(host);
   }
 
   /** A test cluster's disk and state machine lose nothing in a crash. Returns the state in which the node starts. */
@@ -267,30 +257,5 @@ export class ForkSimulation {
   #disrupt(disruption: Disruption): void {
     // A restart is listed among the steps, but has no number.
     this.#disruptions?.add(disruption, this.#forkPoint + this.#steps.length - this.#restarts);
-  }
-
-  #restartsLater(node: NodeId): boolean {
-    return laterRun(this.#timeline, { node, last: this.#now }) !== undefined;
-  }
-
-  /** Whether a node was down just before a recorded step. */
-  #isDown(node: NodeId, number: number): boolean {
-    const run = latestRun(this.#timeline, node, number - 1);
-    return run !== undefined && run.last < number && run.end !== "gap" && laterRun(this.#timeline, run) !== undefined;
-  }
-}
-
-/** Whether a message reports completed work of the disk or state machine. */
-function isCompletion(message: Message): boolean {
-  if (isSelfAddressed(message)) return true;
-  switch (message.type) {
-    case "Applied":
-    case "ApplyConfChange":
-    case "SnapshotAvailable":
-    case "SnapshotUnavailable":
-    case "Compact":
-      return true;
-    default: // requests from the host or clients
-      return false;
   }
 }

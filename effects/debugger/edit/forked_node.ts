@@ -6,29 +6,16 @@ import * as O from "fp-ts/lib/Option.js";
 import { type ConfChange, NO_CHANGE } from "../../../core/conf_change.ts";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Entry, isConfChange, NO_BYTES, type NodeId } from "../../../core/entry.ts";
-import { Log } from "../../../core/log.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Outbox, Persist } from "../../../core/outbox.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
 import { applyEntry, idsOf } from "../../host/pure_host.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import type { Recovery } from "./recovery.ts";
-import { type Crash, type Disk, diskOf, withWrite } from "./disk_model.ts";
-
-/** A write that the node has requested. */
-export interface Write {
-  readonly persist: Pick<Persist, "sync" | "then">;
-  /** The line of the step that requested it, if the caller knows one. */
-  readonly line: number;
-  /** The disk without this write. Null once the write is durable. */
-  before: Disk | null;
-  /** Whether a crash has cut it off, so that its messages never left. */
-  isLost: boolean;
-  /** The process that requested it. */
-  readonly process: { hasCrashed: boolean };
-}
+import type { Crash } from "./disk_model.ts";
+import { ForkedDisk, type Write } from "./forked_disk.ts";
 
 /** An outgoing message, addressed to a peer or to the node itself. */
 export interface SentMessage {
@@ -59,18 +46,14 @@ export class ForkedNode {
   #changes: Entry[] = [];
   /** The configuration from each index on, oldest first. */
   #configurations: { readonly index: number; readonly members: ConfigurationIds }[] = [];
-  /** The disk once all writes are durable. */
-  #disk: Disk;
-  /** The writes that are not known to be durable, oldest first. */
-  #writes: Write[] = [];
-  #process = { hasCrashed: false };
+  readonly #disk: ForkedDisk;
   readonly #reducer: Reducer;
 
   /** The entries of `node` up to its stable index count as durable. */
   constructor(node: Node, reducer: Reducer) {
     this.#reducer = reducer;
     this.node = node;
-    this.#disk = diskOf(node);
+    this.#disk = new ForkedDisk(node);
     this.begin(node);
   }
 
@@ -90,9 +73,8 @@ export class ForkedNode {
 
   /** What a crash would leave now. */
   get crash(): Crash {
-    const unfinished = this.#writes.flatMap(({ before, persist }) => persist.sync && before !== null ? [before] : []);
     const { handed, node, snapshots } = this;
-    const disks = [this.#disk, ...unfinished.reverse()];
+    const disks = this.#disk.possibleAfterCrash();
     return { node, disks, snapshots, handed, configurationAt: (index) => this.configurationAt(index) };
   }
 
@@ -113,7 +95,8 @@ export class ForkedNode {
       if (effect.type === "Apply") this.#passToStateMachine(effect.entries);
       if (effect.type === "RestoreSnapshot") this.restored = effect.snapshot;
       if (effect.type !== "Persist") continue;
-      const waitsFor = this.#addWrite(effect, line);
+      if (O.isSome(effect.snapshot)) this.#installSnapshot(effect.snapshot.value);
+      const waitsFor = this.#disk.add(effect, line);
       for (const message of effect.then) sent.push({ message, waitsFor });
     }
     return sent;
@@ -121,19 +104,20 @@ export class ForkedNode {
 
   /** Completes a write and all earlier ones. */
   completeWrite(write: Write): void {
-    if (write.before !== null) this.#completeOldest(this.#writes.indexOf(write) + 1);
+    if (write.before !== null) this.#disk.completeThroughFirst((pending) => pending === write);
   }
 
   /** Completes the writes that were requested up to a line. */
   completeWritesUpTo(line: number): void {
-    this.#completeOldest(this.#writes.findLastIndex((write) => write.line <= line) + 1);
+    this.#disk.completeUpToLine(line);
   }
 
   /**
    * Completes a pending write, or else a pending apply. Returns the resulting messages, or null if nothing is pending.
    */
   completeNextWork(): readonly Message[] | null {
-    if (this.#writes.length > 0) return this.#completeOldest(1)[0].persist.then.filter(isSelfAddressed);
+    const write = this.#disk.completeNext();
+    if (write !== null) return write.persist.then.filter(isSelfAddressed);
     const { handed, nextChange, node, restored } = this;
     if (restored !== null) return [{ type: "SnapshotAvailable", ...restored }];
     if (nextChange !== null) return [{ type: "ApplyConfChange", change: nextChange }];
@@ -168,32 +152,9 @@ export class ForkedNode {
 
   /** Starts the node in a state, with a matching disk. The crash before it has cut off `unwritten` writes. */
   begin(node: Node, { unwritten }: Pick<Recovery, "unwritten"> = { unwritten: 0 }): void {
-    this.#endProcess(unwritten);
+    this.#disk.restart(node, unwritten);
     this.node = node;
-    this.#resetDisk(node);
     this.#resetStateMachine(node);
-  }
-
-  /** Loses the last `unwritten` synced writes and all writes after them. The earlier writes become durable. */
-  #endProcess(unwritten: number): void {
-    const synced = this.#writes.filter(({ persist }) => persist.sync);
-    if (unwritten > 0 && synced.length > 0) {
-      const [firstLost] = synced.slice(-unwritten);
-      for (const write of this.#writes.slice(this.#writes.indexOf(firstLost))) write.isLost = true;
-    }
-    this.#completeOldest(this.#writes.length);
-    this.#process.hasCrashed = true;
-    this.#process = { hasCrashed: false };
-  }
-
-  /** The entries after the stable index become one pending write. */
-  #resetDisk(node: Node): void {
-    const { log, stable } = node;
-    this.#disk = diskOf(node);
-    if (stable < log.lastIndex && log.knows(stable)) {
-      const before = { ...this.#disk, log: Log.of(log.snapshot, log.slice(log.first, stable)) };
-      this.#writes.push({ persist: { sync: true, then: [] }, line: 0, before, isLost: false, process: this.#process });
-    }
   }
 
   #resetStateMachine(node: Node): void {
@@ -210,44 +171,36 @@ export class ForkedNode {
     if (O.isNone(pendingSnapshot)) this.#passToStateMachine(log.slice(this.handed + 1, Math.min(commit, stable)));
   }
 
+  /** Updates the model if `message` reports that the host has completed some work. */
   #recordReport(message: Message): void {
     if (isSelfAddressed(message)) {
-      const reported = this.#writes.findIndex(({ persist }) =>
-        persist.then.some((sent) => isSameReport(sent, message))
-      );
-      this.#completeOldest(reported + 1);
-    } else if (message.type === "ApplyConfChange") {
-      this.#setConfiguration(this.#changes.shift()?.index ?? this.node.applied, this.node.configuration);
-    } else if (message.type === "Applied") {
-      this.#reported = message.index;
-      while (this.nextChangeIndex <= message.index) this.#changes.shift();
-    } else if (message.type === "SnapshotAvailable") {
-      const { type: _, ...snapshot } = message;
-      this.#addSnapshot(snapshot);
-      if (snapshot.index >= (this.restored?.index ?? 0)) this.restored = null;
-    } else if (message.type === "SnapshotUnavailable") this.restored = null;
-  }
-
-  #addWrite(persist: Persist, line: number): Write {
-    const write = { persist, line, before: this.#disk, isLost: false, process: this.#process };
-    this.#writes.push(write);
-    this.#disk = withWrite(this.#disk, persist);
-    if (O.isSome(persist.snapshot)) {
-      // The snapshot replaces the work that is still waiting.
-      const snapshot = persist.snapshot.value;
-      this.#changes = [];
-      this.handed = snapshot.index;
-      this.restored = null;
-      this.#addSnapshot(snapshot);
-      this.#setConfiguration(snapshot.index, snapshot.configuration);
+      return this.#disk.completeThroughFirst(({ persist }) => persist.then.some((sent) => isSameReport(sent, message)));
     }
-    return write;
+    switch (message.type) {
+      case "ApplyConfChange":
+        return this.#setConfiguration(this.#changes.shift()?.index ?? this.node.applied, this.node.configuration);
+      case "Applied":
+        this.#reported = message.index;
+        while (this.nextChangeIndex <= message.index) this.#changes.shift();
+        return;
+      case "SnapshotAvailable": {
+        const { type: _, ...snapshot } = message;
+        this.#addSnapshot(snapshot);
+        if (snapshot.index >= (this.restored?.index ?? 0)) this.restored = null;
+        return;
+      }
+      case "SnapshotUnavailable":
+        this.restored = null;
+    }
   }
 
-  #completeOldest(count: number): readonly Write[] {
-    const completed = this.#writes.splice(0, count);
-    for (const write of completed) write.before = null;
-    return completed;
+  /** A snapshot from the leader replaces the work that is still waiting. */
+  #installSnapshot(snapshot: Snapshot): void {
+    this.#changes = [];
+    this.handed = snapshot.index;
+    this.restored = null;
+    this.#addSnapshot(snapshot);
+    this.#setConfiguration(snapshot.index, snapshot.configuration);
   }
 
   #passToStateMachine(entries: readonly Entry[]): void {

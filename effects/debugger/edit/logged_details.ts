@@ -1,28 +1,13 @@
-// Restores details of a native message log that its timeline omits: each node's own clock, repeated states, and the
-// `raftfold: applied` lines.
+// Restores details of a native message log that its timeline omits: each node's own clock, and repeated states.
 //
 // `fork` and `export` write a new log from a timeline's events, and `replay` must find the same in that log as in the
 // original. Each function here wraps the stream of events, and matches events to the original lines by file and line.
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
-import { pushTo } from "../../base/collections/push_to.ts";
-import { type AppliedCommand, type Findings, isJustStarted } from "../../logs/mod.ts";
+import { type Findings, isJustStarted, type LogEvent, type LogStory } from "../../logs/mod.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { nodeOf, type RunEvent } from "./run_events.ts";
-
-/** Identifies a line among all files of a run. */
-type PlaceKey = string;
-
-function placeKey(file: string, line: number): PlaceKey {
-  return `${line} ${file}`;
-}
-
-/** Where a recorded step was logged. Null for other events, and for the steps of a fork after its first change. */
-function placeOf({ line, type }: RunEvent, timeline: Timeline): PlaceKey | null {
-  if (type !== "step" || line > timeline.length) return null;
-  const { at, file } = timeline.step(line).place;
-  return placeKey(file, at);
-}
+import { type PlaceKey, placeKey, placeOf } from "./event_places.ts";
 
 /**
  * Sorts the events of a joined run by node, in the order of the files, and gives each node its own clock again. The
@@ -35,14 +20,8 @@ export function* asLoggedByProcesses(
 ): Generator<RunEvent> {
   const times = timesByPlace(logs);
   const files = logs.flatMap(({ story }) => story.joining.files);
-  const startOf = (ofNode: readonly RunEvent[]): { readonly fileIndex: number; readonly line: number } => {
-    const first = ofNode.find((event) => placeOf(event, timeline) !== null);
-    if (first === undefined) return { fileIndex: files.length, line: 0 };
-    const { at, file } = timeline.step(first.line).place;
-    return { fileIndex: files.indexOf(file), line: at };
-  };
   const nodes = [...groupBy([...events], nodeOf).values()]
-    .map((ofNode) => ({ ofNode, start: startOf(ofNode) }))
+    .map((ofNode) => ({ ofNode, start: firstPlaceOf(ofNode, timeline, files) }))
     .sort((a, b) => a.start.fileIndex - b.start.fileIndex || a.start.line - b.start.line);
 
   for (const { ofNode } of nodes) {
@@ -54,6 +33,18 @@ export function* asLoggedByProcesses(
       yield event.at === null ? event : { ...event, at: event.at + aheadMs };
     }
   }
+}
+
+/** Where the first of `events` was logged. Events that are in no file sort after all files. */
+function firstPlaceOf(
+  events: readonly RunEvent[],
+  timeline: Timeline,
+  files: readonly string[],
+): { readonly fileIndex: number; readonly line: number } {
+  const first = events.find((event) => placeOf(event, timeline) !== null);
+  if (first === undefined) return { fileIndex: files.length, line: 0 };
+  const { at, file } = timeline.step(first.line).place;
+  return { fileIndex: files.indexOf(file), line: at };
 }
 
 function timesByPlace(logs: readonly Findings[]): ReadonlyMap<PlaceKey | null, number> {
@@ -80,6 +71,7 @@ export function* withRepeatedStates(
   logs: readonly Findings[],
 ): Generator<RunEvent> {
   const places = placesAfterStates(logs);
+  /** The nodes whose latest event was a step. Any other node has just had its state, which needs no repetition. */
   const hasStepped = new Set<NodeId>();
   for (const event of events) {
     if (event.type === "step") {
@@ -104,66 +96,21 @@ type StateLine = "afterGap" | "withoutGap";
 
 /** The place of each node's first message after a line that gives its state. */
 function placesAfterStates(logs: readonly Findings[]): Map<PlaceKey | null, StateLine> {
-  const places = new Map<PlaceKey | null, StateLine>();
-  for (const { story: { groups, locate } } of logs.filter(({ log }) => log.origin.kind !== "foreign")) {
-    for (const { events } of groups) {
-      /** The nodes that have had a state line, and no message since. */
-      const pending = new Map<NodeId, StateLine>();
-      for (const { happened, line: number, node } of events) {
-        if (happened.kind === "state") pending.set(node, happened.isRepeated ? "afterGap" : "withoutGap");
-        const stateLine = pending.get(node);
-        if (happened.kind !== "message" || stateLine === undefined) continue;
-        pending.delete(node);
-        const { file, line } = locate(number);
-        places.set(placeKey(file, line), stateLine);
-      }
-    }
-  }
-  return places;
+  const nativeLogs = logs.filter(({ log }) => log.origin.kind !== "foreign");
+  return new Map(
+    nativeLogs.flatMap(({ story }) => story.groups.flatMap(({ events }) => [...messagesAfterStates(events, story)])),
+  );
 }
 
-/**
- * Adds the lines `raftfold: applied` of native logs to the events of their timeline. Each one follows the step before it
- * in its file.
- */
-export function* withAppliedCommands(
-  events: Iterable<RunEvent>,
-  timeline: Timeline,
-  logs: readonly Findings[],
-): Generator<RunEvent> {
-  const following = appliedCommandsByPlace(logs);
-  for (const event of events) {
-    yield event;
-    const place = following.size === 0 ? null : placeOf(event, timeline);
-    if (place === null) continue;
-    for (const applied of following.get(place) ?? []) {
-      yield { type: "applied", line: event.line, at: null, applied };
-    }
-    following.delete(place);
+function* messagesAfterStates(events: Iterable<LogEvent>, { locate }: LogStory): Generator<[PlaceKey, StateLine]> {
+  /** The nodes that have had a state line, and no message since. */
+  const pending = new Map<NodeId, StateLine>();
+  for (const { happened, line: number, node } of events) {
+    if (happened.kind === "state") pending.set(node, happened.isRepeated ? "afterGap" : "withoutGap");
+    const stateLine = pending.get(node);
+    if (happened.kind !== "message" || stateLine === undefined) continue;
+    pending.delete(node);
+    const { file, line } = locate(number);
+    yield [placeKey(file, line), stateLine];
   }
-}
-
-/** The applied commands, by the place of the message that precedes them in their file. */
-function appliedCommandsByPlace(logs: readonly Findings[]): Map<PlaceKey, AppliedCommand[]> {
-  const commands = new Map<PlaceKey, AppliedCommand[]>();
-  for (const { log: { origin }, story } of logs) {
-    if (origin.kind === "foreign" || !origin.hasStatements) continue;
-    const lastMessageLines = new Map<string, number>();
-    // A host may apply entries when it starts. Those commands are attached to the first message of their file.
-    const appliedAtStart = new Map<string, AppliedCommand[]>();
-    for (const { events } of story.groups) {
-      for (const { happened, line: number } of events) {
-        const { file, line } = story.locate(number);
-        const lastMessageLine = lastMessageLines.get(file);
-        if (happened.kind === "applied") {
-          if (lastMessageLine === undefined) pushTo(appliedAtStart, file, happened.applied);
-          else pushTo(commands, placeKey(file, lastMessageLine), happened.applied);
-        } else if (happened.kind === "message") {
-          if (lastMessageLine === undefined) commands.set(placeKey(file, line), appliedAtStart.get(file) ?? []);
-          lastMessageLines.set(file, line);
-        }
-      }
-    }
-  }
-  return commands;
 }

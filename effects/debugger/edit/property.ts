@@ -10,7 +10,8 @@ import { type Check, type ClusterView, type HostView, Violation } from "../../ch
 import { differencesOf } from "../../describe/difference.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import type { Reducer } from "../../recording/mod.ts";
-import { play, type Script, type ScriptLine, type ScriptStart, type ScriptStep } from "./script.ts";
+import type { Script, ScriptLine } from "./script.ts";
+import { play, type ScriptStart, type ScriptStep } from "./play_script.ts";
 
 /** A step as a property sees it. */
 export interface CheckedStep {

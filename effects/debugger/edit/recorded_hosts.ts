@@ -11,7 +11,8 @@ import { isCopy, isJustStarted, Restarts } from "../../logs/mod.ts";
 import { jumpsOf } from "../timeline/packed_timeline.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { ForkedNode, type SentMessage } from "./forked_node.ts";
-import { recover, type Recovery, recoveryOf } from "./recovery.ts";
+import { recover, type Recovery } from "./recovery.ts";
+import { recoveryOf } from "./describe_recovery.ts";
 import { eventsOfTimeline, type RunEvent, type StateEvent, type StepEvent } from "./run_events.ts";
 
 /**

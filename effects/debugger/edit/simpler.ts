@@ -1,7 +1,6 @@
 // Generates the candidates that `shrink` tries once no more lines can be removed: scripts and lines with smaller terms,
 // smaller numbers and shorter payloads. A candidate need not be valid, because `shrink` plays it before accepting it.
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
 import { isVoter } from "../../../core/configuration.ts";
 import { NO_BYTES } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
@@ -10,6 +9,7 @@ import type { Node } from "../../../core/node.ts";
 import { bootstrap } from "../../../core/start.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Script, ScriptLine } from "./script.ts";
+import { complexityOf, simplerValues } from "./simpler_values.ts";
 
 /** Scripts that are simpler than `script` as a whole, the simplest first. */
 export function* simplerScripts(script: Script): Generator<Script> {
@@ -35,17 +35,6 @@ export function* simplerLines(line: ScriptLine): Generator<ScriptLine> {
     const message = asMessage(line.message, value);
     if (message !== null) yield { ...line, message };
   }
-}
-
-/** A measure of complexity, by which simpler values rank lower. */
-export function complexityOf(value: unknown): number {
-  if (typeof value === "number") return Number.isFinite(value) ? 1 + Math.log2(1 + Math.abs(value)) : 1;
-  if (typeof value !== "object" || value === null) return 1;
-  if (isInstance(value, Uint8Array)) return 1 + value.length;
-  if (value instanceof Log) return complexityOf([value.snapshot, ...value.slice(value.first, value.last.index)]);
-  let sum = 1;
-  for (const field of Array.isArray(value) ? value : Object.values(value)) sum += complexityOf(field);
-  return sum;
 }
 
 /** The node's state in a freshly bootstrapped cluster with the same voters. */
@@ -105,42 +94,6 @@ function withEmptyPayloads(message: Message): Message {
       return message;
   }
 }
-
-/** Yields copies of `value` with one field simplified. Sender and receiver are kept. */
-function* simplerValues(value: unknown, name = ""): Generator<unknown> {
-  if (typeof value === "number") {
-    if (FIXED_FIELDS.has(name)) return;
-    const min = name === "term" ? 1 : 0; // term 0 would mean that the message has no term
-    for (const smaller of new Set([min, 1, Math.floor(value / 2), Math.floor(value) - 1])) {
-      if (smaller >= min && smaller < value) yield smaller;
-    }
-    return;
-  }
-  if (typeof value !== "object" || value === null) return;
-  if (isInstance(value, Uint8Array)) {
-    if (value.length > 0) yield NO_BYTES;
-    if (value.length > 1) yield value.slice(0, value.length >> 1);
-    return;
-  }
-  if ("_tag" in value && value._tag === "Some" && "value" in value) {
-    yield O.none;
-    for (const inner of simplerValues(value.value, name)) yield O.some(inner);
-    return;
-  }
-  if (Array.isArray(value)) {
-    if (value.length > 1) yield value.slice(0, 1);
-    for (let i = value.length - 1; i >= 0; i--) yield value.toSpliced(i, 1);
-    for (let i = 0; i < value.length; i++) for (const inner of simplerValues(value[i])) yield value.with(i, inner);
-    return;
-  }
-  const isEntry = "data" in value && "index" in value; // entries must stay consecutive
-  for (const [key, field] of Object.entries(value)) {
-    if (isEntry && key !== "data") continue;
-    for (const inner of simplerValues(field, key)) yield { ...value, [key]: inner };
-  }
-}
-
-const FIXED_FIELDS: ReadonlySet<string> = new Set(["from", "to", "id", "node", "size", "transferee", "peer"]);
 
 /** Returns `value` if it has the fields of `original`. */
 function asMessage<M extends Message>(original: M, value: unknown): M | null {

@@ -9,22 +9,14 @@ import { describeEntry, type DescribeOptions, onlyDescriber } from "./describe_e
 import { explainIndex, knowsIndex } from "./entry.ts";
 import { indexHistory } from "../timeline/index/entry_history.ts";
 import { formatExtent, type TimeRange, timeRangeOf } from "./format_time.ts";
-import { explainKey, SLOW_WRITE_MS, writeOutcome } from "./key.ts";
+import { explainKey } from "./key.ts";
 import { findKeyWrites, type KeyWrite } from "./key_writes.ts";
-import { matchingRanges } from "./parse_time.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { rejectionsIn } from "../timeline/index/steps.ts";
 import { listSteps } from "./step.ts";
 import { explainRange } from "./time_range.ts";
 import { type ClientClues, extractClues } from "./client_clues.ts";
-
-/** The tolerated clock skew between clients and nodes. */
-const CLOCK_SKEW_MS = 2_000;
-/** The assumed duration of a request when the error gives none. */
-const MAX_REQUEST_MS = 30_000;
-const HOUR_MS = 3_600_000;
-/** The whole-hour time zones, from UTC-12 to UTC+14. */
-const ZONE_OFFSETS_MS = Array.from({ length: 27 }, (_, i) => (i - 12) * HOUR_MS);
+import { candidateTimes, CLOCK_SKEW_MS, likeliestWrites } from "./client_times.ts";
 
 export interface ClientErrorExplanation {
   /** One sentence on whether the request was executed according to the error; empty if the error does not say. */
@@ -42,47 +34,82 @@ export function explainClientError(
   options: DescribeOptions = {},
 ): ClientErrorExplanation {
   const clues = extractClues(text);
-  const { executed, index, isRead, reason, time, tookMs } = clues;
-  const times = candidateTimes(timeline, clues);
-  const meaning = isRead ? OUTCOME_SENTENCES.read : executed === null ? "" : OUTCOME_SENTENCES[executed];
+  const { executed, isRead } = clues;
+  const meaning = meaningOf(clues);
   const narrator = new Narrator();
   const isOpen = !isRead && executed === "perhaps";
   if (meaning !== "") narrator.say(0, isOpen ? `${meaning} The recordings say:` : meaning);
-  const circumstances = describeCircumstances(clues);
-  const explanation = (usedClues: readonly string[], story: readonly Sentence[]): ClientErrorExplanation => {
-    return { meaning, clues: usedClues, sentences: story.length === 0 ? [] : [...narrator.sentences, ...story] };
-  };
 
-  if (index !== null && knowsIndex(timeline, index)) {
-    const writes = writesAt(timeline, index, options);
-    const story = writes.length === 0
-      ? explainIndex(timeline, index, onlyDescriber(options))
-      : explainKey(timeline, { leftOut: 0, writes }, options);
-    return explanation([`index ${index}`, ...circumstances], story);
+  const search: Search = { timeline, clues, times: candidateTimes(timeline, clues), options, narrator };
+  const match = matchByIndex(search) ?? matchByKey(search) ?? matchByTime(search) ?? matchByReason(search);
+  const { usedClues, story } = match ?? { usedClues: clues.index === null ? [] : [`index ${clues.index}`], story: [] };
+  return {
+    meaning,
+    clues: [...usedClues, ...describeCircumstances(clues)],
+    sentences: story.length === 0 ? [] : [...narrator.sentences, ...story],
+  };
+}
+
+interface Search {
+  readonly timeline: Timeline;
+  readonly clues: ClientClues;
+  /** When the request may have failed. */
+  readonly times: readonly TimeRange[];
+  readonly options: DescribeOptions;
+  /** Collects the sentences that precede the story, such as why a clue did not match. */
+  readonly narrator: Narrator;
+}
+
+interface Match {
+  readonly usedClues: readonly string[];
+  readonly story: readonly Sentence[];
+}
+
+function matchByIndex({ clues: { index }, narrator, options, timeline }: Search): Match | null {
+  if (index === null) return null;
+  if (!knowsIndex(timeline, index)) {
+    narrator.say(0, `No recorded node held index ${index} in these recordings.`);
+    return null;
   }
-  if (index !== null) narrator.say(0, `No recorded node held index ${index} in these recordings.`);
+  const writes = writesAt(timeline, index, options);
+  const story = writes.length === 0
+    ? explainIndex(timeline, index, onlyDescriber(options))
+    : explainKey(timeline, { leftOut: 0, writes }, options);
+  return { usedClues: [`index ${index}`], story };
+}
+
+function matchByKey({ clues, narrator, options, timeline, times }: Search): Match | null {
   const extent = timeRangeOf(timeline);
-  if (time !== null && times.length === 0 && extent !== null) {
-    narrator.say(0, `${time.text} is not in these recordings, which run ${formatExtent(extent)}.`);
+  if (clues.time !== null && times.length === 0 && extent !== null) {
+    narrator.say(0, `${clues.time.text} is not in these recordings, which run ${formatExtent(extent)}.`);
   }
-  if (!isRead) {
-    const named = findKeyWrites(timeline, clues.keys, options);
-    const all = named.writes.length > 0 ? named : findKeyWrites(timeline, clues.words, { ...options, onlyKeys: true });
-    const writes = likeliestWrites(timeline, all.writes, times, clues);
-    if (writes.length > 0) {
-      return explanation([`key ${all.key}`, ...circumstances], explainKey(timeline, { ...all, writes }, options));
-    }
-    if (all.writes.length > 0) {
-      narrator.say(0, `No write of ${all.key} is recorded at that time: the request did not reach a recorded leader.`);
-    }
+  if (clues.isRead) return null;
+  const named = findKeyWrites(timeline, clues.keys, options);
+  const all = named.writes.length > 0 ? named : findKeyWrites(timeline, clues.words, { ...options, onlyKeys: true });
+  const writes = likeliestWrites(timeline, all.writes, times, clues);
+  if (writes.length > 0) {
+    return { usedClues: [`key ${all.key}`], story: explainKey(timeline, { ...all, writes }, options) };
   }
-  const range = times[times.length - 1];
-  if (range !== undefined) {
-    const around = { from: range.from - (tookMs ?? 0) - CLOCK_SKEW_MS, to: range.to + CLOCK_SKEW_MS };
-    return explanation(circumstances, explainRange(timeline, around, options));
+  if (all.writes.length > 0) {
+    narrator.say(0, `No write of ${all.key} is recorded at that time: the request did not reach a recorded leader.`);
   }
-  if (reason !== null) return explanation([reason, ...circumstances], rejectionsFor(timeline, reason));
-  return explanation(index === null ? circumstances : [`index ${index}`, ...circumstances], []);
+  return null;
+}
+
+function matchByTime({ clues: { tookMs }, options, timeline, times }: Search): Match | null {
+  const latest = times.at(-1);
+  if (latest === undefined) return null;
+  const around = { from: latest.from - (tookMs ?? 0) - CLOCK_SKEW_MS, to: latest.to + CLOCK_SKEW_MS };
+  return { usedClues: [], story: explainRange(timeline, around, options) };
+}
+
+function matchByReason({ clues: { reason }, timeline }: Search): Match | null {
+  return reason === null ? null : { usedClues: [reason], story: rejectionsFor(timeline, reason) };
+}
+
+function meaningOf({ executed, isRead }: ClientClues): string {
+  if (isRead) return OUTCOME_SENTENCES.read;
+  return executed === null ? "" : OUTCOME_SENTENCES[executed];
 }
 
 function describeCircumstances({ node, time, tookMs }: ClientClues): readonly string[] {
@@ -117,37 +144,3 @@ function rejectionsFor(timeline: Timeline, reason: string): readonly Sentence[] 
 }
 
 const MAX_LISTED = 10;
-
-/**
- * Candidate failure times: the timestamp read as UTC, or else in the only time zone that puts it inside the recordings.
- */
-function candidateTimes(timeline: Timeline, { time }: ClientClues): readonly TimeRange[] {
-  const extent = timeRangeOf(timeline);
-  if (time === null || extent === null) return [];
-  const wide = { from: extent.from - CLOCK_SKEW_MS, to: extent.to + CLOCK_SKEW_MS };
-  const ranges = matchingRanges(time, wide);
-  if (ranges.length > 0 || /(?:Z|UTC|GMT|[+-]\d\d:?\d\d)$/i.test(time.text)) return ranges;
-  const shifted = ZONE_OFFSETS_MS.flatMap((offset) => matchingRanges({ ...time, ms: time.ms - offset }, wide));
-  return shifted.length === 1 ? shifted : [];
-}
-
-/** Narrows `writes` by failure time and duration. If the client timed out, slow writes are preferred. */
-function likeliestWrites(
-  timeline: Timeline,
-  writes: readonly KeyWrite[],
-  times: readonly TimeRange[],
-  { executed, tookMs }: ClientClues,
-): readonly KeyWrite[] {
-  const maxDurationMs = (tookMs ?? MAX_REQUEST_MS) + CLOCK_SKEW_MS;
-  const inTime = times.length === 0
-    ? writes
-    : writes.filter(({ at }) =>
-      at !== null && times.some(({ from, to }) => at >= from - maxDurationMs && at <= to + CLOCK_SKEW_MS)
-    );
-  const before = inTime.filter(({ at }) => at !== null && times.some(({ to }) => at <= to));
-  const fitting = before.length > 0 ? before : inTime;
-  if (fitting.length < 2 || (tookMs === null && executed !== "perhaps")) return fitting;
-  const minSlowMs = tookMs === null ? SLOW_WRITE_MS : tookMs / 2;
-  const slow = fitting.filter((write) => (writeOutcome(timeline, write).took ?? Infinity) >= minSlowMs);
-  return slow.length > 0 ? slow : fitting;
-}

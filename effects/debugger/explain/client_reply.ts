@@ -3,7 +3,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { position } from "../../describe/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
-import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
+import type { EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
+import type { EntryCopy } from "../timeline/index/entry_copy.ts";
 import type { ProposalHistory, ProposalOutcome } from "../timeline/index/requests.ts";
 import type { Narrator } from "../../describe/sentence.ts";
 import { isOver, lastRunPart } from "../timeline/index/runs.ts";

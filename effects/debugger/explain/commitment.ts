@@ -4,7 +4,8 @@ import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { describeConfiguration, many } from "../../describe/describe.ts";
-import type { EntryCopy, EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
+import type { EntryHistory, IndexHistory } from "../timeline/index/entry_history.ts";
+import type { EntryCopy } from "../timeline/index/entry_copy.ts";
 import { voteResult } from "../../../core/quorum.ts";
 import type { Narrator } from "../../describe/sentence.ts";
 import { capital, listInWords, nodesInWords } from "../../base/words.ts";
@@ -145,12 +146,12 @@ export function narrateApplied(timeline: Timeline, { copies, entry }: EntryHisto
   }
   const [first] = done;
   if (first !== undefined && isConfChange(entry)) narrateConfiguration(timeline.after(first.applied), entry, narrator);
-  for (const { applied, handed, node } of copies) {
-    if (handed === null || handed === 0 || applied !== null) continue;
+  for (const { applied, passed, node } of copies) {
+    if (passed === null || passed === 0 || applied !== null) continue;
     narrator.say(
       1,
-      `Node ${node} passed the entry to its state machine in step ${handed}, which has not reported it as applied yet.`,
-      [handed],
+      `Node ${node} passed the entry to its state machine in step ${passed}, which has not reported it as applied yet.`,
+      [passed],
     );
   }
 }

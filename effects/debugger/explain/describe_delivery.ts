@@ -5,7 +5,7 @@ import { many, whyIgnored } from "../../describe/describe.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import type { Narrator } from "../../describe/sentence.ts";
 import { capital } from "../../base/words.ts";
-import { beginsEmpty } from "../timeline/clusters.ts";
+import { beginsEmpty } from "../timeline/incarnations.ts";
 import type { Submission } from "../timeline/index/requests.ts";
 import { isStopLogged, laterRun, latestRun } from "../timeline/index/runs.ts";
 import type { SentDelivery } from "../timeline/index/steps.ts";

@@ -55,28 +55,43 @@ export function explainFindings(
 
   const all = findings ?? findingsOf(timeline);
   const others = elsewhere.findings ?? [];
-  // A planned move of the leader is only a note. `findings` may cover just a time range, so check the whole timeline too.
-  const hasOnlyNotes = all.length === 0 || (all.every(isPlannedMove) && findingsOf(timeline).every(isPlannedMove));
   const hasOtherEvidence = alarms.length + others.length + elsewhere.incidents.length > 0;
-  if (hasOnlyNotes && !hasOtherEvidence && hasTicks(timeline)) {
+  if (hasOnlyNotes(timeline, all) && !hasOtherEvidence && hasTicks(timeline)) {
     narrator.say(0, `No problem was found in ${describeScope(timeline, { hasOwnHost })}.`);
   }
 
-  for (const [i, finding] of all.slice(0, MAX_FINDINGS).entries()) {
+  narrateFindings(timeline, all, elsewhere, narrator);
+  for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
+
+  const known = [...all, ...others, ...alarms.map(({ finding }) => finding)];
+  // The next steps are commands for raftfold's nodes, which another host of the reducer does not have.
+  const isAnyOngoing = known.some(({ to }) => to === null);
+  if (isAnyOngoing && !hasOwnHost) {
+    for (const step of nextStepsOf(timeline, known)) narrator.say(0, `Next: ${step}`);
+  }
+  return narrator.sentences;
+}
+
+/** A planned move of the leader is only a note. `findings` may cover just a time range, so this checks the whole timeline too. */
+function hasOnlyNotes(timeline: Timeline, findings: readonly Finding[]): boolean {
+  if (findings.length === 0) return true;
+  return findings.every(isPlannedMove) && findingsOf(timeline).every(isPlannedMove);
+}
+
+/** Describes the most important findings, each with what other sources know about it. */
+function narrateFindings(
+  timeline: Timeline,
+  findings: readonly Finding[],
+  elsewhere: KnownElsewhere,
+  narrator: Narrator,
+): void {
+  for (const [i, finding] of findings.slice(0, MAX_FINDINGS).entries()) {
     const prefix = isPlannedMove(finding) ? "Note: " : "";
     narrator.say(0, prefix + describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
     for (const line of elsewhere.of(i)) narrator.say(1, line);
   }
-  if (all.length > MAX_FINDINGS) {
-    narrator.say(0, `Not shown: ${many(all.length - MAX_FINDINGS, "less important finding")}.`);
-  }
-  for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
-  const known = [...all, ...others, ...alarms.map(({ finding }) => finding)];
-  // The next steps are commands for raftfold's nodes, which another host of the reducer does not have.
-  if (!hasOwnHost && known.some(({ to }) => to === null)) {
-    for (const step of nextStepsOf(timeline, known)) narrator.say(0, `Next: ${step}`);
-  }
-  return narrator.sentences;
+  const omitted = findings.length - MAX_FINDINGS;
+  if (omitted > 0) narrator.say(0, `Not shown: ${many(omitted, "less important finding")}.`);
 }
 
 function describeScope(timeline: Timeline, { hasOwnHost }: FindingsSource): string {

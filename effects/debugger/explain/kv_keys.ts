@@ -21,13 +21,8 @@ export function partAffectingKey(command: KvCommand, isWanted: (key: Bytes) => b
       const keys = command.keys.filter(isWanted);
       return keys.length === 0 ? null : { ...command, keys };
     }
-    case "Transaction": {
-      const steps = command.steps.flatMap((step) => {
-        const part = isQuery(step) ? null : partAffectingKey(step, isWanted);
-        return part === null || part.type === "Transaction" || part.type === "Run" ? [] : [part];
-      });
-      return steps.length === 0 ? null : { ...command, steps };
-    }
+    case "Transaction":
+      return stepsAffectingKey(command, isWanted);
     case "Run": {
       const calls = command.calls
         .map((call) => ({ ...call, requests: call.requests.filter((request) => mayWrite(request, isWanted)) }))
@@ -45,9 +40,22 @@ export function partAffectingKey(command: KvCommand, isWanted: (key: Bytes) => b
   }
 }
 
+function stepsAffectingKey(
+  transaction: Extract<KvCommand, { type: "Transaction" }>,
+  isWanted: (key: Bytes) => boolean,
+): KvCommand | null {
+  const steps = transaction.steps
+    .map((step) => isQuery(step) ? null : partAffectingKey(step, isWanted))
+    .filter((part) => part !== null)
+    // This only narrows the type: a part has the type of its step, and transactions do not nest.
+    .filter((part) => part.type !== "Transaction" && part.type !== "Run");
+  return steps.length === 0 ? null : { ...transaction, steps };
+}
+
 /** The keys that `command` may change. */
 export function keysChangedBy(command: KvCommand): readonly Bytes[] {
   const keys: Bytes[] = [];
+  // No key is accepted, so the search visits every key.
   partAffectingKey(command, (key) => {
     keys.push(key);
     return false;

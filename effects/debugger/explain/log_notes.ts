@@ -3,34 +3,17 @@
 // because they are findings of their own. Memory is bounded: repeated lines are counted, and distinct lines are limited.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
-import { formatTime, type TimeRange } from "./format_time.ts";
+import type { TimeRange } from "./format_time.ts";
 import { overlap } from "./parse_time.ts";
 import { type ReplicaAlarm, replicaAlarmIn } from "./replica_alarms.ts";
 import { type LogEvent, parseLogLine } from "./log_line.ts";
-
-/** A log message and its repetitions. */
-export interface LogNote {
-  /** The node that logged the message, if known. */
-  readonly node: NodeId | null;
-  readonly level: string;
-  /** The message with the fields of its first occurrence. */
-  readonly text: string;
-  /** The time of the first occurrence, or NaN. */
-  readonly at: number;
-  /** The file of a message without a time. The default logger names no node either. */
-  readonly file?: string | undefined;
-  /** The type of finding that the message reports, if any. */
-  readonly finding: string | null;
-  /** The duration of that finding, or else the time of the line. */
-  readonly range: TimeRange;
-  count: number;
-}
+import { DiskHistory } from "./disk_history.ts";
+import { displayText, type LogNote, noteOf } from "./log_note.ts";
 
 /** The maximum number of distinct messages kept per incident. */
 const MAX_DISTINCT_MESSAGES = 100;
 /** The tolerated difference between recording times and log timestamps. */
 const MARGIN_MS = 1_000;
-const MAX_SHOWN_CHARS = 500;
 
 /** An incident: its time range and the affected nodes. */
 export interface LogIncident extends TimeRange {
@@ -60,8 +43,7 @@ export class LogNotes {
   foreign = 0;
   /** From the earliest to the latest line read. */
   extent: TimeRange | null = null;
-  /** When a node reported the disk of `node` as nearly full, or with null, that no disk is. */
-  readonly #diskEvents: { readonly node: NodeId | null; readonly at: number; readonly what: string }[] = [];
+  readonly #disks = new DiskHistory();
   readonly #incidents: readonly LogIncident[];
   readonly #notesByIncident: readonly Map<string, LogNote>[];
   readonly #elsewhere = new Map<string, LogNote>();
@@ -92,20 +74,7 @@ export class LogNotes {
 
   /** The times when a voter's disk blocked writes. Every node logs them, and no recording shows them. */
   get fullDisks(): readonly Finding[] {
-    const periods: { readonly node: NodeId; readonly from: number; to: number | null; readonly what: string }[] = [];
-    for (const { at, node, what } of this.#diskEvents.toSorted((a, b) => a.at - b.at)) {
-      const open = periods.filter(({ to }) => to === null);
-      if (node === null) {
-        for (const period of open) period.to = at;
-      } else if (!open.some((period) => period.node === node)) periods.push({ node, from: at, to: null, what });
-    }
-    return periods.filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#examined))
-      .map(({ from, node, to, what }) => ({
-        cause: { type: "Alert", node, what, code: "DiskFull" },
-        from,
-        to,
-        effects: [],
-      }));
+    return this.#disks.findings().filter(({ from, to }) => overlap({ from, to: to ?? Infinity }, this.#examined));
   }
 
   /** Reads the lines of one file, in order. */
@@ -138,7 +107,7 @@ export class LogNotes {
     else {
       reading.lastAt = at;
       this.extent = { from: Math.min(at, this.extent?.from ?? at), to: Math.max(at, this.extent?.to ?? at) };
-      this.#trackDisks(line);
+      this.#disks.observe(line);
     }
     if (line.level === "warn" || line.level === "error") this.#addEvent({ ...line, node: reading.node }, reading.file);
   }
@@ -155,34 +124,11 @@ export class LogNotes {
     this.#addNote({ node, level: "error", text, at: from, range, file, finding: null, count: 1 }, crashMessage);
   }
 
-  #trackDisks({ at, fields, message }: LogEvent): void {
-    const { code, member } = fields.code === undefined ? legacyDiskFields(message) : fields;
-    const consequence = code === "DiskLow" ? "it falls behind" : "writes that add data are rejected";
-    const what = `its disk is nearly full, so ${consequence}`;
-    if (code === "DiskFull" || code === "DiskLow") this.#diskEvents.push({ node: Number(member), at, what });
-    else if (code === "DiskFreed") this.#diskEvents.push({ node: null, at, what });
-  }
-
   #addEvent(event: LogEvent, file: string | undefined): void {
-    const { at, fields, level, message, node } = event;
+    const { at, fields, message } = event;
     const alarm = replicaAlarmIn(message);
     this.#addAlarm(alarm ?? replicaAlarmIn(fields.why), at);
-    if (alarm !== null) return;
-    const finding = typeof fields.finding === "string" ? fields.finding : null;
-    const since = typeof fields.since === "string" ? Date.parse(fields.since) : NaN;
-    const from = Number.isNaN(since) ? at : since;
-    const range = { from, to: typeof fields.ms === "number" && finding !== null ? from + fields.ms : at };
-    const details = finding === null ? formatFields(fields) : "";
-    this.#addNote({
-      node,
-      level,
-      text: displayText(details === "" ? message : `${message.replace(/\.$/, "")}${details}`),
-      at,
-      file: Number.isNaN(at) ? file : undefined,
-      finding,
-      range,
-      count: 1,
-    }, message);
+    if (alarm === null) this.#addNote(noteOf(event, file), message);
   }
 
   #addAlarm(alarm: ReplicaAlarm | null, at: number): void {
@@ -212,14 +158,6 @@ export class LogNotes {
   }
 }
 
-/** Formats a note: `00:46:16.163 log of node 1: <message> (ms 227), 3 times.` */
-export function formatNote({ at, count, file, node, text }: LogNote, extent: TimeRange | null): string {
-  const when = extent === null || Number.isNaN(at) ? "" : `${formatTime(at, extent)} `;
-  const whose = node === null ? file ?? "a log" : `log of node ${node}`;
-  const times = count === 1 ? "" : `, ${count} times`;
-  return `${when}${whose}: ${text.replace(/\.$/, "")}${times}${text.endsWith("…") ? "" : "."}`;
-}
-
 /** Matches the output of a crashing process. A node's own stop error is excluded, because the node also logs it. */
 const CRASH_MESSAGE =
   /\b(?:uncaught|fatal|panic|out of memory|heap limit|segmentation fault|killed|core dumped|oom)\b|^error: (?!The node has stopped)/i;
@@ -241,22 +179,4 @@ function sortNotes(notes: ReadonlyMap<string, LogNote>, nodes: readonly NodeId[]
     return node !== null && nodes.includes(node) ? 2 : 3;
   };
   return [...notes.values()].sort((a, b) => rank(a) - rank(b) || a.at - b.at);
-}
-
-function formatFields(fields: LogEvent["fields"]): string {
-  const all = Object.entries(fields).map(([name, value]) =>
-    `${name} ${typeof value === "string" ? value : JSON.stringify(value)}`
-  );
-  return all.length === 0 ? "" : ` (${all.join(", ")})`;
-}
-
-function displayText(text: string): string {
-  return text.length > MAX_SHOWN_CHARS ? `${text.slice(0, MAX_SHOWN_CHARS)}…` : text;
-}
-
-/** The logs of older releases have only this text, which can no longer change. */
-function legacyDiskFields(text: string): LogEvent["fields"] {
-  const member = /^A disk is nearly full.* Node (\d+) has only/.exec(text)?.[1];
-  if (member !== undefined) return { code: "DiskFull", member };
-  return text.startsWith("No disk blocks writes") ? { code: "DiskFreed" } : {};
 }

@@ -4,7 +4,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { escapeControls } from "../../base/logging/writers.ts";
 import { decodeValue } from "../../machine/values/decode.ts";
 import { isTagged } from "../../machine/values/format.ts";
-import type { KeyOptions } from "./key_writes.ts";
+import type { KeyOptions } from "./key_matcher.ts";
 import { commandIn, describeKvData } from "./kv_data.ts";
 import { orNull } from "../../base/or_null.ts";
 

@@ -10,10 +10,12 @@ import { latestRun } from "../timeline/index/runs.ts";
 import { unrecordedDuring } from "../timeline/index/unrecorded.ts";
 import { formatStepDistance, formatStepTime } from "./format_time.ts";
 import { describeMove } from "../../runtime/findings/move_reasons.ts";
-import { type Detail, narrateCampaign } from "./campaigns.ts";
+import { narrateCampaign } from "./campaigns.ts";
+import type { Detail } from "./vote_rounds.ts";
 
 /** If a term has more campaigns than this, the overview shows only the successful ones. */
 const MAX_CAMPAIGNS = 4;
+
 export function narrateTerm(
   timeline: Timeline,
   term: number,

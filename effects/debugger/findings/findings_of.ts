@@ -16,11 +16,17 @@ import { hasTicks, lastStepUpTo, stepsWhere, timeAt } from "../timeline/index/st
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { findingOfDuplicateId, withDeploymentFindings } from "./deployment_findings.ts";
 import { withMembership } from "./member_facts.ts";
-import { linkFacts, unrecordedSilences } from "./network_facts.ts";
-import { logRepairs, processFacts } from "./node_facts.ts";
+import { linkFacts } from "./network_facts.ts";
+import { unrecordedSilences } from "./unrecorded_facts.ts";
+import { processFacts } from "./node_facts.ts";
+import { logRepairs } from "./data_loss_facts.ts";
 import { fullDisks, invalidInputs, transfers } from "./reported_facts.ts";
-import { hungSyncs, slowApplies, slowSyncs, withBusyProcesses } from "./disk_facts.ts";
-import { backlogs, lags, leaderlessFacts, slowWrites } from "./progress_facts.ts";
+import { hungSyncs, slowSyncs } from "./disk_facts.ts";
+import { slowApplies } from "./apply_facts.ts";
+import { withBusyProcesses } from "./busy_processes.ts";
+import { lags, leaderlessFacts } from "./progress_facts.ts";
+import { backlogs } from "./backlog_facts.ts";
+import { slowWrites } from "./slow_writes.ts";
 import { indexCluster, type RecordedCluster } from "./recorded_cluster.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 

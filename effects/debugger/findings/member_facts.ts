@@ -1,22 +1,18 @@
 // Relates the facts in recordings to membership. A node that is not a member is not expected to keep up or to be heard.
-import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect, lengthOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { nodesOf } from "../../runtime/findings/affected_nodes.ts";
 import type { Cause } from "../../runtime/findings/finding.ts";
-import { beginsEmpty } from "../timeline/clusters.ts";
-import { SHUTDOWN_MS } from "../timeline/index/runs.ts";
-import { MARKS } from "../timeline/timeline.ts";
+import { beginsEmpty } from "../timeline/incarnations.ts";
+import { SHUTDOWN_MS, type Uptime } from "../timeline/index/runs.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 import { timeAt } from "../timeline/index/steps.ts";
-import { pushTo } from "../../base/collections/push_to.ts";
+import { type Memberships, membershipsIn } from "./memberships.ts";
 
 /** The facts that describe a node's contact with the cluster, as opposed to its own process or disk. */
 const CONTACT: readonly Cause["type"][] = ["Cut", "LostMessages", "SlowMessages", "Behind", "Unheard", "Down"];
 
-/** The periods in which each node was a member, in order. An open period ends at infinity. */
-type Memberships = ReadonlyMap<NodeId, readonly Span[]>;
 /** Trims `facts` to the times when their nodes were members, and adds the removed and the empty nodes. */
 export function withMembership(facts: readonly TimedCause[], cluster: RecordedCluster): readonly TimedCause[] {
   const memberships = membershipsIn(cluster);
@@ -46,34 +42,6 @@ function trimToMembership(
   return fact(cause.type === "Unheard" && endsWithRemoval ? { ...cause, isRemoved: true } : cause, span);
 }
 
-/** When each node was a member, according to whichever node had applied the most at the time. */
-export function membershipsIn({ timeline }: RecordedCluster): Memberships {
-  const runStarts = new Set(timeline.runs.map(({ first }) => first));
-  const memberships = new Map<NodeId, { from: number; to: number }[]>();
-  let highestApplied: number | null = null;
-  for (let step = 1; step <= timeline.length; step++) {
-    const isRunStart = runStarts.has(step);
-    if (!isRunStart && (timeline.columns.marks[step - 1] & MARKS.configuration) === 0) continue;
-    const { applied, configuration: { members } } = timeline.after(step);
-    // A step that applies a change does not count its entry as applied yet, so it outranks a restart at the same index.
-    const isOutdated = highestApplied !== null && (isRunStart ? applied <= highestApplied : applied < highestApplied);
-    if (isOutdated || members.length === 0) continue;
-
-    const at = timeAt(timeline, step);
-    for (const [id, spans] of memberships) {
-      const latest = spans[spans.length - 1];
-      if (!members.includes(id) && latest.to === Infinity) latest.to = at;
-    }
-    // The members of the first known configuration have been members all along.
-    const from = highestApplied === null ? -Infinity : at;
-    for (const id of members) {
-      if (memberships.get(id)?.at(-1)?.to !== Infinity) pushTo(memberships, id, { from, to: Infinity });
-    }
-    highestApplied = applied;
-  }
-  return memberships;
-}
-
 /** Nodes that still ran long after their removal. Stopping one takes the operator a moment, which is no incident. */
 function* removedNodes(
   { span, uptimes }: RecordedCluster,
@@ -91,24 +59,31 @@ function* removedNodes(
 }
 
 /** Runs that began with an empty data directory, under an id that had been in use. */
-function* emptyNodes(
-  { span, steps, timeline, uptimes }: RecordedCluster,
-  memberships: Memberships,
-): Iterable<TimedCause> {
-  for (const [node, runs] of uptimes) {
-    const firstHeard = steps.from.indexOf(node) + 1; // a step number, or 0 if no node has heard it
-    for (const [i, { from, run }] of runs.entries()) {
-      if (!beginsEmpty(run)) continue;
-      const hadData = i > 0 && timeline.after(runs[i - 1].run.last).stable > 0;
-      // Its earlier recording may be lost too. A node sends nothing before its first step.
-      const wasHeard = i === 0 && firstHeard > 0 && firstHeard < run.first &&
-        from - timeAt(timeline, firstHeard) > THRESHOLDS.clockOffsetMs;
-      if (!hadData && !wasHeard) continue;
-      const end = runs[runs.length - 1].to;
+function* emptyNodes(cluster: RecordedCluster, memberships: Memberships): Iterable<TimedCause> {
+  for (const [node, runs] of cluster.uptimes) {
+    const lastSeenAt = runs[runs.length - 1].to;
+    const end = lastSeenAt >= cluster.span.to ? Infinity : lastSeenAt;
+    for (const [i, uptime] of runs.entries()) {
+      if (!beginsEmpty(uptime.run) || !wasIdInUse(cluster, uptime, runs[i - 1])) continue;
+      const { from } = uptime;
       const removedAt = memberships.get(node)?.find((member) => member.to > from)?.to ?? Infinity;
-      yield fact({ type: "Empty", node }, { from, to: Math.min(removedAt, end >= span.to ? Infinity : end) });
+      yield fact({ type: "Empty", node }, { from, to: Math.min(removedAt, end) });
     }
   }
+}
+
+/** Whether the node had data in its `previous` run, or else was heard by another node before this run began. */
+function wasIdInUse(
+  { steps, timeline }: RecordedCluster,
+  { from, run }: Uptime,
+  previous: Uptime | undefined,
+): boolean {
+  if (previous !== undefined) return timeline.after(previous.run.last).stable > 0;
+  // The earlier recording may be lost along with the data. A node sends nothing before its first step.
+  const position = steps.from.indexOf(run.node);
+  if (position === -1) return false;
+  const firstHeardStep = position + 1;
+  return firstHeardStep < run.first && from - timeAt(timeline, firstHeardStep) > THRESHOLDS.clockOffsetMs;
 }
 
 /** Members in whose place an empty node has bootstrapped, or joined, a second cluster. */
@@ -117,7 +92,8 @@ function* replacedNodes(
   memberships: Memberships,
 ): Iterable<TimedCause> {
   for (const { from, node, to } of timeline.replacements ?? []) {
-    if (from > span.to || !memberships.get(node)?.some((member) => member.from <= from && from < member.to)) continue;
+    const wasMember = memberships.get(node)?.some((member) => member.from <= from && from < member.to);
+    if (from > span.to || !wasMember) continue;
     const isOngoing = to >= span.to - SHUTDOWN_MS;
     yield fact({ type: "Empty", node, isInSecondCluster: true }, { from, to: isOngoing ? Infinity : to });
   }

@@ -5,20 +5,19 @@
 import { stat } from "node:fs/promises";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
-import { codeOf, describeFileError } from "../../base/input/file_error.ts";
 import { describeOtherCompression } from "../../base/input/gzip.ts";
 import { patternOf, rotationsIn } from "../../logs/mod.ts";
 import { type FileKind, SIGNATURE_BYTES } from "./content_kind.ts";
 import { kindOfFile } from "./file_kind.ts";
-import { logsInFolder } from "./folder_logs.ts";
-import { logsBesideRecordings, stillSkipped } from "./skipped_logs.ts";
+import { stillSkipped } from "./skipped_logs.ts";
 import { expandPatterns } from "./path_patterns.ts";
-import type { FoundRecording, SkippedFile } from "./read_recordings.ts";
-import { clustersBelow, recordingsIn, recordingsOfSegments } from "./search_folder.ts";
-import { withHarmlessEmptyFiles, withNumberedLogs } from "./numbered_logs.ts";
-import { describePackedFile, unreadRecordings } from "./unread_recordings.ts";
+import type { FoundRecording } from "./read_recordings.ts";
+import { recordingsOfSegments } from "./segment_files.ts";
+import { withHarmlessEmptyFiles } from "./numbered_logs.ts";
+import { describePackedFile } from "./unread_recordings.ts";
 import { noRecordingError } from "./no_recording.ts";
-import { isPipe } from "./log_files.ts";
+import { isPipe } from "./log_lines.ts";
+import { type Contents, contentsOf } from "./folder_contents.ts";
 
 export type PathKind = FileKind | "folder";
 
@@ -29,11 +28,6 @@ interface ClassifiedPath {
   readonly contents?: Contents;
 }
 
-interface Contents {
-  readonly found: readonly FoundRecording[];
-  readonly skipped: readonly SkippedFile[];
-}
-
 /**
  * Finds the recordings at `paths`. A directory of segments is one recording, and a directory of such directories is
  * several. Segments named individually are grouped by directory, in the given order. A path may be a pattern.
@@ -42,26 +36,35 @@ export async function findAll(paths: readonly string[]): Promise<readonly FoundR
   const classified: ClassifiedPath[] = [];
   for (const path of await expandPatterns(paths)) classified.push(await classify(path));
   const inputs = await withUnreadableLogs(classified);
-  const found: FoundRecording[] = [];
-  for (const { contents, kind, path } of inputs) {
-    // A pipe can be read only once.
-    const mayBePacked = kind === "segment" || (kind === "other" && !await isPipe(path));
-    const packed = mayBePacked ? await describePackedFile(path) : null;
-    if (packed !== null) throw new BadInput(`${path}: ${packed}.`);
+  for (const input of inputs) await requireReadable(input);
+  const found = [...inputs.flatMap(recordingsOf), ...await recordingsOfSegments(pathsOfKind(inputs, "segment"))];
 
-    if (kind === "other") throw await noRecordingError(path, contents?.skipped);
-    if (kind === "folder") {
-      for (const recording of contents?.found ?? []) found.push(recording);
-    } else if (kind !== "segment" && contents === undefined) found.push({ name: path, format: kind, files: [path] });
-  }
-  const segments = inputs.flatMap(({ kind, path }) => kind === "segment" ? [path] : []);
-  found.push(...await recordingsOfSegments(segments));
-
-  const folders = inputs.flatMap(({ kind, path }) => kind === "folder" ? [path] : []);
-  const read = [...folders, ...found.flatMap(({ files }) => files)];
+  const read = [...pathsOfKind(inputs, "folder"), ...found.flatMap(({ files }) => files)];
   const unread = await stillSkipped(inputs.flatMap(({ contents }) => contents?.skipped ?? []), read);
   const skipped = await withHarmlessEmptyFiles(unread, read);
+  // The skipped files of all paths are reported once, with the first recording.
   return skipped.length === 0 ? found : found.with(0, { ...found[0], skipped });
+}
+
+/** Throws if the path is an archive or a compressed recording, or holds no recording at all. */
+async function requireReadable({ contents, kind, path }: ClassifiedPath): Promise<void> {
+  // A pipe can be read only once.
+  const mayBePacked = kind === "segment" || (kind === "other" && !await isPipe(path));
+  const packed = mayBePacked ? await describePackedFile(path) : null;
+  if (packed !== null) throw new BadInput(`${path}: ${packed}.`);
+  if (kind === "other") throw await noRecordingError(path, contents?.skipped);
+}
+
+/** The recordings at one path. A segment is only a part of a recording, so it yields none by itself. */
+function recordingsOf({ contents, kind, path }: ClassifiedPath): readonly FoundRecording[] {
+  if (contents !== undefined) return contents.found;
+  return kind === "folder" || kind === "segment" || kind === "other"
+    ? []
+    : [{ name: path, format: kind, files: [path] }];
+}
+
+function pathsOfKind(inputs: readonly ClassifiedPath[], kind: PathKind): readonly string[] {
+  return inputs.filter((input) => input.kind === kind).map(({ path }) => path);
 }
 
 /** Finds the recordings of one cluster. `run` selects a test of a message log. */
@@ -81,69 +84,41 @@ export async function findRecordings(paths: readonly string[], run?: string): Pr
  * empty file, and so does a rotation.
  */
 async function withUnreadableLogs(inputs: readonly ClassifiedPath[]): Promise<readonly ClassifiedPath[]> {
-  const logs = new Set(inputs.flatMap(({ kind, path }) => kind === "log" ? [path] : []));
+  const logs = new Set(pathsOfKind(inputs, "log"));
   const patterns = new Set([...logs].map(patternOf));
-  const rotated = new Set(
-    rotationsIn(inputs.map(({ path }) => path)).filter((files) => files.some(({ name }) => logs.has(name))).flat()
-      .map(({ name }) => name),
-  );
+  const rotations = rotationsIn(inputs.map(({ path }) => path)).map((files) => files.map(({ name }) => name));
+  const rotated = new Set(rotations.filter((names) => names.some((name) => logs.has(name))).flat());
   const result: ClassifiedPath[] = [];
   for (const input of inputs) {
     const { kind, path } = input;
-    const mayBeLog = kind === "other" && (logs.size > 1 || rotated.has(path)) && await isRegularFile(path);
-    if (!mayBeLog) {
-      result.push(input);
-      continue;
-    }
-
-    const head = await readFirstBytes(path, SIGNATURE_BYTES);
-    const isEmpty = head.length === 0;
-    const reason = isEmpty ? "it is empty" : describeOtherCompression(head);
-    if (reason === null) result.push(input);
-    // An empty rotated file is read, because its number shows that no file is missing between its neighbors.
-    else if (isEmpty && rotated.has(path)) result.push({ path, kind: "log" });
-    else {
-      const mayHoldMessages = !isEmpty || patterns.has(patternOf(path));
-      const skipped = [{ file: path, reason, mayHoldMessages, isEmpty }];
-      result.push({ path, kind: "log", contents: { found: [], skipped } });
-    }
+    const isRotated = rotated.has(path);
+    const mayBeLog = kind === "other" && (logs.size > 1 || isRotated) && await isRegularFile(path);
+    result.push(
+      mayBeLog ? await asUnreadableLog(input, { isRotated, isNamedLikeLog: patterns.has(patternOf(path)) }) : input,
+    );
   }
   return result;
+}
+
+/** Reclassifies the file as a log if it is empty or compressed in an unsupported format. */
+async function asUnreadableLog(
+  input: ClassifiedPath,
+  { isNamedLikeLog, isRotated }: { readonly isNamedLikeLog: boolean; readonly isRotated: boolean },
+): Promise<ClassifiedPath> {
+  const { path } = input;
+  const head = await readFirstBytes(path, SIGNATURE_BYTES);
+  const isEmpty = head.length === 0;
+  // An empty rotated file is read, because its number shows that no file is missing between its neighbors.
+  if (isEmpty && isRotated) return { path, kind: "log" };
+  const reason = isEmpty ? "it is empty" : describeOtherCompression(head);
+  if (reason === null) return input;
+  const skipped = [{ file: path, reason, mayHoldMessages: !isEmpty || isNamedLikeLog, isEmpty }];
+  return { path, kind: "log", contents: { found: [], skipped } };
 }
 
 async function isRegularFile(path: string): Promise<boolean> {
   const info = await stat(path).catch(() => null);
   return info?.isFile() ?? false;
-}
-
-async function contentsOf(folder: string): Promise<Contents> {
-  const { found, skipped } = await searchFolder(folder);
-  const isOfSeveralClusters = found.length === 0 && (await clustersBelow(folder)).length > 1;
-  const files = found.flatMap(({ files }) => files);
-  // Recordings cannot be replayed together with message logs, so they are no part of such a run.
-  const hasLogs = found.some(({ format }) => format === "log");
-  const unread = (isOfSeveralClusters ? [] : await unreadRecordings(folder, files))
-    .map((file) => hasLogs ? { ...file, mayHoldMessages: false } : file);
-  // If both searches list a file, prefer the entry that warns of unread messages.
-  const matters = new Set(skipped.flatMap(({ file, mayHoldMessages }) => mayHoldMessages ? [file] : []));
-  const added = unread.filter(({ file, mayHoldMessages }) => mayHoldMessages || !matters.has(file));
-  const replaced = new Set(added.map(({ file }) => file));
-  return { found, skipped: [...added, ...skipped.filter(({ file }) => !replaced.has(file))] };
-}
-
-async function searchFolder(folder: string): Promise<Contents> {
-  const recordings = await recordingsIn(folder).catch((error) => {
-    if (codeOf(error) !== "EACCES") throw error;
-    throw new BadInput(
-      `${error.path ?? folder}: ${describeFileError(error)}. Check its permissions, or pass the files.`,
-    );
-  });
-  if (recordings.some(({ format }) => format !== "log")) {
-    return { found: recordings, skipped: await logsBesideRecordings(folder, recordings.flatMap(({ files }) => files)) };
-  }
-  const logs = await logsInFolder(folder, recordings.map(({ name }) => name));
-  const { files, skipped } = await withNumberedLogs(folder, logs);
-  return { found: files.map((name) => ({ name, format: "log", files: [name] })), skipped };
 }
 
 async function classify(path: string): Promise<ClassifiedPath> {

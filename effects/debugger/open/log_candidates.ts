@@ -13,7 +13,8 @@ import {
   runPasses,
   SavedLog,
 } from "../../logs/mod.ts";
-import { type LogNames, readFileLines } from "./log_files.ts";
+import type { LogNames } from "./log_files.ts";
+import { readFileLines } from "./log_lines.ts";
 import { SIGNATURE_BYTES } from "./content_kind.ts";
 
 export interface Candidate extends Generation {

@@ -1,19 +1,14 @@
-// Finds and reads logs, which may be rotated, compressed, truncated or in UTF-16.
-import { readdir, realpath, stat } from "node:fs/promises";
+// Finds the log files in directories, by their names and first bytes. `log_lines.ts` reads them.
+import { readdir, stat } from "node:fs/promises";
 import { BadInput } from "../../base/input/bad_input.ts";
-import { readChunks, readFirstBytes } from "../../base/input/file_chunks.ts";
 import { describeFileError } from "../../base/input/file_error.ts";
-import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
-import { MixedEncodings } from "../../base/input/text_decoder.ts";
-import { firstLinesOf, TextLines, type TextLinesOptions } from "../../base/input/text_lines.ts";
-import { LineRestorer } from "../../logs/mod.ts";
+import { describeOtherCompression } from "../../base/input/gzip.ts";
+import { firstLinesOf } from "../../base/input/text_lines.ts";
 import { contentHead } from "./file_kind.ts";
 import { expandPatterns } from "./path_patterns.ts";
 
 /** The maximum directory depth searched. `start` writes to `<data>/<node>/node.log`. */
 const MAX_SEARCH_DEPTH = 4;
-/** Longer lines are truncated. */
-const MAX_LINE_CHARS = 1 << 16;
 
 /** Typical log file names: `node.log`, `node.log.2.gz`, `messages-20261218`, `raftfold.err`. */
 const LOG_NAME_PATTERN = /log|\.(?:txt|out|err|json|jsonl|ndjson)\b|^(?:messages|syslog|journal|std(?:out|err))/i;
@@ -67,39 +62,6 @@ export async function findSkippedLogs(paths: readonly string[]): Promise<readonl
   return skipped;
 }
 
-/** Yields the lines that a program wrote to a log, each after its collector's prefix. */
-export async function* readLogLines(path: string): AsyncGenerator<readonly string[]> {
-  const restored: string[] = [];
-  const restorer = new LineRestorer(({ prefix, text }) => restored.push(prefix + text), Infinity);
-  for await (const lines of readFileLines(path, { escapesBytes: true, longest: MAX_LINE_CHARS })) {
-    for (const line of lines) restorer.push(line);
-    yield restored.splice(0);
-  }
-  restorer.finish();
-  yield restored;
-}
-
-/** Whether the path can be read only once. A terminal counts, but `/dev/null` is empty every time. */
-export async function isPipe(path: string): Promise<boolean> {
-  const info = await stat(path).catch(() => null);
-  return info !== null && !info.isFile() && !info.isDirectory() &&
-    await realpath(path).catch(() => path) !== "/dev/null";
-}
-
-/** Yields the lines of a file in batches, tolerating invalid text and truncated gzip data. */
-export async function* readFileLines(path: string, options: TextLinesOptions): AsyncGenerator<readonly string[]> {
-  const text = new TextLines({ ...options, fatal: false });
-  const head = await isPipe(path) ? null : await readFirstBytes(path);
-  try {
-    for await (const chunk of readChunks(path, head)) yield text.push(chunk);
-  } catch (error) {
-    if (error instanceof MixedEncodings) throw new BadInput(`${path}: ${error.message}.`);
-    // A gzip file that is truncated or still being written fails here, but its earlier lines are valid.
-    if (head === null || !isGzip(head)) throw new BadInput(`${path}: ${describeFileError(error)}.`);
-  }
-  yield text.end();
-}
-
 export interface LogNames {
   /** They are text, compressed or empty. */
   readonly files: readonly string[];
@@ -109,20 +71,18 @@ export interface LogNames {
 
 /** The entries with log-like names, down to `depth` subdirectories. */
 export async function logNamesIn(folder: string, depth: number): Promise<LogNames> {
-  const found: { files: string[]; links: string[] } = { files: [], links: [] };
   const entries = await readdir(folder, { withFileTypes: true });
+  const found: LogNames[] = [];
   for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
     const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory() && depth > 0 && !entry.name.startsWith(".")) {
-      const { files, links } = await logNamesIn(path, depth - 1);
-      found.files = found.files.concat(files);
-      found.links = found.links.concat(links);
-    } else if (LOG_NAME_PATTERN.test(entry.name)) {
-      if (entry.isFile() && !await isBinary(path)) found.files.push(path);
-      if (entry.isSymbolicLink()) found.links.push(path);
+    const isSearched = entry.isDirectory() && depth > 0 && !entry.name.startsWith(".");
+    if (isSearched) found.push(await logNamesIn(path, depth - 1));
+    else if (LOG_NAME_PATTERN.test(entry.name)) {
+      const isText = entry.isFile() && !await isBinary(path);
+      found.push({ files: isText ? [path] : [], links: entry.isSymbolicLink() ? [path] : [] });
     }
   }
-  return found;
+  return { files: found.flatMap(({ files }) => files), links: found.flatMap(({ links }) => links) };
 }
 
 /** Binary files such as Raft log segments have zero bytes near the start. A compressed file may be a log. */

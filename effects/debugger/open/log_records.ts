@@ -32,7 +32,7 @@ export function assignRuns(
     const isRestart = part.isStart && !(stepsOldStates && part.isKnown);
     if (run === 0 || isRestart) {
       run++;
-      steps = part.isRepeated ? 1 : 0;
+      steps = part.isRepeated ? 1 : 0; // a node that repeats its state has already taken at least one step
     } else if (!part.isKnown) {
       steps++; // at least one step is missing, which makes a gap in the recording
     }
@@ -48,35 +48,42 @@ export function* recordsWithPositions(
   { moments, needsAlignment }: LogTimes,
 ): Generator<PlacedRecord> {
   // Clocks are aligned run by run, so each run needs a start time, and steps that are timed from that start.
-  const starts = new Map<number, number>();
-  if (needsAlignment) {
-    for (const { inputs, run } of parts) {
-      if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments.timeOf(inputs[0].ms)));
-    }
-  }
-  const dateOf = (run: number) => O.map((ms: number) => new Date(ms).toISOString())(O.fromNullable(starts.get(run)));
-  const runs = parts.map(({ before, inputs, node, run }): Run => ({
-    ...runOf(node, [], { version: EXACT_TIMES, run, sequence: run, began: dateOf(run) }),
-    before,
-    inputs,
-    ended: false,
-  }));
-  // Each part begins with a `Segment` or a `Gap` record.
-  let partIndex = -1;
+  const starts = needsAlignment ? runStartsOf(parts, moments) : new Map<number, number>();
+  let begunParts = 0;
   let line = 0;
-  for (const record of recordsOf(runs)) {
-    if (record.type === "Segment" || record.type === "Gap") line = parts[++partIndex].line;
+  let runStart = 0;
+  for (const record of recordsOf(parts.map((part) => asRun(part, starts.get(part.run))))) {
+    const beginsPart = record.type === "Segment" || record.type === "Gap";
+    if (beginsPart) {
+      line = parts[begunParts].line;
+      runStart = starts.get(parts[begunParts].run) ?? 0;
+      begunParts++;
+    }
     if (record.type !== "Steps") {
       yield { record, place: placeOf(line) };
       continue;
     }
+    // The inputs of a part carry a moment in place of a time. `Moments` maps it to the line and to the logged time.
     const moment = record.ms;
     line = moments.lineOf(moment);
     const { at, file } = placeOf(line);
     const place: OrderedPlace = { file, at, unit: "line", order: moment };
-    const runStart = starts.get(parts[partIndex].run) ?? 0;
     yield { record: { ...record, ms: moments.timeOf(moment) - runStart }, place };
   }
+}
+
+/** The time of the first step of each run. */
+function runStartsOf(parts: readonly NumberedPart[], moments: Moments): ReadonlyMap<number, number> {
+  const starts = new Map<number, number>();
+  for (const { inputs, run } of parts) {
+    if (inputs.length > 0 && !starts.has(run)) starts.set(run, Math.floor(moments.timeOf(inputs[0].ms)));
+  }
+  return starts;
+}
+
+function asRun({ before, inputs, node, run }: NumberedPart, startMs: number | undefined): Run {
+  const began = startMs === undefined ? O.none : O.some(new Date(startMs).toISOString());
+  return { ...runOf(node, [], { version: EXACT_TIMES, run, sequence: run, began }), before, inputs, ended: false };
 }
 
 /** Gives the steps of a joined log their logged times again, as the steps of any other log have them. */

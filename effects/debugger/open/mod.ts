@@ -1,7 +1,8 @@
 // Finds recordings and message logs in the file system, and reads both as the records of each node.
 export { ARCHIVE } from "./archives.ts";
 export { classifyPath, findAll, findRecordings } from "./find_recordings.ts";
-export { findLogs, findSkippedLogs, isPipe, readLogLines } from "./log_files.ts";
+export { findLogs, findSkippedLogs } from "./log_files.ts";
+export { isPipe, readLogLines } from "./log_lines.ts";
 export { openFound, type OpenRecording, openRecordings, remainingBytes, sizeOf } from "./open_recordings.ts";
 export {
   foreignLogOf,

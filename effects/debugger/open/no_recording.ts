@@ -11,7 +11,8 @@ import { SUPPORTED_FORMATS } from "../../logs/mod.ts";
 import { SIGNATURE_BYTES } from "./content_kind.ts";
 import { ARCHIVE } from "./archives.ts";
 import { MAX_LOG_DEPTH } from "./log_candidates.ts";
-import { clustersBelow, MAX_SEARCH_DEPTH, parentDirectory, recordingsIn } from "./search_folder.ts";
+import { clustersBelow, MAX_SEARCH_DEPTH, recordingsIn } from "./search_folder.ts";
+import { parentDirectory } from "./segment_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 
 export async function noRecordingError(path: string, skipped: readonly SkippedFile[] = []): Promise<BadInput> {

@@ -7,9 +7,10 @@ import { describeOtherCompression } from "../../base/input/gzip.ts";
 import { hasMarker, type LogSource, patternOf, runPasses } from "../../logs/mod.ts";
 import { contentHead } from "./file_kind.ts";
 import type { FolderLogs } from "./folder_logs.ts";
-import { isBinary, readFileLines } from "./log_files.ts";
+import { isBinary } from "./log_files.ts";
+import { readFileLines } from "./log_lines.ts";
 import type { SkippedFile } from "./read_recordings.ts";
-import { parentDirectory } from "./search_folder.ts";
+import { parentDirectory } from "./segment_files.ts";
 
 /** A file whose name does not suggest a log is searched only this far. */
 const MAX_SEARCHED_LINES = 1_000;

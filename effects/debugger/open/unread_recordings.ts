@@ -12,7 +12,7 @@ import { SEGMENT_SUFFIX, sequenceOf } from "../../recording/mod.ts";
 import { ARCHIVE, isArchive } from "./archives.ts";
 import { LINK_NOT_FOLLOWED } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
-import { clustersBelow, MAX_SEARCH_DEPTH } from "./search_folder.ts";
+import { clustersBelow, isSearchedDirectory, MAX_SEARCH_DEPTH } from "./search_folder.ts";
 import { SIGNATURE_BYTES } from "./content_kind.ts";
 
 /** The maximum number of files and directories examined. */
@@ -26,23 +26,29 @@ const ELSEWHERE = "it is a recording in another place than the others. Pass its 
 
 /** `read` has the files that are read anyway. */
 export async function unreadRecordings(folder: string, read: readonly string[]): Promise<readonly SkippedFile[]> {
-  const targets = new Set(await Promise.all(read.map(resolve)));
+  const readFiles = new ReadFiles(read, await Promise.all(read.map(resolve)));
   const known = new Set(read);
-  const isCopy = copyFinder(read);
   const skipped: SkippedFile[] = [];
-
-  for await (const { isLink, path: file } of entriesBelow(folder.replace(/[\\/]+$/, ""))) {
-    if (known.has(file)) continue;
-    const found = isLink ? await linkedRecordings(file) : [file];
-    const unread = (await Promise.all(found.map(resolve))).filter((target) => !targets.has(target));
-    const reason = unread.length === 0 ? null : isLink ? LINK_NOT_FOLLOWED : await whyUnread(file);
-    if (reason === null) continue;
-    // An archive next to readable recordings is usually their source, and a copy adds nothing.
-    const isRedundant = reason === ARCHIVE ? read.length > 0 : !isLink && await isCopy(file);
-    const logs = isLink ? unread : [file];
-    skipped.push({ file, reason, mayHoldMessages: !isRedundant, logs });
+  for await (const { isLink, path } of entriesBelow(folder.replace(/[\\/]+$/, ""))) {
+    if (known.has(path)) continue;
+    const found = isLink ? await unreadLink(path, readFiles) : await unreadFile(path, readFiles);
+    if (found !== null) skipped.push(found);
   }
   return skipped;
+}
+
+async function unreadLink(file: string, read: ReadFiles): Promise<SkippedFile | null> {
+  const targets = await Promise.all((await linkedRecordings(file)).map(resolve));
+  const logs = targets.filter((target) => !read.targets.has(target));
+  return logs.length === 0 ? null : { file, reason: LINK_NOT_FOLLOWED, mayHoldMessages: true, logs };
+}
+
+async function unreadFile(file: string, read: ReadFiles): Promise<SkippedFile | null> {
+  const reason = read.targets.has(await resolve(file)) ? null : await whyUnread(file);
+  if (reason === null) return null;
+  // An archive next to readable recordings is usually their source, and a copy adds nothing.
+  const isRedundant = reason === ARCHIVE ? read.paths.length > 0 : await read.hasCopyOf(file);
+  return { file, reason, mayHoldMessages: !isRedundant, logs: [file] };
 }
 
 /** Says why a file cannot be read as a recording, if it is an archive or a compressed recording. */
@@ -75,19 +81,34 @@ async function linkedRecordings(link: string): Promise<readonly string[]> {
   return isRecordingFile ? [link] : [];
 }
 
-/** The returned function tells whether a file in `read` has the same bytes, or is the one from which `file` was compressed. */
-function copyFinder(read: readonly string[]): (file: string) => Promise<boolean> {
-  const sizeOf = async (path: string): Promise<number> => (await stat(path).catch(() => null))?.size ?? NaN;
-  let sizes: readonly number[] | undefined; // Most directories have no unread recording, and never need these.
-  return async (file) => {
-    if (read.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
-    sizes ??= await Promise.all(read.map(sizeOf));
+/** The files that the command reads. */
+class ReadFiles {
+  readonly paths: readonly string[];
+  /** The same paths, with symbolic links resolved. */
+  readonly targets: ReadonlySet<string>;
+  /** Computed on first use, because most directories have no unread recording. */
+  #sizes: readonly (number | null)[] | undefined;
+
+  constructor(paths: readonly string[], targets: readonly string[]) {
+    this.paths = paths;
+    this.targets = new Set(targets);
+  }
+
+  /** Whether one of the files has the same bytes as `file`, or is the one from which `file` was compressed. */
+  async hasCopyOf(file: string): Promise<boolean> {
+    if (this.paths.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
+    this.#sizes ??= await Promise.all(this.paths.map(sizeOf));
     const size = await sizeOf(file);
-    for (const [i, other] of read.entries()) {
-      if (sizes[i] === size && equalBytes(await readFile(other), await readFile(file))) return true;
+    if (size === null) return false;
+    for (const [i, other] of this.paths.entries()) {
+      if (this.#sizes[i] === size && equalBytes(await readFile(other), await readFile(file))) return true;
     }
     return false;
-  };
+  }
+}
+
+function sizeOf(path: string): Promise<number | null> {
+  return stat(path).then(({ size }) => size, () => null);
 }
 
 /** The files and links, level by level. Hidden and unreadable directories are left out, as in the search. */
@@ -97,10 +118,12 @@ async function* entriesBelow(folder: string): AsyncGenerator<{ readonly path: st
   for (const { depth, path: directory } of directories) {
     const entries = await readdir(directory || "/", { withFileTypes: true }).catch(() => []);
     for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
-      if (++count > MAX_ENTRIES) return;
+      count++;
+      if (count > MAX_ENTRIES) return;
       const path = `${directory}/${entry.name}`;
-      if (entry.isFile() || entry.isSymbolicLink()) yield { path, isLink: entry.isSymbolicLink() };
-      else if (entry.isDirectory() && depth < MAX_SEARCH_DEPTH && !/^(\.|node_modules$)/.test(entry.name)) {
+      const isLink = entry.isSymbolicLink();
+      if (entry.isFile() || isLink) yield { path, isLink };
+      if (entry.isDirectory() && depth < MAX_SEARCH_DEPTH && isSearchedDirectory(entry.name)) {
         directories.push({ path, depth: depth + 1 });
       }
     }

@@ -2,9 +2,8 @@
 //
 // 1. Each recording is replayed into a track, which holds one node's steps (`track_builder.ts`).
 // 2. The tracks are sorted into clusters (`clusters.ts`).
-// 3. The steps of each cluster are merged into one order (`order.ts`), and assembled (`packed_timeline.ts`).
+// 3. The steps of each cluster are merged into one order (`order.ts`), and assembled (`assemble_timeline.ts`).
 import type { Either } from "fp-ts/lib/Either.js";
-import type { NodeId } from "../../../core/entry.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, FUNCTION, NON_NEGATIVE, STRING } from "../../base/options/types.ts";
@@ -18,7 +17,7 @@ import { type ClusterTracks, duplicateError, sortIntoClusters } from "./clusters
 import { placeDisruptions } from "./logged_disruptions.ts";
 import { orderByPlaces, orderSteps } from "./order.ts";
 import type { Track } from "./track.ts";
-import { assembleTimeline } from "./packed_timeline.ts";
+import { assembleTimeline } from "./assemble_timeline.ts";
 import { hasInferredStates, TrackBuilder } from "./track_builder.ts";
 
 export const TIMELINE_OPTIONS: OptionTable<TimelineOptions> = {
@@ -82,36 +81,61 @@ interface ReadTracks {
 
 async function readTracks(sources: readonly NodeRecording[], options: TimelineOptions): Promise<ReadTracks> {
   const keys = new MessageKeys();
+  const tracks = await replaySources(sources, keys, options);
+  return {
+    tracks,
+    clusters: isMessageLog(sources) ? [{ tracks, replacements: [] }] : sortIntoClusters(tracks, keys.size),
+    assemble: assemblerFor(sources, tracks, keys, options),
+  };
+}
+
+/** A message log has no dates and no cluster ids, so its tracks always form one cluster. */
+function isMessageLog(sources: readonly NodeRecording[]): boolean {
+  return sources.some(({ report, sequenced }) => sequenced || report !== undefined);
+}
+
+async function replaySources(
+  sources: readonly NodeRecording[],
+  keys: MessageKeys,
+  options: TimelineOptions,
+): Promise<readonly Track[]> {
   const tracks: Track[] = [];
-  // A message log has no dates and no cluster ids, so it is taken as it is.
-  const isLog = sources.some(({ report, sequenced }) => sequenced || report !== undefined);
-  const nodes = new Set<NodeId>();
   for (const source of sources) {
-    const builder = new TrackBuilder(keys, source, options);
-    for await (const batch of source.records(options.count)) for (const placed of batch) builder.take(placed);
-    const track = builder.finish();
+    const track = await replaySource(source, keys, options);
     if (track === null) continue;
-    if (isLog && nodes.has(track.node)) throw duplicateError(track);
-    nodes.add(track.node);
+    if (isMessageLog(sources) && tracks.some(({ node }) => node === track.node)) throw duplicateError(track);
     tracks.push(track);
   }
   if (tracks.length === 0) throw new BadInput("No recording contains an initial state to replay from.");
-  const { step = coreStep } = options;
+  return tracks;
+}
+
+async function replaySource(source: NodeRecording, keys: MessageKeys, options: TimelineOptions): Promise<Track | null> {
+  const builder = new TrackBuilder(keys, source, options);
+  for await (const batch of source.records(options.count)) {
+    for (const placed of batch) builder.take(placed);
+  }
+  return builder.finish();
+}
+
+/** Returns the function that merges the tracks of one cluster into its timeline. */
+function assemblerFor(
+  sources: readonly NodeRecording[],
+  tracks: readonly Track[],
+  keys: MessageKeys,
+  { step = coreStep }: TimelineOptions,
+): (cluster: ClusterTracks) => Timeline {
   const timed = sources.every(({ timed }) => timed ?? true);
   // Record order reflects real order only within a single file.
   const files = new Set(tracks.map(({ runs }) => runs[0].place.file));
   const inOrder = files.size === 1 && sources.every(({ sequenced }) => sequenced);
-  const duplicateId = sources.flatMap(({ story }) => story?.groups ?? []).map(({ result }) => result.duplicateId)
-    .find((found) => found !== undefined);
-  return {
-    tracks,
-    clusters: isLog ? [{ tracks, replacements: [] }] : sortIntoClusters(tracks, keys.size),
-    assemble: (cluster) => {
-      const ordered = (inOrder ? orderByPlaces : orderSteps)(cluster.tracks, keys.size);
-      const logged = inOrder ? sources[0].story?.disruptions : undefined;
-      const stated = logged && placeDisruptions(logged, cluster.tracks, ordered.fates, keys);
-      const isOpenEnded = isLog && !sources.some(hasInferredStates);
-      return assembleTimeline(cluster, ordered, { duplicateId, inOrder, isOpenEnded, stated, timed, step });
-    },
+  const groups = sources.flatMap(({ story }) => story?.groups ?? []);
+  const duplicateId = groups.find(({ result }) => result.duplicateId !== undefined)?.result.duplicateId;
+  const isOpenEnded = isMessageLog(sources) && !sources.some(hasInferredStates);
+  const disruptions = inOrder ? sources[0].story?.disruptions : undefined;
+  return (cluster) => {
+    const ordered = inOrder ? orderByPlaces(cluster.tracks, keys.size) : orderSteps(cluster.tracks, keys.size);
+    const stated = disruptions && placeDisruptions(disruptions, cluster.tracks, ordered.fates, keys);
+    return assembleTimeline(cluster, ordered, { duplicateId, inOrder, isOpenEnded, stated, timed, step });
   };
 }

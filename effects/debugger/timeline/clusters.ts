@@ -7,21 +7,10 @@ import { groupBy } from "../../base/group_by.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { RecordingError } from "../../base/input/recording_error.ts";
 import type { Replacement } from "./timeline.ts";
-import type { Track, TrackRun } from "./track.ts";
-
-/** The runs of a track that used one data directory. Times are Unix milliseconds, or NaN without dates. */
-interface Incarnation {
-  readonly track: Track;
-  readonly runs: readonly TrackRun[];
-  readonly from: number;
-  readonly to: number;
-  readonly clusterIds: readonly string[];
-  readonly name: string | undefined;
-  /** When the node was elected with an empty log, or Infinity. */
-  readonly foundedAt: number;
-  /** When the node first knew of a committed entry, or Infinity. */
-  readonly committedAt: number;
-}
+import type { Track } from "./track.ts";
+import type { TrackRun } from "./track_run.ts";
+import { beginsEmpty, byStart, dateOf, type Incarnation, incarnationsOf, overlap } from "./incarnations.ts";
+import { replicationPairs } from "./replication_pairs.ts";
 
 /** Incarnations that are known to belong to one cluster. */
 type Group = readonly Incarnation[];
@@ -36,72 +25,37 @@ export interface ClusterTracks {
 /** Returns the clusters, the oldest first. Throws if two recordings of a node cannot be put in order. */
 export function sortIntoClusters(tracks: readonly Track[], keys: number): readonly ClusterTracks[] {
   const incarnations = tracks.flatMap(incarnationsOf);
-  let groups: readonly Group[] = incarnations.toSorted(byStart).map((incarnation) => [incarnation]);
-  // Merges the groups of each pair, unless they are already one or `areApart` forbids it.
-  const mergeGroups = (
-    pairs: readonly (readonly [Incarnation, Incarnation])[],
-    areApart: (a: Group, b: Group) => boolean,
-  ): void => {
-    for (const pair of pairs) {
-      const [a, b] = groups.filter((group) => pair.some((incarnation) => group.includes(incarnation)));
-      if (b === undefined || areApart(a, b)) continue;
-      groups = groups.filter((group) => group !== b).map((group) => group === a ? [...a, ...b] : group);
-    }
-  };
+  const sorted = incarnations.toSorted(byStart);
+  const allPairs = sorted.flatMap((later, i) => sorted.slice(0, i).map((earlier) => [earlier, later] as const));
 
   // From the strongest evidence to the weakest: a common cluster id, replication, and finally the absence of a conflict.
-  const allPairs = groups.flatMap(([a], i) => groups.slice(0, i).map(([b]) => [b, a] as const));
-  mergeGroups(allPairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
-  mergeGroups(replicationPairs(incarnations, keys), areIncompatible);
-  mergeGroups(allPairs, (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a));
+  const singles = sorted.map((incarnation) => [incarnation]);
+  const byId = mergeGroups(singles, allPairs.filter(([a, b]) => sharesId([a], [b]) || isCopy(a, b)), () => false);
+  const byReplication = mergeGroups(byId, replicationPairs(incarnations, keys), areIncompatible);
+  const groups = mergeGroups(
+    byReplication,
+    allPairs,
+    (a, b) => areIncompatible(a, b) || isFoundedAfter(a, b) || isFoundedAfter(b, a),
+  );
   return groups.map((group) => ({
     tracks: tracksOf(incarnations.filter((incarnation) => group.includes(incarnation))),
     replacements: groups.filter((other) => other !== group).flatMap((other) => replacementsIn(other, group)),
   }));
 }
 
-function incarnationsOf(track: Track): readonly Incarnation[] {
-  const parts: TrackRun[][] = [];
-  for (const run of track.runs) {
-    if (parts.length === 0 || beginsEmpty(run)) parts.push([]);
-    parts[parts.length - 1].push(run);
+/** Merges the groups of each pair, unless they are already one or `areApart` forbids it. */
+function mergeGroups(
+  initial: readonly Group[],
+  pairs: readonly (readonly [Incarnation, Incarnation])[],
+  areApart: (a: Group, b: Group) => boolean,
+): readonly Group[] {
+  let groups = initial;
+  for (const pair of pairs) {
+    const [a, b] = groups.filter((group) => pair.some((incarnation) => group.includes(incarnation)));
+    if (b === undefined || areApart(a, b)) continue;
+    groups = groups.filter((group) => group !== b).map((group) => group === a ? [...a, ...b] : group);
   }
-  return parts.map((runs): Incarnation => {
-    const last = runs[runs.length - 1];
-    const firstTime = (stepOf: (run: TrackRun) => number | undefined): number =>
-      Math.min(...runs.map((run) => {
-        const step = stepOf(run);
-        return step === undefined ? Infinity : dateOf(track, run, step);
-      }));
-    return {
-      track,
-      runs,
-      from: dateOf(track, runs[0], runs[0].first),
-      to: dateOf(track, last, last.afterLast - 1),
-      clusterIds: runs.flatMap(({ clusterIds }) => clusterIds),
-      name: runs.find(({ clusterName }) => clusterName !== undefined)?.clusterName,
-      foundedAt: firstTime(({ founding }) => founding),
-      committedAt: firstTime((run) => firstCommit(track, run)),
-    };
-  });
-}
-
-/** Whether a run started on an empty data directory. */
-export function beginsEmpty({ before, state }: Pick<TrackRun, "before" | "state">): boolean {
-  return before === 0 && state.term === 0 && state.log.last.index === 0;
-}
-
-function firstCommit({ commits }: Track, { afterLast, first }: TrackRun): number | undefined {
-  for (let step = first; step < afterLast; step++) if (commits.at(step) > 0) return step;
-  return undefined;
-}
-
-function dateOf({ times }: Track, { afterLast, began, first }: TrackRun, step: number): number {
-  return (began ?? NaN) + (afterLast > first ? times.at(step) : 0);
-}
-
-function byStart(a: Incarnation, b: Incarnation): number {
-  return a.track === b.track ? a.runs[0].first - b.runs[0].first : a.from - b.from || 0;
+  return groups;
 }
 
 function sharesId(a: Group, b: Group): boolean {
@@ -112,11 +66,6 @@ function haveDifferentIds(a: Group, b: Group): boolean {
   const haveIds = [a, b].every((group) => group.some(({ clusterIds }) => clusterIds.length > 0));
   const names = new Set([...a, ...b].flatMap(({ name }) => name ?? []));
   return names.size > 1 || (haveIds && !sharesId(a, b));
-}
-
-/** Whether two nodes may have used one id at the same time. */
-function overlap(a: Incarnation, b: Incarnation): boolean {
-  return a.track !== b.track && a.track.node === b.track.node && !(a.to < b.from || b.to < a.from);
 }
 
 /** Whether two recordings of a node are copies of the same one, as far as can be known. */
@@ -146,43 +95,6 @@ function areIncompatible(a: Group, b: Group): boolean {
 function isFoundedAfter(later: Group, earlier: Group): boolean {
   const foundedAt = Math.min(...later.map((incarnation) => incarnation.foundedAt));
   return foundedAt < Infinity && earlier.some(({ committedAt }) => committedAt < foundedAt);
-}
-
-/** The only message types that identify a cluster. Messages of other types are often equal in two clusters. */
-const REPLICATION = [MESSAGE_TYPES.code("Append"), MESSAGE_TYPES.code("Heartbeat")];
-
-/** The leaders and their followers, from the messages that only one node can have sent. */
-function replicationPairs(
-  incarnations: readonly Incarnation[],
-  keys: number,
-): readonly (readonly [Incarnation, Incarnation])[] {
-  const senders = soleSendersOf(incarnations, keys);
-  return incarnations.flatMap((follower) => {
-    const { runs, track: { receives, tags } } = follower;
-    const leaders = new Set<number>();
-    for (let step = runs[0].first; step < runs[runs.length - 1].afterLast; step++) {
-      if (REPLICATION.includes(tags.at(step))) leaders.add(senders[receives.at(step)]);
-    }
-    return [...leaders].filter((position) => position >= 0).map((position) =>
-      [incarnations[position], follower] as const
-    );
-  });
-}
-
-const NO_SENDER = -1;
-const SEVERAL_SENDERS = -2;
-
-/** For each message key, the position in `incarnations` of the only one that has sent it, or one of the values above. */
-function soleSendersOf(incarnations: readonly Incarnation[], keys: number): Int32Array {
-  const senders = new Int32Array(keys).fill(NO_SENDER);
-  for (const [position, { runs, track }] of incarnations.entries()) {
-    const end = track.sentBefore(runs[runs.length - 1].afterLast);
-    for (let sent = track.sentBefore(runs[0].first); sent < end; sent++) {
-      const key = track.sends.at(sent);
-      senders[key] = senders[key] === NO_SENDER || senders[key] === position ? position : SEVERAL_SENDERS;
-    }
-  }
-  return senders;
 }
 
 /** One track for each node of a cluster. Throws if two of a node's incarnations overlap in time. */
@@ -216,13 +128,14 @@ function replacementsIn(second: Group, first: Group): readonly Replacement[] {
 
 /** Whether `incarnation` used the id `node`, or heard from it, during a time. */
 function wasActive({ from, node, to }: Replacement, { runs, track }: Incarnation): boolean {
-  return runs.some((run) => {
+  const ignored = MESSAGE_TYPES.code("MessageIgnored");
+  for (const run of runs) {
     for (let step = run.first; step < run.afterLast; step++) {
-      const usesId = track.node === node || (track.senders.at(step) === node && track.tags.at(step) !== IGNORED);
-      if (usesId && dateOf(track, run, step) > from && dateOf(track, run, step) < to) return true;
+      const hearsNode = track.senders.at(step) === node && track.tags.at(step) !== ignored;
+      if (track.node !== node && !hearsNode) continue;
+      const at = dateOf(track, run, step);
+      if (at > from && at < to) return true;
     }
-    return false;
-  });
+  }
+  return false;
 }
-
-const IGNORED = MESSAGE_TYPES.code("MessageIgnored");

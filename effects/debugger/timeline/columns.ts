@@ -1,6 +1,6 @@
-// Derives a timeline's columns, which have one value for each step, and marks the steps whose messages were lost.
+// Derives a timeline's columns, which have one value for each step, and marks the steps whose messages were lost. Steps
+// are numbered from 1, so the values of step `n` are at position `n - 1`.
 import type { NodeId } from "../../../core/entry.ts";
-import { shellOf } from "../../json/shell_marks.ts";
 import type { NodeUptime } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
 import { MARKS, type TimelineColumns, type TimelineEvidence } from "./timeline.ts";
@@ -63,50 +63,14 @@ export function evidenceOf(
   return { from, unapplied, unappliedKib, messages: { sent, to, received, waits, superseded } };
 }
 
-/**
- * Marks as superseded the repeated messages that would otherwise count as lost. Our shells withhold a repetition while the
- * first copy is in flight (`withheld.ts`), so it may never have been sent.
- */
-export function markWithheld({ fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
-  for (const [t, { node, receivers, repeats, runs, sends }] of tracks.entries()) {
-    if (runs.every(({ state }) => shellOf(state) === undefined)) continue;
-    /** By their keys, the other messages that count as lost. */
-    const lost = new Map<number, number>();
-    /** By their keys, the steps that have received a repetition. */
-    const arrivals = new Map<number, number>();
-    for (let i = 0, message = fates.bases[t]; i < repeats.length; i++, message++) {
-      const isReceived = fates.received[message] !== 0;
-      if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), message) !== "lost") continue;
-      const key = sends.at(i);
-      if (repeats.at(i) === 1) {
-        if (isReceived) arrivals.set(key, fates.received[message]);
-        else fates.superseded[message] = 1;
-      } else if (!isReceived) lost.set(key, message);
-      // Equal messages are matched by time, so the arrival of a repetition may really be that of any equal message
-      // that was sent before this arrival.
-      const doubted = lost.get(key);
-      if (doubted !== undefined && fates.sent[doubted] < (arrivals.get(key) ?? 0)) fates.superseded[doubted] = 1;
-    }
-  }
-}
-
 /** Marks the steps that sent a message known not to have been received. */
-function markLost(
-  marks: Uint8Array,
-  { fates, numbers }: StepOrder,
-  tracks: readonly Track[],
-  uptime: NodeUptime,
-): void {
-  for (const [t, track] of tracks.entries()) {
-    for (let local = 0; local < track.length; local++) {
-      for (let i = track.sentBefore(local); i < track.sentBefore(local + 1); i++) {
-        const message = fates.bases[t] + i;
-        if (fates.received[message] !== 0 || fates.superseded[message] === 1) continue;
-        const number = numbers[t][local];
-        if (uptime.fateOfUnreceived(track.node, track.receivers.at(i), message) !== "unknown") {
-          marks[number - 1] |= MARKS.lost;
-        }
-      }
+function markLost(marks: Uint8Array, { fates }: StepOrder, tracks: readonly Track[], uptime: NodeUptime): void {
+  for (const [t, { node, receivers }] of tracks.entries()) {
+    for (let i = 0; i < receivers.length; i++) {
+      const message = fates.bases[t] + i;
+      const isAccountedFor = fates.received[message] !== 0 || fates.superseded[message] === 1;
+      if (isAccountedFor || uptime.fateOfUnreceived(node, receivers.at(i), message) === "unknown") continue;
+      marks[fates.sent[message] - 1] |= MARKS.lost;
     }
   }
 }

@@ -1,6 +1,7 @@
 // Reconstructs the time of each step on its node's own clock, which `clocks.ts` then aligns with the other nodes.
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import type { Track, TrackRun } from "./track.ts";
+import type { Track } from "./track.ts";
+import type { TrackRun } from "./track_run.ts";
 
 /**
  * The step times of a track on its own clock. Before format 1.2, only the first step of a record has a time. The other

@@ -40,23 +40,27 @@ function inTerm(known: KnownState, term: number): KnownState {
 
 /** The sender's state, given that it sent `message` after receiving `input`. */
 export function stateOfSender(message: PeerMessage, before: KnownState, input: Message): KnownState {
-  const { from, to, type } = message;
   // A pre-vote carries a term that has not begun.
-  if (type === "RequestPreVoteResponse") return before;
-  if (type === "RequestPreVote") {
+  if (message.type === "RequestPreVoteResponse") return before;
+  if (message.type === "RequestPreVote") {
     return message.term > before.term ? { ...before, role: "preCandidate", lead: 0, last: message.last } : before;
   }
-  // Some implementations accept a request and respond with the term that they had before it.
-  const accepts = (type === "RequestVoteResponse" && message.granted) ||
-    (type === "AppendResponse" && O.isNone(message.hint));
-  const term = accepts && "term" in input && TRIGGERS[type]?.includes(input.type)
-    ? Math.max(message.term, input.term)
-    : message.term;
-  if (term < before.term) return before;
-  const known = inTerm(before, term);
-  const holding = (entry: EntryId | undefined): EntryId =>
-    entry !== undefined && isNewer(entry, known.last) ? { index: entry.index, term: entry.term } : known.last;
-  switch (type) {
+  const term = termOfSender(message, input);
+  return term < before.term ? before : stateInTerm(message, inTerm(before, term), input);
+}
+
+/** Some implementations accept a request, and respond with the term that they had before it. */
+function termOfSender(message: PeerMessage, input: Message): number {
+  const accepts = (message.type === "RequestVoteResponse" && message.granted) ||
+    (message.type === "AppendResponse" && O.isNone(message.hint));
+  const answersInput = TRIGGERS[message.type]?.includes(input.type);
+  return accepts && answersInput && "term" in input ? Math.max(message.term, input.term) : message.term;
+}
+
+/** What `message` reveals about its sender, whose term is already up to date in `known`. */
+function stateInTerm(message: PeerMessage, known: KnownState, input: Message): KnownState {
+  const { from, to } = message;
+  switch (message.type) {
     case "RequestVote":
       // The request may be delivered after the election is decided.
       return known.lead !== 0 ? known : { ...known, role: "candidate", vote: from, last: message.last };
@@ -64,24 +68,33 @@ export function stateOfSender(message: PeerMessage, before: KnownState, input: M
       return message.granted ? { ...known, vote: to } : known;
     case "Append":
     case "Heartbeat": {
-      const last = holding(type === "Append" ? message.entries.at(-1) : undefined);
+      const last = lastIncluding(known, message.type === "Append" ? message.entries.at(-1) : undefined);
       return { ...known, role: "leader", lead: from, commit: Math.max(known.commit, message.commit), last };
     }
     case "InstallSnapshot":
       return { ...known, role: "leader", lead: from };
     case "AppendResponse":
     case "HeartbeatResponse": {
-      if (!("term" in input) || input.term !== term || known.role === "leader") return known;
-      const acked = type === "AppendResponse" && accepts && input.type === "Append"
-        ? [input.prev, ...input.entries].find(({ index }) => index === message.index)
-        : undefined;
-      return { ...known, role: "follower", lead: to, last: holding(acked) };
+      const answersCurrentTerm = "term" in input && input.term === known.term;
+      if (!answersCurrentTerm || known.role === "leader") return known;
+      return { ...known, role: "follower", lead: to, last: lastIncluding(known, acknowledgedEntry(message, input)) };
     }
     default:
       return known;
   }
 }
 
+/** The end of the node's log, given that the log also holds `entry`. */
+function lastIncluding({ last }: KnownState, entry: EntryId | undefined): EntryId {
+  return entry !== undefined && isNewer(entry, last) ? { index: entry.index, term: entry.term } : last;
+}
+
+function acknowledgedEntry(response: PeerMessage, request: Message): EntryId | undefined {
+  if (response.type !== "AppendResponse" || O.isSome(response.hint) || request.type !== "Append") return undefined;
+  return [request.prev, ...request.entries].find(({ index }) => index === response.index);
+}
+
+/** The state of `node` after it has logged `status`. Fields that the line omits are implied by the role, or unchanged. */
 export function reportedBy(status: NodeStatus, before: KnownState, node: NodeId): KnownState {
   const known = inTerm(before, status.role === "preCandidate" ? 0 : status.term ?? 0);
   const role = status.role ?? known.role;

@@ -2,45 +2,22 @@
 //
 // A log names the receiver of a message but not the step that sent it. The message is attached to the sender's most
 // plausible earlier step, or to a new step that stands for the unlogged timer.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message, MessageType, PeerMessage } from "../../../core/message.ts";
+import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { CheckedGroup, LogEvent } from "../../logs/mod.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { lastEntry, type TracedStep } from "../../checks/mod.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
-import type { Delivery } from "./timeline.ts";
-import { describeStatus, type KnownState, reportedBy, stateOfSender, TRIGGERS, UNKNOWN_STATE } from "./logged_state.ts";
+import { describeStatus, type KnownState, reportedBy, stateOfSender, UNKNOWN_STATE } from "./logged_state.ts";
+import { findTrigger, latestPossibleSender, type LoggedStep, TIMERS } from "./logged_senders.ts";
 
-export interface LoggedStep {
-  readonly number: number;
-  readonly node: NodeId;
-  /** The position among the node's steps, from 1. */
-  readonly step: number;
-  readonly at: number;
-  readonly line: number;
-  readonly message: Message;
-  /** Replaces the description of `message` for a step in which the node received nothing. */
-  readonly label: string | null;
-  readonly cause: number | null;
-  readonly deliveries: Delivery[];
-  /** What the log has shown of the node's state after this step. */
-  known: KnownState;
-  /** Whether a trace line gave the state. */
-  isExact: boolean;
-}
+const UNKNOWN_TRIGGER = "The log does not show what made the node send a message";
 
+/** The placeholder input of a step in which the node received nothing. */
 const TICK: Message = { type: "Tick", random: 0 };
 
 /** How many of a node's latest steps are searched for the one that sent a message. */
 const MAX_SEARCHED = 64;
-
-/** The inputs that stand for the unlogged timers that send these messages. */
-const TIMERS: Readonly<Partial<Record<MessageType, Message>>> = {
-  RequestPreVote: { type: "Campaign" },
-  RequestVote: { type: "Campaign" },
-  Heartbeat: { type: "Beat" },
-};
 
 /** Id 0 marks a remark about the whole log. A TinyKV test that leaves out a message's sender has no node "0" either. */
 function isNode(id: NodeId, { format, nameOf }: CheckedGroup): boolean {
@@ -63,21 +40,10 @@ export class StepBuilder {
     // The time never goes back. It is NaN until the first timestamp.
     if (at !== null && (Number.isNaN(this.#at) || at > this.#at)) this.#at = at;
     switch (happened.kind) {
-      case "message": {
-        const { message } = happened;
-        const sender = isFromPeer(message) && isNode(message.from, group) ? this.#senderOf(message, line) : null;
-        const { number } = this.#add(node, line, message, null, sender?.number ?? null);
-        if (isFromPeer(message)) {
-          sender?.deliveries.push({ message, to: node, fate: "received", received: number, duplicates: [] });
-        }
-        break;
-      }
-      case "sent": {
-        const step = this.#stepsOf(node).at(-1) ?? this.#add(node, line, TICK, "The node sends a message");
-        this.byLine.set(line, step.number);
-        this.#updateKnownState(step, (known) => stateOfSender(happened.sent, known, step.message));
-        break;
-      }
+      case "message":
+        return this.#addReceipt(node, line, happened.message, group);
+      case "sent":
+        return this.#addSend(node, line, happened.sent);
       case "step":
         this.#addTrace(happened.step);
         break;
@@ -105,6 +71,23 @@ export class StepBuilder {
       default:
         happened satisfies never;
     }
+  }
+
+  #addReceipt(node: NodeId, line: number, message: Message, group: CheckedGroup): void {
+    if (!isFromPeer(message) || !isNode(message.from, group)) {
+      this.#add(node, line, message, null);
+      return;
+    }
+    const sender = this.#senderOf(message, line);
+    const { number } = this.#add(node, line, message, null, sender.number);
+    sender.deliveries.push({ message, to: node, fate: "received", received: number, duplicates: [] });
+  }
+
+  /** A logged send belongs to the node's latest step. */
+  #addSend(node: NodeId, line: number, sent: PeerMessage): void {
+    const step = this.#stepsOf(node).at(-1) ?? this.#add(node, line, TICK, "The node sends a message");
+    this.byLine.set(line, step.number);
+    this.#updateKnownState(step, (known) => stateOfSender(sent, known, step.message));
   }
 
   /** A trace line gives the exact state after the node's latest step. */
@@ -152,12 +135,7 @@ export class StepBuilder {
   #senderOf(message: PeerMessage, line: number): LoggedStep {
     const recent = this.#stepsOf(message.from).slice(-MAX_SEARCHED);
     const step = findTrigger(message, recent) ?? latestPossibleSender(message, recent) ??
-      this.#add(
-        message.from,
-        line,
-        TIMERS[message.type] ?? TICK,
-        "The log does not show what made the node send a message",
-      );
+      this.#add(message.from, line, TIMERS[message.type] ?? TICK, UNKNOWN_TRIGGER);
     this.#updateKnownState(step, (known) => stateOfSender(message, known, step.message));
     return step;
   }
@@ -168,34 +146,4 @@ export class StepBuilder {
       if (step.number >= from.number && !step.isExact) step.known = change(step.known);
     }
   }
-}
-
-/** The latest of the `recent` steps whose input causes a message like this one, and that has not sent one yet. */
-function findTrigger(message: PeerMessage, recent: readonly LoggedStep[]): LoggedStep | undefined {
-  const { term, to, type } = message;
-  const isResponse = type.endsWith("Response");
-  const isTrigger = (input: Message): boolean =>
-    TRIGGERS[type]?.includes(input.type) === true && (!isResponse || ("from" in input && input.from === to));
-  // A step may send the same type of message to several peers, but all in one term.
-  const isCompatible = ({ message: sent }: Delivery): boolean =>
-    "to" in sent && (sent.type !== type || (sent.to !== to && sent.term === term));
-  const triggers = recent.filter((step) => isTrigger(step.message) && step.deliveries.every(isCompatible));
-  return triggers.findLast((step) => fits(message, step)) ?? (isResponse ? triggers.at(-1) : undefined);
-}
-
-/**
- * The latest step before the sender left the message's term. A message that a timer sends gets a new step instead, unless
- * the sender has already left that term.
- */
-function latestPossibleSender({ term, type }: PeerMessage, recent: readonly LoggedStep[]): LoggedStep | undefined {
-  const step = recent.findLast(({ known }) => known.term <= term);
-  return type in TIMERS && step === recent.at(-1) ? undefined : step;
-}
-
-/** Whether the numbers in `message` match the input of a step. */
-function fits(message: PeerMessage, { message: input, known }: LoggedStep): boolean {
-  if (message.type === "AppendResponse" && input.type === "Append" && O.isNone(message.hint)) {
-    return message.index === input.prev.index + input.entries.length;
-  }
-  return "term" in input ? input.term === message.term : known.term <= message.term;
 }

@@ -3,12 +3,13 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { RoleName } from "../../../core/outbox.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
-import { type CheckedGroup, hasFailed, type LogStory } from "../../logs/mod.ts";
+import type { LogStory } from "../../logs/mod.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import { describeMessage } from "../../describe/describe.ts";
-import { MARKS, type Timeline, type TimelineStep } from "./timeline.ts";
+import { MARKS, type Timeline, type TimelineColumns, type TimelineRun, type TimelineStep } from "./timeline.ts";
 import { describeStatus, type KnownState, nodeOf, UNKNOWN_STATE } from "./logged_state.ts";
-import { type LoggedStep, StepBuilder } from "./logged_steps.ts";
+import { StepBuilder } from "./logged_steps.ts";
+import type { LoggedStep } from "./logged_senders.ts";
 
 export interface LoggedTimeline extends Timeline {
   /** The step of the event on a line, or null. */
@@ -22,6 +23,7 @@ export interface LoggedTimeline extends Timeline {
 }
 
 const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
+
 export function buildLoggedTimeline(story: LogStory): LoggedTimeline {
   const builder = new StepBuilder();
   const events = story.groups.flatMap((group) => Array.from(group.events, (event) => ({ event, group })));
@@ -34,134 +36,143 @@ export function buildLoggedTimeline(story: LogStory): LoggedTimeline {
   return timelineOf(builder, story);
 }
 
-/** The groups of a log, with failed tests and violations first. */
-export function groupsByRelevance({ groups }: LogStory): readonly CheckedGroup[] {
-  const rank = ({ result, test }: CheckedGroup): number =>
-    (test === null || hasFailed(test) ? 0 : 2) + (result.violations.length > 0 ? 0 : 1);
-  return groups.toSorted((a, b) => rank(a) - rank(b));
+function timelineOf(builder: StepBuilder, story: LogStory): LoggedTimeline {
+  const steps = new StepTable(builder);
+  const columns = columnsOf(steps);
+  const stepsByPlace = indexByPlace(builder.byLine, story);
+  return {
+    nodes: steps.nodes,
+    length: steps.all.length,
+    runs: steps.nodes.map((node) => onlyRunOf(steps.ofNode(node), story)),
+    columns,
+    step: (number) => timelineStepOf(steps.get(number), columns.at[number - 1], story),
+    state: (number) => new Map(steps.nodes.map((node) => [node, nodeOf(node, steps.knownAt(node, number))])),
+    before: (number) => nodeOf(steps.get(number).node, steps.knownBefore(steps.get(number))),
+    after: (number) => nodeOf(steps.get(number).node, steps.get(number).known),
+    find: (node, run, step) => run === 1 ? steps.ofNode(node)[step - 1]?.number ?? null : null,
+    stepAt: (file, line) => stepsByPlace.get(file)?.get(line) ?? null,
+    lineOf: (number) => steps.get(number).line,
+    describeInput: (number) => {
+      const { label, line, message } = steps.get(number);
+      return `${label ?? describeMessage(message)} (${story.describeLine(line)})`;
+    },
+    describeState: (number) => describeKnown(steps.get(number).known),
+  };
 }
 
-/** The part of a log that belongs to one Go test, or to none. */
-export interface TestStory extends LogStory {
-  readonly test: CheckedGroup["test"];
+/** Looks up logged steps. A step's `number` counts all steps, and its `step` counts those of its node, both from 1. */
+class StepTable {
+  readonly all: readonly LoggedStep[];
+  readonly nodes: readonly NodeId[];
+  readonly #byNode: ReadonlyMap<NodeId, readonly LoggedStep[]>;
+
+  constructor({ byNode, steps }: StepBuilder) {
+    this.all = steps;
+    this.nodes = [...byNode.keys()].sort((a, b) => a - b);
+    this.#byNode = byNode;
+  }
+
+  get(number: number): LoggedStep {
+    const step = this.all[number - 1];
+    if (step === undefined) throw new RangeError(`step must be from 1 to ${this.all.length}, got ${number}`);
+    return step;
+  }
+
+  ofNode(node: NodeId): readonly LoggedStep[] {
+    return this.#byNode.get(node) ?? [];
+  }
+
+  knownBefore({ node, step }: LoggedStep): KnownState {
+    return this.#knownAfter(node, step - 1);
+  }
+
+  /** The state of `node` after step `number`, which may be another node's step. */
+  knownAt(node: NodeId, number: number): KnownState {
+    const steps = this.ofNode(node);
+    return this.#knownAfter(node, countUpTo(steps.length, (i) => steps[i].number, number));
+  }
+
+  #knownAfter(node: NodeId, stepCount: number): KnownState {
+    return this.ofNode(node)[stepCount - 1]?.known ?? UNKNOWN_STATE;
+  }
 }
 
-/** Splits a log by test, the most relevant first. Each test has its own nodes, so it needs its own timeline. */
-export function storiesByTest(story: LogStory): readonly TestStory[] {
-  const tests = new Set(
-    groupsByRelevance(story).filter(({ events }) => events.some(({ node }) => node !== 0)).map(({ test }) => test),
-  );
-  return [...tests].map((test) => ({ ...story, test, groups: story.groups.filter((group) => group.test === test) }));
-}
-
-function timelineOf({ byLine, byNode, steps }: StepBuilder, { describeLine, locate }: LogStory): LoggedTimeline {
-  const nodes = [...byNode.keys()].sort((a, b) => a - b);
-  const lanes = new Map(nodes.map((node, lane) => [node, lane]));
+function columnsOf(table: StepTable): TimelineColumns {
+  const { all: steps, nodes } = table;
+  // Steps before the first timestamp get that timestamp. In a log without any, all times are NaN.
   const firstTime = steps.find(({ at }) => !Number.isNaN(at))?.at ?? NaN;
-  const stepsOf = (node: NodeId): readonly LoggedStep[] => byNode.get(node) ?? [];
-  const get = (number: number): LoggedStep => {
-    if (steps[number - 1] === undefined) throw new RangeError(`step must be from 1 to ${steps.length}, got ${number}`);
-    return steps[number - 1];
+  return {
+    node: Uint16Array.from(steps, ({ node }) => nodes.indexOf(node)),
+    message: Uint8Array.from(steps, ({ message }) => MESSAGE_TYPES.code(message.type)),
+    cause: Int32Array.from(steps, ({ cause }) => cause ?? 0),
+    at: Float64Array.from(steps, ({ at }) => Number.isNaN(at) ? firstTime : at),
+    role: Uint8Array.from(steps, ({ known }) => ROLES.indexOf(known.role)),
+    term: Float64Array.from(steps, ({ known }) => known.term),
+    commit: Float64Array.from(steps, ({ known }) => known.commit),
+    marks: Uint8Array.from(steps, (step) => marksOf(step, table.knownBefore(step))),
   };
-  const knownBefore = ({ node, step }: LoggedStep): KnownState => stepsOf(node)[step - 2]?.known ?? UNKNOWN_STATE;
-  const placeOf = ({ line }: LoggedStep) => ({ file: locate(line).file, at: locate(line).line, unit: "line" } as const);
-  const marksOf = (step: LoggedStep): number => {
-    const before = knownBefore(step);
-    const after = step.known;
-    return (before.role !== after.role || before.term !== after.term ? MARKS.role : 0) |
-      (after.commit > before.commit ? MARKS.commit : 0) |
-      (step.message.type === "InstallSnapshot" ? MARKS.snapshot : 0);
-  };
+}
+
+function marksOf({ known: after, message }: LoggedStep, before: KnownState): number {
+  let marks = 0;
+  if (before.role !== after.role || before.term !== after.term) marks |= MARKS.role;
+  if (after.commit > before.commit) marks |= MARKS.commit;
+  if (message.type === "InstallSnapshot") marks |= MARKS.snapshot;
+  return marks;
+}
+
+/** The step numbers by file and line. */
+function indexByPlace(
+  byLine: ReadonlyMap<number, number>,
+  { locate }: LogStory,
+): ReadonlyMap<string, ReadonlyMap<number, number>> {
   const byPlace = new Map<string, Map<number, number>>();
   for (const [logged, number] of byLine) {
     const { file, line } = locate(logged);
     byPlace.set(file, (byPlace.get(file) ?? new Map()).set(line, number));
   }
-  const at = Float64Array.from(steps, ({ at }) => Number.isNaN(at) ? firstTime : at);
+  return byPlace;
+}
+
+/** All steps of a node form one run, which has no end record. */
+function onlyRunOf(steps: readonly LoggedStep[], story: LogStory): TimelineRun {
+  const [first] = steps;
   return {
-    nodes,
-    length: steps.length,
-    runs: nodes.map((node) => ({
-      node,
-      run: 1,
-      before: 0,
-      outbox: [],
-      end: "cut",
-      leftOut: 0,
-      first: stepsOf(node)[0].number,
-      last: stepsOf(node)[stepsOf(node).length - 1].number,
-      state: nodeOf(node, UNKNOWN_STATE),
-      place: placeOf(stepsOf(node)[0]),
-    })),
-    columns: {
-      node: Uint16Array.from(steps, ({ node }) => lanes.get(node) ?? 0),
-      message: Uint8Array.from(steps, ({ message }) => MESSAGE_TYPES.code(message.type)),
-      cause: Int32Array.from(steps, ({ cause }) => cause ?? 0),
-      at,
-      role: Uint8Array.from(steps, ({ known }) => ROLES.indexOf(known.role)),
-      term: Float64Array.from(steps, ({ known }) => known.term),
-      commit: Float64Array.from(steps, ({ known }) => known.commit),
-      marks: Uint8Array.from(steps, marksOf),
-    },
-    step: (number): TimelineStep => {
-      const { cause, deliveries, message, node, step } = get(number);
-      return {
-        number,
-        node,
-        step,
-        message,
-        cause,
-        deliveries,
-        run: 1,
-        place: placeOf(get(number)),
-        at: Number.isNaN(at[number - 1]) ? null : at[number - 1],
-        outbox: deliveries.flatMap(({ message }) => "to" in message ? [{ type: "Send", message } as const] : []),
-      };
-    },
-    state: (number) =>
-      new Map(nodes.map((node) => {
-        const ofNode = stepsOf(node);
-        return [
-          node,
-          nodeOf(node, ofNode[countUpTo(ofNode.length, (i) => ofNode[i].number, number) - 1]?.known ?? UNKNOWN_STATE),
-        ];
-      })),
-    before: (number) => nodeOf(get(number).node, knownBefore(get(number))),
-    after: (number) => nodeOf(get(number).node, get(number).known),
-    find: (node, run, step) => run === 1 ? stepsOf(node)[step - 1]?.number ?? null : null,
-    stepAt: (file, line) => byPlace.get(file)?.get(line) ?? null,
-    lineOf: (number) => get(number).line,
-    describeInput: (number) => {
-      const { label, line, message } = get(number);
-      return `${label ?? describeMessage(message)} (${describeLine(line)})`;
-    },
-    describeState: (number) => {
-      const { commit, last, role, term, vote } = get(number).known;
-      return describeStatus({ role, term, vote, ...last.index > 0 && { last }, ...commit > 0 && { commit } });
-    },
+    node: first.node,
+    run: 1,
+    before: 0,
+    outbox: [],
+    end: "cut",
+    leftOut: 0,
+    first: first.number,
+    last: steps[steps.length - 1].number,
+    state: nodeOf(first.node, UNKNOWN_STATE),
+    place: placeOf(first, story),
   };
 }
 
-/** The step that delivers the message on `line`, or else the nearest earlier step, in the timeline of a single log. */
-export function stepAtLine(timeline: Timeline, line: number): number {
-  const last = Math.max(1, countUpTo(timeline.length, (i) => timeline.step(i + 1).place.at, line));
-  for (let number = last; number > 0 && timeline.step(number).place.at === line; number--) {
-    const { message } = timeline.step(number);
-    if ("from" in message && message.from !== message.to) return number;
-  }
-  return last;
+function timelineStepOf(logged: LoggedStep, at: number, story: LogStory): TimelineStep {
+  const { cause, deliveries, message, node, number, step } = logged;
+  return {
+    number,
+    node,
+    step,
+    message,
+    cause,
+    deliveries,
+    run: 1,
+    place: placeOf(logged, story),
+    at: Number.isNaN(at) ? null : at,
+    outbox: deliveries.flatMap(({ message }) => "to" in message ? [{ type: "Send", message } as const] : []),
+  };
 }
 
-/** The same in the timeline of joined logs, whose lines are not in order. A line without a step gets the next one. */
-export function stepAtPlace(timeline: Timeline, file: string, line: number): number {
-  let found = 0;
-  let foundLine = Infinity;
-  for (let number = 1; number <= timeline.length && foundLine !== line; number++) {
-    const { place } = timeline.step(number);
-    if (place.file === file && place.at >= line && place.at < foundLine) {
-      found = number;
-      foundLine = place.at;
-    }
-  }
-  return found;
+function placeOf(step: LoggedStep, { locate }: LogStory): TimelineStep["place"] {
+  const { file, line } = locate(step.line);
+  return { file, at: line, unit: "line" };
+}
+
+/** Omits the last entry and the commit index while they are unknown. */
+function describeKnown({ commit, last, role, term, vote }: KnownState): string {
+  return describeStatus({ role, term, vote, ...last.index > 0 && { last }, ...commit > 0 && { commit } });
 }

@@ -4,7 +4,8 @@ import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
 import type { StepOrder } from "./order.ts";
 import type { Fate } from "./timeline.ts";
-import type { Track, TrackRun } from "./track.ts";
+import type { Track } from "./track.ts";
+import type { TrackRun } from "./track_run.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import { InFlightMessages } from "./in_flight.ts";
 

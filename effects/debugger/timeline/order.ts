@@ -4,31 +4,19 @@
 // All steps are already replayed and in memory, so this merge pairs sends with receipts first, and aligns the clocks with
 // those pairs. The merges in `logs/join/` need no common clock, only an order in which the rules can be checked.
 import type { OrderedPlace } from "../../recording/mod.ts";
-import { type DeliveryOutcomes, NO_MESSAGE, SendIndex } from "./sends.ts";
+import { NO_MESSAGE, SendIndex } from "./sends.ts";
 import type { Track } from "./track.ts";
 import { MIN_UNIX_MS } from "./index/steps.ts";
 import { sharedTimes, TIME_TOLERANCE_MS } from "./shared_times.ts";
-import { pushTo } from "../../base/collections/push_to.ts";
-import { supersededAppends } from "./superseded.ts";
+import { type Deliveries, deliveriesIn, type NumberedSteps } from "./message_outcomes.ts";
 
 /** All steps in one order. */
-export interface StepOrder {
-  /** The track of each step. */
-  readonly track: Uint16Array<ArrayBuffer>;
-  /** Each step's position in its track. */
-  readonly local: Int32Array<ArrayBuffer>;
-  /** For each step, the step that sent its message, or 0. */
-  readonly cause: Int32Array<ArrayBuffer>;
+export interface StepOrder extends NumberedSteps, Deliveries {
   /** The approximate time of each step, non-decreasing. */
   readonly at: Float64Array<ArrayBuffer>;
-  /** For each track, the timeline numbers of its steps. */
-  readonly numbers: readonly Int32Array<ArrayBuffer>[];
-  /** The numbers of steps whose message was overtaken by a later one. */
-  readonly late: ReadonlySet<number>;
-  /** The delivery outcome of every message. */
-  readonly fates: DeliveryOutcomes;
 }
 
+/** In place of the index of a track. */
 const NONE = -1;
 
 /** Orders the steps by causality and time. `keys` is the number of distinct messages. */
@@ -118,13 +106,10 @@ class TrackMerger {
    * send.
    */
   #next(): number {
-    let next = NONE;
-    for (let t = 0; t < this.#tracks.length; t++) {
-      if (this.#heads[t] < this.#tracks[t].length && (next === NONE || this.#timeOf(t) < this.#timeOf(next))) next = t;
-    }
-    let sender = this.#awaitedTrack(next);
-    if (sender === NONE) return next;
-    const chain = [next];
+    const earliest = this.#earliestTrack();
+    let sender = this.#awaitedTrack(earliest);
+    if (sender === NONE) return earliest;
+    const chain = [earliest];
     for (; sender !== NONE; sender = this.#awaitedTrack(sender)) {
       // A cycle means that a message was mismatched. Break it at the earliest step.
       const cycleStart = chain.indexOf(sender);
@@ -132,6 +117,15 @@ class TrackMerger {
       chain.push(sender);
     }
     return chain[chain.length - 1];
+  }
+
+  #earliestTrack(): number {
+    let earliest = NONE;
+    for (let t = 0; t < this.#tracks.length; t++) {
+      if (this.#heads[t] >= this.#tracks[t].length) continue;
+      if (earliest === NONE || this.#timeOf(t) < this.#timeOf(earliest)) earliest = t;
+    }
+    return earliest;
   }
 
   #timeOf(t: number): number {
@@ -147,71 +141,14 @@ class TrackMerger {
   }
 
   #take(t: number): void {
-    const local = this.#heads[t]++;
-    const number = ++this.#count;
-    this.#track[number - 1] = t;
-    this.#local[number - 1] = local;
-    this.#numbers[t][local] = number;
+    const position = this.#count;
+    const local = this.#heads[t];
     const time = this.#times[t][local];
-    this.#at[number - 1] = number === 1 ? time : Math.max(time, this.#at[number - 2]);
-  }
-}
-
-/** Works out what happened to each message, once all steps are numbered. `receipts` has each step's message, by track. */
-function deliveriesIn(
-  { local, numbers, track }: Pick<StepOrder, "local" | "numbers" | "track">,
-  tracks: readonly Track[],
-  sends: SendIndex,
-  receipts: readonly Int32Array[],
-): Pick<StepOrder, "cause" | "fates" | "late"> {
-  const { bases, count } = sends;
-  const sent = new Int32Array(count);
-  for (let message = 0; message < count; message++) {
-    sent[message] = numbers[sends.trackOf(message)][sends.localOf(message)];
-  }
-
-  const cause = new Int32Array(track.length);
-  const received = new Int32Array(count);
-  const duplicates = new Map<number, number[]>();
-  const late = new Set<number>();
-  const arrivals = new ArrivalOrder(tracks.length);
-  for (let step = 1; step <= track.length; step++) {
-    const receiver = track[step - 1];
-    const message = receipts[receiver][local[step - 1]];
-    if (message === NO_MESSAGE || sent[message] >= step) continue;
-    cause[step - 1] = sent[message];
-    if (received[message] === 0) received[message] = step;
-    else pushTo(duplicates, message, step);
-    const sender = sends.trackOf(message);
-    const kind = tracks[sender].waits.at(message - bases[sender]) === 1 ? "afterWrite" : "immediate";
-    if (arrivals.add(sender, receiver, message, kind) === "late") late.add(step);
-  }
-
-  const superseded = new Uint8Array(count);
-  for (const [t, sender] of tracks.entries()) {
-    for (const i of supersededAppends(sender)) {
-      if (received[bases[t] + i] === 0) superseded[bases[t] + i] = 1;
-    }
-  }
-  return { cause, late, fates: { received, sent, superseded, duplicates, bases } };
-}
-
-/** Detects overtaken messages. A message that waits for a write is late only if another such message has overtaken it. */
-class ArrivalOrder {
-  /** For each link, the highest message number that has arrived, and the highest of those that waited for a write. */
-  readonly #latest: Int32Array;
-  readonly #latestAfterWrite: Int32Array;
-
-  constructor(readonly trackCount: number) {
-    this.#latest = new Int32Array(trackCount * trackCount).fill(NONE);
-    this.#latestAfterWrite = this.#latest.slice();
-  }
-
-  add(sender: number, receiver: number, message: number, kind: "afterWrite" | "immediate"): "late" | "inOrder" {
-    const link = receiver * this.trackCount + sender;
-    const latest = kind === "afterWrite" ? this.#latestAfterWrite[link] : this.#latest[link];
-    this.#latest[link] = Math.max(this.#latest[link], message);
-    if (kind === "afterWrite") this.#latestAfterWrite[link] = Math.max(latest, message);
-    return message <= latest ? "late" : "inOrder";
+    this.#track[position] = t;
+    this.#local[position] = local;
+    this.#numbers[t][local] = position + 1;
+    this.#at[position] = position === 0 ? time : Math.max(time, this.#at[position - 1]);
+    this.#heads[t]++;
+    this.#count++;
   }
 }

@@ -5,15 +5,9 @@
 // step's position in its track, and `position` is its position in the timeline, which is its number minus 1.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { countUpTo, lastUpTo } from "../../base/collections/binary_search.ts";
 import { BlockReplayer } from "./block.ts";
-import type { ClusterTracks } from "./clusters.ts";
 import { restartedStates } from "./index/disruptions.ts";
-import type { PlacedDisruptions } from "./logged_disruptions.ts";
-import { NodeUptime, type UptimeOptions } from "./node_uptime.ts";
-import type { StepOrder } from "./order.ts";
 import type {
   Replacement,
   Timeline,
@@ -22,80 +16,18 @@ import type {
   TimelineRun,
   TimelineStep,
 } from "./timeline.ts";
-import type { Track, TrackRun } from "./track.ts";
-import { columnsOf, evidenceOf, markWithheld } from "./columns.ts";
+import type { TrackRun } from "./track_run.ts";
 import { type LocatedStep, PackedStep, type TimelineParts } from "./packed_step.ts";
 
 /** The number of replayed blocks cached per node. */
 const MAX_CACHED_BLOCKS = 2;
-
-interface AssemblyOptions extends Pick<TimelineParts, "duplicateId" | "step">, Omit<UptimeOptions, "losses"> {
-  readonly stated?: PlacedDisruptions | undefined;
-}
-
-/** Derives everything else that a timeline offers from its tracks and from the order of their steps. */
-export function assembleTimeline(
-  { replacements, tracks }: ClusterTracks,
-  ordered: StepOrder,
-  { duplicateId, stated, step, ...source }: AssemblyOptions,
-): Timeline {
-  const { timed } = source;
-  markOutlived(tracks, ordered);
-  const uptime = new NodeUptime(tracks, ordered, { ...source, losses: stated?.losses });
-  markWithheld(ordered, tracks, uptime);
-  const columns = columnsOf({ tracks, ordered, timed, uptime }, nodesOf(tracks));
-  const evidence = evidenceOf(tracks, ordered);
-  const toTimeline = dateOffset(tracks, ordered);
-  return new PackedTimeline({
-    replacements: replacements.map(({ from, node, to }) => ({ node, from: from + toTimeline, to: to + toTimeline })),
-    duplicateId,
-    disruptions: stated?.disruptions,
-    tracks: tracks.map((track) => track.packed()),
-    ordered,
-    uptime,
-    columns,
-    evidence,
-    timed,
-    step,
-  });
-}
-
-/**
- * Marks the nodes that ran again after the end of their recording. A run that was closed has recorded all its sends, so a
- * message from that node without a recorded send, long afterwards, must come from a later run.
- */
-function markOutlived(tracks: readonly Track[], { at, cause, local, numbers, track }: StepOrder): void {
-  const ignored = MESSAGE_TYPES.code("MessageIgnored");
-  tracks.forEach(({ node, runs }, t) => {
-    const run = runs[runs.length - 1];
-    const last = numbers[t].at(-1);
-    if (run.end !== "closed" || last === undefined) return;
-    const longAfterEnd = at[last - 1] + THRESHOLDS.totalDelayMs;
-    for (let position = at.length - 1; at[position] > longAfterEnd && !run.isOutlived; position--) {
-      const { senders, tags } = tracks[track[position]];
-      const isFromNode = senders.at(local[position]) === node && tags.at(local[position]) !== ignored;
-      const hasRecordedSend = cause[position] !== 0;
-      run.isOutlived = isFromNode && !hasRecordedSend;
-    }
-  });
-}
-
-/** What to add to a date to get the time of the timeline. */
-function dateOffset(tracks: readonly Track[], { at, numbers }: StepOrder): number {
-  for (const [t, { runs, times }] of tracks.entries()) {
-    for (const { afterLast, began, first } of runs) {
-      if (began !== null && afterLast > first) return at[numbers[t][first] - 1] - began - times.at(first);
-    }
-  }
-  return NaN;
-}
 
 /** The steps before which a host has replaced its node's state, without a restart and without a gap. */
 export function jumpsOf(timeline: Timeline): readonly number[] {
   return timeline instanceof PackedTimeline ? timeline.jumps() : [];
 }
 
-class PackedTimeline implements Timeline {
+export class PackedTimeline implements Timeline {
   readonly nodes: readonly NodeId[];
   readonly length: number;
   readonly runs: readonly TimelineRun[];
@@ -127,20 +59,7 @@ class PackedTimeline implements Timeline {
 
   state(number: number): ReadonlyMap<NodeId, Node> {
     if (!Number.isSafeInteger(number) || number < 0 || number > this.length) throw this.#outOfRange(number);
-    const { ordered: { numbers }, tracks } = this.#parts;
-    const states = new Map<NodeId, Node>();
-    for (const node of this.nodes) {
-      // Several tracks may have one id. The one with the latest step up to `number` has the node's state.
-      let latestStep: number | null = null;
-      for (const [t, track] of tracks.entries()) {
-        if (track.node !== node) continue;
-        const stepsTaken = countUpTo(numbers[t].length, (i) => numbers[t][i], number);
-        const lastStep = stepsTaken === 0 ? 0 : numbers[t][stepsTaken - 1];
-        if (latestStep !== null && lastStep <= latestStep) continue;
-        latestStep = lastStep;
-        states.set(node, stepsTaken === 0 ? track.runs[0].state : this.#stateAfter(t, stepsTaken - 1));
-      }
-    }
+    const states = this.nodes.map((node) => [node, this.#stateOf(node, number)] as const);
     return new Map([...states, ...restartedStates(this, number)]);
   }
 
@@ -159,7 +78,8 @@ class PackedTimeline implements Timeline {
     for (const [t, track] of tracks.entries()) {
       if (track.node !== node) continue;
       for (const part of track.runs) {
-        const local = part.first + step - part.before - 1;
+        // `step` counts from 1, and includes the steps of the run that precede this part of its recording.
+        const local = part.first + (step - 1 - part.before);
         if (part.run === run && local >= part.first && local < part.afterLast) return numbers[t][local];
       }
     }
@@ -171,8 +91,16 @@ class PackedTimeline implements Timeline {
     return tracks.flatMap(({ blocks }, t) => blocks.flatMap(({ first, isJump }) => isJump ? [numbers[t][first]] : []));
   }
 
-  #stateAfter(t: number, local: number): Node {
-    const { at, block } = this.#blockAt(t, local);
+  /** Several tracks may have one id. The one with the latest step up to `number` has the node's state. */
+  #stateOf(node: NodeId, number: number): Node {
+    const { ordered: { numbers }, tracks } = this.#parts;
+    const candidates = [...tracks.keys()].filter((t) => tracks[t].node === node).map((t) => {
+      const stepsTaken = countUpTo(numbers[t].length, (i) => numbers[t][i], number);
+      return { t, stepsTaken, lastStep: numbers[t][stepsTaken - 1] ?? 0 };
+    });
+    const { stepsTaken, t } = candidates.reduce((latest, other) => other.lastStep > latest.lastStep ? other : latest);
+    if (stepsTaken === 0) return tracks[t].runs[0].state;
+    const { at, block } = this.#blockAt(t, stepsTaken - 1);
     return block.after(at);
   }
 
@@ -204,7 +132,7 @@ class PackedTimeline implements Timeline {
   }
 }
 
-function nodesOf(tracks: readonly { readonly node: NodeId }[]): readonly NodeId[] {
+export function nodesOf(tracks: readonly { readonly node: NodeId }[]): readonly NodeId[] {
   return [...new Set(tracks.map(({ node }) => node))].sort((a, b) => a - b);
 }
 

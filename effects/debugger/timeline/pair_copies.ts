@@ -2,7 +2,7 @@
 // each such message. Copies arrive in the order in which they were sent, but some are lost and some arrive twice.
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import type { Track } from "./track.ts";
-import { isCloser, matchByDelay } from "./match_by_delay.ts";
+import { pairInOrder } from "./pair_in_order.ts";
 
 /** A track, with the time of each of its steps on the common clock. */
 interface TimedTrack {
@@ -31,30 +31,12 @@ export interface Copies {
   readonly pair: (receipt: number, send: number) => void;
 }
 
-interface Timing {
-  /** The delay that a pair of a send and a receipt implies. */
-  readonly delay: (send: number, receipt: number) => number;
-  /** The tolerated negative delay. */
-  readonly early: number;
-  /** Whether the receipt may come from a send that is not recorded. */
-  readonly isUnexplained: (receipt: number) => boolean;
-}
-
+/** Pairs the copies of a message between two nodes by time. `slack` is the tolerated clock error in milliseconds. */
 export function pairPeerMessages(copies: Copies, slack: number): void {
   const { receiptStep, receiver, sendStep, sender } = copies;
   const receivedAt = (receipt: number): number => receiver.times[receiptStep(receipt)];
 
-  // A receiver that restarted has missed messages. If its recording also ends later than the sender's, the last
-  // receipts would take the place of the missed ones, and every message between them would seem delayed.
-  // Without slack, all steps come from one log, which ends for all nodes at once.
-  let { receiptCount } = copies;
-  const hasMissedMessages = receiver.track.runs.length > 1 || receiver.unrecorded.length > 0;
-  if (slack > 0 && (hasMissedMessages || sender.track.runs.at(-1)?.end === "closed")) {
-    const senderEnd = sender.times[sender.track.length - 1];
-    while (receiptCount > 1 && receivedAt(receiptCount - 1) > senderEnd + slack) receiptCount--;
-  }
-
-  pairInOrder(copies, receiptCount, {
+  pairInOrder(copies.sendCount, countPairableReceipts(copies, slack), copies.pair, {
     delay: (send, receipt) => receivedAt(receipt) - sender.times[sendStep(send)],
     early: slack,
     isUnexplained: (receipt) => {
@@ -64,9 +46,24 @@ export function pairPeerMessages(copies: Copies, slack: number): void {
   });
 }
 
+/**
+ * Leaves out the receipts after the end of the sender's recording. If the receiver has missed messages, as in a restart,
+ * those last receipts would take the place of the missed ones, and every message between them would seem delayed.
+ */
+function countPairableReceipts({ receiptCount, receiptStep, receiver, sender }: Copies, slack: number): number {
+  // Without slack, all steps come from one log, which ends for all nodes at once.
+  if (slack === 0) return receiptCount;
+  const hasMissedMessages = receiver.track.runs.length > 1 || receiver.unrecorded.length > 0;
+  if (!hasMissedMessages && sender.track.runs.at(-1)?.end !== "closed") return receiptCount;
+  const senderEnd = sender.times[sender.track.length - 1];
+  let count = receiptCount;
+  while (count > 1 && receiver.times[receiptStep(count - 1)] > senderEnd + slack) count--;
+  return count;
+}
+
 /** A node's messages to itself are ordered by step position, which is exact. */
 export function pairOwnMessages(copies: Copies): void {
-  pairInOrder(copies, copies.receiptCount, {
+  pairInOrder(copies.sendCount, copies.receiptCount, copies.pair, {
     // The half step makes the delay negative if a step would receive its own message.
     delay: (send, receipt) => copies.receiptStep(receipt) - copies.sendStep(send) - 0.5,
     early: 0,
@@ -88,50 +85,10 @@ export function pairCoalescedCompletions(
     const step = receiptStep(receipt);
     const runStart = runs[lastUpTo(runs.length, (i) => runs[i].first, step)].first;
     const pendingSince = Math.max(runStart, receipt === 0 ? 0 : receiptStep(receipt - 1));
+    // Skip the writes that the previous completion has answered, or that a restart has discarded.
     while (sendStep(send) < pendingSince && isNextSentBefore(step)) send++;
     if (sendStep(send) >= step) continue;
     pair(receipt, send);
     if (receipt + 1 < receiptCount && isNextSentBefore(receiptStep(receipt + 1))) send++;
   }
 }
-
-/** Pairs the first `receiptCount` receipts. A duplicate gets the send of the receipt before it. */
-function pairInOrder({ pair, sendCount }: Copies, receiptCount: number, timing: Timing): void {
-  const { delay, early, isUnexplained } = timing;
-  const originals = originalReceipts(sendCount, receiptCount, timing);
-  // Null if no message was lost, so that the originals and the sends correspond one to one.
-  const sendOfOriginal = originals.length === sendCount
-    ? null
-    : matchByDelay(originals.length, sendCount, (i, send) => delay(send, originals[i]), { early, late: LATE_MS });
-
-  let lastSend: number | null = null;
-  let nextOriginal = 0;
-  for (let receipt = 0; receipt < receiptCount; receipt++) {
-    if (originals[nextOriginal] === receipt) {
-      const send = sendOfOriginal?.[nextOriginal] ?? nextOriginal;
-      nextOriginal++;
-      if (delay(send, receipt) >= -early) lastSend = send;
-    }
-    if (lastSend !== null && !isUnexplained(receipt)) pair(receipt, lastSend);
-  }
-}
-
-/**
- * The receipts that have a send of their own. A receipt for which every earlier send is used up is a duplicate, or a
- * heartbeat that the node made up. If it took part in the matching, it would shift all later pairs.
- */
-function originalReceipts(sendCount: number, receiptCount: number, timing: Timing): readonly number[] {
-  const { delay, early, isUnexplained } = timing;
-  const originals: number[] = [];
-  for (let receipt = 0; receipt < receiptCount && originals.length < sendCount; receipt++) {
-    if (isUnexplained(receipt)) continue;
-    const send = originals.length;
-    const ms = delay(send, receipt);
-    const fitsPrevious = ms < -early / 2 && send > 0 && isCloser(delay(send - 1, receipt), ms);
-    if (ms >= -early && !fitsPrevious) originals.push(receipt);
-  }
-  return originals;
-}
-
-/** The delay above which a message counts as lost, if another send can explain the receipt. */
-const LATE_MS = 10_000;

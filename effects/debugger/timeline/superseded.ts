@@ -6,6 +6,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { SegmentRecord } from "../../recording/mod.ts";
 import { APPEND_KINDS, type Track } from "./track.ts";
+import type { TrackRun } from "./track_run.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 
 const TICK = MESSAGE_TYPES.code("Tick");
@@ -24,29 +25,40 @@ export function mayOmitAppends({ report, story }: NodeRecording, segment: Segmen
 
 /** The positions of these appends among the messages that the track has sent. */
 export function* supersededAppends(track: Track): Iterable<number> {
-  for (const { afterLast, first } of track.runs.filter((run) => run.mayOmitAppends)) {
-    /** For each peer, the latest append if it is empty. */
-    const lastEmptyAppends = new Map<
-      NodeId,
-      { readonly sent: number; readonly step: number; readonly ticks: number }
-    >();
-    let ticks = 0;
-    for (let step = first; step < afterLast; step++) {
-      if (track.tags.at(step) === TICK) ticks++;
-      for (let sent = track.sentBefore(step); sent < track.sentBefore(step + 1); sent++) {
-        const kind = track.appendKinds.at(sent);
-        if (kind === APPEND_KINDS.none) continue;
-        const peer = track.receivers.at(sent);
-        const earlier = lastEmptyAppends.get(peer);
-        if (earlier !== undefined && isAtOnce(track, earlier.step, step, ticks - earlier.ticks)) yield earlier.sent;
-        if (kind === APPEND_KINDS.empty) lastEmptyAppends.set(peer, { sent, step, ticks });
-        else lastEmptyAppends.delete(peer);
-      }
+  for (const run of track.runs.filter((run) => run.mayOmitAppends)) {
+    const latestByPeer = new Map<NodeId, SentAppend>();
+    for (const append of appendsIn(track, run)) {
+      const previous = latestByPeer.get(append.peer);
+      if (previous?.isEmpty && isAtOnce(track, previous, append)) yield previous.position;
+      latestByPeer.set(append.peer, append);
     }
   }
 }
 
-function isAtOnce({ terms, times }: Track, earlier: number, later: number, ticks: number): boolean {
-  if (terms.at(earlier) !== terms.at(later)) return false;
-  return ticks === 0 || (ticks === 1 && times.at(later) - times.at(earlier) <= MAX_MS_AROUND_TICK);
+interface SentAppend {
+  /** Its position among the messages that the track has sent. */
+  readonly position: number;
+  readonly peer: NodeId;
+  readonly isEmpty: boolean;
+  readonly step: number;
+  /** The number of ticks in the run so far. */
+  readonly ticks: number;
+}
+
+function* appendsIn(track: Track, { afterLast, first }: TrackRun): Iterable<SentAppend> {
+  let ticks = 0;
+  for (let step = first; step < afterLast; step++) {
+    if (track.tags.at(step) === TICK) ticks++;
+    for (let position = track.sentBefore(step); position < track.sentBefore(step + 1); position++) {
+      const kind = track.appendKinds.at(position);
+      if (kind === APPEND_KINDS.none) continue;
+      yield { position, peer: track.receivers.at(position), isEmpty: kind === APPEND_KINDS.empty, step, ticks };
+    }
+  }
+}
+
+function isAtOnce({ terms, times }: Track, earlier: SentAppend, later: SentAppend): boolean {
+  if (terms.at(earlier.step) !== terms.at(later.step)) return false;
+  const ticks = later.ticks - earlier.ticks;
+  return ticks === 0 || (ticks === 1 && times.at(later.step) - times.at(earlier.step) <= MAX_MS_AROUND_TICK);
 }

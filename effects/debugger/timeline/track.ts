@@ -6,15 +6,14 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Persisted } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Effect, Outbox } from "../../../core/outbox.ts";
+import type { Outbox } from "../../../core/outbox.ts";
 import type { MessageKeys } from "../../wire/message_keys.ts";
-import type { Payloads } from "../../wire/payload.ts";
 import type { Place, ReplayedStep } from "../../recording/mod.ts";
 import { recordUpdateIn } from "../../runtime/node/state/record_codec.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
 import { forEachSent } from "../../../core/message_origin.ts";
-import { MARKS, type RunEnd } from "./timeline.ts";
+import type { RunEnd } from "./timeline.ts";
 import { type Block, BlockWriter } from "./block.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import { Repetitions } from "./withheld.ts";
@@ -26,51 +25,11 @@ import {
   type GrowableWords,
   growableWords,
 } from "./growable_array.ts";
+import { marksOf } from "./step_marks.ts";
+import type { TrackRun } from "./track_run.ts";
 
 /** The message key of a step whose input came from the host. */
 export const NO_KEY: number = -1;
-
-/** A run of the node, or a part of one. */
-export interface TrackRun {
-  /** The run's number in the recording. */
-  readonly run: number;
-  /** The number of earlier steps in the run. */
-  readonly before: number;
-  /** Whether files of the recording are missing just before it. */
-  readonly followsMissing?: boolean;
-  /** Whether peers heard the node long after it had closed this run, which is its last recorded one. */
-  isOutlived?: boolean;
-  /** The initial state. */
-  readonly state: Node;
-  /** The effects returned at startup. */
-  readonly outbox: Outbox;
-  /** The start time in Unix milliseconds, if recorded. */
-  began: number | null;
-  /** The cluster's name, if the recorder was given one. */
-  readonly clusterName?: string | undefined;
-  /** The cluster ids in the configuration changes that the run applied. */
-  readonly clusterIds: string[];
-  /** The track position of the step in which the node was elected with an empty log. */
-  founding?: number | undefined;
-  /** Whether each step has its own timestamp (format 1.2 and later). */
-  readonly isExact?: boolean;
-  /** Whether the run's host may have omitted empty appends (`superseded.ts`). */
-  readonly mayOmitAppends?: boolean;
-  readonly payloads: Payloads;
-  /** The file position at which the run starts. */
-  readonly place: Place;
-  /** The track position of the first step. */
-  readonly first: number;
-  /** The track position after the last step. */
-  afterLast: number;
-  /** How far the wall clock was ahead of the cluster median at startup; null if not recorded. */
-  aheadMs?: number | null;
-  end: RunEnd;
-  /** The error that stopped the node, if any. */
-  why?: string | undefined;
-  /** The number of unrecorded steps that follow. */
-  leftOut: number;
-}
 
 export type TrackStep = Omit<ReplayedStep, "run" | "number">;
 
@@ -189,9 +148,7 @@ export class Track {
       this.places.push(place);
     }
     const run = this.runs[this.runs.length - 1];
-    if (after.role === "leader" && before.log.last.index === 0) run.founding = this.length;
-    const clusterId = message.type === "ApplyConfChange" ? recordUpdateIn(message.change.context).lineage?.id : null;
-    if (typeof clusterId === "string") run.clusterIds.push(clusterId);
+    this.#noteClusterIdentity(run, before, message, after);
     this.#writer.add(message);
     const arrived = message.type === "MessageIgnored" ? message.message : message;
     this.receives.push(isSent(arrived) ? this.#keys.of(arrived, this.node) : NO_KEY);
@@ -207,6 +164,13 @@ export class Track {
     this.commits.push(after.commit);
     this.times.push(ms);
     run.afterLast = this.length;
+  }
+
+  /** Collects the evidence by which `clusters.ts` tells clusters apart. */
+  #noteClusterIdentity(run: TrackRun, before: Node, message: Message, after: Node): void {
+    if (after.role === "leader" && before.log.last.index === 0) run.founding = this.length;
+    const clusterId = message.type === "ApplyConfChange" ? recordUpdateIn(message.change.context).lineage?.id : null;
+    if (typeof clusterId === "string") run.clusterIds.push(clusterId);
   }
 
   #addSends(outbox: Outbox, sender: Node, run: TrackRun): void {
@@ -261,12 +225,14 @@ export class Track {
       this.recordFirsts.push(step + shift);
       this.places.push(source.places[i]);
     });
-    for (let step = first; step < afterLast; step++) {
-      this.sendsBefore.push(this.sends.length);
-      for (const column of STEP_COLUMNS) this[column].push(source[column].at(step));
-      for (let sent = source.sentBefore(step); sent < source.sentBefore(step + 1); sent++) {
-        for (const column of SEND_COLUMNS) this[column].push(source[column].at(sent));
-      }
+    for (let step = first; step < afterLast; step++) this.#copyStep(source, step);
+  }
+
+  #copyStep(source: Track, step: number): void {
+    this.sendsBefore.push(this.sends.length);
+    for (const column of STEP_COLUMNS) this[column].push(source[column].at(step));
+    for (let sent = source.sentBefore(step); sent < source.sentBefore(step + 1); sent++) {
+      for (const column of SEND_COLUMNS) this[column].push(source[column].at(sent));
     }
   }
 
@@ -295,39 +261,6 @@ function appendKindOf(message: Message): number {
 /** Whether a message originates from an outbox rather than from the host. */
 function isSent(message: Message): message is PeerMessage | Persisted {
   return "from" in message || message.type === "Persisted";
-}
-
-/** Computes a step's bit set of {@linkcode MARKS}. */
-export function marksOf(before: Node, message: Message, after: Node, outbox: Outbox): number {
-  let marks = 0;
-  if (after.commit > before.commit) marks |= MARKS.commit;
-  if (after.configuration !== before.configuration) marks |= MARKS.configuration;
-  if (message.type === "SnapshotAvailable") marks |= MARKS.snapshot;
-  for (let i = 0; i < outbox.length; i++) marks |= markOf(outbox[i]);
-  return marks;
-}
-
-function markOf(effect: Effect): number {
-  switch (effect.type) {
-    case "RoleChanged":
-      return MARKS.role;
-    case "RestoreSnapshot":
-      return MARKS.snapshot;
-    case "Send":
-      return effect.message.type === "InstallSnapshot" ? MARKS.snapshot : 0;
-    case "Rejected":
-      return MARKS.rejected;
-    case "Refused":
-    case "Fault":
-      return MARKS.fault;
-    case "Persist":
-    case "Apply":
-    case "SnapshotWanted":
-    case "ReadReady":
-    case "ForwardedReadReady":
-    case "Appended":
-      return 0;
-  }
 }
 
 /** The size of a leader's unapplied proposals in KiB. Other nodes do not track it. */

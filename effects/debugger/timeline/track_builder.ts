@@ -8,7 +8,8 @@ import { entriesWithHashes, withHashes } from "../../wire/payload.ts";
 import type { MessageKeys } from "../../wire/message_keys.ts";
 import type { NodeRecording } from "../open/read_recordings.ts";
 import type { RunEnd, TimelineOptions } from "./timeline.ts";
-import { Track, type TrackRun } from "./track.ts";
+import { Track } from "./track.ts";
+import type { TrackRun } from "./track_run.ts";
 import { mayOmitAppends } from "./superseded.ts";
 
 /** The default number of steps between stored states of a node. */

@@ -1,47 +1,20 @@
 // Lists a timeline's notable events: elections, crashes, partitions, overwritten entries, leadership transfers,
 // refusals and membership changes.
 import type { NodeId } from "../../../core/entry.ts";
-import { capital } from "../../base/words.ts";
 import { firstReplaced } from "../../checks/invariants/mod.ts";
-import { describeConfiguration, many, positions } from "../../describe/describe.ts";
-import { describeLinks } from "../../recorder/mod.ts";
+import { describeConfiguration, positions } from "../../describe/describe.ts";
 import { leadersOf, roleChangesOf, type TakeoverRequest, takeoverRequestAt } from "../timeline/index/leaders.ts";
-import { isOver, laterRun } from "../timeline/index/runs.ts";
-import { outlivesRecording } from "../timeline/index/unrecorded.ts";
 import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { type EventKind, type OrderedEvent, singleEvent, type TimelineEvent } from "./timeline_event.ts";
+import { eventsOfDisruptions, eventsOfRuns } from "./outage_events.ts";
 
-/** The category by which events can be filtered. */
-export type EventKind =
-  | "elections"
-  | "stops"
-  | "network"
-  | "entries"
-  | "handovers"
-  | "refusals"
-  | "members"
-  | "snapshots";
-
-/** An entry of the event list. */
-export interface TimelineEvent {
-  readonly kind: EventKind;
-  /** The step in which it happened, or the first of several in a row. */
-  readonly number: number;
-  readonly text: string;
-  /** The number of consecutive repetitions. */
-  readonly times: number;
-}
-
-/** `position` is the sort key. It is a step number, plus one of `OFFSETS` for an event that happens between two steps. */
-interface OrderedEvent extends TimelineEvent {
-  readonly position: number;
-}
-
-const OFFSETS = { stop: 0.25, disruption: 0.5, restart: -0.25 } as const;
 /** All events in order. */
 export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
   const all = [
     ...timeline.disruptions === undefined ? eventsOfRuns(timeline) : eventsOfDisruptions(timeline),
+    ...eventsOfTakeovers(timeline),
+    ...eventsOfRoleChanges(timeline),
     ...eventsOfLeaders(timeline),
     ...eventsOfMarks(timeline),
     ...eventsOfOverwrites(timeline),
@@ -55,19 +28,25 @@ export function eventsOf(timeline: Timeline): readonly TimelineEvent[] {
   return events;
 }
 
-function* eventsOfLeaders(timeline: Timeline): Generator<OrderedEvent> {
+function* eventsOfTakeovers(timeline: Timeline): Generator<OrderedEvent> {
   for (const number of stepsWhere(timeline, { types: ["TimeoutNow"] })) {
     const { message, node } = timeline.step(number);
-    const purpose = takeoverRequestAt(timeline, number)?.purpose;
-    const what = describeTakeover(purpose, node);
+    const what = describeTakeover(takeoverRequestAt(timeline, number)?.purpose, node);
     if ("from" in message) yield singleEvent("handovers", number, `Leader ${message.from} ${what}`);
   }
+}
+
+/** The later phases of a campaign are not listed. */
+function* eventsOfRoleChanges(timeline: Timeline): Generator<OrderedEvent> {
   for (const { from, node, step, to } of roleChangesOf(timeline)) {
     if (from === to || to === "leader") continue;
-    // The later phases of a campaign are not listed.
     if (from === "follower") yield singleEvent("elections", step, `Node ${node} asks for votes`);
     if (from === "leader") yield singleEvent("elections", step, `Node ${node} steps down`);
   }
+}
+
+/** A leader without a recording is listed at the first step in which another node follows it. */
+function* eventsOfLeaders(timeline: Timeline): Generator<OrderedEvent> {
   const { inferred, leaderships } = leadersOf(timeline);
   const elected = leaderships.map(({ from, node, run, term }) => ({ node, term, step: from ?? run.first }));
   const followed = inferred.map(({ followed, node, term }) => ({ node, term, step: followed.first }));
@@ -97,44 +76,6 @@ const MARKED_EVENTS: readonly (readonly [mark: number, kind: EventKind, describe
   [MARKS.snapshot, "snapshots", (node) => `Snapshot on node ${node}`],
 ];
 
-function* eventsOfRuns(timeline: Timeline): Generator<OrderedEvent> {
-  for (const run of timeline.runs) {
-    const { end, first, last, leftOut, node, why } = run;
-    if (first === 0) continue;
-    const next = laterRun(timeline, run);
-    const missing = leftOut === 0 ? "Steps" : many(leftOut, "step");
-    const ending = (text: string): OrderedEvent => singleEvent("stops", last, text, last + OFFSETS.stop);
-    if (end === "gap") yield ending(`${missing} of node ${node} not recorded`);
-    else if (why !== undefined) yield ending(`Node ${node} stops with an error`);
-    else if (end === "closed") yield ending(`Node ${node} is shut down`);
-    else if (next === undefined && outlivesRecording(timeline, run)) yield ending(`The recording of node ${node} ends`);
-    else if (isOver(timeline, run)) {
-      yield ending(`Node ${node} ${next ? "crashes" : "stops abruptly"}`);
-    }
-    // After a gap, the same run continues.
-    if (next !== undefined && next.run !== run.run && next.before === 0) {
-      yield singleEvent("stops", next.first, `Node ${node} restarts`, next.first + OFFSETS.restart);
-    }
-  }
-}
-
-/** Each is listed with the next step, which is the first to show its effect. */
-function* eventsOfDisruptions({ disruptions = [], length, nodes }: Timeline): Generator<OrderedEvent> {
-  for (const disruption of disruptions) {
-    const event = (kind: EventKind, text: string): OrderedEvent =>
-      singleEvent(kind, Math.min(disruption.after + 1, length), text, disruption.after + OFFSETS.disruption);
-    if (disruption.type === "stop") yield event("stops", `Node ${disruption.node} stops`);
-    if (disruption.type === "restart") yield event("stops", `Node ${disruption.node} restarts`);
-    if (disruption.type === "links") yield event("network", capital(describeLinks(disruption.blocked, nodes)));
-    if (disruption.type === "loss" && disruption.reason === "dropped") {
-      yield event(
-        "network",
-        `${disruption.message.type} from ${disruption.message.from} to ${disruption.message.to} is dropped`,
-      );
-    }
-  }
-}
-
 /** A leader overwrites a follower's entries with the first append that changes its log, so later ones need no replay. */
 function* eventsOfOverwrites(timeline: Timeline): Generator<OrderedEvent> {
   const settledTerms = new Map<NodeId, number>();
@@ -161,8 +102,4 @@ function* eventsOfOverwrites(timeline: Timeline): Generator<OrderedEvent> {
 function changesMembers(timeline: Timeline, number: number): boolean {
   const [before, after] = [timeline.before(number), timeline.after(number)].map(({ configuration }) => configuration);
   return describeConfiguration(before) !== describeConfiguration(after);
-}
-
-function singleEvent(kind: EventKind, number: number, text: string, position: number = number): OrderedEvent {
-  return { kind, number, text, times: 1, position };
 }

@@ -1,32 +1,21 @@
 // Presents a fork as a `Timeline`, so that the viewer can draw it: the original steps up to the fork point, then the
-// recomputed steps.
-//
-// A fork lists only steps, so this file pairs their sends with their receipts again. A "send id" such as `12 0` names the
-// first message of step 12.
+// recomputed steps. `forked_deliveries.ts` pairs their sends with their receipts.
 import type { NodeId } from "../../../core/entry.ts";
-import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Outbox } from "../../../core/outbox.ts";
 import type { ForkedStep, ForkedTimeline } from "../edit/fork_timeline.ts";
-import { messageKey } from "../edit/forked_network.ts";
 import {
-  type Delivery,
   MARKS,
   type Timeline,
   type TimelineColumns,
   type TimelineRun,
   type TimelineStep,
 } from "../timeline/timeline.ts";
-import { marksOf } from "../timeline/track.ts";
+import { marksOf } from "../timeline/step_marks.ts";
 import { MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../wire/names.ts";
-import { forEachSent } from "../../../core/message_origin.ts";
 import { restartedStates } from "../timeline/index/disruptions.ts";
 import { type ForkedRuns, forkedRuns } from "./forked_runs.ts";
-import { pushTo } from "../../base/collections/push_to.ts";
-
-/** A forked step that has a message. A restart is merged into the node's next step. */
-type AddedStep = ForkedStep & { readonly message: Message };
+import { type AddedStep, ForkedDeliveries } from "./forked_deliveries.ts";
 
 export class ForkedView implements Timeline {
   readonly nodes: readonly NodeId[];
@@ -34,17 +23,11 @@ export class ForkedView implements Timeline {
   readonly runs: readonly TimelineRun[];
   readonly columns: TimelineColumns;
   readonly disruptions: Timeline["disruptions"];
-  /** By the key of a message, the last step after which the network loses such a message. */
-  readonly #lastLosses: ReadonlyMap<string, number>;
   readonly #base: Timeline;
   readonly #forkPoint: number;
   readonly #steps: readonly AddedStep[];
-  readonly #causes: Int32Array;
   readonly #positions: ForkedRuns["positions"];
-  /** The receiving step of each message, by its send id. */
-  readonly #received = new Map<string, number>();
-  /** Maps a recorded step's number to its number in the fork. */
-  readonly #numbersInFork = new Map<number, number>();
+  readonly #deliveries: ForkedDeliveries;
   readonly #statesAtFork: ReadonlyMap<NodeId, Node>;
 
   /** `forked` is a fork of `base`. */
@@ -60,27 +43,15 @@ export class ForkedView implements Timeline {
     this.length = at + this.#steps.length;
     this.runs = runs;
     this.disruptions = forked.disruptions;
-    const losses = (forked.disruptions ?? []).filter((disruption) => disruption.type === "loss");
-    this.#lastLosses = new Map(losses.map(({ after, message }) => [messageKey(message), after]));
-    for (const [i, { recorded }] of this.#steps.entries()) {
-      if (recorded !== null) this.#numbersInFork.set(recorded, at + i + 1);
-    }
-    this.#causes = this.#findCauses();
+    this.#deliveries = new ForkedDeliveries(base, forked, this.#steps);
     this.columns = this.#buildColumns();
   }
 
   step(number: number): TimelineStep {
     if (number <= this.#forkPoint) return this.#sharedStep(number);
     const { message, node, outbox } = this.#added(number);
-    const cause = this.#causes[number - this.#forkPoint - 1];
-    const deliveries: Delivery[] = [];
-    forEachSent(outbox, (sent) => {
-      if (sent.type === "Persisted") return;
-      const received = this.#received.get(sendIdOf(number, deliveries.length)) ?? null;
-      const fateIfMissing = received === null && this.#isLoss(number, sent) ? "lost" : "unknown";
-      const fate = received === null ? fateIfMissing : "received";
-      deliveries.push({ message: sent, to: sent.to, fate, received, duplicates: [] });
-    });
+    const cause = this.#deliveries.causeOf(number);
+    const deliveries = this.#deliveries.sentIn(number);
     const place = { file: "fork", at: number, unit: "line" as const };
     const at = this.columns.at[number - 1];
     return {
@@ -90,7 +61,7 @@ export class ForkedView implements Timeline {
       at: Number.isNaN(at) ? null : at,
       message,
       outbox,
-      cause: cause === 0 ? null : cause,
+      cause,
       deliveries,
       place,
     };
@@ -134,70 +105,10 @@ export class ForkedView implements Timeline {
   /** A step of the shared history. Its messages may be delivered differently in the fork. */
   #sharedStep(number: number): TimelineStep {
     const step = this.#base.step(number);
-    const deliveries = step.deliveries.map((delivery): Delivery => {
-      if (delivery.received === null || delivery.received <= this.#forkPoint) return delivery;
-      const received = this.#numbersInFork.get(delivery.received) ?? null;
-      return { ...delivery, received, fate: received === null ? "lost" : delivery.fate, duplicates: [] };
-    });
+    const deliveries = step.deliveries.map((delivery) => this.#deliveries.inFork(delivery));
     // These two fields are lazy getters, which a spread would not copy.
     const { message, outbox } = step;
     return { ...step, message, outbox, deliveries };
-  }
-
-  /** Finds the step that sent each new step's message; 0 if no node sent it. */
-  #findCauses(): Int32Array {
-    const causes = new Int32Array(this.#steps.length);
-    const sent = new Map<string, string[]>();
-    this.#steps.forEach((step, i) => {
-      const number = this.#forkPoint + i + 1;
-      if (step.message.type === "Persisted") causes[i] = this.#recordedCause(step) ?? 0;
-      else if (isPeerMessage(step.message)) causes[i] = this.#causeOf(step, step.message, number, sent);
-      let nth = 0;
-      forEachSent(step.outbox, (message) => {
-        if (message.type === "Persisted") return;
-        const key = messageKey(message);
-        pushTo(sent, key, sendIdOf(number, nth++));
-      });
-    });
-    return causes;
-  }
-
-  /** The recorded sender step if it still sends the message, otherwise the first step that sent an equal one. */
-  #causeOf(step: AddedStep, message: PeerMessage, number: number, sent: ReadonlyMap<string, string[]>): number {
-    const recordedCause = this.#recordedCause(step);
-    if (recordedCause !== null && recordedCause <= this.#forkPoint) return recordedCause;
-    const unreceived = sent.get(messageKey(message))?.filter((id) => !this.#received.has(id)) ?? [];
-    const sendId = unreceived.find((id) => senderOf(id) === recordedCause) ?? unreceived[0];
-    if (sendId === undefined) return 0;
-    this.#received.set(sendId, number);
-    return senderOf(sendId);
-  }
-
-  /** The number, in the fork, of a recorded step's cause. */
-  #recordedCause({ recorded }: AddedStep): number | null {
-    const cause = recorded === null ? null : this.#base.columns.cause[recorded - 1];
-    if (cause === null || cause === 0) return null;
-    return cause <= this.#forkPoint ? cause : this.#numbersInFork.get(cause) ?? null;
-  }
-
-  /** Whether the step sends a message that a recorded node never receives. */
-  #losesMessage(number: number, outbox: Outbox): boolean {
-    let nth = 0;
-    let lost = false;
-    forEachSent(outbox, (message) => {
-      if (message.type === "Persisted") return;
-      if (!this.#received.has(sendIdOf(number, nth++)) && this.#isLoss(number, message)) lost = true;
-    });
-    return lost;
-  }
-
-  /** Whether a message that no step receives counts as lost. A fork omits the empty appends that the recording omits. */
-  #isLoss(number: number, message: PeerMessage): boolean {
-    if (!this.nodes.includes(message.to)) return false;
-    if (this.disruptions !== undefined) return (this.#lastLosses.get(messageKey(message)) ?? 0) >= number;
-    const { recorded } = this.#added(number);
-    if (recorded === null || message.type !== "Append" || message.entries.length > 0) return true;
-    return !this.#base.step(recorded).deliveries.some(({ isSuperseded, to }) => isSuperseded && to === message.to);
   }
 
   #buildColumns(): TimelineColumns {
@@ -218,31 +129,17 @@ export class ForkedView implements Timeline {
       const to = at + i;
       result.node[to] = this.nodes.indexOf(node);
       result.message[to] = MESSAGE_TYPES.code(message.type);
-      result.cause[to] = this.#causes[i];
+      result.cause[to] = this.#deliveries.causeOf(to + 1) ?? 0;
       const previousAt = to === 0 ? NaN : result.at[to - 1];
       result.at[to] = recorded === null ? previousAt : columns.at[recorded - 1];
       result.role[to] = ROLE_NAMES.code(after.role);
       result.term[to] = after.term;
       result.commit[to] = after.commit;
-      result.marks[to] = marksOf(before, message, after, outbox) |
-        (this.#losesMessage(to + 1, outbox) ? MARKS.lost : 0);
+      const losesMessage = this.#deliveries.sentIn(to + 1).some(({ fate }) => fate === "lost");
+      result.marks[to] = marksOf(before, message, after, outbox) | (losesMessage ? MARKS.lost : 0);
     });
     return result;
   }
-}
-
-function sendIdOf(step: number, nth: number): string {
-  return `${step} ${nth}`;
-}
-
-/** The step in a send id. */
-function senderOf(sendId: string): number {
-  return Number(sendId.split(" ")[0]);
-}
-
-/** Whether it is a peer message, including a node's acknowledgement to itself. */
-function isPeerMessage(message: Message): message is PeerMessage {
-  return "from" in message;
 }
 
 function hasMessage(step: ForkedStep): step is AddedStep {

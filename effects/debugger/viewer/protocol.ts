@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { TimelineColumns } from "../timeline/timeline.ts";
 import type { FoundRecording } from "../open/read_recordings.ts";
-import type { TimelineEvent } from "./events.ts";
+import type { TimelineEvent } from "./timeline_event.ts";
 import type { StepDetails } from "./step_details.ts";
 import type { Diagnosis, LinkedSafetyReport } from "./diagnosis.ts";
 import type { RoleSpans } from "./role_spans.ts";

@@ -1,16 +1,15 @@
 // Searches a timeline by step properties, written key or time.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
-import type { Message } from "../../../core/message.ts";
 import { listInWords } from "../../base/words.ts";
 import { formatExtent, isDated, timeRangeOf } from "../explain/format_time.ts";
 import { findKeyWrites, similarKeys } from "../explain/key_writes.ts";
 import { matchingRanges, parseTimes } from "../explain/parse_time.ts";
 import { findNodeStep } from "../timeline/index/runs.ts";
-import { stepsDuring, TICKETED_TYPES, typeAt } from "../timeline/index/steps.ts";
-import { MARKS, type Timeline } from "../timeline/timeline.ts";
+import { stepsDuring } from "../timeline/index/steps.ts";
+import type { Timeline } from "../timeline/timeline.ts";
 import { parseQuery, type Query } from "./query.ts";
+import { matchesQuery } from "./match_step.ts";
 
 /** The starting step and direction of a search. */
 export interface SearchStart {
@@ -27,12 +26,13 @@ export function find(timeline: Timeline, text: string, start: SearchStart): Eith
   if (E.isLeft(time)) return time;
   if (time.right === null) return search(timeline, parseQuery(text), start);
   const { at, rest } = time.right;
-  const begin = stepsDuring(timeline, { from: at, to: at }).first - 1;
-  const query = rest === "" ? null : parseQuery(rest);
-  if (query === null || E.isLeft(query) || query.right.key !== null) {
-    return E.right(Math.min(begin + 1, timeline.length));
-  }
-  return search(timeline, query, { ...start, from: Math.max(begin, start.from) });
+  const { first } = stepsDuring(timeline, { from: at, to: at });
+  const query = parseQuery(rest);
+  // The rest of a pasted log line is usually no query, or is mistaken for a key. Then only the time counts.
+  const isStepQuery = rest !== "" && E.isRight(query) && query.right.key === null;
+  if (!isStepQuery) return E.right(Math.min(first, timeline.length));
+  // A search begins after `from`.
+  return search(timeline, query, { ...start, from: Math.max(first - 1, start.from) });
 }
 
 /** Splits `text` into a timestamp and the rest. Returns null without a timestamp. */
@@ -67,7 +67,7 @@ function search(
   if (query.step !== null) return E.right(resolveStep(timeline, query.step, query.node));
   const direction = backwards ? -1 : 1;
   for (let number = from + direction; number >= 1 && number <= timeline.length; number += direction) {
-    if (matches(timeline, query, number)) return E.right(number);
+    if (matchesQuery(timeline, query, number)) return E.right(number);
   }
   return E.right(null);
 }
@@ -101,62 +101,4 @@ function searchKey(timeline: Timeline, key: string, { backwards, from }: SearchS
   }
   const next = backwards ? steps.findLast((step) => step < from) : steps.find((step) => step > from);
   return E.right(next ?? null);
-}
-
-function matches(timeline: Timeline, query: Query, number: number): boolean {
-  const { columns, nodes } = timeline;
-  const at = number - 1;
-  if (query.message !== null && columns.message[at] !== query.message) return false;
-  if (query.node !== null && nodes[columns.node[at]] !== query.node) return false;
-  if (query.marks !== 0 && (marksAt(columns, at) & query.marks) === 0) return false;
-  if (query.term !== null && columns.term[at] !== query.term) return false;
-  if (query.ticket !== null && !involvesTicket(timeline, number, query.ticket)) return false;
-  return query.index === null || touchesIndex(timeline, number, query.index);
-}
-
-/** Whether the step received a request with this ticket, or rejected one. */
-function involvesTicket(timeline: Timeline, number: number, ticket: number): boolean {
-  const { columns } = timeline;
-  const isRequest = TICKETED_TYPES.some((type) => type === typeAt(timeline, number));
-  // Skip other steps, because inspecting one requires a replay.
-  if (!isRequest && (columns.marks[number - 1] & MARKS.rejected) === 0) return false;
-  const { message, outbox } = timeline.step(number);
-  if ("ticket" in message && message.ticket === ticket) return true;
-  return outbox.some((effect) =>
-    effect.type === "Rejected" && O.isSome(effect.ticket) && effect.ticket.value === ticket
-  );
-}
-
-/** Clears the late mark on self-addressed messages, where reordering is harmless. */
-function marksAt({ cause, marks, node }: Timeline["columns"], at: number): number {
-  return cause[at] > 0 && node[cause[at] - 1] === node[at] ? marks[at] & ~MARKS.late : marks[at];
-}
-
-// Inspects only steps that commit or can carry entries, because inspecting one requires a replay.
-function touchesIndex(timeline: Timeline, number: number, index: number): boolean {
-  const { columns } = timeline;
-  const commits = (columns.marks[number - 1] & MARKS.commit) !== 0;
-  if (commits && columns.commit[number - 1] >= index && timeline.before(number).commit < index) return true;
-  const type = typeAt(timeline, number);
-  if (type !== "Append" && type !== "AppendResponse" && type !== "InstallSnapshot" && type !== "Propose") return false;
-  const { message, outbox } = timeline.step(number);
-  if (outbox.some((effect) => effect.type === "Appended" && isWithin(index, effect.first, effect.count))) return true;
-  return messageTouchesIndex(message, index);
-}
-
-function messageTouchesIndex(message: Message, index: number): boolean {
-  switch (message.type) {
-    case "Append":
-      return isWithin(index, message.prev.index + 1, message.entries.length);
-    case "AppendResponse":
-      return message.index === index;
-    case "InstallSnapshot":
-      return message.snapshot.index === index;
-    default:
-      return false;
-  }
-}
-
-function isWithin(index: number, first: number, count: number): boolean {
-  return index >= first && index < first + count;
 }

@@ -2,7 +2,7 @@ import { assertEquals, assertThrows } from "@std/assert";
 import { stub } from "@std/testing/mock";
 import { ReadStream } from "node:fs";
 import { gzipSync } from "node:zlib";
-import { readLogLines } from "../../../effects/debugger/open/log_files.ts";
+import { readLogLines } from "../../../effects/debugger/open/log_lines.ts";
 import { readLines } from "../../../effects/base/input/reader.ts";
 import { TextLines } from "../../../effects/base/input/text_lines.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";

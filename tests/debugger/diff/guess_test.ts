@@ -2,7 +2,8 @@ import { assert, assertArrayIncludes, assertEquals, assertExists, assertGreater 
 import * as O from "fp-ts/lib/Option.js";
 import { reducersDiffer } from "../../../effects/debugger/edit/first_difference.ts";
 import { placedRecordsOf } from "../../recording/records.ts";
-import { describeWrongStep, DetailedReplay, withGuess } from "../../../effects/debugger/edit/wrong_step.ts";
+import { describeWrongStep, withGuess } from "../../../effects/debugger/edit/wrong_step.ts";
+import { DetailedReplay } from "../../../effects/debugger/edit/detailed_replay.ts";
 import { canonical } from "../../core/properties/canonical.ts";
 import { observable } from "../../wire/round_trip.ts";
 import { chaos } from "../stories/chaos.ts";

@@ -1,6 +1,7 @@
 /** Parsing node logs and matching their lines to incidents. */
 import { assertEquals } from "@std/assert";
-import { formatNote, LogNotes } from "../../../effects/debugger/explain/log_notes.ts";
+import { LogNotes } from "../../../effects/debugger/explain/log_notes.ts";
+import { formatNote } from "../../../effects/debugger/explain/log_note.ts";
 import { parseLogLine } from "../../../effects/debugger/explain/log_line.ts";
 import { jsonLogger, textLogger } from "../../../effects/base/logging/mod.ts";
 

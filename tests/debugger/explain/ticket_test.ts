@@ -3,7 +3,7 @@ import { assertEquals, assertGreater, assertStringIncludes } from "@std/assert";
 import { explainCommand } from "../../../effects/cli/replay/replay_commands.ts";
 import { explainStep, linesOfSentences } from "../../../effects/debugger/public.ts";
 import { CapturedOutput } from "../../cli/captured_output.ts";
-import { explainTicket, stepsWithTicket } from "../../../effects/debugger/explain/step.ts";
+import { explainTicket, stepsWithTicket } from "../../../effects/debugger/explain/ticket.ts";
 import { chaos, timelineOf } from "../stories/chaos.ts";
 import { inFolder } from "../../cli/replay/command_line.ts";
 import { LEADER_PARTITIONED, timelineIn } from "../stories/stories.ts";

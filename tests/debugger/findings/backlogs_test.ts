@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
-import { backlogs } from "../../../effects/debugger/findings/progress_facts.ts";
+import { backlogs } from "../../../effects/debugger/findings/backlog_facts.ts";
 import type { RecordedCluster } from "../../../effects/debugger/findings/recorded_cluster.ts";
 import { ROLE_NAMES } from "../../../effects/wire/names.ts";
 

@@ -9,7 +9,8 @@ import {
 import { step } from "../../../core/mod.ts";
 import { testOf } from "../../../effects/debugger/edit/test_file.ts";
 import { runOf } from "../../../effects/recording/run.ts";
-import { play, runsOfScript, type Script, scriptOf, scriptOfTimeline } from "../../../effects/debugger/edit/script.ts";
+import { type Script, scriptOf, scriptOfTimeline } from "../../../effects/debugger/edit/script.ts";
+import { play, runsOfScript } from "../../../effects/debugger/edit/play_script.ts";
 import { shrink } from "../../../effects/debugger/edit/shrink.ts";
 import { objectionTo, type Property } from "../../../effects/debugger/edit/property.ts";
 import { placedRecordsOf, replayRecords } from "../../recording/records.ts";

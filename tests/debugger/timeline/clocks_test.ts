@@ -1,7 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { bootstrap, DEFAULT_OPTIONS } from "../../../core/mod.ts";
-import { clockOffsets, type ClockRun, type SendReceivePair } from "../../../effects/debugger/timeline/clocks.ts";
-import type { TrackRun } from "../../../effects/debugger/timeline/track.ts";
+import { clockOffsets, type SendReceivePair } from "../../../effects/debugger/timeline/clocks.ts";
+import type { ClockRun } from "../../../effects/debugger/timeline/clock_aligner.ts";
+import type { TrackRun } from "../../../effects/debugger/timeline/track_run.ts";
 import { right } from "../../support/either.ts";
 
 const STATE = right(bootstrap({ id: 1, options: DEFAULT_OPTIONS }, [1]));

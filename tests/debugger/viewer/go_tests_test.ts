@@ -1,7 +1,8 @@
 /** The viewer shows the Go tests of a log one at a time. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { translateLogs } from "../../../effects/debugger/open/translate_log.ts";
-import { buildLoggedTimeline, storiesByTest } from "../../../effects/debugger/timeline/logged_timeline.ts";
+import { buildLoggedTimeline } from "../../../effects/debugger/timeline/logged_timeline.ts";
+import { storiesByTest } from "../../../effects/debugger/timeline/test_stories.ts";
 import { inBrowser, serving } from "./browser.ts";
 import { inFolder } from "../../support/directory.ts";
 import { RELEASE } from "../../support/tiers.ts";

@@ -7,7 +7,7 @@ import { ForeignReader } from "../../../effects/logs/foreign/formats/foreign_rea
 import { checkLog, Message } from "../../../effects/logs/public.ts";
 import { translateLogs } from "../../../effects/debugger/open/translate_log.ts";
 import { buildTimeline } from "../../../effects/debugger/public.ts";
-import { stepAtLine } from "../../../effects/debugger/timeline/logged_timeline.ts";
+import { stepAtLine } from "../../../effects/debugger/timeline/step_at_line.ts";
 import type { LogEvent } from "../../../effects/logs/events/log_event.ts";
 import { LineRestorer } from "../../../effects/logs/lines/restore_lines.ts";
 import { right } from "../../support/either.ts";

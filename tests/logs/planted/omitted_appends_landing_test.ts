@@ -1,6 +1,7 @@
 /** A host may omit an empty append that another one follows at once. No report takes that for a loss. */
 import { assertEquals, assertGreater } from "@std/assert";
-import { runsOfScript, scriptOfTimeline } from "../../../effects/debugger/edit/script.ts";
+import { scriptOfTimeline } from "../../../effects/debugger/edit/script.ts";
+import { runsOfScript } from "../../../effects/debugger/edit/play_script.ts";
 import { findingsOf } from "../../../effects/debugger/findings/findings_of.ts";
 import { type Delivery, MARKS, type Timeline } from "../../../effects/debugger/timeline/timeline.ts";
 import { right } from "../../support/either.ts";

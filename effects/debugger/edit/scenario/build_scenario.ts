@@ -3,11 +3,9 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import type { PeerMessage, Persisted, SnapshotAvailable } from "../../../../core/message.ts";
 import { differencesOf } from "../../../describe/difference.ts";
-import { isSelfAddressed } from "../../../../core/message_origin.ts";
-import { pushTo } from "../../../base/collections/push_to.ts";
-import { dataDigestOf, hasSameMembers, RecentSteps } from "../../../logs/mod.ts";
-import { MessageKeys } from "../../../wire/message_keys.ts";
-import type { ForkedNode, SentMessage, TakenStep, Write } from "../forked_node.ts";
+import { hasSameMembers, RecentSteps } from "../../../logs/mod.ts";
+import type { ForkedNode, TakenStep } from "../forked_node.ts";
+import type { Write } from "../forked_disk.ts";
 import { markOf } from "../mark.ts";
 import { RecordedHosts } from "../recorded_hosts.ts";
 import type { AppliedEvent, RunEvent, StateEvent, StepEvent } from "../run_events.ts";
@@ -23,17 +21,13 @@ import {
   type Scenario,
   type SnapshotReport,
 } from "./scenario.ts";
+import { RecordedSends } from "./recorded_sends.ts";
 
 /** Converts a run to a scenario. `events` is read up to three times. */
 export function scenarioOf(events: () => Iterable<RunEvent>): Scenario {
   const builder = new ScenarioBuilder(events);
   for (const event of events()) builder.take(event);
   return { starts: [...builder.starts.values()], actions: builder.finish() };
-}
-
-interface RecordedSend extends SentMessage {
-  readonly key: string;
-  readonly action: number;
 }
 
 class ScenarioBuilder {
@@ -44,13 +38,8 @@ class ScenarioBuilder {
   readonly #hosts: RecordedHosts;
   /** The nodes that take steps. A header also gives a state to nodes whose log is missing. */
   readonly #logged = new Set<NodeId>();
-  readonly #keys = new MessageKeys();
   readonly #recent = new RecentSteps<TakenStep & { readonly action: number }>();
-  /** By the hash of their content, the sends that a later delivery may belong to, oldest first. */
-  readonly #sends = new Map<number, RecordedSend[]>();
-  readonly #latestSends = new Map<string, RecordedSend>();
-  /** By link, the latest action whose message to its own node has arrived. */
-  readonly #reported = new Map<string, number>();
+  readonly #sends = new RecordedSends();
   /** The key of each entry, by its index and term. */
   readonly #entries = new Map<string, string>();
 
@@ -85,6 +74,7 @@ class ScenarioBuilder {
     const earlier = type === "jump" && !isRepeated ? this.#recent.find(state) : null;
     if (earlier === null) return this.#add(state.id, event, { type: "state", state, origin, isRepeated });
     const { side, step: { action } } = earlier;
+    // The host has gone back to an earlier state. The state before an action is the one after the previous action.
     this.#add(state.id, event, { type: "rewind", to: side === "before" ? action - 1 : action });
   }
 
@@ -103,12 +93,7 @@ class ScenarioBuilder {
     this.#recent.add({ ...event, action: outputs.action });
     for (const { index, term } of newEntriesOf(event)) this.#entries.set(`${index} ${term}`, outputs.next("entry"));
     for (const { message, waitsFor } of this.#hosts.followStep(event)) {
-      const link = linkOf(id, message);
-      const send = { message, waitsFor, key: outputs.next(link), action: outputs.action };
-      this.#latestSends.set(link, send);
-      // Of equal messages that leave at once, such as heartbeats, the latest is the one that arrives.
-      if (waitsFor === null) this.#sends.set(this.#keys.hashOf(message, id), [send]);
-      else pushTo(this.#sends, this.#keys.hashOf(message, id), send);
+      this.#sends.add(id, { message, waitsFor, key: outputs.next(linkOf(id, message)), action: outputs.action });
     }
   }
 
@@ -143,26 +128,13 @@ class ScenarioBuilder {
   #deliveryOf(message: PeerMessage | Persisted, { after: { id }, outbox }: StepEvent): ActionDetails {
     const from = "from" in message ? message.from : id;
     if (!this.#logged.has(from)) return { type: "input", message };
-    const link = linkOf(from, message);
-    const equalSend = this.#takeSend(this.#keys.hashOf(message, from));
-    const send = equalSend ?? this.#latestSends.get(link);
-    if (send === undefined) return { type: "forgery", message };
+    const match = this.#sends.receive(from, message);
+    if (match === null) return { type: "forgery", message };
+    const { isAltered, isOvertaken, send } = match;
     if (send.waitsFor?.isLost === false) this.#awaited.set(this.#actions.length, send.waitsFor);
-    const isOvertaken = isSelfAddressed(message) && send.action < (this.#reported.get(link) ?? 0);
-    if (isSelfAddressed(message) && !isOvertaken) this.#reported.set(link, send.action);
-    const isUnaltered = equalSend !== undefined && hasSameData(send.message, message);
-    const original = isUnaltered ? null : send.message;
+    const original = isAltered ? send.message : null;
     const isConsidered = (message.type === "RequestVote" || message.type === "RequestPreVote") && outbox.length > 0;
     return { type: "delivery", cause: send.key, message, original, isConsidered, isOvertaken };
-  }
-
-  /** The oldest send that has not arrived and that no crash has cancelled. A duplicate belongs to the last one. */
-  #takeSend(hash: number): RecordedSend | undefined {
-    const sends = this.#sends.get(hash) ?? [];
-    const isStale = ({ message, waitsFor }: RecordedSend): boolean =>
-      waitsFor !== null && (waitsFor.isLost || (isSelfAddressed(message) && waitsFor.process.hasCrashed));
-    while (sends.length > 1 && isStale(sends[0])) sends.shift();
-    return sends.length > 1 ? sends.shift() : sends.at(0);
   }
 }
 
@@ -177,10 +149,4 @@ function snapshotReportOf(host: ForkedNode, message: SnapshotAvailable): Snapsho
     termOffset: termOffset !== 0 && term === node.term ? null : termOffset,
     configuration: hasSameMembers(configuration, host.configurationAt(index)) ? null : configuration,
   };
-}
-
-/** The hash of a message leaves out the data of entries and snapshots. */
-function hasSameData(sent: PeerMessage | Persisted, received: PeerMessage | Persisted): boolean {
-  if (sent.type === "Append" && received.type === "Append") return dataDigestOf(sent) === dataDigestOf(received);
-  return sent.type !== "InstallSnapshot" || differencesOf(sent, received).length === 0;
 }

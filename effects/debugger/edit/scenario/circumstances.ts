@@ -13,12 +13,12 @@ import type { Target } from "../target.ts";
 /** The inputs with which a host reports on its state machine. */
 const REPORTS: readonly string[] = ["Applied", "ApplyConfChange", "SnapshotAvailable", "Compact"];
 
-/** The latest `Apply` effect of a node. */
-interface LatestApply {
-  /** The last index passed to the state machine. */
-  index: number;
-  /** Whether the node has received only `REPORTS` since then. */
-  isFresh: boolean;
+/** A range of event lines that shows a mistake. */
+interface Evidence {
+  /** The lines that the report quotes. */
+  readonly quoted: readonly number[];
+  /** The line at which the mistake became visible. */
+  readonly lastLine: number;
 }
 
 type StorageEvent = "received snapshot" | "own snapshot" | "own snapshot with a tail" | "overwrite";
@@ -31,63 +31,78 @@ export function circumstancesOf(
 ): ReadonlySet<string> {
   if (hint !== null) {
     const { evidence, finding } = hint;
-    const lines = evidence.map(({ line }) => line).concat(finding.lastWrite ?? []);
-    return new Set(
-      circumstancesOfNode(finding.mistake.node, events(), lines.map(toEventLine), toEventLine(lineOf(finding))),
-    );
+    const quoted = evidence.map(({ line }) => line).concat(finding.lastWrite ?? []).map(toEventLine);
+    const lastLine = toEventLine(lineOf(finding));
+    return new Set(circumstancesOfNode(finding.mistake.node, events(), { quoted, lastLine }));
   }
   if (violation?.facts.kind !== "applied-differ") return new Set();
   const { facts: { node, other }, line } = violation;
-  return new Set([node, other].flatMap((node) => circumstancesOfNode(node, events(), [], toEventLine(line))));
+  const evidence = { quoted: [], lastLine: toEventLine(line) };
+  return new Set([node, other].flatMap((node) => circumstancesOfNode(node, events(), evidence)));
 }
 
-/** The labels for what `node` has been through up to `lastLine`. The `quoted` lines show the mistake. */
+/** The labels for what `node` has been through until the mistake became visible. */
 function circumstancesOfNode(
   node: NodeId,
   events: Iterable<RunEvent>,
-  quoted: readonly number[],
-  lastLine: number,
+  { lastLine, quoted }: Evidence,
 ): readonly string[] {
   const firstLine = Math.min(lastLine, ...quoted);
   const labels: string[] = [];
-  // Of these three kinds of label, only the latest of each counts.
-  const latest = { start: "first start", snapshot: "no snapshot", role: "follower" };
-  const apply: LatestApply = { index: 0, isFresh: false };
-  let previousInput: string | null = null;
-
+  const history = new NodeHistory();
   for (const event of events) {
-    if (nodeOf(event) !== node || event.line > lastLine || event.type === "applied") continue;
+    if (nodeOf(event) !== node || event.line > lastLine) continue;
     const isLast = event.line === lastLine;
-    if (event.type !== "step") {
-      if (event.type === "restart" && !isLast) latest.start = event.state.applied > 0 ? "restored" : "restart";
-      if (event.type !== "jump") apply.index = event.state.commit;
-      continue;
+    if (event.type === "step") {
+      const stored = storageEventOf(event);
+      if (stored !== null && event.line >= firstLine && !isLast) labels.push(`${stored} meanwhile`);
+      if (quoted.includes(event.line)) labels.push(...event.outbox.flatMap(labelsOfEffect));
+      if (isLast) labels.push(...labelsOfLastStep(event, history));
     }
-
-    const { before, line, message, outbox } = event;
-    const stored = storageEventOf(event);
-    if (stored !== null) {
-      if (line >= firstLine && !isLast) labels.push(`${stored} meanwhile`);
-      if (stored !== "overwrite") latest.snapshot = "snapshot";
-      if (stored === "received snapshot" && !isLast) latest.start = "restored";
-    }
-    latest.role = before.role === "leader" ? "leader" : "follower";
-
-    if (quoted.includes(line)) labels.push(...outbox.flatMap(labelsOfEffect));
-    if (isLast) {
-      labels.push(...labelsOfReport(event, apply));
-      if (message.type === "ApplyConfChange" && previousInput === message.type) labels.push("a repeated change");
-    }
-    previousInput = message.type;
-    trackApply(apply, event);
+    if (!isLast) history.observeStart(event);
+    history.observe(event);
   }
-  return [...labels, latest.start, latest.snapshot, latest.role].map((label) => `${node} ${label}`);
+  return [...labels, history.start, history.snapshot, history.role].map((label) => `${node} ${label}`);
 }
 
-function trackApply(latest: LatestApply, { message, outbox }: StepEvent): void {
-  const apply = outbox.find((effect) => effect.type === "Apply");
-  latest.index = apply?.entries.at(-1)?.index ?? latest.index;
-  if (!REPORTS.includes(message.type)) latest.isFresh = apply !== undefined;
+/** A summary of a node's events so far. Its first three fields are labels. */
+class NodeHistory {
+  /** Where the state machine last got its state from. It is "restored" if that was a snapshot. */
+  start: "first start" | "restart" | "restored" = "first start";
+  snapshot: "no snapshot" | "snapshot" = "no snapshot";
+  role: "follower" | "leader" = "follower";
+  previousInput: string | null = null;
+  /** The last index passed to the state machine. */
+  lastApplyIndex = 0;
+  /** Whether the node has received only `REPORTS` since its last `Apply` effect. */
+  isJustAfterApply = false;
+
+  observeStart(event: RunEvent): void {
+    if (event.type === "restart") this.start = event.state.applied > 0 ? "restored" : "restart";
+    if (event.type === "step" && storageEventOf(event) === "received snapshot") this.start = "restored";
+  }
+
+  observe(event: RunEvent): void {
+    if (event.type === "applied" || event.type === "jump") return;
+    if (event.type === "step") this.#observeStep(event);
+    else this.lastApplyIndex = event.state.commit;
+  }
+
+  #observeStep(event: StepEvent): void {
+    const { before, message, outbox } = event;
+    const stored = storageEventOf(event);
+    if (stored !== null && stored !== "overwrite") this.snapshot = "snapshot";
+    this.role = before.role === "leader" ? "leader" : "follower";
+    this.previousInput = message.type;
+    const apply = outbox.find((effect) => effect.type === "Apply");
+    this.lastApplyIndex = apply?.entries.at(-1)?.index ?? this.lastApplyIndex;
+    if (!REPORTS.includes(message.type)) this.isJustAfterApply = apply !== undefined;
+  }
+}
+
+function labelsOfLastStep(event: StepEvent, history: NodeHistory): readonly string[] {
+  const isRepeatedChange = event.message.type === "ApplyConfChange" && history.previousInput === "ApplyConfChange";
+  return isRepeatedChange ? ["a repeated change"] : labelsOfReport(event, history);
 }
 
 function storageEventOf({ after, before, message }: StepEvent): StorageEvent | null {
@@ -100,7 +115,10 @@ function storageEventOf({ after, before, message }: StepEvent): StorageEvent | n
 }
 
 /** A host computes a wrong report from some of the node's indexes. These labels keep the order among those indexes. */
-function labelsOfReport({ before, message }: StepEvent, { index: handed, isFresh }: LatestApply): readonly string[] {
+function labelsOfReport(
+  { before, message }: StepEvent,
+  { isJustAfterApply, lastApplyIndex }: NodeHistory,
+): readonly string[] {
   const { applied, commit, log, snapshot, term } = before;
   if (message.type !== "Applied" && message.type !== "Compact" && message.type !== "SnapshotAvailable") return [];
   const differences = {
@@ -108,13 +126,13 @@ function labelsOfReport({ before, message }: StepEvent, { index: handed, isFresh
     first: message.index - log.snapshot.index,
     applied: message.index - applied,
     commit: message.index - commit,
-    handed: message.index - handed,
-    unapplied: handed - applied,
-    unsaved: handed - (O.isSome(snapshot) ? snapshot.value.index : 0),
+    passed: message.index - lastApplyIndex,
+    unapplied: lastApplyIndex - applied,
+    unsaved: lastApplyIndex - (O.isSome(snapshot) ? snapshot.value.index : 0),
     term: "term" in message ? message.term - term : 0,
   };
   const signs = Object.entries(differences).map(([name, difference]) => `${name} ${Math.sign(difference)}`);
-  return isFresh ? [...signs, "an Apply just before"] : signs;
+  return isJustAfterApply ? [...signs, "an Apply just before"] : signs;
 }
 
 function labelsOfEffect(effect: Effect): readonly string[] {

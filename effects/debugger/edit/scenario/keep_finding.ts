@@ -15,7 +15,8 @@ import { type LogStyle, writeLog } from "../write_log.ts";
 import { circumstancesOf } from "./circumstances.ts";
 import { wasSent } from "./scenario.ts";
 import { scenarioOf } from "./build_scenario.ts";
-import { beginSearch, type Judge, shrinkScenario, type Verdict } from "./shrink_scenario.ts";
+import { shrinkScenario } from "./shrink_scenario.ts";
+import { beginSearch, type Judge, type Verdict } from "./try_scenario.ts";
 
 /**
  * Returns the lines of a small log with the target's findings. Null if the log cannot be played as a scenario, because it

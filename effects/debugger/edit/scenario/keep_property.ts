@@ -7,7 +7,8 @@ import type { RunEvent } from "../run_events.ts";
 import { type Script, scriptOfEvents } from "../script.ts";
 import { type AnyProperty, PropertyRunner } from "../property.ts";
 import { scenarioOf } from "./build_scenario.ts";
-import { type Judge, shrinkScenario, tryScenario, type Verdict } from "./shrink_scenario.ts";
+import { shrinkScenario } from "./shrink_scenario.ts";
+import { type Judge, tryScenario, type Verdict } from "./try_scenario.ts";
 
 /** Returns null if the run does not violate the property when it is played as a scenario. */
 export function shortenRun(

@@ -2,16 +2,10 @@
 // in which every message was sent, and every report of a host was requested, unless the recorded host did otherwise.
 import * as O from "fp-ts/lib/Option.js";
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import { isPromised } from "../../../../core/lease.ts";
-import type { Message, PeerMessage, Persisted, Tick } from "../../../../core/message.ts";
+import type { Message, Tick } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import { whyNoVote } from "../../../../core/vote.ts";
-import { isObject } from "../../../json/struct.ts";
-import { isInstance } from "../../../base/realm.ts";
-import { differencesOf } from "../../../describe/difference.ts";
-import { isSelfAddressed } from "../../../../core/message_origin.ts";
 import type { Reducer } from "../../../recording/mod.ts";
-import { ForkedNode, type SentMessage, type TakenStep } from "../forked_node.ts";
+import { ForkedNode, type TakenStep } from "../forked_node.ts";
 import { indexAt } from "../mark.ts";
 import { repeatState } from "../recorded_hosts.ts";
 import { PATIENT_TICK } from "../../../logs/mod.ts";
@@ -28,6 +22,9 @@ import {
   type Scenario,
   type SnapshotReport,
 } from "./scenario.ts";
+import { type Envelope, ScenarioNetwork } from "./scenario_network.ts";
+import { withAlteration } from "./alter_message.ts";
+import { ignoresVoteRequest, ticksUntil } from "./pass_time.ts";
 
 /** An action that has happened. */
 export interface PlayedAction {
@@ -39,24 +36,12 @@ export interface PlayedAction {
   readonly sender: number | null;
 }
 
-/** The longest that a node waits before it campaigns, in election timeouts. */
-const MAX_TIMEOUTS = 7;
-
 export function* playScenario({ actions, starts }: Scenario, reducer: Reducer): Generator<PlayedAction> {
   const player = new ScenarioPlayer({ actions, starts }, reducer);
   for (const action of actions) {
     const played = player.perform(action);
     if (played.events.length > 0) yield played;
   }
-}
-
-/** A message that the played run has sent. */
-interface Envelope extends SentMessage {
-  /** Identifies the message in every edit of the scenario (see `Outputs`). */
-  readonly key: string;
-  readonly from: NodeId;
-  /** The id of the action that sent it. */
-  readonly action: number;
 }
 
 /** An action id that is lower than every real one. */
@@ -68,12 +53,7 @@ class ScenarioPlayer {
   readonly #reducer: Reducer;
   readonly #starts: Scenario["starts"];
   readonly #hosts = new Map<NodeId, ForkedNode>();
-  /** By key, the messages that a delivery of the scenario refers to. Null until they are sent. */
-  readonly #awaitedMessages = new Map<string, Envelope | null>();
-  /** By link, the latest message that no delivery refers to. A delivery whose own message is no longer sent takes it. */
-  readonly #unclaimed = new Map<string, Envelope>();
-  /** By link, the latest action whose message to its own node has arrived. */
-  readonly #reported = new Map<string, number>();
+  readonly #network: ScenarioNetwork;
   /** The entries that leaders have created, by their key in `Outputs`. */
   readonly #entries = new Map<string, EntryId>();
   /** The states of each node that some action rewinds, with the actions that have led to them. */
@@ -85,8 +65,8 @@ class ScenarioPlayer {
   constructor({ actions, starts }: Scenario, reducer: Reducer) {
     this.#reducer = reducer;
     this.#starts = starts;
+    this.#network = new ScenarioNetwork(actions);
     for (const action of actions) {
-      if (action.type === "delivery") this.#awaitedMessages.set(action.cause, null);
       if (action.type === "rewind") this.#states.set(action.node, []);
     }
   }
@@ -190,48 +170,21 @@ class ScenarioPlayer {
     this.#events.push(step);
     for (const entry of newEntriesOf(step)) this.#entries.set(this.#outputs.next("entry"), entry);
     for (const { message, waitsFor } of sent) {
-      const link = linkOf(host.id, message);
-      const envelope = { message, waitsFor, key: this.#outputs.next(link), from: host.id, action: id };
-      if (this.#awaitedMessages.has(envelope.key)) this.#awaitedMessages.set(envelope.key, envelope);
-      else this.#unclaimed.set(link, envelope);
+      const key = this.#outputs.next(linkOf(host.id, message));
+      this.#network.send({ message, waitsFor, key, from: host.id, action: id });
     }
   }
 
-  /** Ticks until `isDone`. It rehearses the ticks first, and does nothing if `isDone` would never hold. */
+  /** Ticks until `isDone`. Does nothing if `isDone` would never hold. */
   #tickUntil(host: ForkedNode, action: Action, tick: Tick, isDone: (step: TakenStep) => boolean): void {
-    const { electionTick, promiseMs = 0 } = host.node.options;
-    const messages: Message[] = [];
-    for (let before = host.node; messages.length <= MAX_TIMEOUTS * electionTick;) {
-      // A promise to a leaseholder expires only with elapsed time, and not with ticks.
-      const isBound = isPromised(before) && before.role !== "leader" && messages.length > 0;
-      const message: Message = isBound ? { type: "TimeElapsed", ms: promiseMs, suspendedMs: 0 } : tick;
-      const [after, outbox] = this.#reducer(before, message);
-      messages.push(message);
-      if (isDone({ before, message, after, outbox })) {
-        for (const rehearsed of messages) this.#step(host, action, rehearsed);
-        return;
-      }
-      before = after;
-    }
+    for (const message of ticksUntil(host.node, this.#reducer, tick, isDone)) this.#step(host, action, message);
   }
 
   /** Delivers the action's message or a substitute, and returns what it has delivered. Null if neither is in flight. */
   #deliver(host: ForkedNode, action: Action & Delivery): Envelope | null {
-    const { cause, isOvertaken, message: recorded, original } = action;
-    const link = linkOf("from" in recorded ? recorded.from : host.id, recorded);
-    const isInFlight = (sent: Envelope | null | undefined): sent is Envelope => {
-      if (sent === null || sent === undefined || sent.waitsFor?.isLost) return false;
-      if (!isSelfAddressed(recorded)) return true;
-      // A node's messages to itself die with its process, and arrive in order unless they were reordered in the recording.
-      if (sent.waitsFor?.process.hasCrashed) return false;
-      return isOvertaken || sent.action >= (this.#reported.get(link) ?? 0);
-    };
-    const substitute = this.#unclaimed.get(link);
-    const envelope = [this.#awaitedMessages.get(cause), substitute].find(isInFlight);
-    if (envelope === undefined) return null;
-
-    if (substitute !== undefined && substitute.action <= envelope.action) this.#unclaimed.delete(link);
-    if (isSelfAddressed(recorded) && !isOvertaken) this.#reported.set(link, envelope.action);
+    const { message: recorded, original } = action;
+    const envelope = this.#network.receive(host.id, action);
+    if (envelope === null) return null;
     if (envelope.waitsFor !== null && !action.isEarly) this.#hosts.get(envelope.from)?.completeWrite(envelope.waitsFor);
 
     const message = original === null ? envelope.message : withAlteration(envelope.message, original, recorded);
@@ -246,11 +199,14 @@ class ScenarioPlayer {
     const index = indexAt(action.index, indexesOf(host));
     const isCorrectReport = action.index.from === "handed" && action.index.offset <= 0;
     if (isCorrectReport && (index <= host.node.applied || O.isSome(host.node.pendingSnapshot))) return;
-    for (let change = host.nextChange; !action.skipsChanges && change !== null; change = host.nextChange) {
-      if (host.nextChangeIndex > index) break;
+    if (!action.skipsChanges) this.#applyChangesUpTo(host, action, index);
+    this.#step(host, action, { type: "Applied", index });
+  }
+
+  #applyChangesUpTo(host: ForkedNode, action: Action, index: number): void {
+    for (let change = host.nextChange; change !== null && host.nextChangeIndex <= index; change = host.nextChange) {
       this.#step(host, action, { type: "ApplyConfChange", change });
     }
-    this.#step(host, action, { type: "Applied", index });
   }
 
   #reportSnapshot(host: ForkedNode, action: Action & SnapshotReport): void {
@@ -261,35 +217,4 @@ class ScenarioPlayer {
     const term = termOffset === null ? host.node.term : Math.max(0, log.termAt(index) + termOffset);
     this.#step(host, action, { ...message, index, term, configuration: configuration ?? host.configurationAt(index) });
   }
-}
-
-/** Whether the node would ignore a vote request, because it has heard from a leader too recently. */
-function ignoresVoteRequest(node: Node, message: Message): boolean {
-  if (message.type !== "RequestVote" && message.type !== "RequestPreVote") return false;
-  const why = O.toUndefined(whyNoVote(node, message))?.type;
-  return why === "LeaderActive" || why === "Promised";
-}
-
-/** Alters `message` as the host has altered `original`: a number by the same amount, and anything else to the same value. */
-function withAlteration(
-  message: PeerMessage | Persisted,
-  original: PeerMessage | Persisted,
-  altered: PeerMessage | Persisted,
-): PeerMessage | Persisted {
-  return Object.assign({}, message, alter(message, original, altered));
-}
-
-function alter(value: unknown, original: unknown, altered: unknown): unknown {
-  if (differencesOf(original, altered).length === 0) return value;
-  if (typeof value === "number" && typeof original === "number" && typeof altered === "number") {
-    return Math.max(0, value + altered - original);
-  }
-  if (Array.isArray(value) && Array.isArray(original) && Array.isArray(altered)) {
-    return original.length === altered.length ? value.map((item, i) => alter(item, original[i], altered[i])) : altered;
-  }
-  if (!isObject(value) || !isObject(original) || !isObject(altered) || isInstance(altered, Uint8Array)) return altered;
-  if (value._tag !== altered._tag || original._tag !== altered._tag) return altered;
-  return Object.fromEntries(
-    Object.keys(altered).map((name) => [name, alter(value[name], original[name], altered[name])]),
-  );
 }

@@ -1,15 +1,20 @@
 // The edits that `shrink_scenario.ts` tries on a scenario's actions. Each is only a guess at what a failure does not need,
 // and the search checks it by playing the result. `proof` holds the ids of the actions that show the failure.
+import * as O from "fp-ts/lib/Option.js";
 import { isConfChange } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
-import { groupBy } from "../../../base/group_by.ts";
 import type { RunEvent } from "../run_events.ts";
 import type { PlayedAction } from "./play_scenario.ts";
 import type { Action } from "./scenario.ts";
+import { isCampaign } from "./action_groups.ts";
 
 /** The numbers of commands to keep before each notable action. */
 export const KEPT_COMMANDS = [0, 1, 2, 4, 16];
-/** Yields guesses that keep only the latest commands before each action of the proof, and then before other notable ones. */
+
+/**
+ * Yields guesses with few commands. Each keeps only the latest commands before an anchor. The anchors are at first the
+ * actions of the proof, and then also restarts, snapshots and campaigns.
+ */
 export function* withFewCommands(actions: readonly Action[], proof: ReadonlySet<number>): Generator<readonly Action[]> {
   const isProof = ({ id }: Action): boolean => proof.has(id);
   const isNotable = (action: Action): boolean =>
@@ -50,51 +55,13 @@ export function causesOf(played: readonly PlayedAction[], proof: ReadonlySet<num
   const nodes = new Set<number>();
   const kept: Action[] = [];
   for (const { action, events, sender } of played.toReversed()) {
-    if (!needed.has(action.id) && !(nodes.has(action.node) && events.some(isChange))) continue;
+    const changesInvolvedNode = nodes.has(action.node) && events.some(isChange);
+    if (!needed.has(action.id) && !changesInvolvedNode) continue;
     kept.push(action);
     nodes.add(action.node);
     if (sender !== null) needed.add(sender);
   }
   return kept.reverse();
-}
-
-/** Actions that delta debugging keeps or drops together. */
-export type Groups = readonly (readonly PlayedAction[])[];
-export function groupByNode(played: readonly PlayedAction[]): Groups {
-  return [...groupBy(played, ({ action }) => action.node).values()];
-}
-
-export function eachAction(played: readonly PlayedAction[]): Groups {
-  return played.map((action) => [action]);
-}
-
-export function eachRequest(played: readonly PlayedAction[]): Groups {
-  return eachAction(played.filter(({ action }) => isRequest(action)));
-}
-
-/** Splits a run before the campaign of each node that is elected. */
-export function splitAtElections(played: readonly PlayedAction[]): Groups {
-  const campaigns = new Map<number, number>();
-  const firsts = new Set([0]);
-  played.forEach(({ action, events }, i) => {
-    if (isCampaign(action)) campaigns.set(action.node, i);
-    const isElected = events.some((event) =>
-      event.type === "step" && event.after.role === "leader" && event.before.role !== "leader"
-    );
-    if (isElected) firsts.add(campaigns.get(action.node) ?? i);
-  });
-  const sorted = [...firsts].sort((a, b) => a - b);
-  return sorted.map((first, i) => played.slice(first, sorted[i + 1]));
-}
-
-function isCampaign(action: Action): boolean {
-  return action.type === "timeout"
-    ? action.result === "campaign"
-    : action.type === "input" && action.message.type === "Campaign";
-}
-
-function isRequest(action: Action): boolean {
-  return action.type === "input" && "ticket" in action.message;
 }
 
 /** Whether it is a read, or a proposal that does not change the membership. */
@@ -114,9 +81,8 @@ export function withOneEntry(action: Action): Action {
 
 export function withFullCompaction(action: Action): Action {
   if (action.type !== "compact" || !action.isAllowed) return action;
-  return action.index.from === "snapshot" && action.index.offset === 0
-    ? action
-    : { ...action, index: { from: "snapshot", offset: 0 } };
+  const isFull = action.index.from === "snapshot" && action.index.offset === 0;
+  return isFull ? action : { ...action, index: { from: "snapshot", offset: 0 } };
 }
 
 /** Whether an event changes more of its node than timers and signs of life. */
@@ -124,10 +90,11 @@ function isChange(event: RunEvent): boolean {
   if (event.type !== "step") return event.type === "restart" || event.type === "jump";
   const { after, before } = event;
   const fields = ["role", "term", "log", "commit", "stable", "applied", "configuration", "snapshot"] as const;
-  return fields.some((name) => before[name] !== after[name]) || before.vote._tag !== after.vote._tag ||
-    progressOf(before) !== progressOf(after);
+  if (fields.some((name) => before[name] !== after[name])) return true;
+  return O.isSome(before.vote) !== O.isSome(after.vote) || progressOf(before) !== progressOf(after);
 }
 
+/** A comparable summary of a leader's replication progress, or of the number of votes that a candidate has received. */
 function progressOf(node: Node): string {
   if (node.role !== "leader") return String(node.own?.length);
   return node.own.progress.map((peer) => [peer.state, peer.match, peer.next, "paused" in peer && peer.paused]).join();

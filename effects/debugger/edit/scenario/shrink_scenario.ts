@@ -1,112 +1,19 @@
-// Shrinks a scenario (`scenario.ts`) to the fewest actions that still show a failure. The caller supplies a `Judge`, a
-// function that looks at the events of a run and decides whether the failure is there. Each candidate is "played" through
-// the reducer, which computes its events, and is then judged.
+// Shrinks a scenario (`scenario.ts`) to the fewest actions that still show a failure. `try_scenario.ts` tests each candidate.
+// The proof of a failure is the set of events that show it.
 //
 // Plain delta debugging would play a long run thousands of times. So the first passes drop what a failure rarely needs,
 // such as idle ticks and all but the latest commands. Each such guess costs one play, and most remove most actions.
-import type { Reducer } from "../../../recording/mod.ts";
-import { partsOf, type Tries } from "../../../base/collections/minimize.ts";
-import { nodeOf, type RunEvent, withFinalTicks } from "../run_events.ts";
-import { type PlayedAction, playScenario } from "./play_scenario.ts";
+import { partsOf } from "../../../base/collections/minimize.ts";
+import { nodeOf } from "../run_events.ts";
+import type { PlayedAction } from "./play_scenario.ts";
 import type { Action, Scenario } from "./scenario.ts";
-import {
-  causesOf,
-  eachAction,
-  eachRequest,
-  groupByNode,
-  type Groups,
-  KEPT_COMMANDS,
-  splitAtElections,
-  withFewCommands,
-  withFullCompaction,
-  withOneEntry,
-} from "./reductions.ts";
-
-/** What a judge says about a run that has the failure. */
-export interface Verdict {
-  /** The events that show the failure. */
-  readonly proof: ReadonlySet<RunEvent>;
-  /** How large the run is. No edit that makes this larger is kept, unless it removes a flaw. */
-  readonly size: number;
-  /** The number of other findings in the run, which would distract from the failure. No edit may add one. */
-  readonly flaws: number;
-}
-
-/** Returns null if the run lacks the failure. */
-export type Judge<V extends Verdict> = (events: readonly RunEvent[]) => V | null;
-
-export interface Found<V extends Verdict> {
-  readonly played: readonly PlayedAction[];
-  readonly verdict: V;
-}
-
-/** An attempt counts once per this number of actions, so that the limit of tries also limits the time. */
-const ACTIONS_PER_TRY = 500;
-
-/** Up to this length, a search begins with the whole run. */
-const MAX_UNGUESSED_ACTIONS = 2_000;
+import { causesOf, withFewCommands, withFullCompaction, withOneEntry } from "./reductions.ts";
+import { eachAction, eachRequest, groupByNode, type Groups, splitAtElections } from "./action_groups.ts";
+import { ACTIONS_PER_TRY, type Found, type SearchOptions, tryScenario, type Verdict } from "./try_scenario.ts";
 
 /** Up to this length, every range of actions is tried, and not only the chunks of delta debugging. */
 const MAX_RANGE_ACTIONS = 120;
 const MAX_RANGE_LENGTH = 16;
-
-export interface SearchOptions<V extends Verdict> {
-  readonly judge: Judge<V>;
-  readonly reducer: Reducer;
-  readonly tries: Tries;
-}
-
-/** Plays a scenario once. Returns null if the judge rejects the run. */
-export function tryScenario<V extends Verdict>(
-  scenario: Scenario,
-  { judge, reducer }: Omit<SearchOptions<V>, "tries">,
-): Found<V> | null {
-  const played = [...playScenario(scenario, reducer)];
-  const verdict = judge(withFinalTicks(played.flatMap(({ events }) => events), reducer));
-  return verdict === null ? null : { played, verdict };
-}
-
-/**
- * Like `tryScenario`, but a long scenario is first replaced by a much shorter guess if that has the failure too. Judging a
- * long run costs several times as much as playing it. `lines` are the log lines that prove the failure, its start first.
- */
-export function beginSearch<V extends Verdict>(
-  scenario: Scenario,
-  lines: readonly number[],
-  options: SearchOptions<V>,
-): Found<V> | null {
-  const { reducer, tries } = options;
-  const { length } = scenario.actions;
-  const guesses = length > MAX_UNGUESSED_ACTIONS ? shorterGuesses(scenario, lines, reducer) : [];
-  for (const actions of guesses) {
-    if (tries.over) break;
-    tries.take(length, Math.ceil(actions.length / ACTIONS_PER_TRY));
-    const found = tryScenario({ ...scenario, actions }, options);
-    if (found?.verdict.flaws === 0) return found;
-  }
-  return tryScenario(scenario, options);
-}
-
-/** Yields much shorter lists of actions that probably still have the failure. */
-function* shorterGuesses(scenario: Scenario, lines: readonly number[], reducer: Reducer): Generator<readonly Action[]> {
-  const all = scenario.actions;
-  // A missing report is cited together with the log's last line, but shows soon after the first cited line.
-  const failureStart = all.findIndex(({ line }) => line >= lines[0]);
-  const prefix = all.slice(0, failureStart + MAX_UNGUESSED_ACTIONS / 2);
-  if (prefix.length <= MAX_UNGUESSED_ACTIONS) yield prefix;
-
-  const startingPoints = [
-    { actions: all, proofActions: all.filter(({ line }) => lines.includes(line)) },
-    { actions: prefix, proofActions: prefix.slice(failureStart) },
-  ];
-  for (const { actions, proofActions } of startingPoints) {
-    const proof = new Set(proofActions.map(({ id }) => id));
-    const causesIn = (actions: readonly Action[]): readonly Action[] =>
-      causesOf([...playScenario({ ...scenario, actions }, reducer)], proof);
-    const guesses = [...withFewCommands(causesIn(actions), proof)].slice(0, KEPT_COMMANDS.length);
-    for (const guess of guesses) yield causesIn(guess);
-  }
-}
 
 /** `first` is the result of `tryScenario`. At the limit of tries, the best run so far is returned. */
 export function shrinkScenario<V extends Verdict>(
@@ -171,10 +78,7 @@ class Search<V extends Verdict> {
     if (tries.over) return false;
     tries.take(this.best.verdict.size, Math.ceil(actions.length / ACTIONS_PER_TRY));
     const found = tryScenario({ starts: this.#starts, actions }, this.#options);
-    const { flaws, size } = this.best.verdict;
-    if (found === null) return false;
-    const isWorse = found.verdict.flaws === flaws ? found.verdict.size > size : found.verdict.flaws > flaws;
-    if (isWorse) return false;
+    if (found === null || isWorse(found.verdict, this.best.verdict)) return false;
     this.best = found;
     return true;
   }
@@ -231,8 +135,10 @@ class Search<V extends Verdict> {
     let groups: readonly (readonly number[])[] = groupsOf(this.best.played).map((group) =>
       group.map(({ action }) => action.id)
     );
+    // The generator proposes which groups to keep. It is then given the remaining groups, or null if the proposal failed.
     const parts = partsOf(groups);
-    for (let next = parts.next(); !next.done && !this.#options.tries.over;) {
+    let next = parts.next();
+    while (!next.done && !this.#options.tries.over) {
       const left = new Set(next.value);
       const dropped = new Set(groups.filter((group) => !left.has(group)).flat());
       const isSmaller = this.#tryKeeping(({ id }) => !dropped.has(id));
@@ -246,9 +152,16 @@ class Search<V extends Verdict> {
 
   #dropRanges(): void {
     for (let length = 2; length <= MAX_RANGE_LENGTH && this.length <= MAX_RANGE_ACTIONS; length++) {
-      for (let first = 0; first + length <= this.length;) {
+      let first = 0;
+      while (first + length <= this.length) {
+        // After a success, the next range begins at the same position.
         if (!this.#try(this.#actions.toSpliced(first, length))) first++;
       }
     }
   }
+}
+
+/** Fewer flaws are better, and then a smaller size. */
+function isWorse(verdict: Verdict, than: Verdict): boolean {
+  return verdict.flaws === than.flaws ? verdict.size > than.size : verdict.flaws > than.flaws;
 }

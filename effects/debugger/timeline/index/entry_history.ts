@@ -5,28 +5,7 @@ import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Timeline, TimelineStep } from "../timeline.ts";
 import { commitAfter, type SentDelivery, sentIn } from "./steps.ts";
-
-const BEFORE_RECORDING = 0;
-/**
- * One node's copy of the entry. Each event is a step number, `BEFORE_RECORDING`, or null if it never happened.
- */
-export interface EntryCopy {
-  readonly node: NodeId;
-  /** When the node appended the entry; null if the run started with it. */
-  readonly written: number | null;
-  /** When the disk reported the entry as durable. */
-  durable: number | null;
-  /** When the node learned that the entry is committed. */
-  committed: number | null;
-  /** When the entry was passed to the state machine. */
-  handed: number | null;
-  /** When the state machine reported the entry as applied. */
-  applied: number | null;
-  /** When a conflicting entry overwrote this one. */
-  replaced: number | null;
-  /** The first step after a crash that lost the entry before it was durable. */
-  lost: number | null;
-}
+import { type EntryCopy, initialCopy, NO_EVENTS } from "./entry_copy.ts";
 
 /** The history of one entry, identified by index and term. */
 export interface EntryHistory {
@@ -77,8 +56,8 @@ class HistoryCollector implements IndexHistory {
 
   begin(state: Node | undefined): void {
     if (state === undefined) return;
-    this.#last.set(state.id, { run: null, entry: this.#entryIn(state) });
     const entry = this.#entryIn(state);
+    this.#last.set(state.id, { run: null, entry });
     if (entry !== null) this.#add(entry, initialCopy(state, this.#index), null);
   }
 
@@ -88,19 +67,13 @@ class HistoryCollector implements IndexHistory {
     const current = this.#entryIn(after);
     this.#last.set(step.node, { run: step.run, entry: current });
 
-    if (previous?.term !== current?.term) {
-      if (previous !== null && !this.#isCompacted(after)) this.#noteOverwrite(step, previous);
-      if (current !== null) this.#noteWrite(step, current, before);
-    }
-    if (current !== null) {
-      this.#noteProgress(step, current, before, after);
-      if (after.role === "leader") this.#noteAcknowledgement(step.message, current, after.term);
-    }
+    if (previous?.term !== current?.term) this.#noteReplacement(step, before, after);
+    if (current !== null) this.#noteProgress(step, current, before, after);
+    if (current !== null && after.role === "leader") this.#noteAcknowledgement(step.message, current, after.term);
 
     const holdsEntry = previous !== null || current !== null;
-    if (!holdsEntry && this.#isCompacted(after) && !this.#isCompacted(before)) {
-      this.covered.push({ node: step.node, step: step.number });
-    }
+    const becomesCompacted = this.#isCompacted(after) && !this.#isCompacted(before);
+    if (becomesCompacted && !holdsEntry) this.covered.push({ node: step.node, step: step.number });
     if (holdsEntry || this.entries.length > 0) this.#noteMessages(step, before);
   }
 
@@ -124,14 +97,17 @@ class HistoryCollector implements IndexHistory {
     } else known.copies.push(copy);
   }
 
-  #noteOverwrite({ node, number }: TimelineStep, entry: Entry): void {
-    const copy = this.#copyOn(node, entry);
-    if (copy !== null) copy.replaced = number;
-  }
+  /** The node's entry at the index has changed in this step: it was appended, overwritten, truncated or compacted. */
+  #noteReplacement({ message, node, number }: TimelineStep, before: Node, after: Node): void {
+    const previous = this.#entryIn(before);
+    const overwritten = previous === null || this.#isCompacted(after) ? null : this.#copyOn(node, previous);
+    if (overwritten !== null) overwritten.replaced = number;
 
-  #noteWrite({ message, node, number }: TimelineStep, entry: Entry, before: Node): void {
+    const current = this.#entryIn(after);
+    if (current === null) return;
+    // An entry that does not arrive in an `Append` is created by this node, as the leader.
     const appended = message.type === "Append" ? null : { step: number, leader: before.id };
-    this.#add(entry, { ...NO_EVENTS, node, written: number }, appended);
+    this.#add(current, { ...NO_EVENTS, node, written: number }, appended);
   }
 
   #noteProgress({ node, number, outbox }: TimelineStep, entry: Entry, before: Node, after: Node): void {
@@ -141,11 +117,10 @@ class HistoryCollector implements IndexHistory {
     if (after.stable >= index) copy.durable ??= number;
     if (after.commit >= index && before.commit < index) copy.committed ??= number;
     if (after.applied >= index && before.applied < index) copy.applied ??= number;
-    for (const effect of outbox) {
-      if (effect.type === "Apply" && effect.entries.some((candidate) => candidate.index === index)) {
-        copy.handed ??= number;
-      }
-    }
+    const isPassed = outbox.some((effect) =>
+      effect.type === "Apply" && effect.entries.some((sent) => sent.index === index)
+    );
+    if (isPassed) copy.passed ??= number;
   }
 
   #noteAcknowledgement(message: Message, entry: Entry, term: number): void {
@@ -189,27 +164,4 @@ class HistoryCollector implements IndexHistory {
   #copyOn(node: NodeId, entry: Entry): EntryCopy | null {
     return this.#historyOf(entry)?.copies.findLast((copy) => copy.node === node) ?? null;
   }
-}
-
-const NO_EVENTS = {
-  written: null,
-  durable: null,
-  committed: null,
-  handed: null,
-  applied: null,
-  replaced: null,
-  lost: null,
-};
-
-/** The copy that a node holds at the start of a run. */
-function initialCopy({ applied, commit, id, stable }: Node, index: number): EntryCopy {
-  const done = (upTo: number): number | null => upTo >= index ? BEFORE_RECORDING : null;
-  return {
-    ...NO_EVENTS,
-    node: id,
-    durable: done(stable),
-    committed: done(commit),
-    handed: done(applied),
-    applied: done(applied),
-  };
 }

@@ -2,7 +2,7 @@
 // index.
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { ForwardedReadIndex, Message, ReadIndex } from "../../../../core/message.ts";
+import type { ForwardedReadIndex, Message, ReadIndex, ReadIndexResponse } from "../../../../core/message.ts";
 import type { Node, ReadRequest } from "../../../../core/node.ts";
 import type { Effect, RejectReason } from "../../../../core/outbox.ts";
 import { equalBytes } from "../../../base/bytes.ts";
@@ -103,52 +103,57 @@ class ReadTracker {
     const { message, outbox } = timeline.step(number);
     const before = timeline.before(number);
     const after = timeline.after(number);
-    this.#noteHeartbeats(number, after);
-    const isReadResponse = message.type === "HeartbeatResponse" && message.term === before.term &&
-      O.isSome(message.read);
-    if (this.#position !== null && isReadResponse && message.read.value >= this.#position) {
-      this.#confirmed.push({ from: message.from, step: number });
-    }
+    if (this.#position === null) this.#noteRoundStart(number, after);
+    if (this.#position !== null) this.#noteRound(number, message, before, this.#position);
     for (const effect of outbox) this.#noteEffect(number, effect);
+
     if (this.#outcome.answered !== null || this.#outcome.rejected !== null) return true;
-    if (this.#position !== null && before.role === "leader" && after.role !== "leader") this.#outcome.dropped = number;
-    return this.#outcome.dropped !== null || (this.#position === null && !this.#isHeld(after));
+    if (this.#position === null) return !this.#isHeld(after);
+    const stepsDown = before.role === "leader" && after.role !== "leader";
+    if (stepsDown) this.#outcome.dropped = number;
+    return stepsDown;
   }
 
-  /** Records the heartbeats that this step sends for the read. */
-  #noteHeartbeats(number: number, after: Node): void {
-    if (this.#position === null) {
-      this.#outcome.held ||= this.#isHeld(after);
-      if (after.role !== "leader") return;
-      const place = after.own.reads.pending.findIndex(({ request }) => this.#isThisRead(request));
-      if (place < 0) return;
-      this.#position = after.own.reads.confirmed + place + 1;
-      this.#outcome.round = number;
-    }
+  /** Notes whether the leader still holds the read back, or has queued it for a heartbeat round. */
+  #noteRoundStart(number: number, after: Node): void {
+    this.#outcome.held ||= this.#isHeld(after);
+    if (after.role !== "leader") return;
+    const { confirmed, pending } = after.own.reads;
+    const place = pending.findIndex(({ request }) => this.#isThisRead(request));
+    if (place < 0) return;
+    this.#position = confirmed + place + 1;
+    this.#outcome.round = number;
+  }
+
+  /** Notes the heartbeats and the response in this step. One that is for a later read also covers this read. */
+  #noteRound(number: number, input: Message, before: Node, position: number): void {
+    const covers = (read: O.Option<number>): boolean => O.isSome(read) && read.value >= position;
     for (const delivery of sentIn(this.#timeline.step(number))) {
-      const { message } = delivery;
-      if (message.type !== "Heartbeat" || O.isNone(message.read) || message.read.value < this.#position) continue;
-      this.#heartbeats.push(delivery);
+      if (delivery.message.type === "Heartbeat" && covers(delivery.message.read)) this.#heartbeats.push(delivery);
+    }
+    if (input.type === "HeartbeatResponse" && input.term === before.term && covers(input.read)) {
+      this.#confirmed.push({ from: input.from, step: number });
     }
   }
 
-  #noteEffect(number: number, effect: Effect): void {
+  #noteEffect(step: number, effect: Effect): void {
     const request = this.#request;
-    if (effect.type === "ReadReady" && request.type === "ReadIndex" && effect.ticket === request.ticket) {
-      this.#outcome.answered = { step: number, index: effect.index };
-    } else if (effect.type === "Rejected" && request.type === "ReadIndex" && O.isSome(effect.ticket)) {
-      if (effect.ticket.value === request.ticket) this.#outcome.rejected = { step: number, reason: effect.reason };
-    } else if (
-      effect.type === "Send" && effect.message.type === "ReadIndexResponse" && request.type === "ForwardedReadIndex"
-    ) {
-      const { message } = effect;
-      if (message.to !== request.from || !equalBytes(message.context, request.context)) return;
-      this.#outcome.answered = { step: number, index: message.index };
-      this.#outcome.back = sentIn(this.#timeline.step(number)).find((delivery) => {
-        return delivery.message.type === "ReadIndexResponse" && delivery.to === message.to &&
-          equalBytes(delivery.message.context, message.context);
-      }) ?? null;
+    if (request.type === "ReadIndex") this.#noteLocalAnswer(step, effect, request);
+    else this.#noteResponse(step, effect, request);
+  }
+
+  #noteLocalAnswer(step: number, effect: Effect, { ticket }: ReadIndex): void {
+    if (effect.type === "ReadReady" && effect.ticket === ticket) this.#outcome.answered = { step, index: effect.index };
+    if (effect.type === "Rejected" && O.toUndefined(effect.ticket) === ticket) {
+      this.#outcome.rejected = { step, reason: effect.reason };
     }
+  }
+
+  #noteResponse(step: number, effect: Effect, request: ForwardedReadIndex): void {
+    if (effect.type !== "Send" || !isResponseTo(request, effect.message)) return;
+    this.#outcome.answered = { step, index: effect.message.index };
+    this.#outcome.back = sentIn(this.#timeline.step(step)).find(({ message }) => isResponseTo(request, message)) ??
+      null;
   }
 
   #isHeld({ heldReads }: Node): boolean {
@@ -161,4 +166,8 @@ class ReadTracker {
     return other.type === "ForwardedReadIndex" && other.from === tracked.from &&
       equalBytes(other.context, tracked.context);
   }
+}
+
+function isResponseTo({ context, from }: ForwardedReadIndex, message: Message): message is ReadIndexResponse {
+  return message.type === "ReadIndexResponse" && message.to === from && equalBytes(message.context, context);
 }

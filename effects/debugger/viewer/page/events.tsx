@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { computed, signal } from "@preact/signals";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
-import type { EventKind, TimelineEvent } from "../events.ts";
+import type { EventKind, TimelineEvent } from "../timeline_event.ts";
 import { formatTime } from "./format_time.ts";
 import { branch, selected } from "./store.ts";
 import { jumpToStep } from "./navigation.ts";

@@ -13,59 +13,79 @@ const CROSS_SPACING = 14;
 
 /** Draws the steps, with one path per style. Overlapping steps are drawn once. */
 export function drawSteps(canvas: LaneCanvas): void {
-  const { colours, context, first, lanes: { columns }, last } = canvas;
-  const [dots, snapshots, ticks, refused, lost] = Array.from({ length: 5 }, () => new Path2D());
+  const { first, lanes: { columns }, last } = canvas;
+  const markers = new StepMarkers(canvas);
   const roleChanges: number[] = [];
-  const isFree = markerSpacer(canvas);
-  const r = Math.min(2.6, Math.max(1, canvas.perStep / 2.5));
   for (let number = first; number <= last; number++) {
     const marks = columns.marks[number - 1];
     if ((marks & ALWAYS_DRAWN_MARKS) === 0 && !canvas.isSampled(number)) continue;
-    const lane = columns.node[number - 1];
-    const x = canvas.x(number);
-    const y = canvas.y[lane];
     if ((marks & MARKS.role) !== 0) roleChanges.push(number);
-    if ((marks & (MARKS.fault | MARKS.rejected)) !== 0 && isFree("refused", lane, x, CROSS_SPACING)) {
-      addCross(refused, x, y - 11, 3);
-    }
-    if ((marks & MARKS.lost) !== 0 && isFree("lost", lane, x, CROSS_SPACING)) addCross(lost, x, y + 11, 3);
-    if ((marks & MARKS.commit) !== 0 && isFree("commit", lane, x, 3)) ticks.rect(x - 1, y - 14, 2, 8);
-    if (!isFree("dot", lane, x, 2 * r)) continue;
-    const path = (marks & MARKS.snapshot) === 0 ? dots : snapshots;
-    path.moveTo(x + r, y);
-    path.arc(x, y, r, 0, 2 * Math.PI);
+    markers.add(marks, columns.node[number - 1], canvas.x(number));
   }
-  context.fillStyle = colours.ink;
-  context.fill(dots);
-  context.fillStyle = colours.mark;
-  context.fill(snapshots);
-  context.fillStyle = colours.commit;
-  context.fill(ticks);
-  context.strokeStyle = colours.bad;
-  context.lineWidth = 1.6;
-  context.stroke(refused);
-  context.stroke(lost);
+  markers.paint();
   drawRoleChanges(canvas, roleChanges);
 }
 
 type MarkerKind = "refused" | "lost" | "commit" | "dot";
-/**
- * Returns a function that reserves space for a marker, unless it would be within `apart` pixels of the previous one.
- */
-function markerSpacer(canvas: LaneCanvas): (kind: MarkerKind, lane: number, x: number, apart: number) => boolean {
-  const perLane = (): Float64Array => new Float64Array(canvas.lanes.nodes.length).fill(-Infinity);
-  const lastX = { refused: perLane(), lost: perLane(), commit: perLane(), dot: perLane() };
-  return (kind, lane, x, apart) => {
-    if (x - lastX[kind][lane] < apart) return false;
-    lastX[kind][lane] = x;
+
+/** Collects the shapes of the steps, from left to right. Coordinates are in pixels. */
+class StepMarkers {
+  readonly #canvas: LaneCanvas;
+  readonly #radius: number;
+  readonly #dots = new Path2D();
+  readonly #snapshots = new Path2D();
+  readonly #commits = new Path2D();
+  readonly #refused = new Path2D();
+  readonly #lost = new Path2D();
+  /** For each kind and lane, the position of the latest marker. */
+  readonly #lastX: Readonly<Record<MarkerKind, Float64Array>>;
+
+  constructor(canvas: LaneCanvas) {
+    this.#canvas = canvas;
+    this.#radius = Math.min(2.6, Math.max(1, canvas.perStep / 2.5));
+    const perLane = (): Float64Array => new Float64Array(canvas.lanes.nodes.length).fill(-Infinity);
+    this.#lastX = { refused: perLane(), lost: perLane(), commit: perLane(), dot: perLane() };
+  }
+
+  add(marks: number, lane: number, x: number): void {
+    const y = this.#canvas.y[lane];
+    const radius = this.#radius;
+    const isRefused = (marks & (MARKS.fault | MARKS.rejected)) !== 0;
+    if (isRefused && this.#reserve("refused", lane, x, CROSS_SPACING)) addCross(this.#refused, x, y - 11, 3);
+    if ((marks & MARKS.lost) !== 0 && this.#reserve("lost", lane, x, CROSS_SPACING)) addCross(this.#lost, x, y + 11, 3);
+    if ((marks & MARKS.commit) !== 0 && this.#reserve("commit", lane, x, 3)) this.#commits.rect(x - 1, y - 14, 2, 8);
+    if (!this.#reserve("dot", lane, x, 2 * radius)) return;
+    const path = (marks & MARKS.snapshot) === 0 ? this.#dots : this.#snapshots;
+    path.moveTo(x + radius, y);
+    path.arc(x, y, radius, 0, 2 * Math.PI);
+  }
+
+  paint(): void {
+    const { colours, context } = this.#canvas;
+    context.fillStyle = colours.ink;
+    context.fill(this.#dots);
+    context.fillStyle = colours.mark;
+    context.fill(this.#snapshots);
+    context.fillStyle = colours.commit;
+    context.fill(this.#commits);
+    context.strokeStyle = colours.bad;
+    context.lineWidth = 1.6;
+    context.stroke(this.#refused);
+    context.stroke(this.#lost);
+  }
+
+  /** Reserves space for a marker. Returns false if the previous marker of its kind is closer than `spacing`. */
+  #reserve(kind: MarkerKind, lane: number, x: number, spacing: number): boolean {
+    if (x - this.#lastX[kind][lane] < spacing) return false;
+    this.#lastX[kind][lane] = x;
     return true;
-  };
+  }
 }
 
 /** Draws a marker for each role change, and the term of each new leader. */
 function drawRoleChanges(canvas: LaneCanvas, roleChanges: readonly number[]): void {
-  const { colours, context, lanes: { columns }, size: { width } } = canvas;
-  let labelled = -Infinity;
+  const { context, lanes: { columns }, size: { width } } = canvas;
+  let lastLabelX = -Infinity;
   context.textAlign = "center";
   context.textBaseline = "alphabetic";
   for (const number of roleChanges) {
@@ -74,19 +94,23 @@ function drawRoleChanges(canvas: LaneCanvas, roleChanges: readonly number[]): vo
     const role = columns.role[number - 1];
     if (x < MARGIN_LEFT || x > width) continue;
     drawShape(canvas, role, { x, y });
-    if (role !== LEADER || x - labelled < LABEL_SPACING) continue;
-    labelled = x;
-    const label = `term ${columns.term[number - 1]}`;
-    const half = context.measureText(label).width / 2;
-    context.fillStyle = colours.ink;
-    context.fillText(label, Math.min(Math.max(x, MARGIN_LEFT + half), width - half - 4), 13);
-    context.strokeStyle = colours.roles[LEADER];
-    context.lineWidth = 1;
-    context.setLineDash([2, 3]);
-    context.beginPath();
-    context.moveTo(x, 17);
-    context.lineTo(x, y - 8);
-    context.stroke();
-    context.setLineDash([]);
+    if (role !== LEADER || x - lastLabelX < LABEL_SPACING) continue;
+    lastLabelX = x;
+    drawLabel(canvas, `term ${columns.term[number - 1]}`, x, y);
   }
+}
+
+/** Draws a label above the lanes, with a dashed line down to the marker at `x` and `y`. */
+function drawLabel({ colours, context, size: { width } }: LaneCanvas, label: string, x: number, y: number): void {
+  const half = context.measureText(label).width / 2;
+  context.fillStyle = colours.ink;
+  context.fillText(label, Math.min(Math.max(x, MARGIN_LEFT + half), width - half - 4), 13);
+  context.strokeStyle = colours.roles[LEADER];
+  context.lineWidth = 1;
+  context.setLineDash([2, 3]);
+  context.beginPath();
+  context.moveTo(x, 17);
+  context.lineTo(x, y - 8);
+  context.stroke();
+  context.setLineDash([]);
 }

@@ -21,11 +21,8 @@ import {
 } from "./store.ts";
 import { goToStep, timeToPosition } from "./navigation.ts";
 import { panView, zoomView } from "./view.ts";
-import { MARKS } from "../../timeline/timeline.ts";
-import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
-import type { Branch } from "../protocol.ts";
-import { formatTime } from "./format_time.ts";
 import { Gestures } from "./gestures.ts";
+import { type Tooltip, tooltipAt, TooltipBox } from "./step_tooltip.tsx";
 
 const tooltip = signal<Tooltip | null>(null);
 /** The hit radius for steps, in pixels. */
@@ -46,34 +43,6 @@ export function LanesView(): JSX.Element {
     if (lanes !== null) drawSelected(context, lanes, selection, size, palette.value);
   });
   const { current: gestures } = useRef(new Gestures());
-  const onDown = (event: PointerEvent): void => {
-    gestures.down(event);
-    canvas.current?.setPointerCapture(event.pointerId);
-  };
-  const onMove = (event: PointerEvent): void => {
-    if (canvas.current === null) return;
-    const { clientWidth } = canvas.current;
-    if (!gestures.isActive) {
-      tooltip.value = tooltipAt(branch.value, stepNearPointer(event, canvas.current), event, clientWidth);
-    } else if (gestures.move(event, clientWidth)) tooltip.value = null;
-  };
-  const onUp = (event: PointerEvent): void => {
-    if (!gestures.up(event) || canvas.current === null) return;
-    const position = xToPosition(event.offsetX, view.value, canvas.current.clientWidth);
-    goToStep(stepNearPointer(event, canvas.current) || stepAt(axis.value, position));
-  };
-  const onWheel = (event: WheelEvent): void => {
-    event.preventDefault();
-    tooltip.value = null;
-    if (canvas.current === null) return;
-    const { from, to } = view.value;
-    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
-      view.value = panView(view.value, (event.deltaX || event.deltaY) * (to - from) / 1_000, axis.value);
-    } else {
-      const around = xToPosition(event.offsetX, view.value, canvas.current.clientWidth);
-      view.value = zoomView(view.value, Math.exp(event.deltaY / 500), around, axis.value);
-    }
-  };
   const count = branch.value?.nodes.length ?? 0;
   return (
     <div
@@ -86,16 +55,52 @@ export function LanesView(): JSX.Element {
       <canvas
         ref={canvas}
         class="lanes"
-        onPointerDown={onDown}
-        onPointerMove={onMove}
-        onPointerUp={onUp}
+        onPointerDown={(event) => onPointerDown(event, event.currentTarget, gestures)}
+        onPointerMove={(event) => onPointerMove(event, event.currentTarget, gestures)}
+        onPointerUp={(event) => onPointerUp(event, event.currentTarget, gestures)}
         onPointerCancel={(event) => gestures.up(event)}
         onPointerLeave={() => tooltip.value = null}
-        onWheel={onWheel}
+        onWheel={(event) => onWheel(event, event.currentTarget)}
       />
       <TooltipBox hint={tooltip.value} />
     </div>
   );
+}
+
+function onPointerDown(event: PointerEvent, canvas: HTMLCanvasElement, gestures: Gestures): void {
+  gestures.down(event);
+  canvas.setPointerCapture(event.pointerId);
+}
+
+/** Drags or pinches the view while a pointer is down, and otherwise shows a tooltip. */
+function onPointerMove(event: PointerEvent, canvas: HTMLCanvasElement, gestures: Gestures): void {
+  if (!gestures.isActive) {
+    tooltip.value = tooltipAt(branch.value, stepNearPointer(event, canvas), event, canvas.clientWidth);
+    return;
+  }
+  const hasMoved = gestures.move(event, canvas.clientWidth);
+  if (hasMoved) tooltip.value = null;
+}
+
+/** A click selects the nearest step on its lane, or else the step at that position on any lane. */
+function onPointerUp(event: PointerEvent, canvas: HTMLCanvasElement, gestures: Gestures): void {
+  const isClick = gestures.up(event);
+  if (!isClick) return;
+  const position = xToPosition(event.offsetX, view.value, canvas.clientWidth);
+  goToStep(stepNearPointer(event, canvas) || stepAt(axis.value, position));
+}
+
+/** Scrolling sideways, or with Shift, pans the view. Any other scrolling zooms it. */
+function onWheel(event: WheelEvent, canvas: HTMLCanvasElement): void {
+  event.preventDefault();
+  tooltip.value = null;
+  const { from, to } = view.value;
+  if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) {
+    view.value = panView(view.value, (event.deltaX || event.deltaY) * (to - from) / 1_000, axis.value);
+  } else {
+    const around = xToPosition(event.offsetX, view.value, canvas.clientWidth);
+    view.value = zoomView(view.value, Math.exp(event.deltaY / 500), around, axis.value);
+  }
 }
 
 function currentLanes(): Lanes & { readonly differsFrom: number } | null {
@@ -140,49 +145,4 @@ function nearestMatchingStep(axis: Axis, place: number, reach: number, isWanted:
     }
   }
   return best;
-}
-
-/** A tooltip's text and position. */
-interface Tooltip {
-  readonly text: string;
-  /** The offset from the nearer horizontal edge. */
-  readonly side: Readonly<{ left: string } | { right: string }>;
-  readonly top: number;
-}
-
-const MARK_LABELS: readonly (readonly [mark: number, word: string])[] = [
-  [MARKS.role, "role, term or leader changes"],
-  [MARKS.commit, "commits"],
-  [MARKS.snapshot, "snapshot"],
-  [MARKS.configuration, "configuration"],
-  [MARKS.rejected, "rejected"],
-  [MARKS.fault, "refused"],
-  [MARKS.lost, "something it sent was lost"],
-];
-
-/** The tooltip for a step, or null if there is no step. */
-function tooltipAt(branch: Branch | null, number: number, event: PointerEvent, width: number): Tooltip | null {
-  if (branch === null || number === 0) return null;
-  const { columns, names } = branch;
-  const at = number - 1;
-  const cause = columns.cause[at];
-  const time = columns.at[at];
-  const type = MESSAGE_TYPES.name(columns.message[at]) ?? "";
-  const parts = [
-    `Step ${number.toLocaleString("en")}`,
-    `node ${names[columns.node[at]]}`,
-    cause > 0 && columns.node[cause - 1] !== columns.node[at] ? `${type} from ${names[columns.node[cause - 1]]}` : type,
-    ...Number.isNaN(time) ? [] : [formatTime(time, columns.at[0])],
-    ...MARK_LABELS.flatMap(([mark, word]) => (columns.marks[at] & mark) === 0 ? [] : [word]),
-  ];
-  const side = event.offsetX < width / 2
-    ? { left: `${event.offsetX + 12}px` }
-    : { right: `${width - event.offsetX + 12}px` };
-  return { text: parts.join(" · "), side, top: event.offsetY + 14 };
-}
-
-/** Hidden from screen readers, because the step panel has the same information. */
-function TooltipBox({ hint }: { hint: Tooltip | null }): JSX.Element | null {
-  if (hint === null) return null;
-  return <div class="hint" aria-hidden="true" style={{ ...hint.side, top: `${hint.top}px` }}>{hint.text}</div>;
 }

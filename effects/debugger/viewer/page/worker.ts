@@ -1,32 +1,22 @@
-// The page's worker. It loads recordings, runs the reducer and responds to the page's requests (`../protocol.ts`).
+// The page's worker. It holds the open timelines, and responds to the page's requests (`../protocol.ts`).
 //
-// A large recording is first loaded in part, as a preview, and a live one is polled. The log of another Raft implementation is
-// shown as it was logged. Only a fork of it needs the reducer, which then runs on the logged messages: an "illustration".
+// A large recording is first loaded in part, as a preview, and a live one is polled. `load_source.ts` reads the recordings, and
+// `present_source.ts` prepares the results for the page.
 import * as E from "fp-ts/lib/Either.js";
 import type { Message } from "../../../../core/message.ts";
 import { forkTimeline } from "../../edit/fork_timeline.ts";
-import { buildTimeline } from "../../timeline/build_timeline.ts";
-import { MARKS, type Timeline, type TimelineError } from "../../timeline/timeline.ts";
-import { decodeAnyMessage, type LogReport, type NodeNames, NoMessages } from "../../../logs/mod.ts";
+import type { Timeline } from "../../timeline/timeline.ts";
+import { decodeAnyMessage } from "../../../logs/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
-import { foreignLogOf } from "../../open/read_recordings.ts";
-import {
-  buildLoggedTimeline,
-  type LoggedTimeline,
-  stepAtLine,
-  stepAtPlace,
-  storiesByTest,
-  type TestStory,
-} from "../../timeline/logged_timeline.ts";
-import { eventsOf } from "../events.ts";
+import { buildLoggedTimeline } from "../../timeline/logged_timeline.ts";
+import { stepAtLine } from "../../timeline/step_at_line.ts";
 import { ForkedView } from "../forked_view.ts";
-import { type StepDetails, stepDetails } from "../step_details.ts";
-import { describeLoggedChanges } from "../state_changes.ts";
-import type { Branch, FromWorker, Request, RequestEnvelope, ServedSources, WorkerResponse } from "../protocol.ts";
+import { stepDetails } from "../step_details.ts";
+import type { FromWorker, Request, RequestEnvelope, ServedSources, WorkerEvent, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
-import { diagnoseTimeline, linkSafetyReport, NO_DIAGNOSIS } from "../diagnosis.ts";
-import { buildRoleSpans } from "../role_spans.ts";
-import { describeFiles, sourcesOf } from "./sources.ts";
+import { describeFiles } from "./sources.ts";
+import { presentStep, recordedBranch, toBranch } from "./present_source.ts";
+import { loadSource, type Source } from "./load_source.ts";
 
 /** Recordings up to this size load in about a second and need no preview. */
 const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
@@ -38,8 +28,6 @@ const BACKGROUND_LOAD_DELAY_MS = 150;
 const POLL_MS = 500;
 const POLL_BACKOFF = 2;
 
-const KNOWN_LOGS = "Open a log of the playground, raftfold, TinyKV, etcd, raft-rs or hashicorp/raft.";
-
 // Each source of recordings gets a worker of its own, so the module's variables describe the one that is open.
 
 /** The timeline of each branch: first the recorded one, and then its forks. */
@@ -50,22 +38,8 @@ let localFiles: readonly File[] = [];
 let live = false;
 /** The source list at the last poll, kept to skip rebuilding an unchanged timeline. */
 let lastSources = "";
-/** The safety check, if the source is a message log. */
-let report: LogReport | undefined;
-/** Whether the report is about the joined logs of several processes. */
-let isRenumbered = false;
-/** Set for another implementation's log. */
-let foreign: ForeignLog | null = null;
-
-interface ForeignLog {
-  readonly stories: readonly TestStory[];
-  /** The position of the story that is shown. */
-  readonly test: number;
-  readonly timeline: LoggedTimeline;
-  readonly names: NodeNames;
-  /** The reducer's run of one test's messages, or of all. Forks start from it. */
-  readonly illustrate: (test?: string) => Promise<E.Either<TimelineError, Timeline>>;
-}
+/** What the open source offers besides its timeline. */
+let source: Source = { report: undefined, isRenumbered: false, foreign: null };
 
 /** The worker's global scope, or the port that `client.ts` attaches when this script runs in the page. */
 const port: Pick<MessagePort, "onmessage" | "postMessage"> =
@@ -86,8 +60,7 @@ async function handleRequest(request: Request): Promise<WorkerResponse> {
       case "moment": {
         const { branch, number, entries } = request;
         const details = stepDetails(timelines[branch], number, entries);
-        const shown = foreign !== null && branch === 0 ? asLogged(details, foreign.timeline) : details;
-        return { type: "moment", moment: withNames(report?.isIllustration ? withoutLosses(shown) : shown) };
+        return { type: "moment", moment: presentStep(details, branch, source) };
       }
       case "search":
         return search(request);
@@ -108,80 +81,58 @@ async function open({ allowsPreview }: { readonly allowsPreview: boolean }): Pro
     const served = localFiles.length > 0 ? await describeFiles(localFiles) : await fetchSources();
     if (served === null) return { type: "static" };
     live = served.live;
-    const bytes = sizeOf(served);
-    // A prefix of a message log would give an incomplete safety report.
-    const isLog = served.sources.some(({ format }) => format === "log");
-    const needsPreview = allowsPreview && !live && !isLog && bytes > MAX_BYTES_WITHOUT_PREVIEW;
-    let share = needsPreview ? PREVIEW_BYTES / bytes : 1;
-    let built = await load(served, share);
-    // The preview may not reach the requested run, so retry with the whole file.
-    if (E.isLeft(built) && share < 1) {
-      share = 1;
-      built = await load(served, share);
-    }
-    if (E.isRight(built)) {
-      timelines[0] = built.right;
-      if (live) setTimeout(refresh, POLL_MS);
-      else if (share < 1) setTimeout(refresh, BACKGROUND_LOAD_DELAY_MS);
+    // The preview may not reach the requested run, so a failure is retried with the whole file.
+    const hasPreview = allowsPreview && needsPreview(served) &&
+      await load(served, PREVIEW_BYTES / sizeOf(served)) === null;
+    const error = hasPreview ? null : await load(served);
+    if (error === null) {
+      if (live || hasPreview) setTimeout(refresh, live ? POLL_MS : BACKGROUND_LOAD_DELAY_MS);
       return {
         type: "opened",
-        branch: recordedBranch(share === 1 ? "complete" : "preview"),
+        branch: recordedBranch(timelines[0], source, hasPreview ? "preview" : "complete"),
         live,
-        complete: share === 1,
+        complete: !hasPreview,
       };
     }
-    if (!live) return { type: "failed", message: built.left };
+    if (!live) return { type: "failed", message: error };
     // The nodes may not have begun yet.
-    post({ id: null, news: { type: "waiting", message: built.left } });
+    notify({ type: "waiting", message: error });
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 
+function needsPreview(served: ServedSources): boolean {
+  // A prefix of a message log would give an incomplete safety report.
+  const isLog = served.sources.some(({ format }) => format === "log");
+  return !served.live && !isLog && sizeOf(served) > MAX_BYTES_WITHOUT_PREVIEW;
+}
+
 function showTest(test: number): WorkerResponse {
+  const { foreign } = source;
   if (foreign?.stories[test] === undefined) return { type: "failed", message: `The log has no test ${test}.` };
-  foreign = { ...foreign, test, timeline: buildLoggedTimeline(foreign.stories[test]) };
-  timelines.splice(0, Infinity, foreign.timeline);
-  return { type: "opened", branch: recordedBranch("complete"), live, complete: true };
+  const timeline = buildLoggedTimeline(foreign.stories[test]);
+  source = { ...source, foreign: { ...foreign, test, timeline } };
+  timelines.splice(0, Infinity, timeline);
+  return { type: "opened", branch: recordedBranch(timeline, source, "complete"), live, complete: true };
 }
 
 function sizeOf({ sources }: ServedSources): number {
   return sources.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-/** Builds the recorded timeline from the first `share` of the bytes, and sets the variables that describe its source. */
-async function load(served: ServedSources, share = 1): Promise<E.Either<string, Timeline>> {
+/** Replaces the recorded timeline with one from the first `share` of the bytes. Returns an error message, or null. */
+async function load(served: ServedSources, share = 1): Promise<string | null> {
   const total = sizeOf(served);
   let done = 0;
-  const read = (bytes: number): void => {
+  const onRead = (bytes: number): void => {
     done += bytes;
-    post({ id: null, news: { type: "progress", done, total } });
+    notify({ type: "progress", done, total });
   };
-  try {
-    const sources = await sourcesOf(served, read, share, localFiles);
-    report = sources[0]?.report;
-    isRenumbered = sources[0]?.story?.isRenumbered ?? false;
-    const log = foreignLogOf(sources);
-    foreign = null;
-    if (log !== null) {
-      const illustrate: ForeignLog["illustrate"] = async (run) => {
-        const infos = served.sources.map((info) => ({ ...info, run }));
-        return buildTimeline(
-          run === undefined ? sources : await sourcesOf({ ...served, sources: infos }, () => {}, 1, localFiles),
-        );
-      };
-      const stories = storiesByTest(log.story);
-      const timeline = buildLoggedTimeline(stories[0] ?? log.story);
-      foreign = { stories, test: 0, timeline, names: log.story.names, illustrate };
-    }
-    if (foreign !== null) return E.right(foreign.timeline);
-    const built = await buildTimeline(sources, { verify: !served.live && share === 1 });
-    return E.isLeft(built) ? E.left(built.left.message) : built;
-  } catch (error) {
-    // The commands list every format with a sample, which is too much for a banner.
-    if (error instanceof NoMessages) return E.left(`${served.sources[0].name} has no Raft messages. ${KNOWN_LOGS}`);
-    // An old segment may have been deleted since it was listed.
-    return E.left(error instanceof Error ? error.message : String(error));
-  }
+  const loaded = await loadSource(served, { localFiles, share, onRead });
+  if (E.isLeft(loaded)) return loaded.left;
+  timelines[0] = loaded.right.timeline;
+  source = loaded.right.source;
+  return null;
 }
 
 /** Loads the complete recordings in the background, and keeps polling live ones. */
@@ -194,24 +145,16 @@ async function refresh(): Promise<void> {
     lastSources = now;
   } catch {
     // The server may be restarting, so keep polling.
-    if (live) {
-      post({
-        id: null,
-        news: { type: "waiting", message: "The cluster is not responding. Retrying …" },
-      });
-    }
+    if (live) notify({ type: "waiting", message: "The cluster is not responding. Retrying …" });
   }
-  post({ id: null, news: { type: "progress", done: 1, total: 1 } });
+  notify({ type: "progress", done: 1, total: 1 });
   if (live) setTimeout(refresh, Math.max(POLL_MS, POLL_BACKOFF * (performance.now() - startedAt)));
 }
 
 async function reloadSources(served: ServedSources): Promise<void> {
-  const built = await load(served);
-  if (E.isRight(built)) {
-    timelines[0] = built.right;
-    post({ id: null, news: { type: "grown", branch: recordedBranch("complete") } });
-  } else if (live) post({ id: null, news: { type: "waiting", message: built.left } });
-  else post({ id: null, news: { type: "failed", message: built.left } });
+  const error = await load(served);
+  if (error === null) notify({ type: "grown", branch: recordedBranch(timelines[0], source, "complete") });
+  else notify({ type: live ? "waiting" : "failed", message: error });
 }
 
 /** Lists the server's recordings. Returns null on a static host. */
@@ -242,7 +185,8 @@ async function fork(
     if (E.isLeft(decoded)) return { type: "failed", message: `Invalid message: ${decoded.left}` };
     inserted.push({ node, message: decoded.right });
   }
-  const logged = branch === 0 ? foreign : null;
+  // Another implementation's log has no states to fork from, so its illustration is forked.
+  const logged = branch === 0 ? source.foreign : null;
   const built = logged === null
     ? E.right(timelines[branch])
     : await logged.illustrate(logged.stories[logged.test]?.test?.name);
@@ -252,10 +196,11 @@ async function fork(
     logged === null || number === 0 ? number : stepOfLine(base, logged.timeline.lineOf(number));
   const dropped = drop.map(stepOf);
   const from = Math.min(stepOf(at), ...dropped.map((number) => number - 1));
-  const number = timelines.length;
-  timelines[number] = new ForkedView(base, forkTimeline(base, { at: from, drop: dropped, insert: inserted }));
+  const forked = new ForkedView(base, forkTimeline(base, { at: from, drop: dropped, insert: inserted }));
   const name = drop.length > 0 ? `without step ${drop[0]}` : `changed after step ${at}`;
-  return { type: "opened", branch: toBranch(number, name, from + 1), live, complete: true };
+  const label = { branch: timelines.length, name, differsFrom: from + 1 };
+  timelines.push(forked);
+  return { type: "opened", branch: toBranch(forked, source, label), live, complete: true };
 }
 
 /** The step of an illustration that corresponds to a logged line. */
@@ -268,77 +213,10 @@ function stepOfLine(illustration: Timeline, line: number): number {
   return stepAtLine(illustration, line);
 }
 
-/** The branch of the recorded timeline. Only it has a safety report and a diagnosis. */
-function recordedBranch(extent: "complete" | "preview"): Branch {
-  const [timeline] = timelines;
-  const branch = toBranch(0, "recorded", 0);
-  const stepAt = foreign?.timeline.stepAt ??
-    ((file: string, line: number) => isRenumbered ? stepAtPlace(timeline, file, line) : stepAtLine(timeline, line));
-  const diagnosis = extent === "complete" && !report?.isIllustration ? diagnoseTimeline(timeline) : NO_DIAGNOSIS;
-  return {
-    ...branch,
-    ...diagnosis,
-    source: foreign === null ? branch.source : "log",
-    safety: report === undefined ? null : linkSafetyReport(report, stepAt),
-  };
-}
-
-function toBranch(branch: number, name: string, differsFrom: number): Branch {
-  const timeline = timelines[branch];
-  const { columns, length, nodes } = timeline;
-  if (report?.isIllustration) columns.marks.set(columns.marks.map((marks) => marks & ~MARKS.lost));
-  return {
-    branch,
-    name,
-    nodes,
-    length,
-    columns,
-    differsFrom,
-    statesLosses: timeline.disruptions !== undefined,
-    roleSpans: buildRoleSpans(timeline),
-    tests: foreign?.stories.map(({ test }) => test === null ? "outside of tests" : `${test.name} (${test.outcome})`) ??
-      [],
-    test: foreign?.test ?? 0,
-    events: eventsOf(timeline).map((event) => ({ ...event, text: inText(event.text) })),
-    names: nodes.map((id) => inText(String(id))),
-    source: report?.isIllustration ? "illustration" : "reducer",
-    safety: null,
-    ...NO_DIAGNOSIS,
-  };
-}
-
-// A message that the reducer would send and another implementation's log lacks may never have been sent.
-function withoutLosses(details: StepDetails): StepDetails {
-  return {
-    ...details,
-    deliveries: details.deliveries.map((sent) => sent.received === null ? { ...sent, fate: "unknown" } : sent),
-  };
-}
-
-/** Leaves out what only a reducer's state has. */
-function asLogged(details: StepDetails, timeline: LoggedTimeline): StepDetails {
-  if (details.number === 0) return details;
-  const changes = describeLoggedChanges(timelines[0], details.number);
-  return { ...details, input: timeline.describeInput(details.number), changes, effects: [], vote: null };
-}
-
-function inText(text: string): string {
-  return foreign?.names.inText(text) ?? text;
-}
-
-function withNames(details: StepDetails): StepDetails {
-  const { changes, deliveries, effects, input, reason, vote } = details;
-  return {
-    ...details,
-    input: inText(input),
-    reason: reason && inText(reason),
-    vote: vote && inText(vote),
-    changes: changes.map(inText),
-    effects: effects.map(inText),
-    deliveries: deliveries.map((sent) => ({ ...sent, what: inText(sent.what) })),
-  };
-}
-
 function post(message: FromWorker): void {
   port.postMessage(message);
+}
+
+function notify(news: WorkerEvent): void {
+  post({ id: null, news });
 }

@@ -1,21 +1,10 @@
 // Explains the events of a playground run to someone who is learning Raft.
-import * as O from "fp-ts/lib/Option.js";
-import type { Append, AppendResponse, PeerMessage } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { RoleChanged } from "../../../../core/outbox.ts";
-import { majority } from "../../../../core/quorum.ts";
-import { describeVote, isVoteRequest } from "../../../describe/describe_vote.ts";
 import type { ClusterEvent } from "../../../checks/cluster/mod.ts";
-import { firstReplaced } from "../../../checks/invariants/mod.ts";
 import type { Action } from "./action.ts";
-
-/** One explanation. Routine notes, such as heartbeats, are hidden by default. */
-export interface Note {
-  readonly kind: "election" | "log" | "commit" | "fault" | "routine";
-  readonly text: string;
-}
-
-type Stepped = Extract<ClusterEvent, { readonly type: "stepped" }>;
+import { type Note, note, range, type Stepped } from "./note.ts";
+import { narrateInput } from "./narrate_input.ts";
 
 const LOSSES = {
   dropped: "is dropped",
@@ -57,11 +46,6 @@ export function narrate(event: ClusterEvent): Note[] {
   }
 }
 
-/** Whether a response refuses a vote or rejects entries. */
-export function isRejection(message: PeerMessage): boolean {
-  return "granted" in message ? !message.granted : message.type === "AppendResponse" && O.isSome(message.hint);
-}
-
 function narrateReport({ after: { id }, message }: Stepped): Note[] {
   const isClosed = message.type === "PeerStatus" && message.connected === false;
   return isClosed ? note("fault", `Node ${id} sees node ${message.peer} close its connection.`) : [];
@@ -82,80 +66,10 @@ function narrateRole({ id, term }: Node, { from, to, reason }: RoleChanged): Not
   return from === "follower" ? note("routine", `Node ${id} ${learns}.`) : say(`${learns} and steps down (§5.1)`);
 }
 
-function narrateInput(step: Stepped): Note[] {
-  const { before, message, after, after: { id } } = step;
-  if (message.type === "Propose" || message.type === "ForwardedPropose") {
-    const command = `“${new TextDecoder().decode(message.entries[0].data)}”`;
-    if (after.role === "leader") return note("log", `Leader ${id} appends ${command} at index ${after.log.lastIndex}.`);
-    return O.isSome(after.lead)
-      ? note("log", `Node ${id} forwards ${command} to leader ${after.lead.value}.`)
-      : note("fault", `Node ${id} rejects ${command}: it knows no leader.`);
-  }
-  if (!("from" in message) || message.from === id) return [];
-  if (isVoteRequest(message)) return note("election", `Node ${id} ${describeVote(before, message, step.outbox)}.`);
-  const { from, type, term } = message;
-  if (term < before.term) {
-    return note("election", `Node ${id} ignores ${type} from node ${from}: term ${term} is outdated (§5.1).`);
-  }
-  if (message.type === "Append") return narrateAppend(step, message);
-  if (message.type === "RequestVoteResponse" && after.role === "candidate") {
-    const votes = after.own.filter(({ granted }) => granted).length;
-    const tally = `${votes} of the ${majority(after.configuration.voters.length)} votes it needs`;
-    return note(
-      "election",
-      `Node ${id} gets ${message.granted ? "a vote" : "a refusal"} from node ${from} and has ${tally}.`,
-    );
-  }
-  const response = message.type === "AppendResponse" && after.role === "leader" ? narrateResponse(step, message) : null;
-  if (response !== null) return response;
-  const effect = type === "Heartbeat" ? " and resets its election timer" : "";
-  return note("routine", `Node ${id} receives ${type} from node ${from}${effect}.`);
-}
-
-/** What a leader does with a follower's response. Null for a rejection that causes no retry. */
-function narrateResponse({ after, outbox }: Stepped, message: AppendResponse): Note[] | null {
-  const { from, index } = message;
-  if (isRejection(message)) {
-    const retry = outbox.find((effect) => effect.type === "Send")?.message;
-    if (retry?.type !== "Append") return null;
-    return note("log", `Leader ${after.id} retries node ${from} from index ${retry.prev.index + 1} (§5.3).`);
-  }
-  const isOldTerm = index > after.commit && after.log.termAt(index) < after.term;
-  const learns = `Leader ${after.id} learns that node ${from} matches up to index ${index}`;
-  return isOldTerm
-    ? note("commit", `${learns}, but may not commit an earlier term's entry by counting replicas (§5.4.2).`)
-    : note("routine", `${learns}.`);
-}
-
-function narrateAppend({ before, after }: Stepped, { prev, from }: Append): Note[] {
-  const { id, log } = after;
-  if (!before.log.matches(prev.index, prev.term)) {
-    return note(
-      "log",
-      `Node ${id} rejects an Append: it has no entry of term ${prev.term} at index ${prev.index} (§5.3).`,
-    );
-  }
-  if (log === before.log) return note("routine", `Node ${id} acknowledges an Append without new entries.`);
-  const conflict = firstReplaced(before.log, log);
-  const deletes = conflict === 0 ? "" : `deletes its conflicting ${range(conflict, before.log.lastIndex)} and `;
-  return note(
-    "log",
-    `Node ${id} ${deletes}stores ${range(log.entriesSince(before.log)[0].index, log.lastIndex)} from leader ${from}.`,
-  );
-}
-
 function narrateCommit({ before, after: { id, role, commit } }: Stepped): Note[] {
   if (commit === before.commit) return [];
   const entries = range(before.commit + 1, commit);
   return role === "leader"
     ? note("commit", `Leader ${id} commits ${entries}: a majority has stored index ${commit} (§5.3).`)
     : note("commit", `Node ${id} learns the commit index and applies ${entries}.`);
-}
-
-function range(first: number, last: number): string {
-  return first === last ? `entry ${first}` : `entries ${first}–${last}`;
-}
-
-function note(kind: Note["kind"], text: string): Note[] {
-  return [{ kind, text }];
 }

@@ -1,7 +1,8 @@
 // A playground run: the sequence of test cluster values that a list of actions produces.
 import type { NodeId } from "../../../../core/entry.ts";
 import { createCluster, type TestCluster, type TestClusterOptions } from "../../../checks/cluster/mod.ts";
-import { narrate, narrateAction, type Note } from "./narrate.ts";
+import { narrate, narrateAction } from "./narrate.ts";
+import type { Note } from "./note.ts";
 import { type Action, applyAction } from "./action.ts";
 
 /** How a run's cluster is created. */

@@ -4,7 +4,7 @@ import { useEffect, useRef } from "preact/hooks";
 import type { Node } from "../../../../../core/node.ts";
 import { detailsOf } from "../../../../describe/describe.ts";
 import { RoleIcon } from "../role_icon.tsx";
-import { PacketSymbol } from "./ring.tsx";
+import { PacketSymbol } from "./packets.tsx";
 import {
   act,
   cluster,

@@ -1,14 +1,10 @@
-// The cluster diagram: nodes on a ring, with their timers, votes, links and messages in flight.
+// The cluster diagram: nodes on a ring, with their timers, votes and links. `packets.tsx` adds the messages in flight.
 import * as O from "fp-ts/lib/Option.js";
 import type { JSX } from "preact";
-import type { PeerMessage } from "../../../../../core/message.ts";
-import type { Node } from "../../../../../core/node.ts";
-import { isRejection } from "../../playground/narrate.ts";
-import type { Point } from "../draw_shape.ts";
+import type { Candidate, Node } from "../../../../../core/node.ts";
 import { act, cluster, phase, selectedNode } from "./store.ts";
-
-const NODE_RADIUS = 40;
-const TIMER_RADIUS = 47;
+import { centreOf, NODE_RADIUS, TIMER_RADIUS } from "./ring_layout.ts";
+import { Packets } from "./packets.tsx";
 
 export function Ring(): JSX.Element {
   const { ids } = cluster.value;
@@ -19,28 +15,6 @@ export function Ring(): JSX.Element {
       <Packets />
     </svg>
   );
-}
-
-/** A message's symbol, centred on the origin. Requests are filled and responses are outlined. */
-export function PacketSymbol({ message }: { message: PeerMessage }): JSX.Element {
-  const { type } = message;
-  const isResponse = type.endsWith("Response");
-  const kind = type.includes("Vote") ? "vote" : type.startsWith("Heartbeat") ? "heartbeat" : "append";
-  const label = isResponse
-    ? <path d={isRejection(message) ? "M-4-4 4 4M4-4-4 4" : "M-5 0-1 4 5-4"} />
-    : <text y="4">{"entries" in message ? message.entries.length : "?"}</text>;
-  return (
-    <g class={`symbol ${isRejection(message) ? "rejection" : kind} ${isResponse ? "response" : ""}`}>
-      <circle r={kind === "heartbeat" ? 5 : 10} />
-      {kind === "heartbeat" ? null : label}
-    </g>
-  );
-}
-
-function centreOf(id: number): Point {
-  const { length } = cluster.value.ids;
-  const angle = 2 * Math.PI * (id - 1) / length;
-  return { x: 195 * Math.sin(angle), y: (length === 3 ? 30 : 0) - 178 * Math.cos(angle) };
 }
 
 // Links and packets are pointer shortcuts. The panels offer the same actions to the keyboard.
@@ -91,16 +65,25 @@ function NodeCircle({ node, isUp }: { node: Node; isUp: boolean }): JSX.Element 
       <text y="7">{role}</text>
       <text y="23">term {term}</text>
       {role === "follower" && O.isSome(vote) ? <text class="voted" y={labelY}>voted for {vote.value}</text> : null}
-      {isUp && node.role === "candidate"
-        ? node.configuration.voters.map((voter, i, { length }) => {
-          const granted = node.own.find(({ from }) => from === voter)?.granted;
-          const x = 15 * (i - (length - 1) / 2);
-          return granted === false
-            ? <path key={voter} class="refused" d={`M${x - 4} ${labelY - 9}l8 8m0-8-8 8`} />
-            : <circle key={voter} class={granted ? "ballot granted" : "ballot"} cx={x} cy={labelY - 5} r="5" />;
-        })
-        : null}
+      {isUp && node.role === "candidate" ? <Ballots candidate={node} y={labelY} /> : null}
     </g>
+  );
+}
+
+/** A row with one symbol for each voter: a cross if it has refused, and otherwise a circle that its vote fills. */
+function Ballots(
+  { candidate: { configuration: { voters }, own: votes }, y }: { candidate: Candidate; y: number },
+): JSX.Element {
+  return (
+    <>
+      {voters.map((voter, i) => {
+        const granted = votes.find(({ from }) => from === voter)?.granted;
+        const x = 15 * (i - (voters.length - 1) / 2);
+        return granted === false
+          ? <path key={voter} class="refused" d={`M${x - 4} ${y - 9}l8 8m0-8-8 8`} />
+          : <circle key={voter} class={granted ? "ballot granted" : "ballot"} cx={x} cy={y - 5} r="5" />;
+      })}
+    </>
   );
 }
 
@@ -115,42 +98,5 @@ function Timer({ node: { timeout, electionElapsed } }: { node: Node }): JSX.Elem
       stroke-dasharray={`${left} 1`}
       transform="rotate(-90)"
     />
-  );
-}
-
-function Packets(): JSX.Element {
-  const packets = cluster.value.inFlight();
-  return (
-    <g aria-hidden="true">
-      {packets.map(({ id, message, sentAt, dueAt }) => {
-        const from = centreOf(message.from);
-        const to = centreOf(message.to);
-        const length = Math.hypot(to.x - from.x, to.y - from.y);
-        const dx = (to.x - from.x) / length;
-        const dy = (to.y - from.y) / length;
-        const progress = Math.min(1, (cluster.value.now + phase.value - sentAt) / (dueAt - sentAt));
-        const margin = TIMER_RADIUS + 12;
-        const along = margin + progress * (length - 2 * margin);
-        // Packets keep to the right of their link, and those sent together travel side by side.
-        const siblings = packets.filter((other) =>
-          other.id < id && other.sentAt === sentAt && other.message.from === message.from &&
-          other.message.to === message.to
-        );
-        const aside = 6 + 12 * Math.min(siblings.length, 3);
-        return (
-          <g
-            key={id}
-            class="packet"
-            transform={`translate(${from.x + dx * along - dy * aside} ${from.y + dy * along + dx * aside})`}
-            opacity={cluster.value.isConnected(message.from, message.to) ? 1 : 1 - progress}
-            onPointerDown={() => act(["drop", { id }])}
-          >
-            <title>{`Drop this ${message.type}`}</title>
-            <circle r="14" fill="transparent" />
-            <PacketSymbol message={message} />
-          </g>
-        );
-      })}
-    </g>
   );
 }

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type { TestCluster } from "../../../../checks/cluster/mod.ts";
 import type { Action } from "../../playground/action.ts";
 import { fitsInLink, formatLink, parseLink, type Session } from "../../playground/link.ts";
-import type { Note } from "../../playground/narrate.ts";
+import type { Note } from "../../playground/note.ts";
 import { framesOf, type Preset, PRESETS } from "../../playground/presets.ts";
 import { type Frame, MAX_ACTIONS, nextFrame, type Run } from "../../playground/run.ts";
 import { beginSession, isEntryOfThisSession, pushEntry, sessionOfEntry, setFragment } from "../history.ts";
