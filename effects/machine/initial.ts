@@ -9,7 +9,8 @@ import { logCodec, orThrow, STATE_ENCODING } from "./machine_codecs.ts";
 import type { HostMachine } from "./machine_types.ts";
 import { decodeValue } from "./values/decode.ts";
 import { encodeValue } from "./values/encode.ts";
-import { findJsonLoss, isExactJson, toJsonBytes } from "./values/plain_json.ts";
+import { isExactJson, toJsonBytes } from "./values/plain_json.ts";
+import { findJsonLoss } from "./values/json_loss.ts";
 
 /** The data of a host's entry. It precedes all commands, and is written only if the two copies differ. */
 export const EXACT_INITIAL: Bytes = new TextEncoder().encode("raftfold: begin with an exact copy of initial");

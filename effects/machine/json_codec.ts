@@ -5,7 +5,7 @@ import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
 import { type Codec, withType } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
-import { findJsonLoss } from "./values/plain_json.ts";
+import { findJsonLoss } from "./values/json_loss.ts";
 
 const ENCODER = new TextEncoder();
 const LENIENT_DECODER = new TextDecoder();

@@ -4,8 +4,8 @@ import { E } from "../../core/fp_ts.ts";
 import { isInstance } from "../base/realm.ts";
 import type { Codec } from "./codec.ts";
 import { defaultCodec, wrapCodec } from "./values/codecs.ts";
-import type { Encoding } from "./values/encode.ts";
-import { describeKind } from "./values/unkept.ts";
+import type { Encoding } from "./values/encoding.ts";
+import { describeKind } from "./values/value_paths.ts";
 
 export const STATE_ENCODING: Encoding = { name: "state", advice: "Use plain data, or give the machine a stateCodec." };
 const COMMAND_ENCODING: Encoding = { name: "command", advice: "Use plain data, or give the machine a commandCodec." };

@@ -6,11 +6,13 @@ import { EXACT_INITIAL, exactInitialOf, oldInitialOf } from "./initial.ts";
 import { logCodec, orThrow, STATE_ENCODING } from "./machine_codecs.ts";
 import type { HostMachine } from "./machine_types.ts";
 import { defaultCodec } from "./values/codecs.ts";
-import { type Copied, copyValue } from "./values/copy.ts";
+import { copyValue } from "./values/copy.ts";
+import type { Copied } from "./values/copier.ts";
 import { decodeValue } from "./values/decode.ts";
-import type { Encoding } from "./values/encode.ts";
+import type { Encoding } from "./values/encoding.ts";
 import { StateWatch } from "./values/state_watch.ts";
-import { findUnkept, type Subject } from "./values/unkept.ts";
+import { findUnkept } from "./values/unkept.ts";
+import type { Subject } from "./values/value_paths.ts";
 import { RELEASE } from "./versions/chain.ts";
 
 export interface Replica<State = unknown> {

@@ -19,45 +19,79 @@ export interface Contents {
 
 /** Reads all lines, one at a time, so that the file may be longer than a string. Throws if it is damaged. */
 export function readContents(file: DiskFile, path: string, trace: WriteTrace): Contents {
-  const size = file.size();
-  const writes: unknown[] = [];
-  let end = 0;
-  let lineNumber = 1;
-  const damaged = (problem: string, intactBytes: number): Error => {
+  return new ContentsReader(file, path, trace).read();
+}
+
+class ContentsReader {
+  readonly #file: DiskFile;
+  readonly #path: string;
+  readonly #trace: WriteTrace;
+  readonly #size: number;
+  readonly #writes: unknown[] = [];
+  readonly #missingBreaks: number[] = [];
+  /** The offset after the last intact line, and the number of the next line. */
+  #end = 0;
+  #lineNumber = 1;
+
+  constructor(file: DiskFile, path: string, trace: WriteTrace) {
+    this.#file = file;
+    this.#path = path;
+    this.#trace = trace;
+    this.#size = file.size();
+  }
+
+  read(): Contents {
+    this.#readLines();
+    const torn = this.#readUnterminatedWrites();
+    const end = this.#end;
+    if (containsWrite(torn)) throw this.#damaged(`line ${this.#lineNumber} has other bytes before a write`, end);
+    if (end === 0) throw this.#damaged("it has no complete line", 0);
+    const isBlank = this.#writes.length === 0 && trimLine(torn).length === 0;
+    if (isBlank && this.#trace.isSet) throw emptied(this.#path);
+    const warning = torn.includes(0) ? describeZeros(this.#path, this.#lineNumber, this.#size - end) : null;
+    return { writes: this.#writes, end, missingBreaks: this.#missingBreaks, warning };
+  }
+
+  /** Reads the lines that end with a line break, except for a last one that an interrupted append has torn. */
+  #readLines(): void {
+    for (const { line, next } of linesOf(this.#file)) {
+      if (line === null) throw this.#damaged(`line ${this.#lineNumber} is too long`, this.#end);
+      const trimmed = trimLine(line);
+      const decoded = trimmed.length === 0 ? null : decodeLine(trimmed);
+      if (decoded !== null && "problem" in decoded) {
+        if (next === this.#size && isTornAppend(line, this.#end)) return;
+        const intactBytes = this.#end + (leadingWrite(line)?.length ?? 0);
+        throw this.#damaged(`line ${this.#lineNumber} ${decoded.problem}`, intactBytes);
+      }
+      if (decoded !== null) this.#writes.push(decoded.write);
+      this.#end = next;
+      this.#lineNumber++;
+    }
+  }
+
+  /** Reads whole writes that have lost only their line break. Returns the bytes after them. */
+  #readUnterminatedWrites(): Buffer {
+    let rest = readRange(this.#file, this.#end, Math.min(this.#size, this.#end + MAX_LINE_BYTES));
+    for (let found = leadingWrite(rest); found !== null; found = leadingWrite(rest)) {
+      const breakAt = this.#end + found.length;
+      // The line break replaces the next byte, which must not be the first one of another write.
+      if (leadingWrite(rest.subarray(found.length)) !== null) {
+        throw this.#damaged(`line ${this.#lineNumber} has two writes without a line break between them`, breakAt);
+      }
+      this.#writes.push(found.write);
+      this.#missingBreaks.push(breakAt);
+      this.#end = breakAt + 1;
+      rest = rest.subarray(found.length + 1);
+    }
+    return rest;
+  }
+
+  #damaged(problem: string, intactBytes: number): Error {
     // The advice for a sole voter then leaves a blank file, which the next start must accept.
-    if (writes.length === 0 && intactBytes > 0 && intactBytes === end) trace.clear();
-    return new Error(`${path} is damaged: ${problem}. ${adviceFor(intactBytes, size)}`);
-  };
-
-  for (const { line, next } of linesOf(file)) {
-    if (line === null) throw damaged(`line ${lineNumber} is too long`, end);
-    const trimmed = trimLine(line);
-    if (trimmed.length > 0) {
-      const decoded = decodeLine(trimmed);
-      if ("write" in decoded) writes.push(decoded.write);
-      else if (next === size && isTornAppend(line, end)) break;
-      else throw damaged(`line ${lineNumber} ${decoded.problem}`, end + (leadingWrite(line)?.length ?? 0));
-    }
-    end = next;
-    lineNumber++;
+    const hasOnlyBlankLines = this.#writes.length === 0 && intactBytes > 0 && intactBytes === this.#end;
+    if (hasOnlyBlankLines) this.#trace.clear();
+    return new Error(`${this.#path} is damaged: ${problem}. ${adviceFor(intactBytes, this.#size)}`);
   }
-
-  const missingBreaks: number[] = [];
-  let rest = readRange(file, end, Math.min(size, end + MAX_LINE_BYTES));
-  for (let found = leadingWrite(rest); found !== null; found = leadingWrite(rest)) {
-    // The line break replaces the next byte, which must not be the first one of another write.
-    if (leadingWrite(rest.subarray(found.length)) !== null) {
-      throw damaged(`line ${lineNumber} has two writes without a line break between them`, end + found.length);
-    }
-    writes.push(found.write);
-    missingBreaks.push(end + found.length);
-    end += found.length + 1;
-    rest = rest.subarray(found.length + 1);
-  }
-  if (containsWrite(rest)) throw damaged(`line ${lineNumber} has other bytes before a write`, end);
-  if (end === 0) throw damaged("it has no complete line", 0);
-  if (trace.isSet && writes.length === 0 && trimLine(rest).length === 0) throw emptied(path);
-  return { writes, end, missingBreaks, warning: rest.includes(0) ? describeZeros(path, lineNumber, size - end) : null };
 }
 
 function emptied(path: string): Error {

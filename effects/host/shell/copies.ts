@@ -2,7 +2,7 @@
 // interval, so the host yields to its timers and its network after each slice of that work.
 import { type Cancel, systemClock } from "../../base/clock/clock.ts";
 import type { Replica } from "../../machine/replica.ts";
-import type { Copied } from "../../machine/values/copy.ts";
+import type { Copied } from "../../machine/values/copier.ts";
 import type { Settings, Warn } from "./settings.ts";
 
 /** Work is counted in copied values, so that it pauses at the same places under a simulated clock. */

@@ -2,57 +2,24 @@
 import type * as t from "io-ts";
 import type { NodeId } from "../../../core/entry.ts";
 import { E } from "../../../core/fp_ts.ts";
-import type { BatchMessage } from "../../../core/host/forwarding/protocol.ts";
 import { MAX_TRANSFER_LENGTH, type PartMessage } from "../../../core/host/parts/protocol.ts";
-import { isValidPart } from "../../../core/host/parts/receiver.ts";
 import { maxBytesOf, utf8Length } from "../../../core/host/parts/sizes.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
-import { deepestError, pathOf } from "../../json/errors.ts";
-import { isObject } from "../../json/struct.ts";
-import { formatValue } from "../../../core/arguments/format_value.ts";
 import { MAX_NOTE_LENGTH } from "../../machine/marks/reply_exchange.ts";
 import { peerMessageFor } from "../codecs.ts";
-import { type Identities, type Identity, identityIn, MAX_IDENTITY_BYTES } from "./identities.ts";
+import { type Identities, type Identity, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";
 import type { Settings, Warn } from "./settings.ts";
-import {
-  isShellMessage,
-  OFFER,
-  SHELL_MESSAGE,
-  type ShellMessage,
-  type StateMessage,
-  type WholeMessage,
-} from "./shell_messages.ts";
-
-const PASS_JSON = "Pass receive the parsed JSON that a peer's send was given, with all its fields.";
-const ALTERED_PART = `A Part has been altered. ${PASS_JSON}`;
+import { isShellMessage, SHELL_MESSAGE, type WholeMessage } from "./shell_messages.ts";
+import { ALTERED_PART, decodeReceived, type Received } from "./received.ts";
 
 /** A host also answers ids that are not members, so the errors for them must not accumulate. */
 const MAX_ERRORS = 1_000;
 
 /** The field `replies`, with its name. */
 const MAX_NOTE_BYTES = MAX_NOTE_LENGTH + ',"replies":""'.length;
-
-export type Received =
-  /** A peer's message for the reducer. With `isOffer`, its sender is a leader that accepts forwarded requests. */
-  | {
-    readonly type: "Message";
-    readonly message: PeerMessage;
-    readonly isOffer: boolean;
-    readonly identity: Identity;
-    /** See guard/reports.ts. */
-    readonly marks: unknown;
-    /** See machine/marks/reply_exchange.ts. */
-    readonly replies: unknown;
-  }
-  /** A request for the state that an operator has chosen, or the response to one. */
-  | { readonly type: "State"; readonly message: StateMessage; readonly identity: Identity }
-  /** A forwarded batch of requests, or the response to one. */
-  | { readonly type: "Batch"; readonly message: BatchMessage; readonly identity: Identity }
-  /** A part of a large message, or the response to one. The identity is in the whole message. */
-  | { readonly type: "Part"; readonly message: PartMessage };
 
 export class Network {
   /** The last error of `send`, which may explain a timeout. */
@@ -131,28 +98,8 @@ export class Network {
 
   /** Accepts only a complete message of a peer for this node (rule 3), and returns null for anything else. */
   decode(json: unknown): Received | null {
-    const { id } = this.#settings;
-    try {
-      // On a broadcast channel, messages for other nodes are normal.
-      if (isObject(json) && typeof json.to === "number" && json.to !== id) return null;
-      const codec = isObject(json) && isShellMessage(json) ? SHELL_MESSAGE : this.#codec;
-      const decoded: t.Validation<PeerMessage | ShellMessage> = codec.decode(json);
-      if (E.isLeft(decoded)) return this.#drop(`${describeInvalid(json, decoded.left)} ${PASS_JSON}`);
-      const message = decoded.right;
-      if (message.from === id) return this.#drop("Its sender has this node's id.");
-      const identity = identityIn(Object(json));
-      if (!isShellMessage(message)) {
-        const { marks, replies } = Object(json);
-        return { type: "Message", message, isOffer: OFFER.is(json), identity, marks, replies };
-      }
-      if (message.type === "StateRequest" || message.type === "StateResponse") {
-        return { type: "State", message, identity };
-      }
-      if (message.type !== "Part" && message.type !== "PartResponse") return { type: "Batch", message, identity };
-      return message.type === "Part" && !isValidPart(message) ? this.#drop(ALTERED_PART) : { type: "Part", message };
-    } catch {
-      return this.#drop(PASS_JSON); // reading it has thrown
-    }
+    const decoded = decodeReceived(json, this.#settings.id, this.#codec);
+    return E.isRight(decoded) ? decoded.right : this.#drop(decoded.left);
   }
 
   /** Whether the message is between the storages that both ends know. */
@@ -207,13 +154,4 @@ export class Network {
 /** Whether a follower learns its leader from this message. */
 export function isFromLeader({ type }: PeerMessage): boolean {
   return type === "Append" || type === "Heartbeat" || type === "InstallSnapshot";
-}
-
-/** Names the type and the field. The decoder's own message would quote the value, which may be part of a command. */
-function describeInvalid(json: unknown, errors: t.Errors): string {
-  if (!isObject(json)) return `It must be an object, got a value of type ${json === null ? "null" : typeof json}.`;
-  const error = deepestError(errors);
-  const path = pathOf(error);
-  const why = path === "" ? error.message : `"${path}" is ${error.value === undefined ? "missing" : "invalid"}`;
-  return `Its type is ${formatValue(json.type)}: ${why}.`;
 }

@@ -1,35 +1,18 @@
 // What each kind of request does. `yield` waits in a queue of requests.ts, for a later turn. Unlike `await`, it lets no
 // message pass between a check of the node and the step that relies on it.
-import { type Change, changeConfiguration, type ChangeType, NO_CHANGE } from "../../../core/conf_change.ts";
-import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
-import { type ConfigurationIds, isJoint, isVoter } from "../../../core/configuration.ts";
+import { isVoter } from "../../../core/configuration.ts";
 import { type EntryId, NO_BYTES, type NodeId, type Proposal, proposal } from "../../../core/entry.ts";
 import { E, O } from "../../../core/fp_ts.ts";
 import { isPending, replyTo } from "../../../core/host/outcome.ts";
 import type { Ticket } from "../../../core/message.ts";
 import type { RejectReason } from "../../../core/outbox.ts";
 import { formatValue } from "../../../core/arguments/format_value.ts";
-import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
-import type { OptionType } from "../../base/options/types.ts";
 import { reasonOf } from "../../base/reason.ts";
 import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../machine/values/format.ts";
-import type { HostFailure, HostLeader, RunningHost } from "./api.ts";
+import type { HostFailure, HostLeader } from "./api.ts";
 import type { Driver } from "./driver.ts";
 import { failure, FAILURES, invalid, type Outcome } from "./failures.ts";
-import type { Batch, Procedure } from "./requests.ts";
-import { areDistinctIds } from "./settings.ts";
-
-type MemberChanges = Parameters<RunningHost["changeMembers"]>[0];
-
-const IDS: OptionType = { name: "an array of distinct positive integers", is: areDistinctIds };
-
-const MEMBER_CHANGES: OptionTable<MemberChanges> = { addVoters: IDS, addLearners: IDS, remove: IDS };
-
-const CHANGE_TYPES: Readonly<Record<string, ChangeType>> = {
-  addVoters: "addNode",
-  addLearners: "addLearnerNode",
-  remove: "removeNode",
-};
+import type { Batch, Procedure } from "./batch.ts";
 
 /** The reasons for which a leader rejects a proposal, and that need no message of their own. */
 const REJECTIONS: Partial<Record<RejectReason, HostFailure["type"]>> = {
@@ -99,45 +82,6 @@ export function* confirmRead(driver: Driver, batch: Batch): Procedure<number> {
   return answer?.type === "ReadReady" ? E.right(answer.index) : failure("NotLeader");
 }
 
-/** Copies the argument of `changeMembers`, which the caller may reuse before the procedure starts. */
-export function readChanges(wanted: MemberChanges): Outcome<readonly Change[]> {
-  try {
-    return E.right(listChanges(wanted));
-  } catch (error) {
-    return invalid(reasonOf(error));
-  }
-}
-
-export function* changeMembers(
-  driver: Driver,
-  batch: Batch,
-  changes: Outcome<readonly Change[]>,
-): Procedure<ConfigurationIds> {
-  if (E.isLeft(changes)) return changes;
-  while (isNewLeader(driver)) yield "term begun"; // the reducer assumes that the unapplied entries contain a change
-  if (!isLeader(driver)) return failure("NotLeader");
-  // The reducer accepts a change only if no other is pending, so one that is valid now is not vetoed later.
-  const change = { ...NO_CHANGE, changes: changes.right };
-  if (isJoint(driver.node.configuration)) return failure("ChangeInProgress");
-  if (E.isLeft(changeConfiguration(driver.node.configuration, change))) return invalid("One voter must remain.");
-  batch.phase = "submitted";
-  const committed = yield* commit(driver, batch, proposeConfChange(change));
-  if (E.isLeft(committed)) return committed;
-
-  // So far, only the leader may know of the commit. If it died now, the others would still need the votes of removed
-  // members. A majority that stores one more entry stores the commit index with it.
-  batch.phase = "confirming";
-  while (isLeader(driver) && isJoint(driver.node.configuration)) yield "next turn";
-  const members = copyIds(driver.applied.configuration);
-  const confirmation = commit(driver, batch, proposal(NO_BYTES));
-  while (isLeader(driver)) {
-    const { done, value } = confirmation.next();
-    if (done) return E.isLeft(value) ? value : E.right(members);
-    yield "next turn";
-  }
-  return failure("Unconfirmed");
-}
-
 export function* transferLeadership(driver: Driver, batch: Batch, to: NodeId): Procedure<HostLeader> {
   const { node } = driver;
   if (node.role !== "leader") return failure("NotLeader");
@@ -164,7 +108,7 @@ export function* takeSnapshot(driver: Driver, batch: Batch): Procedure<number> {
   return E.right(driver.writes.storedSnapshot);
 }
 
-function* commit(driver: Driver, batch: Batch, entry: Proposal): Procedure<unknown> {
+export function* commit(driver: Driver, batch: Batch, entry: Proposal): Procedure<unknown> {
   const appended = append(driver, batch.ticket, [entry]);
   if (E.isLeft(appended)) return appended;
   while (isPending(driver.applied, appended.right)) yield "entry applied";
@@ -186,33 +130,6 @@ function outcomeOf({ applied, results }: Driver, entry: EntryId): Outcome<unknow
   return E.isRight(reply) ? reply : FAILURES[reply.left];
 }
 
-function isLeader({ node }: Driver): boolean {
+export function isLeader({ node }: Driver): boolean {
   return node.role === "leader";
-}
-
-/** Whether the node leads, but has not yet applied an entry of its term, and with it all earlier ones. */
-function isNewLeader({ applied, node }: Driver): boolean {
-  return node.role === "leader" && applied.term < node.term;
-}
-
-function copyIds({ autoLeave, learners, learnersNext, voters, votersOutgoing }: ConfigurationIds): ConfigurationIds {
-  return {
-    voters: [...voters],
-    votersOutgoing: [...votersOutgoing],
-    learners: [...learners],
-    learnersNext: [...learnersNext],
-    autoLeave,
-  };
-}
-
-/** Throws if the input is invalid. */
-function listChanges(wanted: MemberChanges): readonly Change[] {
-  const changes = Object.entries(decodeOrThrow(wanted, MEMBER_CHANGES)).flatMap(([name, ids]) =>
-    ids.map((id) => ({ type: CHANGE_TYPES[name], id }))
-  );
-  const ids = changes.map(({ id }) => id);
-  if (ids.length === 0 || !areDistinctIds(ids)) {
-    throw new TypeError(`The changed nodes must be one or more distinct ids, got [${ids.join(", ")}].`);
-  }
-  return changes;
 }

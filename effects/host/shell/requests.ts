@@ -1,8 +1,8 @@
-// The requests that wait for their outcome.
+// Keeps a host's requests until they have their outcome: it forms batches (`batch.ts`), resumes their procedures, and enforces
+// limits and deadlines.
 //
-// Requests of one kind that are made together form a *batch*, and share one *procedure*. A procedure that cannot
-// continue yields the name of what it waits for, and its batch joins that queue. Batches become ready in the order in
-// which they have joined a queue, so a turn resumes only the first of each, however many are waiting.
+// Batches become ready in the order in which they have joined a queue, so a turn resumes only the first of each, however many
+// are waiting.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { E, O } from "../../../core/fp_ts.ts";
 import type { SignalUse } from "../../../core/host/forwarding/overload.ts";
@@ -18,69 +18,21 @@ import type { Select } from "./copies.ts";
 import { Deadline, type Limits } from "./deadlines.ts";
 import { failure, FAILURES, invalid, MESSAGES, type Outcome } from "./failures.ts";
 import type { Settings } from "./settings.ts";
+import {
+  type Batch,
+  finishAll,
+  newBatch,
+  type Procedure,
+  type Request,
+  type Submit,
+  type Wait,
+  WAITS,
+} from "./batch.ts";
 
 const MAX_BATCH_REQUESTS = 1_000;
 const MAX_BATCH_BYTES = 100_000;
 
 const REQUEST_OPTIONS: OptionTable<HostRequestOptions> = { timeoutMs: NON_NEGATIVE, signal: SIGNAL };
-
-/** The queues, in the order in which a turn visits them. New batches come last, so they overtake no waiting one. */
-const WAITS = [
-  "leader",
-  "entry applied",
-  "read confirmed",
-  "read applied",
-  "copy allowed",
-  "snapshot stored",
-  "term begun",
-  "write finished",
-  "read forwarded",
-  "reads sendable",
-  "proposals sendable",
-  "proposals settled",
-  "next turn", // this queue has no order, so all its batches are resumed
-] as const;
-
-export type Wait = typeof WAITS[number];
-
-/** Its result ends the batch's remaining requests. It may be resumed early, so it must check its condition in a loop. */
-export type Procedure<A> = Generator<Wait, Outcome<A>>;
-
-/** Makes a request, with the command or change that `encode` returns. If `encode` throws, the request is invalid. */
-export type Submit<A> = (
-  options?: HostRequestOptions,
-  encode?: () => Bytes,
-  select?: Select,
-) => Promise<E.Either<HostFailure, A>>;
-
-export interface Request {
-  readonly data: Bytes;
-  /** What a read wants of the state. */
-  readonly select: Select | undefined;
-  readonly limits: Limits;
-  /** The value of `ticks` when it was made. */
-  readonly madeAt: number;
-  batch: Batch;
-  /** Only the first call counts. */
-  finish(outcome: Outcome<unknown>): void;
-}
-
-export interface Batch {
-  ticket: Ticket;
-  /** The requests that still wait, in order. */
-  readonly requests: Set<Request>;
-  bytes: number;
-  /** Whether its requests fail while the node's state is in doubt. */
-  readonly needsState: boolean;
-  /**
-   * Only an `open` batch accepts more requests. From `submitted` on, they may take effect although they fail. A membership
-   * change is `confirming` once it is applied, while it waits for the entry that follows it.
-   */
-  phase: "open" | "closed" | "submitted" | "confirming";
-  wait: Wait;
-  /** Called when one of its requests has ended. */
-  onFinish: ((request: Request, outcome: Outcome<unknown>) => void) | null;
-}
 
 /** What the requests need from their host. */
 interface RequestHost {
@@ -137,15 +89,7 @@ export class Requests {
       const data = this.#validate(needsState, options, encode);
       if (E.isLeft(data)) return Promise.resolve(this.#complete(data, "open"));
       if (batch === undefined || !this.#hasRoom(batch, data.right)) {
-        batch = {
-          ticket: this.newTicket(),
-          requests: new Set(),
-          bytes: 0,
-          needsState,
-          phase: "open",
-          wait: "next turn",
-          onFinish: null,
-        };
+        batch = newBatch(this.newTicket(), { needsState });
         this.#queues.get(batch.wait)?.set(batch, procedure(batch));
         this.#host.requestTurn();
       }
@@ -264,26 +208,12 @@ export class Requests {
     return E.left(sendFailure === earlierFailure ? { type: "Timeout" } : { type: "Timeout", ...sendFailure });
   }
 
-  /**
-   * Adds a request to the batch, and returns the caller's promise. A reply or a read shows the state, so the guard may turn it
-   * into a failure, or hold it back. `finish` then runs a second time, from `releaseHeld` or at the deadline.
-   */
+  /** Adds a request to the batch, and returns the caller's promise. */
   #wait<A>(batch: Batch, data: Bytes, select: Select | undefined, deadline: Deadline<Request>): ReturnType<Submit<A>> {
     return new Promise((resolve) => {
       const finish = (result: Outcome<A>): void => {
-        const wasHeld = this.#held.size > 0 && this.#held.delete(request);
-        if (!wasHeld && !request.batch.requests.has(request)) return;
-        const showsState = batch.needsState && E.isRight(result);
-        const outcome = showsState && !this.#host.isServing() ? failure("Suspended") : result;
-        if (!wasHeld) {
-          this.#leaveBatch(request);
-          this.futileWork.hasReplied ||= data.length > 0 && E.isRight(outcome);
-          request.batch.onFinish?.(request, outcome);
-        }
-        if (showsState && this.#host.isHolding()) {
-          this.#held.set(request, result);
-          return;
-        }
+        const outcome = this.#settle(request, result);
+        if (outcome === null) return;
         deadline.remove(request);
         resolve(this.#complete(outcome, request.batch.phase));
       };
@@ -291,6 +221,26 @@ export class Requests {
       deadline.add(request);
       this.#joinBatch(request, batch);
     });
+  }
+
+  /**
+   * Returns the outcome for the caller, or null if the request has ended before or is held back. A reply or a read shows the
+   * state, so the guard may turn it into a failure, or hold it. It then comes here again, from `releaseHeld` or at its deadline.
+   */
+  #settle<A>(request: Request, result: Outcome<A>): Outcome<A> | null {
+    const { batch } = request;
+    const wasHeld = this.#held.size > 0 && this.#held.delete(request);
+    if (!wasHeld && !batch.requests.has(request)) return null;
+    const showsState = batch.needsState && E.isRight(result);
+    const outcome = showsState && !this.#host.isServing() ? failure("Suspended") : result;
+    if (!wasHeld) {
+      this.#leaveBatch(request);
+      this.futileWork.hasReplied ||= request.data.length > 0 && E.isRight(outcome);
+      batch.onFinish?.(request, outcome);
+    }
+    if (!showsState || !this.#host.isHolding()) return outcome;
+    this.#held.set(request, result);
+    return null;
   }
 
   /** A batch whose requests have all ended has no procedure any more. */
@@ -323,10 +273,6 @@ export class Requests {
     const leader = copyLeader(this.#host.leader());
     return E.left({ type, mayTakeEffect, leader, message: MESSAGES[type], ...details });
   }
-}
-
-export function finishAll({ requests }: Batch, outcome: Outcome<unknown>): void {
-  for (const request of requests) request.finish(outcome);
 }
 
 function checkOptions(options: HostRequestOptions): void {

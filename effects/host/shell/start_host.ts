@@ -26,6 +26,7 @@ import { exactInitialOf } from "../../machine/initial.ts";
 import { MachineReplica, NO_REPLICA } from "../../machine/replica.ts";
 import { type Settings, settingsOf, type Warn } from "./settings.ts";
 import { Turns } from "./turns.ts";
+import { changeMembers, readChanges } from "./change_members.ts";
 
 /** Two hosts with one storage would overwrite each other's votes. */
 const STORAGES_IN_USE = new WeakSet<HostStorage>();
@@ -145,8 +146,8 @@ function handleOf(settings: Settings, turns: Turns): RunningHost<unknown, unknow
     takeSnapshot: (options) => takeSnapshot(options),
     // Each of these two has a batch of its own, because a rejection applies to a whole batch.
     changeMembers(wanted, options) {
-      const changes = procedures.readChanges(wanted);
-      return requests.submitter<ConfigurationIds>((batch) => procedures.changeMembers(driver, batch, changes))(options);
+      const changes = readChanges(wanted);
+      return requests.submitter<ConfigurationIds>((batch) => changeMembers(driver, batch, changes))(options);
     },
     transferLeadership: (to, options) =>
       requests.submitter<HostLeader>((batch) => procedures.transferLeadership(driver, batch, to))(options),

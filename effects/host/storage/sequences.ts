@@ -164,3 +164,6 @@ function dataOf({ index, term }: EntryId, variant: number): Bytes {
   if (variant < 0) return new TextEncoder().encode("€".repeat(variant === HUGE ? 1_000_000 : 70_000));
   return new TextEncoder().encode(TEXTS[variant - 4] ?? `data ${index}/${term}`);
 }
+
+/** The length of a random sequence. */
+export const ACTIONS_PER_SEQUENCE = 30;

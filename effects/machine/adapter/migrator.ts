@@ -9,7 +9,7 @@ import { logCodec, orThrow } from "../machine_codecs.ts";
 import type { ManagingNode } from "../managed.ts";
 import { hashInSteps } from "../marks/state_hash.ts";
 import { copyAnyStateInSteps, copyStateInSteps } from "../values/copy.ts";
-import { unkeptError } from "../values/encode.ts";
+import { unkeptError } from "../values/encoding.ts";
 import { searchUnkept } from "../values/unkept.ts";
 import type { Link } from "../versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";

@@ -14,7 +14,9 @@ import { describeEnd, describeUnreliable, errorOf } from "./describe_fault.ts";
 import { type DateReplacement, NEW_DATE, withWrappedGlobals } from "./environment.ts";
 import { type Fault, findFault } from "./find_fault.ts";
 import { compareReleases } from "./releases.ts";
-import { isOfReply, REFERENCE_SETTING, runCodecClocks, runUnrestored, type Trace } from "./runs.ts";
+import { runCodecClocks, runUnrestored } from "./runs.ts";
+import { REFERENCE_SETTING, type Trace } from "./reference.ts";
+import { isOfReply } from "./mismatch.ts";
 import { segmentOf } from "./segments.ts";
 import { changesState, warningsOf } from "./warnings.ts";
 

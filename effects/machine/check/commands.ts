@@ -8,7 +8,7 @@ import { capture } from "./capture.ts";
 import type { Given } from "./copy.ts";
 import { type Difference, findDifference } from "./difference.ts";
 import { Environment, type Setting, withWrappedGlobals } from "./environment.ts";
-import { REFERENCE_SETTING } from "./runs.ts";
+import { REFERENCE_SETTING } from "./reference.ts";
 
 export function decodedAt({ history, machine }: Given, position: number): Either<string, unknown> {
   const codec = logCodec("commandCodec", machine.commandCodec);

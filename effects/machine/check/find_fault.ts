@@ -13,18 +13,9 @@ import { Copy, differenceOf, readView, rootOf, type Subject } from "./copy.ts";
 import { type Setting, waitForNextMillisecond } from "./environment.ts";
 import type { RecordedSnapshot } from "./history.ts";
 import { compareRecorded, continueRecorded } from "./recorded.ts";
-import {
-  isOfReply,
-  type Mismatch,
-  REFERENCE_SETTING,
-  runCodecClocks,
-  runDecodes,
-  runLateStarts,
-  runReference,
-  runRestored,
-  runUnrestored,
-  type Trace,
-} from "./runs.ts";
+import { runCodecClocks, runDecodes, runLateStarts, runRestored, runUnrestored } from "./runs.ts";
+import { REFERENCE_SETTING, runReference, type Trace } from "./reference.ts";
+import { isOfReply, type Mismatch } from "./mismatch.ts";
 
 export type Cause =
   /** `firstCall` is the position at which the machine has first called one of the `functions`. */

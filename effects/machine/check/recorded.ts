@@ -10,7 +10,9 @@ import { capture } from "./capture.ts";
 import type { Checkpoint, Subject } from "./copy.ts";
 import { findDifference, findMissingField } from "./difference.ts";
 import type { RecordedSnapshot } from "./history.ts";
-import { compare, follow, type Mismatch, restoredCopy, type Trace } from "./runs.ts";
+import { follow } from "./runs.ts";
+import { restoredCopy, type Trace } from "./reference.ts";
+import { compare, type Mismatch } from "./mismatch.ts";
 
 /** Running from every snapshot to the end would take quadratic time. The other runs end at the next snapshot. */
 const MAX_RUNS_TO_END = 8;

@@ -1,135 +1,11 @@
-// Runs copies of a machine through a history. The first one, the *reference*, leaves a trace of its replies and of its
-// state at *checkpoints*. Each later copy differs from it in one way in which real replicas do, and must match that trace.
-import type { Either } from "fp-ts/lib/Either.js";
-import type { Bytes } from "../../../core/entry.ts";
+// Runs copies of a machine through a history, each of which must match the trace of the reference (`reference.ts`). Each
+// copy differs from the reference in one way in which real replicas do. A *position* counts the applied commands.
 import { E } from "../../../core/fp_ts.ts";
-import { BYTES_PER_VALUE, type Capture, capture } from "./capture.ts";
-import { type Checkpoint, Copy, isComparedAsStored, type Subject, UnreadableState } from "./copy.ts";
+import { type Checkpoint, Copy, type Subject } from "./copy.ts";
 import type { Difference } from "./difference.ts";
 import { Environment, type Setting } from "./environment.ts";
-import { Shapes } from "./shapes.ts";
-
-export const REFERENCE_SETTING: Setting = { clock: "early", random: "low" };
-
-/**
- * Comparing a growing state after each command would take quadratic time. So regular checkpoints, those for a new
- * shape of the state, and replies that are objects may each cost this many captured values at first, and this many more
- * for each command.
- */
-const INITIAL_BUDGET = 100_000;
-const BUDGET_PER_COMMAND = 20;
-
-/** Estimates the cost of a state from the size of its JSON. */
-const JSON_BYTES_PER_VALUE = 8;
-
-export interface Trace {
-  /** By position. A reply is missing if it was beyond the budget. */
-  readonly replies: ReadonlyMap<number, Capture>;
-  /** By position, in ascending order. */
-  readonly checkpoints: ReadonlyMap<number, Checkpoint>;
-  /** The last position that the reference has reached. */
-  readonly end: number;
-  /** Why the reference has stopped early, if it has. */
-  readonly stop: Mismatch | null;
-  readonly state: unknown;
-  /** What the largest checkpoint has cost, in values. */
-  readonly maxStateCost: number;
-}
-
-/** The first position at which a copy has failed, or has not matched the trace. */
-export interface Mismatch {
-  readonly position: number;
-  /** The last position at which its state is known to have matched. */
-  readonly matched: number;
-  readonly what:
-    | { readonly type: "differs"; readonly difference: Difference }
-    /** `isAlone` means that the other copy has applied this command without an error. */
-    | { readonly type: "throws"; readonly error: unknown; readonly isAlone: boolean }
-    | { readonly type: "codecFails"; readonly error: unknown };
-}
-
-export function isOfReply({ what }: Mismatch): boolean {
-  return what.type === "differs" && what.difference.path.startsWith("reply");
-}
-
-/** Runs the reference up to `end`. Without `isCheckpoint`, the budgets choose the checkpoints. */
-export function runReference(subject: Subject, end: number, isCheckpoint?: (position: number) => boolean): Trace {
-  const copy = new Copy(subject, REFERENCE_SETTING);
-  const replies = new Map<number, Capture>();
-  const checkpoints = new Map<number, Checkpoint>();
-  const shapes = new Shapes();
-  let stateCost = 0;
-  let shapeCost = 0;
-  let replyCost = 0;
-  let maxStateCost = 0;
-  let matched = 0;
-  const traceTo = (end: number, stop: Mismatch | null): Trace => ({
-    replies,
-    checkpoints,
-    end,
-    stop,
-    state: copy.replica.state,
-    maxStateCost,
-  });
-  const stored = storedCheckpoint(subject);
-  if (stored !== null) {
-    checkpoints.set(0, stored);
-    shapes.isNew(copy.replica.state);
-    shapes.cover();
-    maxStateCost = stored.snapshot.length / JSON_BYTES_PER_VALUE;
-    shapeCost = maxStateCost;
-    stateCost = maxStateCost;
-  }
-  for (let position = stored === null ? 0 : 1; position <= end; position++) {
-    const budget = INITIAL_BUDGET + position * BUDGET_PER_COMMAND;
-    if (position > 0) {
-      const reply = copy.apply(position);
-      if (E.isLeft(reply)) {
-        return traceTo(position - 1, {
-          position,
-          matched,
-          what: { type: "throws", error: reply.left, isAlone: false },
-        });
-      }
-      if (replyCost <= budget || typeof reply.right !== "object" || reply.right === null) {
-        const captured = capture(reply.right);
-        replies.set(position, captured);
-        if (typeof reply.right === "object") replyCost += captured.size;
-      }
-    }
-    const isRequired = position === end || subject.history.snapshots.has(position);
-    const isRegular = isRequired || (isCheckpoint?.(position) ?? stateCost <= budget);
-    const hasNewShape = isCheckpoint === undefined && shapes.isNew(copy.replica.state);
-    if (!isRegular && !(hasNewShape && shapeCost <= budget)) continue;
-    const seen = copy.captureState();
-    const snapshot = tryCodec(() => copy.replica.save());
-    if (E.isLeft(snapshot)) return traceTo(position - 1, { position, matched, what: snapshot.left });
-    checkpoints.set(position, { seen, snapshot: snapshot.right });
-    shapes.cover();
-    const cost = seen.size + snapshot.right.length / BYTES_PER_VALUE;
-    if (isRegular) stateCost += cost;
-    else shapeCost += cost;
-    maxStateCost = Math.max(maxStateCost, cost);
-    matched = position;
-  }
-  return traceTo(end, null);
-}
-
-/**
- * A node's snapshot of the default codec is a checkpoint as it is. Few checks need its state, so that is captured on
- * demand.
- */
-function storedCheckpoint(subject: Subject): Checkpoint | null {
-  const { snapshots, start } = subject.history;
-  if (!start?.data.length || snapshots.size > 0 || !isComparedAsStored(subject)) return null;
-  let seen: Capture | undefined;
-  return {
-    snapshot: start.data,
-    get seen() {
-      return seen ??= restoredCopy(subject, start.data).captureState();
-    },
-  };
-}
+import { compare, type Mismatch, type Symptom, tryCodec } from "./mismatch.ts";
+import { REFERENCE_SETTING, type Trace, withoutStart } from "./reference.ts";
 
 /** Runs a copy that takes no snapshot. Also returns the clocks and the sources of randomness that it has used. */
 export function runUnrestored(
@@ -199,12 +75,11 @@ export function runLateStarts(subject: Subject, trace: Trace, end: number): Mism
   for (const [position, { snapshot }] of [...trace.checkpoints].reverse()) {
     if (position >= until) continue;
     const restored = tryCodec(() => copy.restore(snapshot));
+    const checkLater = (checkpoint: Checkpoint, at: number): Symptom | null =>
+      at === position ? null : compare(() => copy.differenceFrom(checkpoint));
     const mismatch = E.isLeft(restored)
       ? { position, matched: position, what: restored.left }
-      : follow(copy, trace, position, until, (checkpoint, at) =>
-        at === position ? null : compare(() =>
-          copy.differenceFrom(checkpoint)
-        ));
+      : follow(copy, trace, position, until, checkLater);
     first = mismatch ?? first;
     until = position;
   }
@@ -228,24 +103,13 @@ export function runDecodes(subject: Subject, { checkpoints }: Trace): Mismatch |
   return what?.type === "differs" ? { position: 0, matched: 0, what } : null;
 }
 
-export function restoredCopy(subject: Subject, snapshot: Bytes): Copy {
-  const copy = new Copy(withoutStart(subject), REFERENCE_SETTING);
-  copy.restore(snapshot);
-  return copy;
-}
-
-/** Spares a copy the history's first snapshot, if it restores another one anyway. */
-function withoutStart(subject: Subject): Subject {
-  return { ...subject, history: { ...subject.history, start: null } };
-}
-
 /** Applies the commands after `start` up to `end`, compares their replies, and calls `check` at each checkpoint. */
 export function follow(
   copy: Copy,
   trace: Trace,
   start: number,
   end: number,
-  check: (checkpoint: Checkpoint, position: number) => Mismatch["what"] | null,
+  check: (checkpoint: Checkpoint, position: number) => Symptom | null,
 ): Mismatch | null {
   let matched = start;
   for (let position = start; position <= end; position++) {
@@ -258,26 +122,10 @@ export function follow(
   return null;
 }
 
-function applyAndCompare(copy: Copy, { replies }: Trace, position: number): Mismatch["what"] | null {
+function applyAndCompare(copy: Copy, { replies }: Trace, position: number): Symptom | null {
   const reply = copy.apply(position);
   if (E.isLeft(reply)) return { type: "throws", error: reply.left, isAlone: true };
   const expected = replies.get(position);
   const difference = expected === undefined ? null : copy.compare("reply", expected, reply.right);
   return difference && { type: "differs", difference };
-}
-
-/** A comparison of states may call the codec, which may fail. */
-export function compare(find: () => Difference | null): Mismatch["what"] | null {
-  const difference = tryCodec(find);
-  if (E.isLeft(difference)) return difference.left;
-  return difference.right && { type: "differs", difference: difference.right };
-}
-
-function tryCodec<A>(work: () => A): Either<Mismatch["what"], A> {
-  try {
-    return E.right(work());
-  } catch (error) {
-    if (error instanceof UnreadableState) throw error;
-    return E.left({ type: "codecFails", error });
-  }
 }

@@ -7,10 +7,12 @@ import { logCodec } from "../machine_codecs.ts";
 import { orThrow } from "../machine_codecs.ts";
 import { capture } from "./capture.ts";
 import { Copy, isComparedAsStored, type Subject } from "./copy.ts";
-import { RELEASE_ADVICE } from "./describe_fault.ts";
+import { RELEASE_ADVICE } from "./describe_cause.ts";
 import { findDifference } from "./difference.ts";
 import { findLackingField } from "./recorded.ts";
-import { compare, follow, REFERENCE_SETTING, type Trace } from "./runs.ts";
+import { follow } from "./runs.ts";
+import { REFERENCE_SETTING, type Trace } from "./reference.ts";
+import { compare } from "./mismatch.ts";
 
 export function warningsOf(subject: Subject, trace: Trace): string[] {
   return [

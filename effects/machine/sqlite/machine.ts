@@ -77,8 +77,27 @@ export function sqliteMachineOf(
   decodeOrThrow({ directory }, { directory: required(PATH) });
   const replica = new SqlReplica(chain, () => directory === IN_MEMORY ? new MemoryStore() : new FileStore(directory));
   const { store } = replica;
+  return {
+    [MANAGED]: managedOf(replica, chain),
+    codec: definition.codec,
+    durability: store.durability,
+    apply: (batch) => replica.apply(batch),
+    query: (query, at) => replica.query(query, at?.time ?? 0),
+    toWatchers: (_command, reply) => isFailedCommand(reply) ? null : undefined,
+    mayGrow: (command) => replica.mayGrow(command),
+    endsBatch: () => store.isTight,
+    digest: () => store.digest(),
+    snapshot: () => store.snapshot(),
+    restore: (chunks, at) => replica.restore(chunks, at),
+    report: (node, text, options) => report(replica, node, text, options),
+  };
+}
+
+/** What only the node may call. */
+function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): ManagedMachine {
+  const { store } = replica;
   let isUsed = false;
-  const managed: ManagedMachine = {
+  return {
     whyUnusable: () =>
       isUsed ? "This database belongs to another start. Call sqliteMachineOf for each start of each node." : null,
     // The database has its own version, which changes in the same transaction as the cluster record.
@@ -100,35 +119,20 @@ export function sqliteMachineOf(
     marking: null,
     versions: replica,
   };
-  return {
-    [MANAGED]: managed,
-    codec: definition.codec,
-    durability: store.durability,
-    apply: (batch) => replica.apply(batch),
-    query: (query, at) => replica.query(query, at?.time ?? 0),
-    toWatchers: (_command, reply) => isFailedCommand(reply) ? null : undefined,
-    mayGrow: (command) => replica.mayGrow(command),
-    endsBatch: () => store.isTight,
-    digest: () => store.digest(),
-    snapshot: () => store.snapshot(),
-    restore: (chunks, at) => replica.restore(chunks, at),
-    async report<Row, Failure>(
-      node: { barrier(options: { signal?: AbortSignal }): Promise<Either<Failure, unknown>> },
-      text: string,
-      options: { readonly values?: readonly SqlParameter[]; readonly signal?: AbortSignal } = {},
-    ): Promise<Either<Failure | ReportRejected, Row[]>> {
-      const { signal, values = [] } = decodeOrThrow(options, REPORT_OPTIONS);
-      const barrier = await node.barrier({ signal });
-      if (E.isLeft(barrier)) return barrier;
-      try {
-        return E.right(await replica.report({ text, values }, signal) as Row[]);
-      } catch (error) {
-        return E.left({
-          type: "Rejected",
-          reason: signal?.aborted ? "Aborted" : "QueryFailed",
-          message: reasonOf(error),
-        });
-      }
-    },
-  };
+}
+
+async function report<Row, Failure>(
+  replica: SqlReplica,
+  node: { barrier(options: { signal?: AbortSignal }): Promise<Either<Failure, unknown>> },
+  text: string,
+  options: { readonly values?: readonly SqlParameter[]; readonly signal?: AbortSignal } = {},
+): Promise<Either<Failure | ReportRejected, Row[]>> {
+  const { signal, values = [] } = decodeOrThrow(options, REPORT_OPTIONS);
+  const barrier = await node.barrier({ signal });
+  if (E.isLeft(barrier)) return barrier;
+  try {
+    return E.right(await replica.report({ text, values }, signal) as Row[]);
+  } catch (error) {
+    return E.left({ type: "Rejected", reason: signal?.aborted ? "Aborted" : "QueryFailed", message: reasonOf(error) });
+  }
 }

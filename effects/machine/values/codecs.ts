@@ -6,9 +6,11 @@ import { reasonOf } from "../../base/reason.ts";
 import { describeErrors } from "../../json/errors.ts";
 import { type Codec, withType } from "../codec.ts";
 import { decodeValue } from "./decode.ts";
-import { encodeValue, type Encoding } from "./encode.ts";
+import { encodeValue } from "./encode.ts";
+import type { Encoding } from "./encoding.ts";
 import { isTagged } from "./format.ts";
-import { findJsonLoss, toJsonBytes } from "./plain_json.ts";
+import { toJsonBytes } from "./plain_json.ts";
+import { findJsonLoss } from "./json_loss.ts";
 import { isDeeperThan } from "./unkept.ts";
 
 /** A symbol of the registry, because a client and its codec may come from different bundles. */

@@ -1,9 +1,9 @@
-// What the members of an object are, and which of them the default codec cannot keep. Encoding, copying, hashing and the
-// search for such a member all ask here, so that they agree.
+// Lists the *members* of an object: its fields, its items, or its keys and values. Encoding, copying, hashing and the search
+// for a member that cannot be stored all ask here, so that they agree.
 //
 // Only enumerable properties count, as in JSON. No function here takes time for the holes of a sparse array.
 import { isLikeCollection } from "./instances.ts";
-import { isViewKind, type Kind } from "./format.ts";
+import type { Kind } from "./format.ts";
 
 export const NO_KEYS: readonly never[] = [];
 
@@ -12,13 +12,6 @@ const MAX_LISTED_ITEMS = 256;
 
 /** Before version 10.2, Immer froze a `Map` or a `Set` by assigning functions that throw to these keys. */
 const MUTATORS: readonly string[] = ["add", "clear", "delete", "set"];
-
-export const ACCESSOR = "a getter or a setter";
-
-type Accessors = Record<"__lookupGetter__" | "__lookupSetter__", (this: object, key: PropertyKey) => unknown>;
-
-/** These are several times as fast as `getOwnPropertyDescriptor`, because they allocate nothing. */
-const { __lookupGetter__: getterOf, __lookupSetter__: setterOf } = Object.prototype as Accessors;
 
 /**
  * The enumerable string keys of an object, without the indexes of a view. It is null for an array that has all its items and
@@ -46,57 +39,6 @@ export function keysOf(object: object, kind: Kind | null): readonly string[] | n
 /** Whether a key of an array is the index of an item. A number from 2^32 - 1 on is a named field. */
 export function isIndex(key: string): boolean {
   return String(Number(key) >>> 0) === key && key !== "4294967295";
-}
-
-/** A property that the default codec cannot keep, whatever its value is. */
-export interface UnkeptProperty {
-  readonly key: string | symbol;
-  /** Completes "state.count is …". */
-  readonly what: string;
-}
-
-/**
- * `keys` is the result of `keysOf`. A getter is refused only in a state, where `apply` may expect it to follow later changes.
- * Elsewhere it becomes its value.
- */
-export function findUnkeptProperty(
-  object: object,
-  kind: Kind,
-  keys: readonly string[] | null,
-  isState: boolean,
-): UnkeptProperty | null {
-  for (const key of Object.getOwnPropertySymbols(object)) {
-    if (Object.prototype.propertyIsEnumerable.call(object, key)) {
-      return { key, what: "a field with a symbol as its key" };
-    }
-  }
-  if (kind !== "Object" && kind !== "Array" && kind !== "Dictionary") {
-    if (keys !== null && keys.length > 0) return { key: keys[0], what: `a field of an instance of ${kind}` };
-    // Only a state keeps the buffer of a view.
-    const isLost = isState && isViewKind(kind) && !isBare((object as ArrayBufferView).buffer);
-    return isLost ? { key: "buffer", what: "a buffer with a field" } : null;
-  }
-  if (!isState) return null;
-  const count = (keys ?? object as readonly unknown[]).length;
-  for (let i = 0; i < count; i++) {
-    const key = keys === null ? i : keys[i];
-    if (isAccessor(object, key)) return { key: String(key), what: ACCESSOR };
-  }
-  return null;
-}
-
-/**
- * The first `count` keys of a plain object, or all keys of any other. Checking a million keys at once would block the event
- * loop, so a walk in steps gives these to `findUnkeptProperty`, and calls `isAccessor` for the later ones.
- */
-export function firstKeysOf(kind: Kind, keys: readonly string[] | null, count: number): readonly string[] | null {
-  const isPlain = kind === "Object" || kind === "Dictionary";
-  return isPlain && keys !== null && keys.length > count ? keys.slice(0, count) : keys;
-}
-
-/** Whether a buffer has nothing but its bytes. */
-export function isBare(buffer: ArrayBufferLike): boolean {
-  return findUnkeptProperty(buffer, "ArrayBuffer", Object.keys(buffer), false) === null;
 }
 
 /** Reads the members of an object one at a time, so that a walk needs no recursion and can pause anywhere. */
@@ -144,11 +86,6 @@ function keysAndValuesOf(collection: ReadonlyMap<unknown, unknown>): readonly un
   const items: unknown[] = [];
   for (const [key, value] of collection.entries()) items.push(key, value);
   return items;
-}
-
-export function isAccessor(object: object, key: string | number): boolean {
-  if (getterOf.call(object, key) !== undefined) return true;
-  return (object as Record<string, unknown>)[key] === undefined && setterOf.call(object, key) !== undefined;
 }
 
 function keysOfArray(array: readonly unknown[]): readonly string[] | null {

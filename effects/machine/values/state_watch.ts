@@ -1,5 +1,6 @@
 // Looks for a value in a state that no snapshot could hold, so that the mistake shows long before the next snapshot.
-import { searchUnkept, type Subject, VALUES_PER_STEP } from "./unkept.ts";
+import { searchUnkept, VALUES_PER_STEP } from "./unkept.ts";
+import type { Subject } from "./value_paths.ts";
 
 /** The pause between two searches. A state of 100 MB then takes a few percent of a core, and is searched twice a minute. */
 const PAUSE_MS = 20_000;

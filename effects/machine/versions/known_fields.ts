@@ -95,44 +95,57 @@ function anyOf(all: readonly KnownFields[]): KnownFields {
   };
 }
 
-/** Gives `validate` a copy of `root` whose plain objects note which of their fields are read. */
+/** The fields of `root` that `validate` reads. */
 function fieldsReadBy(validate: (observed: unknown) => unknown, root: object): KnownFields {
-  const readKeys = new Map<unknown, Set<string | symbol>>();
-  const copies = new Map<unknown, unknown>();
+  const observer = new ReadObserver();
+  validate(observer.observe(root));
+  return observer.fieldsOf(root);
+}
 
-  function observe(value: unknown): unknown {
+/** Makes stand-ins for the objects of a value, which note the fields that are read. */
+class ReadObserver {
+  /** The stand-in of each object that has been reached. */
+  readonly #standIns = new Map<unknown, unknown>();
+  /** The keys that have been read from each plain object. */
+  readonly #readKeys = new Map<unknown, Set<string | symbol>>();
+
+  observe(value: unknown): unknown {
     if (typeof value !== "object" || value === null) return value;
-    if (!copies.has(value)) copy(value);
-    return copies.get(value);
+    if (!this.#standIns.has(value)) this.#addStandIn(value);
+    return this.#standIns.get(value);
   }
 
-  /** Each copy is registered before its members, which may refer back to it. */
-  function copy(value: object): void {
+  /** All members of an array, a collection or an instance count as read, once that object has been reached. */
+  fieldsOf(value: unknown): KnownFields {
+    const members = membersOf(value);
+    const isRead = (key: string): boolean => this.#readKeys.get(value)?.has(key) ?? this.#standIns.has(value);
+    return (key) => isRead(key) ? this.fieldsOf(members.get(key)) : null;
+  }
+
+  /** A collection is registered before its members, which may refer back to it. */
+  #addStandIn(value: object): void {
     if (isInstance(value, Map)) {
       const map = new Map();
-      copies.set(value, map);
-      for (const [key, member] of value) map.set(observe(key), observe(member));
+      this.#standIns.set(value, map);
+      for (const [key, member] of value) map.set(this.observe(key), this.observe(member));
     } else if (isInstance(value, Set)) {
       const set = new Set();
-      copies.set(value, set);
-      for (const member of value) set.add(observe(member));
-    } else if (Array.isArray(value) || [null, Object.prototype].includes(Object.getPrototypeOf(value))) {
-      const keys = new Set<string | symbol>();
-      if (!Array.isArray(value)) readKeys.set(value, keys);
-      const get = (target: object, key: string | symbol): unknown => {
-        keys.add(key);
-        return Object.hasOwn(target, key) ? observe(Reflect.get(target, key)) : Reflect.get(target, key);
-      };
-      copies.set(value, new Proxy(value, { get }));
-    } else copies.set(value, value);
+      this.#standIns.set(value, set);
+      for (const member of value) set.add(this.observe(member));
+    } else {
+      const isPlain = Array.isArray(value) || [null, Object.prototype].includes(Object.getPrototypeOf(value));
+      this.#standIns.set(value, isPlain ? this.#proxyOf(value) : value);
+    }
   }
 
-  function fieldsOf(value: unknown): KnownFields {
-    const members = membersOf(value);
-    const isRead = (key: string): boolean => readKeys.get(value)?.has(key) ?? copies.has(value);
-    return (key) => isRead(key) ? fieldsOf(members.get(key)) : null;
+  #proxyOf(value: object): object {
+    const keys = new Set<string | symbol>();
+    if (!Array.isArray(value)) this.#readKeys.set(value, keys);
+    const get = (target: object, key: string | symbol): unknown => {
+      keys.add(key);
+      const member: unknown = Reflect.get(target, key);
+      return Object.hasOwn(target, key) ? this.observe(member) : member;
+    };
+    return new Proxy(value, { get });
   }
-
-  validate(observe(root));
-  return fieldsOf(root);
 }

@@ -1,5 +1,8 @@
 // Finds the snapshots in a data directory at startup, and checks them against the recovered log. This changes no file:
 // leftovers are only listed, for the caller to delete.
+//
+// A file's name says whether this node is `Making` or has `Made` the snapshot, or whether it is `Incoming` or was `Received` from
+// a peer. A *stray* has such a name, but other content.
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -32,30 +35,24 @@ export interface LoadedSnapshots {
 
 /** Loads the snapshots in `folder`. Fails unless one is at least as recent as `covered`. */
 export function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Either<StorageError, LoadedSnapshots> {
-  const complete: CompleteSnapshot[] = [];
-  const obsolete: string[] = [];
-  const notices: string[] = [];
-  let newest: Option<Snapshot> = O.none;
-
   const all = snapshotNames(folder);
   const strays = all.filter(([name, parsed]) =>
     "at" in parsed && isStraySnapshot(folder, name, parsed.at, log.matches(parsed.at.index, parsed.at.term))
   );
-  for (const [name] of strays) {
-    notices.push(`Ignored ${folder.show(name)}: it does not hold the snapshot that its name states.`);
-  }
+  const notices = strays.map(([name]) =>
+    `Ignored ${folder.show(name)}: it does not hold the snapshot that its name states.`
+  );
 
-  const names = all.filter((file) => !strays.includes(file));
-  for (const [name, parsed] of names) {
-    if (parsed.type === "Incoming") continue;
-    if (parsed.type === "Received" && names.some(([, other]) => isMadeAt(other, parsed.at))) {
+  const complete: CompleteSnapshot[] = [];
+  const obsolete: string[] = [];
+  const files = all.filter((file) => !strays.includes(file));
+  for (const [name, parsed] of files) {
+    if (parsed.type === "Incoming") continue; // The transfer may be resumed.
+    const isDuplicate = parsed.type === "Received" && files.some(([, other]) => isMadeAt(other, parsed.at));
+    const whyUnused = isDuplicate ? null : whyLeftover(parsed, log, covered);
+    if (whyUnused !== null) notices.push(`Removed the snapshot ${folder.show(name)}: ${whyUnused}.`);
+    if (isDuplicate || whyUnused !== null) {
       obsolete.push(name);
-      continue;
-    }
-    if (parsed.type === "Making" || (parsed.type === "Received" && isLeftover(parsed.at, log, covered))) {
-      const why = parsed.type === "Making" ? "it was not finished" : "it was received, but never installed";
-      obsolete.push(name);
-      notices.push(`Removed the snapshot ${folder.show(name)}: ${why}.`);
       continue;
     }
 
@@ -63,14 +60,23 @@ export function loadSnapshots(folder: Folder, log: Log, covered: EntryId): Eithe
     if (E.isLeft(found)) return found;
     if (parsed.type === "Made" && isAhead(parsed.at, log)) return E.left(aheadOfLog(folder.show(name), log));
     complete.push(found.right);
-    const { snapshot } = found.right;
-    if (!log.matches(snapshot.index, snapshot.term)) continue;
-    if (O.isNone(newest) || newest.value.index < snapshot.index) newest = O.some(snapshot);
   }
 
-  const index = O.isSome(newest) ? newest.value.index : 0;
-  if (index < covered.index) return E.left(missingSnapshot(folder, covered));
-  return E.right({ complete, newest, obsolete, notices });
+  const newest = newestContinuedBy(log, complete);
+  if ((newest?.index ?? 0) < covered.index) return E.left(missingSnapshot(folder, covered));
+  return E.right({ complete, newest: O.fromNullable(newest), obsolete, notices });
+}
+
+function newestContinuedBy(log: Log, complete: readonly CompleteSnapshot[]): Snapshot | undefined {
+  const continued = complete.map(({ snapshot }) => snapshot).filter(({ index, term }) => log.matches(index, term));
+  return continued.sort((a, b) => b.index - a.index).at(0);
+}
+
+/** Returns null unless a crash has left the file behind. */
+function whyLeftover(name: SnapshotName, log: Log, covered: EntryId): string | null {
+  if (name.type === "Making") return "it was not finished";
+  const wasNeverInstalled = name.type === "Received" && isLeftover(name.at, log, covered);
+  return wasNeverInstalled ? "it was received, but never installed" : null;
 }
 
 function isMadeAt(name: SnapshotName, { index, term }: EntryId): boolean {

@@ -12,7 +12,8 @@ import type { ProposeBatch, ReadBatch } from "../../../../core/host/forwarding/p
 import type { Driver } from "../driver.ts";
 import type { Network } from "../network.ts";
 import { append, confirmRead } from "../procedures.ts";
-import type { Requests, Submit } from "../requests.ts";
+import type { Requests } from "../requests.ts";
+import type { Submit } from "../batch.ts";
 
 export class ForwardingLeader {
   readonly #driver: Driver;

@@ -21,7 +21,8 @@ import type { Driver } from "../driver.ts";
 import { FAILURES } from "../failures.ts";
 import type { Network } from "../network.ts";
 import { answerReads, append, read, refuseUnreadable } from "../procedures.ts";
-import { type Batch, finishAll, type Procedure, type Request, type Requests } from "../requests.ts";
+import type { Requests } from "../requests.ts";
+import { type Batch, finishAll, type Procedure, type Request } from "../batch.ts";
 import type { Settings } from "../settings.ts";
 import { Shedder } from "./shedder.ts";
 

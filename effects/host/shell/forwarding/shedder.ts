@@ -15,7 +15,8 @@ import {
 } from "../../../../core/host/forwarding/overload.ts";
 import type { Limits } from "../deadlines.ts";
 import { FAILURES, type Outcome } from "../failures.ts";
-import type { Batch, Request, Requests } from "../requests.ts";
+import type { Requests } from "../requests.ts";
+import type { Batch, Request } from "../batch.ts";
 import type { Settings } from "../settings.ts";
 
 export class Shedder {

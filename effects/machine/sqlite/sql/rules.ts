@@ -2,9 +2,10 @@
 // must not affect the transaction that commands share. A node refuses a statement by the same list as its peers, so a later
 // release may extend a list only with a new cluster version.
 import { refusal } from "./errors.ts";
-import { DATE_FUNCTIONS, DATE_KEYWORDS, ZONE_MODIFIERS, zoneRefusal } from "./log_time.ts";
+import { DATE_FUNCTIONS, DATE_KEYWORDS } from "./log_time.ts";
 import { CODES } from "./node_sqlite.ts";
-import { splitStatements, textOf, type Token, tokenize } from "./tokens.ts";
+import { splitStatements, tokenize } from "./tokens.ts";
+import { checkClauses, checkVerb, countParameters, SCHEMA_VERBS } from "./text_rules.ts";
 
 /** The prefix of raftfold's own tables. */
 export const OWN_PREFIX = "_raftfold";
@@ -40,13 +41,6 @@ export function describeRefusedFunction(name: string): string {
   const remedy = REMEDIES.get(name) ?? "Compute the value in TypeScript.";
   return `${name}() is not allowed, because some nodes may lack it or give another result. ${remedy}`;
 }
-
-/** Bun allows more. */
-const MAX_PARAMETERS = 32_766;
-
-const ROW_VERBS: readonly string[] = ["select", "values", "with", "insert", "replace", "update", "delete"];
-const SCHEMA_VERBS: readonly string[] = ["create", "alter", "drop"];
-const TRANSACTION_VERBS: readonly string[] = ["begin", "commit", "end", "rollback", "savepoint", "release"];
 
 export type StatementKind = "read" | "write" | "delete" | "schema";
 
@@ -118,55 +112,4 @@ export class Inspection {
 function whyTableIsRefused(table: string): string | null {
   if (!/^(pragma_|dbstat$|fts3tokenize$|sqlite_(?!master$|sequence$))/.test(table)) return null;
   return `The table ${table} is not allowed, because it may differ between nodes. Inspect the file with sqlite3 -readonly.`;
-}
-
-function checkVerb(verb: string): void {
-  if (ROW_VERBS.includes(verb) || SCHEMA_VERBS.includes(verb)) return;
-  const remedy = TRANSACTION_VERBS.includes(verb)
-    ? "Each command and each migration is a transaction already. To undo a command, throw."
-    : "Use SELECT, INSERT, UPDATE or DELETE, and in a migration also CREATE, ALTER or DROP.";
-  throw refusal(`A statement must not begin with ${verb.toUpperCase()}. ${remedy}`);
-}
-
-/** Refuses the clauses that SQLite's authorizer does not report. */
-function checkClauses(tokens: readonly Token[]): void {
-  /** By depth, the token before the open parenthesis, which names the function. */
-  const callers: string[] = [];
-  let isUpdateOrDelete = false;
-  for (const [i, { depth, text }] of tokens.entries()) {
-    const before = (count: number): string => textOf(tokens.slice(Math.max(0, i - count), i));
-    if (text === "(") {
-      callers[depth] = before(1);
-    } else if (text === "rollback" && /^(insert or|update or|on conflict|raise \()$/.test(before(2))) {
-      throw refusal("ROLLBACK is not allowed, because it would undo earlier commands too. Use ABORT.");
-    } else if (text === "deferred" && before(2) === "deferrable initially" && !before(3).startsWith("not ")) {
-      throw refusal(
-        "A deferred foreign key is not allowed, because many commands share one commit. " +
-          "Remove DEFERRABLE INITIALLY DEFERRED, and insert the parent first.",
-      );
-    } else if (text.startsWith("'") && DATE_FUNCTIONS.includes(callers[depth - 1])) {
-      if (ZONE_MODIFIERS.includes(text.slice(1, -1))) throw zoneRefusal();
-    } else if (depth === 0 && tokens[0].text !== "create") {
-      isUpdateOrDelete ||= text === "delete" || (text === "update" && before(1) !== "do");
-      if (isUpdateOrDelete && (text === "limit" || text === "order")) {
-        throw refusal(
-          "LIMIT and ORDER BY are not allowed in UPDATE or DELETE, because some runtimes lack them. " +
-            "Use WHERE id IN (SELECT id … ORDER BY id LIMIT …).",
-        );
-      }
-    }
-  }
-}
-
-/** A runtime would bind NULL for a missing value. */
-function countParameters(tokens: readonly Token[]): number {
-  let count = 0;
-  for (const { text } of tokens) {
-    if (/^[:@$]/.test(text)) throw refusal("A named parameter is not allowed. Use ?, or ?1 and ?2 to repeat values.");
-    if (text.startsWith("?")) count = text === "?" ? count + 1 : Math.max(count, Number(text.slice(1)));
-  }
-  if (count <= MAX_PARAMETERS) return count;
-  throw refusal(
-    `A statement must have at most ${MAX_PARAMETERS} parameters, got ${count}. Pass a list as JSON to json_each.`,
-  );
 }

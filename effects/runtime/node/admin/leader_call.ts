@@ -107,3 +107,8 @@ export class LeaderCall {
     }
   }
 }
+
+/** Whether a forwarded request has failed because its leader did not answer, or no longer leads. */
+export function isLeaderLost(error: ProposeError): boolean {
+  return error.type === "Unknown" || isRejected(error, "NoLeader");
+}

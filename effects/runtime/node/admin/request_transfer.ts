@@ -7,7 +7,10 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { ProposeError, RequestOptions } from "../contract/raft_node.ts";
 import type { Leadership } from "../leadership/leadership.ts";
 import type { TransferRequest } from "../peers/peer_requests.ts";
-import { findLeader, isRejected, LeaderCall, type LeaderCallParts } from "./leader_call.ts";
+import { findLeader, isLeaderLost, isRejected, LeaderCall, type LeaderCallParts } from "./leader_call.ts";
+
+/** A retry may take this long to reach the leader. */
+const RETRY_TICKS = 3;
 
 export interface TransferParts extends LeaderCallParts {
   readonly leadership: Leadership;
@@ -24,7 +27,7 @@ export async function requestTransfer(
   if (E.isLeft(first)) return first;
   const call = new LeaderCall(parts, first.right === identity.id ? options : leadership.optionsForForwarding(options));
   // A transfer ends after an election timeout. A retry that arrived later would start another, and pause writes again.
-  const lastRetryAt = clock.now() + electionMs - 3 * tickMs;
+  const lastRetryAt = clock.now() + electionMs - RETRY_TICKS * tickMs;
 
   let leader = first.right;
   while (true) {
@@ -34,15 +37,17 @@ export async function requestTransfer(
     if (E.isRight(outcome)) return outcome;
 
     const error = outcome.left;
-    const isInFlight = call.wasUnanswered && isRejected(error, "AlreadyTransferring") && clock.now() < lastRetryAt;
-    const mayRetry = leader !== identity.id &&
-      (error.type === "Unknown" || isRejected(error, "NoLeader") || isInFlight);
+    // The transfer that is in the way may be the one that an unanswered attempt has started.
+    const mayBeOwnTransfer = call.wasUnanswered && isRejected(error, "AlreadyTransferring") &&
+      clock.now() < lastRetryAt;
+    const mayRetry = leader !== identity.id && (isLeaderLost(error) || mayBeOwnTransfer);
     if (!mayRetry || !await call.pause()) return call.fail(error);
 
     const next = await findLeader(parts, call.remaining);
     if (E.isLeft(next)) return call.fail(next.left);
     leader = next.right;
     // Only the answer may have been lost, and leadership must not move twice.
-    if (leader !== first.right && (O.isNone(request.to) || leader === request.to.value)) return next;
+    const isWanted = O.isNone(request.to) || leader === request.to.value;
+    if (leader !== first.right && isWanted) return next;
   }
 }

@@ -1,15 +1,9 @@
-// Pure functions on the `MemberChanges` that a caller asks for: validating them, computing the resulting configuration,
-// and explaining why the leader has rejected them.
-import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
-import { type ConfigurationIds, NO_MEMBERS } from "../../../../core/configuration.ts";
+// Pure functions on the `MemberChanges` that a caller asks for: their effect on the configuration, and why the leader has
+// rejected them.
+import { type ConfigurationIds, isJoint, isVoter, NO_MEMBERS, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
-import { findInvalidOption, type OptionTable } from "../../../../core/arguments/option_check.ts";
-import { BOOLEAN, implementing } from "../../../base/options/types.ts";
-import type { Address } from "../../storage/storage.ts";
-import { parseAddress, parseReachable } from "../../transport/address.ts";
-import type { MemberChanges, MemberStatus, ProposeError } from "../contract/raft_node.ts";
-import { isNodeId } from "../contract/settings.ts";
+import type { MemberChanges, ProposeError } from "../contract/raft_node.ts";
+import type { NodeContext } from "../state/engine.ts";
 
 /** Adds a message to an `InvalidChange` rejection. A remote leader sends only the reason code. */
 export function explainRejection(
@@ -52,41 +46,22 @@ export function configurationAfter(
   };
 }
 
-const NEW_MEMBERS = implementing("a Map from node ids to addresses", "keys", "has");
-const NODE_IDS = { name: "an array of node ids", is: Array.isArray };
+export function newVotersIn({ add, promote = [] }: MemberChanges): readonly NodeId[] {
+  return [...add?.keys() ?? [], ...promote];
+}
 
-const MEMBER_CHANGES: OptionTable<MemberChanges> = {
-  add: NEW_MEMBERS,
-  learners: NEW_MEMBERS,
-  promote: NODE_IDS,
-  remove: NODE_IDS,
-  force: BOOLEAN,
-};
+/** Whether the members and their addresses on this node are as `changes` would leave them. */
+export function isInEffect(
+  { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
+  { engine: { node: { configuration } }, system: { cluster } }: NodeContext,
+): boolean {
+  return !isJoint(configuration) &&
+    [...add.keys(), ...promote].every((id) => isVoter(configuration, id)) &&
+    [...learners.keys()].every((id) => configuration.learners.includes(id) && !cluster.promised.has(id)) &&
+    [...add, ...learners].every(([id, address]) => cluster.addresses.get(id) === address) &&
+    remove.every((id) => positionOf(configuration, id) < 0);
+}
 
-/**
- * Returns an error message, or null if `changes` is valid. A new address must have the same form as this node's address
- * `known`, and must not belong to a connected member.
- */
-export function validateChanges(
-  changes: MemberChanges,
-  known: Address,
-  members: readonly MemberStatus[],
-): string | null {
-  const invalid = findInvalidOption(changes, MEMBER_CHANGES);
-  if (invalid !== null) return invalid.message;
-  const { add = new Map(), learners = new Map(), promote = [], remove = [] } = changes;
-  for (const id of [...add.keys(), ...learners.keys(), ...promote, ...remove]) {
-    if (!isNodeId(id)) return `A node id must be a positive integer, got ${typeof id === "string" ? `"${id}"` : id}.`;
-  }
-  for (const [id, address] of [...add, ...learners]) {
-    if (remove.includes(id)) return `Node ${id} cannot be added and removed in the same change.`;
-    if (typeof address !== "string" || address === "") return `Node ${id} needs a peer address.`;
-    const parsed = parseReachable(address);
-    if (E.isLeft(parsed) && E.isRight(parseAddress(known))) return `Node ${id} cannot be reached: ${parsed.left}.`;
-    const owner = members.find((member) => member.connected && O.toUndefined(member.address) === address);
-    if (owner !== undefined && owner.id !== id && !remove.includes(owner.id)) {
-      return `Node ${id} cannot be reached at ${address}: node ${owner.id} answers there.`;
-    }
-  }
-  return null;
+export function removes({ remove = [] }: MemberChanges, id: NodeId): boolean {
+  return remove.includes(id);
 }

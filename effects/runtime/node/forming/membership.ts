@@ -8,9 +8,8 @@
 // A learner is "promised" if the cluster record says that it is to become a voter. Any later leader then promotes it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
-import { type Change, changeConfiguration } from "../../../../core/conf_change.ts";
-import { proposeConfChange } from "../../../../core/conf_change_bytes.ts";
-import { type ConfigurationIds, isJoint, isVoter, positionOf } from "../../../../core/configuration.ts";
+import type { Change } from "../../../../core/conf_change.ts";
+import { type ConfigurationIds, isVoter, positionOf } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Reconfigure } from "../../../../core/forming/action.ts";
 import type { JoinRequest } from "../../../../core/forming/observation.ts";
@@ -18,42 +17,25 @@ import { hasCaughtUp, type History, mayPromote, NO_HISTORY, tickHistory } from "
 import type { Leader } from "../../../../core/node.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
-import type { RecordUpdate } from "../state/cluster_record.ts";
-import { memberChange } from "../state/record_codec.ts";
 import { supports } from "../state/cluster_versions.ts";
-import { deadlineOf, type NodeContext } from "../state/engine.ts";
 import type { MemberChanges, ProposeError, RequestOptions } from "../contract/raft_node.ts";
-import type { Requests } from "../requests/requests.ts";
-import type { WriteQueue } from "../requests/write_queue.ts";
 import { awaitedVoters, LiveQuorum, type LiveQuorumParts } from "./live_quorum.ts";
-import { configurationAfter } from "./member_changes.ts";
+import { configurationAfter, isInEffect, newVotersIn } from "./member_changes.ts";
+import { ChangeProposer, type ChangeProposerParts, type RemainingOptions } from "./change_proposer.ts";
 
-interface MembershipParts<Reply> extends LiveQuorumParts {
-  readonly queue: Pick<WriteQueue<never, Reply>, "add">;
-  readonly requests: Requests;
-}
-
-/** Returns the caller's options, with the rest of the timeout that all steps of a change share. */
-type RemainingOptions = () => RequestOptions;
-
-interface ReplicateChecks {
-  /** Whether the change may be proposed now. Default: always. */
-  readonly isSafe?: () => boolean;
-  /** Whether an overlapping attempt has already made the change. Default: never. */
-  readonly isDone?: () => boolean;
-}
+type MembershipParts<Reply> = LiveQuorumParts & ChangeProposerParts<Reply>;
 
 /** The leader's side of membership changes. */
 export class Membership<Reply> {
   readonly #parts: MembershipParts<Reply>;
+  readonly #proposer: ChangeProposer<Reply>;
   /** The number of changes in progress. */
   #running = 0;
-  /** Whether a change is queued or in the log. The reducer does not know of queued ones. */
-  #isProposing = false;
   #history: History = NO_HISTORY;
 
   constructor(parts: MembershipParts<Reply>) {
     this.#parts = parts;
+    this.#proposer = new ChangeProposer(parts);
   }
 
   /**
@@ -101,11 +83,11 @@ export class Membership<Reply> {
       return hasSameVoters && promote.every((id) => configuration.learners.includes(id)) && quorum.exists();
     };
     const update = { addresses: learners, ...demote.length > 0 && { promised: new Set(demote) } };
-    return this.#replicate(this.#remainingChanges(changes), update, this.#startTimeout(), { isSafe });
+    return this.#proposer.replicate(this.#remainingChanges(changes), update, this.#proposer.startTimeout(), { isSafe });
   }
 
   async #change(changes: MemberChanges, options: RequestOptions): Promise<Either<ProposeError, ConfigurationIds>> {
-    const remaining = this.#startTimeout(options);
+    const remaining = this.#proposer.startTimeout(options);
     // A follower's retry may overlap with its earlier attempt, and only one of them must propose the change.
     const wasInEffect = isInEffect(changes, this.#parts);
     const isDone = (): boolean => !wasInEffect && isInEffect(changes, this.#parts);
@@ -118,12 +100,12 @@ export class Membership<Reply> {
     for (;;) {
       const quorum = new LiveQuorum(this.#parts, changes);
       const checks = { isSafe: (): boolean => quorum.poll(), isDone };
-      const outcome = await this.#replicate(this.#remainingChanges(changes), update, remaining, checks);
+      const outcome = await this.#proposer.replicate(this.#remainingChanges(changes), update, remaining, checks);
       if (E.isRight(outcome) || !quorum.awaitsSnapshots || this.#parts.engine.node.role !== "leader") return outcome;
       // The change has not been proposed, so it has no effect, unless a promised promotion completes it later.
       const mayBePromoted = newVotersIn(changes).some((id) => system.cluster.promised.has(id));
       if (!mayBePromoted) return E.left(requests.rejected("InvalidChange"));
-      if (this.#isOver(remaining())) return E.left({ type: "Timeout" });
+      if (this.#proposer.isOver(remaining())) return E.left({ type: "Timeout" });
     }
   }
 
@@ -167,7 +149,9 @@ export class Membership<Reply> {
       const isAdded = system.addresses.get(id) === at && system.cluster.promised.has(id) === recordsPromotion;
       return isVoter(configuration, id) || (configuration.learners.includes(id) && isAdded);
     };
-    return await this.#replicate([change], { addresses: new Map([[id, at]]), promised }, remaining, { isDone });
+    return await this.#proposer.replicate([change], { addresses: new Map([[id, at]]), promised }, remaining, {
+      isDone,
+    });
   }
 
   /** Replicates a member's new address. Membership is unchanged. */
@@ -175,7 +159,7 @@ export class Membership<Reply> {
     const { engine, requests: { rejected }, system: { cluster: { promised } } } = this.#parts;
     if (positionOf(engine.node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
     const update = { addresses: new Map([[id, address]]), promised };
-    return await this.#replicate([{ type: "updateNode", id }], update, this.#startTimeout());
+    return await this.#proposer.replicate([{ type: "updateNode", id }], update, this.#proposer.startTimeout());
   }
 
   /** Adds a discovered node as a learner that is promoted once it has caught up. */
@@ -190,7 +174,7 @@ export class Membership<Reply> {
       incarnations: new Map([[id, incarnation]]),
       promised: new Set([id]),
     };
-    return this.#replicate([{ type: "addLearnerNode", id }], update, this.#startTimeout());
+    return this.#proposer.replicate([{ type: "addLearnerNode", id }], update, this.#proposer.startTimeout());
   }
 
   /** The changes that remain once all new voters are caught-up learners. */
@@ -209,61 +193,6 @@ export class Membership<Reply> {
     return changes;
   }
 
-  /**
-   * Proposes one change, and waits until it is applied and any joint configuration has been left. The change is rejected
-   * unless `isSafe` holds within an election timeout. It is checked last, so that concurrent changes are accounted for.
-   */
-  async #replicate(
-    changes: readonly Change[],
-    update: RecordUpdate,
-    remaining: RemainingOptions,
-    { isSafe = () => true, isDone = () => false }: ReplicateChecks = {},
-  ): Promise<Either<ProposeError, ConfigurationIds>> {
-    const { clock, engine, queue, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
-    if (changes.length === 0) return E.right(engine.node.configuration);
-    const change = memberChange(changes, update);
-    let unsafeTicks = 0;
-    for (;;) {
-      if (!await this.#untilSettled(remaining)) return E.left({ type: "Timeout" });
-      if (isDone()) return E.right(engine.node.configuration);
-      if (engine.node.role !== "leader") return E.left(rejected("SteppedDown"));
-      if (E.isLeft(changeConfiguration(engine.node.configuration, change))) return E.left(rejected("InvalidChange"));
-      const isUnsafe = !this.#isProposing && !isSafe();
-      if (isUnsafe && unsafeTicks >= engine.node.options.electionTick) return E.left(rejected("InvalidChange"));
-      if (isUnsafe) unsafeTicks++;
-      if (isUnsafe || this.#isProposing) {
-        if (this.#isOver(remaining())) return E.left({ type: "Timeout" });
-        await wait(tickMs, clock, signal);
-        continue;
-      }
-
-      // Nothing may be awaited between the checks above and this line, or two changes could pass them together.
-      this.#isProposing = true;
-      const outcome = await queue.add(proposeConfChange(change), remaining(), E.right).finally(() => {
-        this.#isProposing = false;
-      });
-      if (E.isLeft(outcome)) return outcome;
-      if (outcome.right.type === "Reconfigured") {
-        if (!outcome.right.changed) return E.left(rejected("InvalidChange"));
-        if (!await this.#untilSettled(remaining)) return E.left({ type: "Timeout" });
-        return E.right(engine.node.configuration);
-      }
-      // Another change was pending, so the reducer replaced this one with an empty entry. Retry.
-    }
-  }
-
-  /** Waits until no configuration change is pending. Returns false at the deadline. */
-  async #untilSettled(remaining: RemainingOptions): Promise<boolean> {
-    const { clock, engine, settings: { tickMs }, signal } = this.#parts;
-    for (;;) {
-      const { node } = engine;
-      const pending = node.role === "leader" && node.own.pendingConfIndex > node.applied;
-      if (!pending && !isJoint(node.configuration)) return true;
-      if (this.#isOver(remaining())) return false;
-      await wait(tickMs, clock, signal);
-    }
-  }
-
   /** Waits until each of the learners `ids` may be promoted. */
   async #untilCaughtUp(
     ids: readonly NodeId[],
@@ -271,31 +200,17 @@ export class Membership<Reply> {
     remaining: RemainingOptions,
   ): Promise<Either<ProposeError, void>> {
     const { clock, engine, requests: { rejected }, settings: { tickMs }, signal } = this.#parts;
-    for (const id of ids) {
-      for (;;) {
-        const { node } = engine;
-        if (node.role !== "leader") return E.left(rejected("SteppedDown"));
-        const position = positionOf(node.configuration, id);
-        if (position < 0) return E.left(rejected("InvalidChange"));
-        if (isVoter(node.configuration, id)) break;
-        if (this.#mayPromote(node, id, changes)) break;
-        if (this.#isOver(remaining())) return E.left({ type: "Timeout" });
-        await wait(tickMs, clock, signal);
-      }
+    const waiting = [...ids];
+    while (waiting.length > 0) {
+      const { node } = engine;
+      const [id] = waiting;
+      if (node.role !== "leader") return E.left(rejected("SteppedDown"));
+      if (positionOf(node.configuration, id) < 0) return E.left(rejected("InvalidChange"));
+      if (isVoter(node.configuration, id) || this.#mayPromote(node, id, changes)) waiting.shift();
+      else if (this.#proposer.isOver(remaining())) return E.left({ type: "Timeout" });
+      else await wait(tickMs, clock, signal);
     }
     return E.right(undefined);
-  }
-
-  /** Starts the timeout of a change. */
-  #startTimeout(options: RequestOptions = {}): RemainingOptions {
-    const { clock, settings } = this.#parts;
-    const deadline = deadlineOf(clock, options, settings.requestTimeoutMs);
-    return () => ({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
-  }
-
-  /** Whether the change has timed out or been aborted. */
-  #isOver({ timeoutMs = 0, signal }: RequestOptions): boolean {
-    return timeoutMs <= 0 || signal?.aborted === true || this.#parts.signal.aborted;
   }
 
   #mayPromote(leader: Leader, id: NodeId, changes: MemberChanges): boolean {
@@ -308,20 +223,4 @@ export class Membership<Reply> {
     };
     return mayPromote(leader, this.#history, promotion);
   }
-}
-
-function newVotersIn({ add, promote = [] }: MemberChanges): readonly NodeId[] {
-  return [...add?.keys() ?? [], ...promote];
-}
-
-/** Whether the members and their addresses on this node are as `changes` would leave them. */
-export function isInEffect(
-  { add = new Map(), learners = new Map(), promote = [], remove = [] }: MemberChanges,
-  { engine: { node: { configuration } }, system: { cluster } }: NodeContext,
-): boolean {
-  return !isJoint(configuration) &&
-    [...add.keys(), ...promote].every((id) => isVoter(configuration, id)) &&
-    [...learners.keys()].every((id) => configuration.learners.includes(id) && !cluster.promised.has(id)) &&
-    [...add, ...learners].every(([id, address]) => cluster.addresses.get(id) === address) &&
-    remove.every((id) => positionOf(configuration, id) < 0);
 }

@@ -1,6 +1,9 @@
 // Runs the callbacks of `RaftNode.whileLeader` under a lease. Each call is a task that waits until this node leads and
 // holds a lease. Its signal aborts before another node could be elected, so that two leaders never work at once. While
 // any task exists, the lease is renewed.
+//
+// A lease *lapses* if it runs out while the node still leads. A leader is *starved* while its tasks wait for a lease. A *tenure*
+// is the part of a term from the first start of work until the node stops leading, and it outlasts a lapse that a block has caused.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
@@ -8,21 +11,18 @@ import { isFit } from "../../../../core/campaign.ts";
 import { asksForShortPromises, isLeaseRevoked } from "../../../../core/lease.ts";
 import type { Work } from "../../../../core/leadership/view.ts";
 import type { Leader, Node } from "../../../../core/node.ts";
-import { voteResult } from "../../../../core/quorum.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
-import type { PeerNetwork } from "../peers/peer_network.ts";
-import { hasAppliedEarlierTerms, type NodeContext } from "../state/engine.ts";
+import { hasAppliedEarlierTerms } from "../state/engine.ts";
 import { BASE_VERSION } from "../state/cluster_versions.ts";
 import { datedFence } from "../state/fences.ts";
-import { type LeaseClock, WORK_SHARE } from "../requests/lease.ts";
+import { WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
 import type { ReadRounds } from "../requests/read_rounds.ts";
 import type { Requests } from "../requests/requests.ts";
+import { LeaseLapses, type LeaseLapsesParts } from "./lease_lapses.ts";
 
-interface LeaderWorkParts extends NodeContext {
-  readonly lease: LeaseClock;
-  readonly network: Pick<PeerNetwork, "isConnected">;
+interface LeaderWorkParts extends LeaseLapsesParts {
   readonly readRounds: ReadRounds;
   readonly requests: Requests;
 }
@@ -30,26 +30,12 @@ interface LeaderWorkParts extends NodeContext {
 /** How many election timeouts a leader may go without a lease before it warns. */
 const WARNING_TIMEOUTS = 10;
 
-/** A block of this many election timeouts takes a good part of a lease. */
-const BLOCK_TIMEOUTS = 0.25;
-
-const LEASE_LAPSED = "The leader's work was aborted because its lease lapsed: no quorum answered in time. " +
-  "If this happens on a busy machine or a slow network, increase electionMs";
-
-const PEERS_GONE = "The leader's work was aborted because it is not connected to a majority of the voters";
-
-const NOT_RENEWED = "The leader's work was aborted because its lease lapsed while this process was blocked or paused";
-
-const CLOCK_JUMPED = "The leader's work was aborted because the wall clock jumped ahead, as it does after a suspend";
-
-const DISCONNECTED = "The leader's work was aborted because connections to other voters closed, " +
-  "and leaseEndsOnDisconnect is set";
-
 const OPTION_UNUSED = "leaseEndsOnDisconnect has no effect: it needs tcpTransport and fastFailover, without leaseReads";
 
 /** One call of `whileLeader`. */
 interface Task {
   readonly controller: AbortController;
+  /** Resumes the call, once the task has started or was aborted. */
   readonly start: () => void;
   /** The term in which the task started, or null while it waits. */
   term: number | null;
@@ -58,12 +44,7 @@ interface Task {
 }
 
 export class LeaderWork {
-  /** The monotonic time from which another node could be elected, as of the last completed `update`. */
-  leaseEndsAt = -Infinity;
-  /** Whether the latest lapse of the lease was due to closed connections. */
-  wasDisconnected = false;
-  /** Whether it was due to a blocked event loop or a pause. */
-  wasBlocked = false;
+  readonly lapses: LeaseLapses;
   readonly #parts: LeaderWorkParts;
   /** The tasks that are waiting or running, and not aborted. */
   readonly #tasks = new Set<Task>();
@@ -73,17 +54,12 @@ export class LeaderWork {
   #hasHadWork = false;
   /** The calls of `run` that have not returned. */
   #calls = 0;
-  #lapsedAt = -Infinity;
-  /** When time alone ends the work's share of the lease, as of the last completed `update`. */
-  #workEndsAt = -Infinity;
-  #updatedAt = Infinity;
-  /** Until when the latest block of this process explains a lapse. */
-  #blamesBlockUntil = -Infinity;
   /** The term in which work has started, until this node stops leading it. */
   #tenure: { readonly term: number; readonly controller: AbortController } | null = null;
 
   constructor(parts: LeaderWorkParts) {
     this.#parts = { ...parts, logger: limitRepeats(parts.logger, { clock: parts.clock, everyMs: 60_000 }) };
+    this.lapses = new LeaseLapses(this.#parts);
     parts.signal.addEventListener("abort", () => {
       this.#cancelTimer?.();
       this.#endTenure();
@@ -108,7 +84,7 @@ export class LeaderWork {
   measure(now: number): Work {
     return {
       isPresent: this.#calls > 0,
-      lapsedAt: this.#lapsedAt,
+      lapsedAt: this.lapses.lastAt,
       clockSteppedAt: this.#parts.lease.steppedAt,
       waitingMs: now - (this.#waitingSince ?? now),
     };
@@ -152,7 +128,7 @@ export class LeaderWork {
     }
 
     const { clock, engine: { node }, lease } = this.#parts;
-    this.#noteBlock();
+    this.lapses.noteUpdate();
     const remainingMs = isFit(node) ? lease.remainingMs(WORK_SHARE) : 0;
     // A failed transfer revokes the lease, so the time until a successor is found counts too.
     const isWaiting = node.role === "leader" && remainingMs === 0 && isFit(node);
@@ -160,21 +136,16 @@ export class LeaderWork {
     const isStarved = isWaiting && keepsLeading(node, node.term);
     if (isStarved) this.#warnIfStarved();
 
-    const hasRecord = this.#parts.system.cluster.version > BASE_VERSION; // the first record has the base of the fences
     for (const task of [...this.#tasks]) {
-      if (task.term !== null) {
-        if (isStarved && task.term === node.term) this.#noteLapse(node);
-        if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
-      } else if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord) {
-        this.#start(task, node);
-      } else if (task.askedIn < node.term && mayAcquireLease(node)) {
-        task.askedIn = node.term;
-        this.#parts.readRounds.renewLease(); // the first round does not wait for a tick
+      if (task.term === null) {
+        this.#startIfLeased(task, node, remainingMs);
+        continue;
       }
+      if (isStarved && task.term === node.term) this.#noteLapse(node);
+      if (remainingMs === 0 || task.term !== node.term) this.#abort(task);
     }
 
-    this.#workEndsAt = remainingMs > 0 ? clock.now() + remainingMs : -Infinity;
-    this.leaseEndsAt = remainingMs > 0 ? clock.now() + lease.remainingMs(1) : -Infinity;
+    this.lapses.noteLease(remainingMs);
     if (node.role === "leader" && this.#tasks.size > 0) this.#scheduleRenewal(node, remainingMs);
   }
 
@@ -186,12 +157,20 @@ export class LeaderWork {
     this.#parts.readRounds.renewLease();
   }
 
+  #startIfLeased(task: Task, node: Node, remainingMs: number): void {
+    const hasRecord = this.#parts.system.cluster.version > BASE_VERSION; // The first record has the base of the fences.
+    if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord) return this.#start(task, node);
+    if (task.askedIn >= node.term || !mayAcquireLease(node)) return;
+    task.askedIn = node.term;
+    this.#parts.readRounds.renewLease(); // The first round does not wait for a tick.
+  }
+
   #start(task: Task, node: Node): void {
     const { logger, settings } = this.#parts;
     if (settings.leaseEndsOnDisconnect && !asksForShortPromises(node)) logger.log("info", OPTION_UNUSED);
     task.term = node.term;
     this.#tenure ??= { term: node.term, controller: new AbortController() };
-    this.#blamesBlockUntil = -Infinity;
+    this.lapses.forgetBlock();
     task.start();
     this.#cancelTimer?.(); // it was set before the lease's length was known
     this.#cancelTimer = null;
@@ -199,9 +178,8 @@ export class LeaderWork {
 
   /** The lease has lapsed although this node still leads. No election may follow, so nothing else would explain it. */
   #noteLapse(node: Leader): void {
-    this.#explainLapse(node);
-    this.#lapsedAt = this.#parts.clock.now();
-    if (!this.wasBlocked) this.#endTenure(); // without a quorum, the work could save nothing
+    this.lapses.explain(node);
+    if (!this.lapses.wasBlocked) this.#endTenure(); // without a quorum, the work could save nothing
   }
 
   /** The timer fires only if the lease is too short to be renewed by ticks. */
@@ -220,38 +198,10 @@ export class LeaderWork {
     return fenceBase === undefined ? term : datedFence(fenceBase, term);
   }
 
-  /** Every tick ends with an update, so a long gap is a block. The lease may lapse just after it, during the renewal. */
-  #noteBlock(): void {
-    const { clock, settings: { electionMs, tickMs } } = this.#parts;
-    const now = clock.now();
-    if (now - this.#updatedAt > tickMs + BLOCK_TIMEOUTS * electionMs) this.#blamesBlockUntil = now + tickMs;
-    this.#updatedAt = now;
-  }
-
   #endTenure(): void {
     const tenure = this.#tenure;
     this.#tenure = null;
     tenure?.controller.abort();
-  }
-
-  #explainLapse(node: Leader): void {
-    const { clock, lease, logger, network, settings: { tickMs } } = this.#parts;
-    const now = clock.now();
-    // The margin covers the time between two readings of the clock.
-    const isEarly = now < this.#workEndsAt - 1;
-    const hasJumped = isEarly && now - lease.steppedAt <= tickMs;
-    this.wasDisconnected = isEarly && !hasJumped && asksForShortPromises(node);
-    // A process that runs notices the lapse well before the end of the whole lease.
-    this.wasBlocked = !isEarly && (now > this.leaseEndsAt || now <= this.#blamesBlockUntil);
-
-    const connected = node.configuration.members.map((id) => id === node.id || network.isConnected(id));
-    // That is how a cluster shuts down. The transport warns if the peers stay away.
-    if (!this.wasDisconnected && voteResult(node.configuration, connected) !== "won") {
-      return logger.log("info", PEERS_GONE);
-    }
-    if (hasJumped) logger.log("warn", CLOCK_JUMPED);
-    else if (this.wasDisconnected) logger.log("warn", DISCONNECTED);
-    else logger.log("warn", this.wasBlocked ? NOT_RENEWED : LEASE_LAPSED);
   }
 
   #warnIfStarved(): void {

@@ -1,7 +1,6 @@
 // Runs `core/leadership`, which decides who should lead: whether this node resigns, or challenges a slow leader. This
 // file passes it events and the current view (`leadership_view.ts`), and carries out its actions. It also starts
 // requested transfers, and reports the node's condition to the Raft reducer.
-import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
@@ -22,48 +21,29 @@ import {
   type TransferVerdict,
 } from "../../../../core/leadership/requested_transfer.ts";
 import { resign } from "../../../../core/leadership/resignation.ts";
-import type {
-  LeadershipAction,
-  LeadershipEvent,
-  LeadershipView,
-  Poll,
-  SpeedTest,
-  WorkReport,
-} from "../../../../core/leadership/view.ts";
+import type { LeadershipEvent, LeadershipView, Poll, WorkReport } from "../../../../core/leadership/view.ts";
 import { workReportOf } from "../../../../core/leadership/work.ts";
 import type { PeerMessage } from "../../../../core/message.ts";
 import type { Leader, Transfer } from "../../../../core/node.ts";
 import { claimedPriority } from "../../../../core/priority.ts";
 import { isOutOfReach } from "../../../../core/transfer.ts";
-import { WHY_MOVED } from "../../findings/move_reasons.ts";
 import type { ProposeError, RequestOptions, StalledComponent } from "../contract/raft_node.ts";
 import type { TransferRequest } from "../peers/peer_requests.ts";
-import type { PeerClient } from "../peers/peer_rpc.ts";
 import { TIE_BREAKER_APP_VERSION } from "../state/cluster_versions.ts";
 import { deadlineOf, hasAppliedEarlierTerms } from "../state/engine.ts";
-import type { Connections } from "./connections.ts";
-import { hasNews, type LastDecision, leadershipView, type ViewParts } from "./leadership_view.ts";
-import type { Moves } from "./moves.ts";
+import { hasNews, type LastDecision, leadershipView } from "./leadership_view.ts";
 import { poll } from "./poll.ts";
-import type { Transfers } from "./transfers.ts";
+import { type ActionParts, LeadershipActions } from "./leadership_actions.ts";
+import { type OwnStatusParts, reportOwnStatus } from "./own_status.ts";
 
-interface LeadershipParts extends ViewParts {
-  readonly awaitsChosenState: () => boolean;
-  readonly connections: Connections;
-  readonly moves: Moves;
-  readonly rpc: PeerClient;
-  readonly transfers: Transfers;
-}
-
-/** The size of a speed test's first probe. */
-const FIRST_TEST_BYTES = 4 << 10;
+type LeadershipParts = OwnStatusParts & ActionParts;
 
 /** The consequences of a write or an election, such as a new cluster record, are over after this time. */
 const REST_AFTER_MS = 3_000;
 
 export class Leadership {
   readonly #parts: LeadershipParts;
-  readonly #speedTests = new Map<NodeId, SpeedTest>();
+  readonly #actions: LeadershipActions;
   #state: LeadershipState;
   #seen: LastDecision = { at: -Infinity, hasLeader: false, term: 0 };
   /** The last term in which this node has led and applied an entry. */
@@ -73,7 +53,7 @@ export class Leadership {
 
   constructor(parts: LeadershipParts) {
     this.#parts = parts;
-    parts.network.track(this.#speedTests);
+    this.#actions = new LeadershipActions(parts, () => this.notify({ type: "Probed" }));
     const isTieBreaker = parts.settings.appVersion === TIE_BREAKER_APP_VERSION;
     this.#state = initialLeadership(parts.settings.leaderPriority, isTieBreaker);
   }
@@ -110,7 +90,7 @@ export class Leadership {
     const [after, actions] = decideLeadership(before, event, this.#view());
     this.#state = after;
     if (event.type === "PrioritySet" || after.priority !== before.priority) this.#parts.engine.wake();
-    return Promise.all(actions.map((action) => this.#act(action)));
+    return Promise.all(actions.map((action) => this.#actions.execute(action)));
   }
 
   /** Carries out a requested transfer. Without `to`, it avoids voters that are leaving or about to be `removed`. */
@@ -214,88 +194,13 @@ export class Leadership {
 
   /** Reports any change of this node's condition. Call before stepping the inbox, whose messages may depend on it. */
   report(): void {
-    const { applier, cluster, connections, engine, leaderWork: { needsLease }, settings } = this.#parts;
-    const { clusterExists, status } = engine.node.election;
-    if (cluster.local.metadata.sawCluster && !clusterExists) engine.step({ type: "ClusterFound" });
-
-    // The node whose state the operator has chosen may lack entries, which only a leader can give it.
-    const corrupt = applier.corruption !== null && !this.#parts.awaitsChosenState();
-    const { priority } = this.#state;
-    // To the reducer, a disk that is about to take no more entries, or has lost its directory, is as good as stalled.
-    const stalled = this.#state.stalled !== null || this.#parts.disk.isExcused || this.#parts.disk.directory.isLost;
-    // Promises delay only early elections, so they are waived only where those can happen.
-    const waivesLease = connections.areWatched && !needsLease && !settings.leaseReads;
-    const leaseEndsOnDisconnect = connections.canEndLease;
-    const connected = status.connected ?? connections.isListening;
-    const hasLongTimeout = connections.areWatched && settings.waits.isLong;
-
-    const isUnchanged = corrupt === status.corrupt && stalled === status.stalled && priority === status.priority &&
-      needsLease === status.needsLease && waivesLease === (status.waivesLease ?? false) &&
-      connected === (status.connected ?? false) && leaseEndsOnDisconnect === (status.leaseEndsOnDisconnect ?? false) &&
-      hasLongTimeout === (status.hasLongTimeout ?? false);
-    if (isUnchanged) return;
-    const flags = {
-      ...waivesLease && { waivesLease },
-      ...leaseEndsOnDisconnect && { leaseEndsOnDisconnect },
-      ...connected && { connected },
-      ...hasLongTimeout && { hasLongTimeout },
-    };
-    engine.step({ type: "OwnStatus", corrupt, stalled, priority, needsLease, ...flags });
+    const { cluster, engine } = this.#parts;
+    if (cluster.local.metadata.sawCluster && !engine.node.election.clusterExists) engine.step({ type: "ClusterFound" });
+    reportOwnStatus(this.#parts, this.#state);
   }
 
   #view(): LeadershipView {
-    return leadershipView(this.#parts, this.#speedTests);
-  }
-
-  #act(action: LeadershipAction): Promise<unknown> | void {
-    const { engine, journal, logger, moves, probes, rpc, transfers } = this.#parts;
-    const { id, term } = engine.node;
-    switch (action.type) {
-      case "Resign":
-        if (action.reason === "SnapshotOutrun") logger.log("warn", SNAPSHOT_OUTRUN);
-        return transfers.transfer(O.none, action.reason, {}, action.among);
-      case "Probe":
-        return Promise.all(
-          action.peers.map((peer) => probes.probeNow(peer).then(() => this.notify({ type: "Probed" }))),
-        );
-      case "Complain": {
-        const what = `it is too slow to lead: ${WHY_MOVED[action.reason]}`;
-        return journal.recordOngoing({ type: "Alert", peer: action.leader, code: "SlowLeader", what });
-      }
-      case "AskToLead": {
-        const { leader, reason } = action;
-        logger.log("warn", "Asking a slow leader to transfer leadership to this node", {
-          leader,
-          why: WHY_MOVED[reason],
-        });
-        moves.expect({ term, to: O.some(id), reason });
-        return rpc.ask(leader, { type: "Transfer", to: O.some(id), reason });
-      }
-      case "Ignore":
-        logger.log("warn", "Ignoring a slow leader, so that another one is elected", { leader: action.leader });
-        moves.announce({ term, to: O.none, reason: action.reason });
-        engine.deliver({ type: "ForgetLeader" }); // Requests then wait for the successor.
-        return Promise.all(
-          action.allies.map((peer) => rpc.ask(peer, { type: "IgnoreLeader", term, reason: action.reason })),
-        );
-      case "TestSpeed":
-        return this.#testSpeed(action);
-    }
-  }
-
-  /** Sends ever larger probes, and stops at the first slow one, so that a slow link is not flooded. */
-  async #testSpeed(action: Extract<LeadershipAction, { type: "TestSpeed" }>): Promise<void> {
-    const { clock, probes: { timing: { timeoutMs } }, rpc } = this.#parts;
-    const test = { ...action.test, isRunning: true };
-    this.#speedTests.set(action.peer, test);
-    while (test.bytes < action.bytes && test.ms <= action.limitMs) {
-      const bytes = Math.min(Math.max(4 * test.bytes, FIRST_TEST_BYTES), action.bytes);
-      const startedAt = clock.now();
-      const response = await rpc.ask(action.peer, { type: "SpeedTest", bytes }, { timeoutMs });
-      test.ms = O.isSome(response) && E.isRight(response.value) ? clock.now() - startedAt : Infinity;
-      test.bytes = bytes;
-    }
-    test.isRunning = false;
+    return leadershipView(this.#parts, this.#actions.speedTests);
   }
 
   #reportStall(before: StalledComponent | null): void {
@@ -312,9 +217,6 @@ export class Leadership {
     journal.recordOngoing({ type: "Alert", peer: id, what }, delays.unappliedMs);
   }
 }
-
-const SNAPSHOT_OUTRUN =
-  "Transferring leadership, because this node makes snapshots too slowly for a member to catch up";
 
 const STALL_MESSAGES: Readonly<Record<StalledComponent, string>> = {
   disk: "The disk is stalled: an fsync of the log has not returned",

@@ -27,6 +27,8 @@ import type { PeerNetwork } from "./peer_network.ts";
 import type { PeerClient } from "./peer_rpc.ts";
 import { hiddenBlockMs, type PauseDetector } from "../state/pause_detector.ts";
 import type { ProbeReport } from "./probe_report.ts";
+import { estimateDate, maxRoundTripToReplace } from "./clock_sample.ts";
+import { type ProbedPeer, unprobedPeer } from "./probed_peer.ts";
 
 interface PeerProbesParts extends NodeContext {
   readonly cluster: ClusterGuard;
@@ -41,35 +43,12 @@ const JITTER_MS = 20;
 /** After this silence, the timers that follow the loss of a member have run out, so it need not be checked on every tick. */
 const DOWN_AFTER_MS = 30_000;
 
+/** A clock sample is dropped after this many timeouts of a probe. */
+const SAMPLE_TIMEOUTS = 2.5;
+
 type Directions = Pick<LeadershipState, "demoted" | "probeIntervalMs">;
 
 type Writable<A> = { -readonly [K in keyof A]: A[K] };
-
-interface ProbedPeer extends Peer {
-  /** When the next probe is due. */
-  probeAt: number;
-  /** Responses to probes numbered up to this one are outdated. */
-  outdated: number;
-  /** The round-trip times of the last two probes. */
-  roundTrips?: readonly [number, number];
-  trips: readonly Trip[];
-  /** The bytes that had been sent to the peer before the latest probe that was answered. */
-  confirmedBytes: number;
-  sample?: ClockSample;
-  report?: ProbeReport;
-  lastReport?: ProbeReport;
-  reportedAt: number;
-  reconnectedAt: number;
-  previouslyApplied: number;
-  /** This node's commit index when the previous report arrived. */
-  previousCommit: number;
-  /** False if the peer's state machine lags by more than one probe interval. */
-  keepsUp: boolean;
-  /** Whether the last probe since the last handshake was answered. */
-  isAnswering?: boolean;
-  /** Whether the promise in `report` predates the close of a connection. */
-  isPromiseVoid?: boolean;
-}
 
 export class PeerProbes {
   readonly #parts: PeerProbesParts;
@@ -81,7 +60,9 @@ export class PeerProbes {
   #directions: Directions = { demoted: [], probeIntervalMs: PROBE_INTERVAL_MS };
   #probeCount = 0;
   readonly #jumps = new DateJumps();
+  /** The last term that this node has led. */
   #ledTerm = 0;
+  /** The last tick that had work to do. */
   #activeAt = -Infinity;
   readonly #startedAt: number;
 
@@ -194,26 +175,13 @@ export class PeerProbes {
   }
 
   #report(peer: NodeId, promiseMs: number, now: number): void {
-    const { cluster, engine, signal } = this.#parts;
-    const probed = this.#peers.get(peer);
-    const { isEligible = true, priority: claimed = 0 } = probed?.report ?? {};
-    // The reducer must not start a transfer to an unheard peer. That peer may only be blocked, so it stays healthy unless
-    // the reducer is looking for any successor.
+    const { engine, signal } = this.#parts;
     const isUnheard = this.#isUnheard(peer, now);
-    const isSkipped = isUnheard && (this.#needsNewTerm || engine.node.election.status.stalled || !isFit(engine.node));
-    const priority = isUnheard || this.#directions.demoted.includes(peer) ? 0 : claimed;
-
-    // Only a leader hears from its peers in every heartbeat interval.
-    const isSilent = engine.node.role === "leader" &&
-      now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
-    const isWilling = (isEligible || this.#isLastResort(peer)) && !this.#parts.isLeaving(peer);
-    const isOpen = this.#inbound.get(peer);
-    const isGone = isOpen === false && this.timing.waits.isLong;
-    const healthy = isWilling && !isSilent && !isSkipped && !isGone && probed?.keepsUp !== false;
-
-    // An open connection is reported only once the peer's messages would count.
-    const isReady = probed?.isAnswering === true && cluster.isConfirmed(peer) && !cluster.isRefused(peer);
-    const connected = isOpen === true && !isReady ? undefined : isOpen;
+    // The reducer must not start a transfer to an unheard peer.
+    const priority = isUnheard || this.#directions.demoted.includes(peer) ? 0 : this.reportOf(peer)?.priority ?? 0;
+    // Such a peer may only be blocked, so it stays healthy unless the reducer is looking for any successor.
+    const healthy = this.#isHealthy(peer, now) && !(isUnheard && this.#needsAnySuccessor);
+    const connected = this.#isConnected(peer);
 
     const known = engine.node.election.peers.find((status) => status.peer === peer);
     const isUnchanged = known?.healthy === healthy && known.priority === priority && known.promiseMs === promiseMs &&
@@ -227,6 +195,32 @@ export class PeerProbes {
       promiseMs,
       ...connected !== undefined && { connected },
     });
+  }
+
+  get #needsAnySuccessor(): boolean {
+    const { node } = this.#parts.engine;
+    return this.#needsNewTerm || node.election.status.stalled || !isFit(node);
+  }
+
+  /** Whether a peer is willing and able to lead. */
+  #isHealthy(peer: NodeId, now: number): boolean {
+    const { cluster, engine: { node }, isLeaving } = this.#parts;
+    const probed = this.#peers.get(peer);
+    const isWilling = (probed?.report?.isEligible !== false || this.#isLastResort(peer)) && !isLeaving(peer);
+    // Only a leader hears from its peers in every heartbeat interval.
+    const isSilent = node.role === "leader" &&
+      now - cluster.heardAt(peer) >= silenceLimitMs(this.timing, this.#needsNewTerm);
+    const isGone = this.#inbound.get(peer) === false && this.timing.waits.isLong;
+    return isWilling && !isSilent && !isGone && probed?.keepsUp !== false;
+  }
+
+  /** Undefined if it is unknown. An open connection is reported only once the peer's messages would count. */
+  #isConnected(peer: NodeId): boolean | undefined {
+    const { cluster } = this.#parts;
+    const isOpen = this.#inbound.get(peer);
+    const isReady = this.#peers.get(peer)?.isAnswering === true && cluster.isConfirmed(peer) &&
+      !cluster.isRefused(peer);
+    return isOpen === true && !isReady ? undefined : isOpen;
   }
 
   /** Whether a leader with a long timeout has heard other voters recently, but not `peer`. */
@@ -309,19 +303,21 @@ export class PeerProbes {
     for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
     for (const id of members) {
       if (id === self) continue;
-      const promiseMs = this.#promiseMs(id);
-      this.#report(id, promiseMs, now);
+      this.#report(id, this.#promiseMs(id), now);
       if (!cluster.hasConnected(id)) continue;
       const peer = this.#peer(id);
-      if (now - (peer.sample?.receivedAt ?? now) > 2.5 * this.timing.timeoutMs) peer.sample = undefined;
-      // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
-      const isUrgent = (peer.sample === undefined || promiseMs === 0) &&
-        now - cluster.heardAt(id) < PROBE_INTERVAL_MS;
-      if (now >= peer.probeAt + this.#heartbeatWaitMs(id) || isUrgent || hasJumped || isNewLeader) {
-        void this.#probe(id, peer, now);
-      }
+      const sampleAgeMs = now - (peer.sample?.receivedAt ?? now);
+      if (sampleAgeMs > SAMPLE_TIMEOUTS * this.timing.timeoutMs) peer.sample = undefined;
+      if (hasJumped || isNewLeader || this.#isProbeDue(id, peer, now)) void this.#probe(id, peer, now);
     }
     return true;
+  }
+
+  #isProbeDue(id: NodeId, peer: ProbedPeer, now: number): boolean {
+    if (now >= peer.probeAt + this.#heartbeatWaitMs(id)) return true;
+    // Writes and leases wait for a live peer's first answer, so it is asked on every tick until then.
+    const isAwaited = peer.sample === undefined || this.#promiseMs(id) === 0;
+    return isAwaited && now - this.#parts.cluster.heardAt(id) < PROBE_INTERVAL_MS;
   }
 
   /** A probe to the leader waits for the next heartbeat, whose response it can accompany. */
@@ -360,8 +356,7 @@ export class PeerProbes {
     peer.outdated = number;
 
     peer.roundTrips = [peer.roundTrips?.[1] ?? 0, roundTripMs];
-    // A sample is only accurate to its round trip, so a much slower one does not replace a good one.
-    const maxRoundTripMs = peer.sample === undefined ? this.timing.timeoutMs : 2 * peer.sample.roundTripMs + 100;
+    const maxRoundTripMs = peer.sample === undefined ? this.timing.timeoutMs : maxRoundTripToReplace(peer.sample);
     if (peer.sample === undefined) engine.wake(); // writes may be waiting for a majority's date
     if (roundTripMs <= maxRoundTripMs) peer.sample = { date, receivedAt, roundTripMs };
 
@@ -377,37 +372,9 @@ export class PeerProbes {
   #peer(id: NodeId): ProbedPeer {
     let peer = this.#peers.get(id);
     if (peer === undefined) {
-      peer = {
-        probeAt: -Infinity,
-        outdated: 0,
-        previousCommit: 0,
-        keepsUp: true,
-        trips: [],
-        confirmedBytes: 0,
-        reportedAt: -Infinity,
-        reconnectedAt: -Infinity,
-        previouslyApplied: 0,
-      };
+      peer = unprobedPeer();
       this.#peers.set(id, peer);
     }
     return peer;
   }
-}
-
-/** Clocks that differ by less than this are treated as equal. */
-const TOLERANCE_MS = 20;
-
-/** One measurement of a peer's wall clock. */
-export interface ClockSample {
-  /** The date that the peer reported. */
-  readonly date: number;
-  /** When the report arrived, in local monotonic time, which a jump of the local date does not affect. */
-  readonly receivedAt: number;
-  readonly roundTripMs: number;
-}
-
-/** Estimates a peer's date at monotonic time `now`. Returns `ownDate` if the sample cannot tell the two apart. */
-export function estimateDate({ date, receivedAt, roundTripMs }: ClockSample, now: number, ownDate: number): number {
-  const estimate = date + roundTripMs / 2 + (now - receivedAt);
-  return Math.abs(estimate - ownDate) <= roundTripMs / 2 + TOLERANCE_MS ? ownDate : estimate;
 }

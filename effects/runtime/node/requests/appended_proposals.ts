@@ -1,6 +1,8 @@
 // Tracks proposals whose log position is known. If the entry applied at that index has the same term, it is the
 // proposal. If an entry of a later term is applied at or before that index, the proposal was overwritten and is safe to
 // retry.
+//
+// While the guard compares this node's state with its peers' (`reply_check.ts`), the outcomes are held back.
 import { type Entry, type EntryId, ORIGIN } from "../../../../core/entry.ts";
 import type { ProposeError } from "../contract/raft_node.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
@@ -10,8 +12,6 @@ import type { PendingProposal } from "./write_queue.ts";
 interface AppendedProposal<Reply> {
   readonly term: number;
   readonly pending: PendingProposal<Reply>;
-  /** A proposal appended at the same index in another term. */
-  readonly other: AppendedProposal<Reply> | null;
 }
 
 interface HeldOutcome<Reply> {
@@ -20,12 +20,15 @@ interface HeldOutcome<Reply> {
   readonly outcome: EntryOutcome<Reply>;
 }
 
+const NONE: readonly never[] = [];
+
 /** Appended proposals that wait to be applied. */
 export class AppendedProposals<Reply> implements HeldReplies {
   readonly #replaced: (pending: readonly PendingProposal<Reply>[]) => void;
   /** The last entry that was applied. */
   #last: EntryId = ORIGIN;
-  readonly #byIndex = new Map<number, AppendedProposal<Reply>>();
+  /** Leaders of different terms may have appended proposals at one index. The last of those comes first. */
+  readonly #byIndex = new Map<number, readonly AppendedProposal<Reply>[]>();
   /** Outcomes applied while a batch was being forwarded: the leader's response may arrive after the entries. */
   readonly #recent = new Map<number, { readonly term: number; readonly outcome: EntryOutcome<Reply> }>();
 
@@ -47,7 +50,7 @@ export class AppendedProposals<Reply> implements HeldReplies {
    */
   hasUnresolvedBefore(term: number): boolean {
     if (this.#byIndex.size === 0 || this.#last.term === term) return false;
-    for (const appended of this.#byIndex.values()) if (appended.pending.waiter.waits) return appended.term < term;
+    for (const [latest] of this.#byIndex.values()) if (latest.pending.waiter.waits) return latest.term < term;
     return false;
   }
 
@@ -56,14 +59,16 @@ export class AppendedProposals<Reply> implements HeldReplies {
     pending.trace?.appended(index, term);
     const recent = this.#recent.get(index);
     if (recent?.term === term) return this.#resolve(pending, index, recent.outcome);
-    if (recent !== undefined || (this.#last.term > term && this.#last.index < index)) return this.#replaced([pending]);
-    this.#byIndex.set(index, { term, pending, other: this.#byIndex.get(index) ?? null });
+    const isOverwritten = recent !== undefined || (this.#last.term > term && this.#last.index < index);
+    if (isOverwritten) return this.#replaced([pending]);
+    const earlier = this.#byIndex.get(index);
+    this.#byIndex.set(index, earlier === undefined ? [{ term, pending }] : [{ term, pending }, ...earlier]);
   }
 
   /** Marks the traces of these entries as committed. */
   committed(entries: readonly Entry[]): void {
     for (const { index } of entries) {
-      for (const { trace } of this.#at(index)) trace?.committed();
+      for (const { pending } of this.#at(index)) pending.trace?.committed();
     }
   }
 
@@ -73,11 +78,11 @@ export class AppendedProposals<Reply> implements HeldReplies {
     this.#last = id;
     if (this.#byIndex.size === 0) return;
     const replaced = isFirstOfTerm ? this.#takeReplaced(id) : [];
-    let appended = this.#byIndex.get(id.index) ?? null;
-    if (appended !== null) this.#byIndex.delete(id.index);
-    for (; appended !== null; appended = appended.other) {
-      if (appended.term === id.term) this.#resolve(appended.pending, id.index, outcome);
-      else replaced.push(appended.pending);
+    const proposals = this.#at(id.index);
+    this.#byIndex.delete(id.index);
+    for (const { pending, term } of proposals) {
+      if (term === id.term) this.#resolve(pending, id.index, outcome);
+      else replaced.push(pending);
     }
     if (replaced.length > 0) this.#replaced(replaced);
   }
@@ -115,7 +120,7 @@ export class AppendedProposals<Reply> implements HeldReplies {
     for (const at of this.#byIndex.keys()) {
       if (at > last.index) continue;
       const error: ProposeError = { type: "Unknown", message: "A snapshot took the place of the entry.", index: at };
-      for (const { waiter } of this.#at(at)) waiter.reject(error);
+      for (const { pending } of this.#at(at)) pending.waiter.reject(error);
       this.#byIndex.delete(at);
     }
     this.#last = last;
@@ -125,50 +130,40 @@ export class AppendedProposals<Reply> implements HeldReplies {
 
   /** Times out overdue proposals and drops abandoned ones. */
   expire(now: number): void {
-    for (const { index, pending: { waiter } } of this.#held ?? []) {
-      if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
-    }
+    for (const { index, pending } of this.#held ?? []) timeOutIfDue(pending, index, now);
     this.#held &&= this.#held.filter(({ pending }) => pending.waiter.waits);
-    for (const [index, first] of this.#byIndex) {
-      let waits = false;
-      for (let appended: AppendedProposal<Reply> | null = first; appended !== null; appended = appended.other) {
-        const { waiter } = appended.pending;
-        if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
-        waits ||= waiter.waits;
-      }
-      if (!waits) this.#byIndex.delete(index);
+    for (const [index, proposals] of this.#byIndex) {
+      for (const { pending } of proposals) timeOutIfDue(pending, index, now);
+      if (!proposals.some(({ pending }) => pending.waiter.waits)) this.#byIndex.delete(index);
     }
   }
 
   close(message: string): void {
     this.release(message);
     for (const index of this.#byIndex.keys()) {
-      for (const { waiter } of this.#at(index)) waiter.reject({ type: "Unknown", message, index });
+      for (const { pending } of this.#at(index)) pending.waiter.reject({ type: "Unknown", message, index });
     }
     this.#byIndex.clear();
   }
 
-  #at(index: number): readonly PendingProposal<Reply>[] {
-    const all: PendingProposal<Reply>[] = [];
-    for (let appended = this.#byIndex.get(index) ?? null; appended !== null; appended = appended.other) {
-      all.push(appended.pending);
-    }
-    return all;
+  #at(index: number): readonly AppendedProposal<Reply>[] {
+    return this.#byIndex.get(index) ?? NONE;
   }
 
   /** Removes proposals of earlier terms at or after `first`, since terms never decrease along a log. */
   #takeReplaced(first: EntryId): PendingProposal<Reply>[] {
     const replaced: PendingProposal<Reply>[] = [];
-    for (const [index, chain] of this.#byIndex) {
+    for (const [index, proposals] of this.#byIndex) {
       if (index < first.index) continue;
-      let left: AppendedProposal<Reply> | null = null;
-      for (let appended: AppendedProposal<Reply> | null = chain; appended !== null; appended = appended.other) {
-        if (appended.term < first.term) replaced.push(appended.pending);
-        else left = { ...appended, other: left };
-      }
-      if (left === null) this.#byIndex.delete(index);
-      else this.#byIndex.set(index, left);
+      for (const { pending, term } of proposals) if (term < first.term) replaced.push(pending);
+      const remaining = proposals.filter(({ term }) => term >= first.term);
+      if (remaining.length === 0) this.#byIndex.delete(index);
+      else this.#byIndex.set(index, remaining);
     }
     return replaced;
   }
+}
+
+function timeOutIfDue<Reply>({ waiter }: PendingProposal<Reply>, index: number, now: number): void {
+  if (waiter.deadline <= now) waiter.reject({ type: "Timeout", index });
 }

@@ -13,6 +13,7 @@ import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import type { WatchEvent } from "../contract/raft_node.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { IndexRing, RING_CAPACITY } from "./index_ring.ts";
+import { LogTimes, type TimePoint } from "./log_times.ts";
 
 /** The number of decoded changes to cache, since concurrent watchers read the same entries. */
 const CACHE_SIZE = 1024;
@@ -25,11 +26,6 @@ type WatchedMachine<Command, Reply> = Pick<
   "codec" | "due" | "toWatchers" | "expiredToWatchers" | "watchedBytes"
 >;
 
-interface TimePoint {
-  readonly index: number;
-  readonly time: number;
-}
-
 /** The applied changes that watchers can still read. */
 export class ChangeHistory<Command, Reply> {
   readonly #engine: Pick<Engine, "node">;
@@ -41,8 +37,7 @@ export class ChangeHistory<Command, Reply> {
   #last: number;
   /** Nothing is kept for the indexes up to this one. */
   #releasedTo = 0;
-  /** The indexes at which the log time changed, in ascending order. */
-  #times: TimePoint[];
+  #times: LogTimes;
   /** Replies for watchers, by index. Null marks an entry that changed nothing. */
   #replies: IndexRing<Reply | null> | null = null;
   /** What `expiredToWatchers` has returned, by the index of the timestamp. */
@@ -62,7 +57,7 @@ export class ChangeHistory<Command, Reply> {
     this.#copy = managedOf(machine)?.copy;
     this.#begin = index;
     this.#last = index;
-    this.#times = [{ index, time }];
+    this.#times = new LogTimes({ index, time });
     // Extend the history back over no-op entries, so that a restart does not report a gap for them.
     const { log } = engine.node;
     while (this.#begin > log.snapshot.index && log.knows(this.#begin) && this.#changesNothing(log.at(this.#begin))) {
@@ -83,9 +78,7 @@ export class ChangeHistory<Command, Reply> {
 
   /** Call after each batch is applied. */
   applied(batch: ApplyBatch<Command, Reply>): void {
-    if (batch.time !== this.#times[this.#times.length - 1].time) {
-      this.#recordTime({ index: batch.first, time: batch.time });
-    }
+    if (batch.time !== this.#times.latest) this.#times.add({ index: batch.first, time: batch.time }, this.first);
     for (const index of batch.unchanged) this.#storeReply(index, null);
     const expired = batch.stamped ? this.#machine.expiredToWatchers?.() : undefined;
     if (expired !== undefined) this.#store(this.#expired ??= new IndexRing(), batch.first, expired);
@@ -107,7 +100,7 @@ export class ChangeHistory<Command, Reply> {
   /** Resets the history after a snapshot is restored. */
   restored({ index, time }: TimePoint): void {
     this.#begin = index;
-    this.#times = [{ index, time }];
+    this.#times = new LogTimes({ index, time });
     this.#replies = null;
     this.#expired = null;
   }
@@ -147,7 +140,9 @@ export class ChangeHistory<Command, Reply> {
     for (let index = Math.max(this.#releasedTo, first - RING_CAPACITY) + 1; index <= first; index++) {
       this.#replies?.release(index);
       this.#expired?.release(index);
-      if ((this.#recent[index % CACHE_SIZE]?.index ?? Infinity) <= index) this.#recent[index % CACHE_SIZE] = undefined;
+      const slot = index % CACHE_SIZE;
+      const cached = this.#recent[slot];
+      if (cached !== undefined && cached.index <= index) this.#recent[slot] = undefined;
     }
     this.#releasedTo = first;
   }
@@ -157,7 +152,7 @@ export class ChangeHistory<Command, Reply> {
     const { codec, due } = this.#machine;
     const stored = this.#replies?.get(index);
     const entry = this.#engine.node.log.at(index);
-    const time = this.#timeAt(index);
+    const time = this.#times.at(index);
     // A switch changes the state without a command. Log time is 0 only in a new cluster, which has had no state before.
     if (isConfChange(entry)) return time > 0 && switchIn(entry) !== undefined ? { type: "Missed", index } : null;
     const bytes = stored === null ? null : commandIn(entry.data);
@@ -185,25 +180,6 @@ export class ChangeHistory<Command, Reply> {
   #store<A extends Reply | null>(ring: IndexRing<A>, index: number, value: A): void {
     const bytes = value === null ? 0 : this.#machine.watchedBytes?.(value as Reply);
     this.#begin = Math.max(this.#begin, ring.set(index, this.#copied(value), bytes));
-  }
-
-  #recordTime(point: TimePoint): void {
-    this.#times.push(point);
-    // Splicing is linear, so wait until half of the items refer to compacted entries.
-    const half = this.#times.length >> 1;
-    if (this.#times[half].index <= this.first) this.#times.splice(0, half);
-  }
-
-  /** A binary search for the last change of the time at or before `index`. */
-  #timeAt(index: number): number {
-    let low = 0;
-    let high = this.#times.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >> 1;
-      if (this.#times[middle].index <= index) low = middle;
-      else high = middle - 1;
-    }
-    return this.#times[low].time;
   }
 }
 

@@ -27,9 +27,12 @@ export interface ClientSessionParts<Command, Reply> {
 export class ClientSession<Command, Reply> implements Session<Command, Reply> {
   id: number;
   readonly #parts: ClientSessionParts<Command, Reply>;
+  /** The number of the last command, and of the last one whose outcome is known. */
   #sequence = 0;
   #acknowledged = 0;
+  /** Resolves when all commands so far have settled. */
   #last: Promise<unknown> = Promise.resolve();
+  /** The number of commands that have not settled. */
   #waiting = 0;
   #isClosed = false;
 
@@ -87,45 +90,60 @@ export class ClientSession<Command, Reply> implements Session<Command, Reply> {
     return previousDone.signal.aborted;
   }
 
+  /** Retries one command until its outcome is known, a retry cannot help, or its time is over. */
   async #submit(
     sequence: number,
     command: Bytes,
     options: RequestOptions,
     deadline: number,
   ): Promise<Either<ProposeError, Reply>> {
-    const { clock, open, propose, rejected, retryMs, stopping } = this.#parts;
+    const { clock, propose, retryMs, stopping } = this.#parts;
+    const remaining = (): RequestOptions => ({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
+    /** Whether an attempt has ended without an outcome. Only a rejection proves that an attempt had no effect. */
     let mayBeApplied = false;
-    for (;;) {
+    while (true) {
       const acknowledged = this.#acknowledged;
       const data = encodeEnvelope({ type: "InSession", session: this.id, sequence, acknowledged, command });
-      const timeoutMs = Math.max(0, deadline - clock.now());
-      const result = await propose(data, { ...options, timeoutMs });
+      const result = await propose(data, remaining());
+      const rejection = rejectionOf(result);
       // A failed command has its outcome in the log, like one with a reply.
-      if (E.isRight(result) || (result.left.type === "Rejected" && result.left.reason === "CommandFailed")) {
+      if (E.isRight(result) || rejection === "CommandFailed") {
         this.#acknowledged = sequence;
         return result;
       }
-      const error = result.left;
-      if (error.type === "Rejected" && error.reason === "SessionExpired" && !mayBeApplied && !this.#isClosed) {
-        // The session expired while idle. No attempt of this command was applied, so a new session can take over.
-        const opened = await open({ ...options, timeoutMs: Math.max(0, deadline - clock.now()) });
-        if (E.isLeft(opened)) return opened.left.type === "Rejected" ? opened : E.left(rejected("Aborted"));
-        this.id = opened.right;
+      mayBeApplied ||= rejection === null;
+
+      // The session has expired while idle. If no attempt was applied, a new session can take the command over.
+      if (rejection === "SessionExpired" && !mayBeApplied && !this.#isClosed) {
+        const failure = await this.#reopen(remaining());
+        if (failure !== null) return E.left(failure);
         if (clock.now() < deadline) continue;
       }
-      const isPermanent = error.type === "Rejected" && PERMANENT_REJECTIONS.has(error.reason);
-      if (error.type !== "Rejected") mayBeApplied = true;
-      if (isPermanent && !mayBeApplied) return result;
-      if (isPermanent || clock.now() + retryMs >= deadline || options.signal?.aborted || stopping.aborted) {
-        return mayBeApplied && error.type === "Rejected" ? E.left({ type: "Timeout" }) : result;
+
+      const isOver = clock.now() + retryMs >= deadline || options.signal?.aborted || stopping.aborted;
+      if (isOver || PERMANENT_REJECTIONS.has(rejection)) {
+        // A rejection would claim that the command has had no effect.
+        return mayBeApplied && rejection !== null ? E.left({ type: "Timeout" }) : result;
       }
       await wait(retryMs, clock, stopping);
     }
   }
+
+  /** Replaces an expired session. Resolves with the reason for rejecting the command if that fails. */
+  async #reopen(options: RequestOptions): Promise<ProposalRejected | null> {
+    const opened = await this.#parts.open(options);
+    if (E.isLeft(opened)) return opened.left.type === "Rejected" ? opened.left : this.#parts.rejected("Aborted");
+    this.id = opened.right;
+    return null;
+  }
+}
+
+function rejectionOf(result: Either<ProposeError, unknown>): WhyRejected | null {
+  return E.isLeft(result) && result.left.type === "Rejected" ? result.left.reason : null;
 }
 
 /** Rejections that a retry cannot fix. */
-const PERMANENT_REJECTIONS: ReadonlySet<string> = new Set([
+const PERMANENT_REJECTIONS: ReadonlySet<WhyRejected | null> = new Set<WhyRejected>([
   "SessionExpired",
   "AlreadyAcknowledged",
   "TooLarge",

@@ -27,6 +27,7 @@ interface ReadBatch {
   readonly leader: NodeId;
   /** The read index, or Infinity until the leader has named it. */
   index: number;
+  /** The log time up to which data must have expired before the reads run, or 0 if they need not wait for that. */
   time: number;
 }
 
@@ -79,21 +80,33 @@ export class Reads {
     if (this.#forwarded !== null && this.#forwarded.leader !== leader) {
       this.#settle(this.#forwarded, E.left("SteppedDown"));
     }
-    const isLocal = node.role === "leader";
+    if (node.role === "leader") {
+      if (!rounds.isInFlight) this.#confirmLocally(this.#takeBatch(leader));
+      return;
+    }
     const isBackingOff = this.#failedTerm === node.term;
-    if (isLocal ? rounds.isInFlight : this.#forwarded !== null || isBackingOff || leader === node.id) return;
-    const waiters = this.#queue;
-    const batch: ReadBatch = { waiters, leader, index: Infinity, time: 0 };
+    if (this.#forwarded === null && !isBackingOff && leader !== node.id) this.#forward(this.#takeBatch(leader));
+  }
+
+  #takeBatch(leader: NodeId): ReadBatch {
+    const batch: ReadBatch = { waiters: this.#queue, leader, index: Infinity, time: 0 };
     this.#queue = [];
     this.#batches.add(batch);
-    if (isLocal) {
-      const prepare = (): void => waiters.forEach((waiter) => waiter.prepare());
-      return rounds.request({ settle: (result) => this.#settle(batch, result), prepare, count: waiters.length });
-    }
+    return batch;
+  }
+
+  #confirmLocally(batch: ReadBatch): void {
+    const { waiters } = batch;
+    const prepare = (): void => waiters.forEach((waiter) => waiter.prepare());
+    this.#parts.rounds.request({ settle: (result) => this.#settle(batch, result), prepare, count: waiters.length });
+  }
+
+  #forward(batch: ReadBatch): void {
+    const { term } = this.#parts.engine.node;
     this.#forwarded = batch;
-    void this.#askLeader(leader).then((result) => {
-      if (this.#forwarded !== batch) return;
-      this.#failedTerm = E.isLeft(result) ? node.term : 0;
+    void this.#askLeader(batch.leader).then((result) => {
+      if (this.#forwarded !== batch) return; // Another leader has been elected meanwhile.
+      this.#failedTerm = E.isLeft(result) ? term : 0;
       this.#settle(batch, result);
     });
   }
@@ -118,7 +131,8 @@ export class Reads {
     const isBetweenBatches = applier.dequeued === applier.index;
     for (const batch of this.#batches) {
       if (batch.index > index) continue;
-      if (batch.time > 0 && !(isBetweenBatches && expiry.hasReached(batch.time))) continue;
+      const hasExpired = batch.time <= 0 || (isBetweenBatches && expiry.hasReached(batch.time));
+      if (!hasExpired) continue;
       this.#batches.delete(batch);
       for (const waiter of batch.waiters) waiter.resolve();
     }

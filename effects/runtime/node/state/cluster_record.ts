@@ -78,33 +78,54 @@ export function updateRecord(
   update: RecordUpdate,
 ): ClusterRecord {
   const members = new Set([...voters, ...votersOutgoing, ...learners]);
-  /** Adds the new values, and drops those of former members. */
-  const merge = <A>(old: ReadonlyMap<NodeId, A>, added: Iterable<[NodeId, A]> = []): ReadonlyMap<NodeId, A> =>
-    new Map([...old, ...added].filter(([id]) => members.has(id)));
   const version = Math.max(record.version, update.version ?? 0);
-  // Older nodes do not track removals, so tracking them before the upgrade would make replicas differ.
-  const everMembers = supports(version, "record")
-    ? [...record.removed, ...update.removed ?? [], ...record.addresses.keys()]
-    : [];
-  const { lineage = record.lineage } = update;
-  // A cluster keeps its first id. Only a restore or a recovery, which changes the origin, gives it another one.
-  const isFixed = record.lineage.id !== null && lineage.origin === record.lineage.origin;
-  const wasEphemeral = record.ephemeral ?? new Map<NodeId, number>();
-  const ephemeral = new Map([...merge(wasEphemeral, update.ephemeral)].filter(([, expect]) => expect > 0));
-  const removedUpTo = Math.max(record.removedUpTo ?? 0, ...[...wasEphemeral.keys()].filter((id) => !members.has(id)));
+  const isPromised = (id: NodeId): boolean => (update.addresses?.has(id) ? update : record).promised?.has(id) ?? false;
+  return {
+    lineage: lineageAfter(record.lineage, update.lineage),
+    version,
+    appVersion: Math.max(record.appVersion, update.appVersion ?? 0),
+    addresses: mergeForMembers(members, record.addresses, update.addresses),
+    incarnations: mergeForMembers(members, record.incarnations, update.incarnations),
+    promised: new Set([...learners, ...learnersNext].filter(isPromised)),
+    // Older nodes do not track removals, so tracking them before the upgrade would make replicas differ.
+    removed: supports(version, "record") ? removedAfter(members, record, update) : new Set(),
+    ...optionalFieldsAfter(members, record, update),
+  };
+}
+
+/** A cluster keeps its first id. Only a restore or a recovery, which changes the origin, gives it another one. */
+function lineageAfter(current: Lineage, updated: Lineage = current): Lineage {
+  return current.id !== null && updated.origin === current.origin ? current : updated;
+}
+
+/** Adds the new values, and drops those of former members. */
+function mergeForMembers<A>(
+  members: ReadonlySet<NodeId>,
+  old: Iterable<[NodeId, A]> = [],
+  added: Iterable<[NodeId, A]> = [],
+): ReadonlyMap<NodeId, A> {
+  return new Map([...old, ...added].filter(([id]) => members.has(id)));
+}
+
+function removedAfter(members: ReadonlySet<NodeId>, record: ClusterRecord, update: RecordUpdate): ReadonlySet<NodeId> {
+  const everMembers = [...record.removed, ...update.removed ?? [], ...record.addresses.keys()];
+  return new Set(everMembers.filter((id) => !members.has(id) && !record.ephemeral?.has(id)));
+}
+
+/** A field without a value is left out, because replicas compare their encoded records, and older releases lack the field. */
+function optionalFieldsAfter(
+  members: ReadonlySet<NodeId>,
+  record: ClusterRecord,
+  update: RecordUpdate,
+): Partial<ClusterRecord> {
+  const expects = mergeForMembers(members, record.ephemeral, update.ephemeral);
+  const ephemeral = new Map([...expects].filter(([, expect]) => expect > 0));
+  const removedEphemeral = [...record.ephemeral?.keys() ?? []].filter((id) => !members.has(id));
+  const removedUpTo = Math.max(record.removedUpTo ?? 0, ...removedEphemeral);
   const machineVersion = Math.max(record.machineVersion ?? 0, update.machineSwitch?.to ?? 0);
   const { hasExactInitial = record.hasExactInitial, sessionLimits = record.sessionLimits } = update;
   const fenceBase = record.fenceBase ?? update.fenceBase;
-  const isPromised = (id: NodeId): boolean => (update.addresses?.has(id) ? update : record).promised?.has(id) ?? false;
   return {
-    lineage: isFixed ? record.lineage : lineage,
-    version,
-    appVersion: Math.max(record.appVersion, update.appVersion ?? 0),
-    addresses: merge(record.addresses, update.addresses),
-    incarnations: merge(record.incarnations, update.incarnations),
-    promised: new Set([...learners, ...learnersNext].filter(isPromised)),
-    removed: new Set(everMembers.filter((id) => !members.has(id) && !wasEphemeral.has(id))),
-    // Replicas compare their encoded records, and older releases do not have these fields.
     ...machineVersion > 0 && { machineVersion },
     ...ephemeral.size > 0 && { ephemeral },
     ...removedUpTo > 0 && { removedUpTo },
@@ -117,11 +138,14 @@ export function updateRecord(
 /** A date before this means that the clock is not set. */
 export const EARLIEST_DATE: number = Date.UTC(2020, 0);
 
+/** Far more elections than any lost history can have had. */
+const TERM_MARGIN = 1e9;
+
 /**
  * The term at which a restored or recovered cluster resumes. Terms are fencing tokens, so it must exceed every term of
  * the lost history, including earlier restores of the same backup. Only the date can provide that: no cluster holds an
  * election every millisecond. If the clock is evidently wrong, a wide margin is used instead.
  */
 export function firstTermOfEpoch(lastKnownTerm: number, date: number): number {
-  return date > Math.max(lastKnownTerm, EARLIEST_DATE) ? date : lastKnownTerm + 1e9;
+  return date > Math.max(lastKnownTerm, EARLIEST_DATE) ? date : lastKnownTerm + TERM_MARGIN;
 }

@@ -17,7 +17,7 @@ import type { ClusterRecord } from "./cluster_record.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { chunksOf, decodeRecords, SystemState } from "./system_state.ts";
 
-const CHUNK = 256 * 1024;
+const RECORD_CHUNK_BYTES = 256 * 1024;
 
 /**
  * Yields the system records and the state machine's chunks. The first of those is requested synchronously, so that a
@@ -37,23 +37,12 @@ export function snapshotContents(
     let isExhausted = false;
     try {
       yield NO_BYTES;
-      const encoded: Bytes[] = [];
-      for (const chunk of chunksOf(records, CHUNK)) {
-        encoded.push(chunk);
-        if (encoded.length > 1) await pause();
-      }
-      if (signal.aborted) throw new Error("The node is stopping.");
-      const head = new Writer();
-      head.varint(encoded.length);
-      yield* [head.copy(), ...encoded];
+      const recordChunks = await encodeRecords(records, pause);
+      throwIfStopping(signal);
+      yield* recordChunks;
       for (let result = await first; !result.done; result = await iterator.next()) {
-        if (signal.aborted) throw new Error("The node is stopping.");
-        if (!isInstance(result.value, Uint8Array)) throw new TypeError("`snapshot` must yield Uint8Array chunks.");
-        let at = 0;
-        do {
-          yield result.value.subarray(at, at + MAX_CHUNK_BYTES);
-          at += MAX_CHUNK_BYTES;
-        } while (at < result.value.length);
+        throwIfStopping(signal);
+        yield* piecesOf(result.value);
       }
       isExhausted = true;
     } finally {
@@ -63,6 +52,29 @@ export function snapshotContents(
   const started = contents();
   void started.next(); // Skips a placeholder, because `return` does not run the `finally` of an unstarted generator.
   return started;
+}
+
+/** Returns the chunk with the count, and those with the records. */
+async function encodeRecords(records: Iterable<SystemRecord>, pause: () => Promise<void>): Promise<readonly Bytes[]> {
+  const chunks: Bytes[] = [];
+  for (const chunk of chunksOf(records, RECORD_CHUNK_BYTES)) {
+    chunks.push(chunk);
+    if (chunks.length > 1) await pause();
+  }
+  const count = new Writer();
+  count.varint(chunks.length);
+  return [count.copy(), ...chunks];
+}
+
+/** Splits a state machine's chunk that is too large for the file format. An empty chunk is kept. */
+function piecesOf(chunk: Bytes): readonly Bytes[] {
+  if (!isInstance(chunk, Uint8Array)) throw new TypeError("`snapshot` must yield Uint8Array chunks.");
+  const count = Math.max(1, Math.ceil(chunk.length / MAX_CHUNK_BYTES));
+  return Array.from({ length: count }, (_, i) => chunk.subarray(i * MAX_CHUNK_BYTES, (i + 1) * MAX_CHUNK_BYTES));
+}
+
+function throwIfStopping(signal: AbortSignal): void {
+  if (signal.aborted) throw new Error("The node is stopping.");
 }
 
 function recordIn(records: readonly SystemRecord[]): ClusterRecord {

@@ -24,7 +24,7 @@ export const SEGMENT_HEADER = 64;
 
 const ZEROS = 15;
 
-interface SegmentHeader {
+export interface SegmentHeader {
   /** The segment's number, starting at 1. */
   readonly sequence: number;
   /** The checksum of the previous segment's last record, or 0 in the first segment. */

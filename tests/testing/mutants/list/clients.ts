@@ -42,8 +42,8 @@ export const CLIENTS: readonly Mutant[] = [
     name: "reply-to-another-proposal",
     area: "shell",
     file: "effects/runtime/node/requests/appended_proposals.ts",
-    find: "      if (appended.term === id.term) this.#resolve(appended.pending, id.index, outcome);",
-    replace: "      if (appended.term > 0) this.#resolve(appended.pending, id.index, outcome);",
+    find: "if (term === id.term) this.#resolve(pending, id.index, outcome);",
+    replace: "if (term > 0) this.#resolve(pending, id.index, outcome);",
     also: [{
       file: "effects/runtime/node/requests/appended_proposals.ts",
       find: "      if (index < first.index) continue;",

@@ -165,7 +165,7 @@ export const HOST: readonly Mutant[] = [
   {
     name: "host-confirms-without-entry",
     description: "A membership change succeeds while only the leader knows of its commit.",
-    file: "effects/host/shell/procedures.ts",
+    file: "effects/host/shell/change_members.ts",
     find: 'batch.phase = "confirming";',
     replace: "return E.right(driver.applied.configuration);",
     ...caughtBy("startHost: a confirmed change"),

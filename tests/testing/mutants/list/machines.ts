@@ -159,9 +159,9 @@ export const MACHINES: readonly Mutant[] = [
   {
     name: "check-machine-ignores-changed-replies",
     description: "A release that changes only a reply passes.",
-    file: "effects/machine/check/releases.ts",
-    find: "if (difference !== null) mismatch =",
-    replace: "if (false) mismatch =",
+    file: "effects/machine/check/release_pair.ts",
+    find: 'return E.right(difference && { type: "differs", difference });',
+    replace: "return E.right(null);",
     ...caughtInMachine(
       "checkMachine gives the right verdict on a history with a changed reply",
       "check/history_test.ts",

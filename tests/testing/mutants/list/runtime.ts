@@ -306,8 +306,8 @@ export const RUNTIME: readonly Mutant[] = [
   {
     name: "full-leader-keeps-leading",
     area: "shell",
-    file: "effects/runtime/node/leadership/leadership.ts",
-    find: " || this.#parts.disk.isExcused",
+    file: "effects/runtime/node/leadership/own_status.ts",
+    find: " || disk.isExcused",
     replace: "",
     description: "A leader whose disk is full does not hand over to the voters that have room.",
     detector: SMALL_DISKS,
