@@ -19,7 +19,7 @@ const CLASSES = new Map(
     c: /[^ -~\x80-\xff]/,
     d: /\d/,
     l: /[a-z]/,
-    patternAt: /[!-/:-@[-`{-~]/,
+    p: /[!-/:-@[-`{-~]/,
     s: /[\t-\r ]/,
     u: /[A-Z]/,
     w: /[A-Za-z\d]/,
