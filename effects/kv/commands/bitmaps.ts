@@ -85,9 +85,9 @@ function* findBit(context: Context, [key, bitWord, ...rangeWords]: Args): Steps<
     if (matching !== 0) return integer(8 * at + leadingZerosOfByte(matching));
     if (at % BYTES_PER_STEP === 0) yield;
   }
-  // Without an explicit end, the value counts as padded with zeros.
-  const hasEnd = rangeWords.length >= 2;
-  return integer(bit === 0 && !hasEnd && from < to ? to : -1);
+  // Without an explicit end, the value counts as padded with zeros, so the first bit after it is clear.
+  const isPadded = rangeWords.length < 2 && from < to;
+  return integer(bit === 0 && isPadded ? to : -1);
 }
 
 function* combineBitmaps(context: Context, [operation, destination, ...keys]: Args): Steps<RespReply> {
@@ -99,6 +99,7 @@ function* combineBitmaps(context: Context, [operation, destination, ...keys]: Ar
   const result = new Uint8Array(values.reduce((max, { length }) => Math.max(max, length), 0));
   context.space.journal.borrow(result.length);
   result.set(values[0]);
+  // The result starts as the first value. `NOT` has no second operand, and inverts the result in a single pass.
   for (const value of isNot ? values : values.slice(1)) {
     context.space.journal.charge(result.length - value.length); // a shorter value is padded with zeros
     for (let at = 0; at < result.length; at++) {
@@ -130,6 +131,7 @@ function bitRange(value: Bytes, words: Args, name: "bitcount" | "bitpos"): Ranks
   const isInBytes = words.length < 3 || isFirstKeyword(words[2], "byte", "bit");
   const bitsPerUnit = isInBytes ? 8 : 1;
   const length = value.length * 8 / bitsPerUnit;
+  // Redis clamps an end before the first unit to the first unit, so such a range is not empty.
   const [from, to] = ranksOf(length, start, Math.max(end, -length));
   return [from * bitsPerUnit, to * bitsPerUnit];
 }

@@ -243,6 +243,7 @@ function* move(context: Context, [key, destination]: Args, from: End, to: End, t
   return bulk(value);
 }
 
+/** `LPOS`. A `COUNT` or `MAXLEN` of 0 means no limit. */
 function* findPositions(context: Context, [key, element, ...words]: Args): Steps<RespReply> {
   // `RANK n` starts at the nth match, counted from the right if it is negative.
   let firstMatch = 1;
@@ -263,6 +264,9 @@ function* findPositions(context: Context, [key, element, ...words]: Args): Steps
   return count === undefined ? replies[0] ?? NIL : list(replies);
 }
 
+/** A search yields after this many elements, so that other tasks can run. */
+const COMPARISONS_PER_STEP = 16;
+
 interface SearchOptions {
   readonly from: End;
   /** The maximum number of occurrences to find. */
@@ -279,8 +283,9 @@ function* search({ size, tree }: Collection, element: Bytes, options: SearchOpti
   let seen = 0;
   for (const { value } of tree.scan(isReversed)) {
     if (equalBytes(value, element)) ranks.push(isReversed ? size - 1 - seen : seen);
-    if (ranks.length >= count || ++seen >= maxLength) break;
-    if (seen % 16 === 0) yield;
+    seen++;
+    if (ranks.length >= count || seen >= maxLength) break;
+    if (seen % COMPARISONS_PER_STEP === 0) yield;
   }
   return ranks;
 }

@@ -5,7 +5,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { compareBytes } from "../../base/bytes.ts";
-import type { Collection, Context, Handler } from "../engine/context.ts";
+import type { Args, Collection, Context, Handler } from "../engine/context.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, forProtocol, integer, list, pairList, type RespReply, text } from "../engine/reply.ts";
 import { mapSteps, type Steps } from "../engine/steps.ts";
@@ -74,6 +74,7 @@ export function scanMembers({ type, compact, replies }: Members): Handler {
       // A cursor cannot point between two members with the same hash, so they must be in one reply.
       if (visited >= maxVisited && hash !== previousHash) return list([text(`${hash}`), list(results)]);
       if (matches(context, pattern, memberOf(item))) {
+        // Scores are strings in the reply to a scan, even in RESP3.
         results.push(...replies(item).map((reply) => forProtocol(reply, 2)));
       }
       visited++;
@@ -87,12 +88,7 @@ export function scanMembers({ type, compact, replies }: Members): Handler {
 /** `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER`. `valuesOption` is the keyword that asks for values or scores. */
 export function randomMembers({ type, compact, replies }: Members, valuesOption?: string): Handler {
   return function* (context, [key, countWord, ...options]) {
-    const withValues = options.length > 0;
-    if (withValues && valuesOption === undefined) fail(SYNTAX_ERROR);
-    const count = countWord === undefined ? 1 : symmetricInt(countWord);
-    if (withValues && (options.length > 1 || keyword(options[0]) !== valuesOption)) fail(SYNTAX_ERROR);
-    if (count < -MAX_SAMPLES) fail(`value is out of range: count must be at least -${MAX_SAMPLES}`);
-
+    const { count, withValues } = parseSampling(countWord, options, valuesOption);
     const found = context.find(key, type);
     const allInOrder = count >= found.size ? compact(found) : undefined;
     const items = allInOrder ?? (yield* sample(context, found, count));
@@ -100,6 +96,23 @@ export function randomMembers({ type, compact, replies }: Members, valuesOption?
     if (countWord === undefined) return bulk(items[0] && memberOf(items[0]));
     return withValues ? pairList(yield* flatReplies(items, replies)) : list(yield* memberReplies(items));
   };
+}
+
+interface Sampling {
+  /** Negative if members may repeat. */
+  readonly count: number;
+  readonly withValues: boolean;
+}
+
+/** Parses `[count [WITHVALUES]]`. The checks are in Redis' order, which decides the error of a request with two faults. */
+function parseSampling(countWord: Bytes | undefined, options: Args, valuesOption: string | undefined): Sampling {
+  const withValues = options.length > 0;
+  if (withValues && valuesOption === undefined) fail(SYNTAX_ERROR);
+  const count = countWord === undefined ? 1 : symmetricInt(countWord);
+  if (options.length > 1) fail(SYNTAX_ERROR);
+  if (withValues && keyword(options[0]) !== valuesOption) fail(SYNTAX_ERROR);
+  if (count < -MAX_SAMPLES) fail(`value is out of range: count must be at least -${MAX_SAMPLES}`);
+  return { count, withValues };
 }
 
 /** Picks up to `count` distinct random items. A negative `count` picks exactly `-count` items, which may repeat. */

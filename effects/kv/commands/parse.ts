@@ -3,7 +3,8 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { Args } from "../engine/context.ts";
-import { asLatin1, parseDouble, parseSafe } from "../engine/words.ts";
+import { asLatin1, parseSafe } from "../engine/words.ts";
+import { parseDouble } from "../engine/doubles.ts";
 import { fail, NOT_A_FLOAT, NOT_AN_INTEGER, SYNTAX_ERROR } from "../engine/errors.ts";
 import type { ErrorReply } from "../engine/reply.ts";
 import { isInt64, parseInt64 } from "../machine/int64.ts";

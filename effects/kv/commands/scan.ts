@@ -3,23 +3,20 @@
 // A scan resumes at a position, which is a prefix of the next key, but clients need numeric cursors. A cursor is
 // therefore the hash of the position, and the `cursors` registry maps it back. `SCAN` is a read, so it saves the cursor
 // locally, and the server replicates it with the internal command `SAVECURSOR`. The scan can then continue on any node.
-import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { compareBytes, concatBytes } from "../../base/bytes.ts";
-import { isInstance } from "../../base/realm.ts";
 import type { Args, Context, DataCommand } from "../engine/context.ts";
 import { command } from "../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { literalPrefix, matchesGlob } from "../engine/glob.ts";
 import { bulk, error, type ErrorReply, integer, list, type RespReply, text } from "../engine/reply.ts";
-import { awaited, type Steps } from "../engine/steps.ts";
+import type { Steps } from "../engine/steps.ts";
 import { asLatin1, commonPrefix, fromLatin1, hash48, withUint48 } from "../engine/words.ts";
 import { MIN_ENTRY_BYTES } from "../machine/registries.ts";
 import { ITEM_BYTES } from "../machine/tree.ts";
 import { int, keyword, parseOptions } from "./parse.ts";
+import { KEYS_PER_PAGE, visitKeys } from "./visit_keys.ts";
+import { randomKey } from "./random_key.ts";
 
-const KEYS_PER_PAGE = 256;
-const MAX_RANDOM_CANDIDATES = 100;
 const SAVECURSOR = fromLatin1("savecursor");
 
 export const SCAN_COMMANDS: readonly DataCommand[] = [
@@ -36,13 +33,7 @@ export const SCAN_COMMANDS: readonly DataCommand[] = [
     (context, [position]) => integer(saveCursor(context, position)),
   ),
   command("KEYS pattern", "1.0.0 O(N) readonly", "Returns all keys that match", listKeys),
-  command("RANDOMKEY", "1.0.0 O(1) readonly", "Returns a random key", function* (context) {
-    // A write may depend on the key, so in the log, every release must choose the same one.
-    const isInLog = context.environment.followUps === undefined;
-    const keys = isInLog ? yield* firstKeys(context, NO_BYTES, MAX_RANDOM_CANDIDATES) : yield* randomGroup(context);
-    for (const key of keys) context.space.journal.borrow(key.length);
-    return bulk(pick(context, keys));
-  }),
+  command("RANDOMKEY", "1.0.0 O(1) readonly", "Returns a random key", randomKey),
 ];
 
 export const UNKNOWN_CURSOR: ErrorReply = error("ERR unknown or expired cursor: restart the scan with 0");
@@ -122,81 +113,12 @@ export function matches({ space }: Context, pattern: Bytes, name: Bytes): boolea
   return true;
 }
 
-interface KeyRange {
-  readonly start: Bytes;
-  readonly prefix: Bytes;
-  /** How many keys the caller is likely to visit, which sizes the reads from the store. */
-  readonly expectedCount: number;
-}
-
-/** Visits the unexpired keys that have `prefix`, from `start` on, until `visit` returns false. */
-function* visitKeys(
-  { space }: Context,
-  { start, prefix, expectedCount }: KeyRange,
-  visit: (key: Bytes) => boolean,
-): Steps<void> {
-  for (let next = O.some(compareBytes(start, prefix) > 0 ? start : prefix); O.isSome(next);) {
-    const found = space.store.scan("default", next.value, Math.min(expectedCount, KEYS_PER_PAGE));
-    const page = isInstance(found, Promise) ? yield* awaited(found) : found;
-    for (const { key } of page.pairs) {
-      if (commonPrefix(prefix, key) < prefix.length) return;
-      yield;
-      if (space.isExpired("default", key)) continue;
-      if (!visit(key.slice())) return;
-    }
-    next = page.next;
-  }
-}
-
-function pick<A>(context: Context, items: readonly A[]): A {
-  return items[Math.floor(context.random() * items.length)];
-}
-
-/** The first `count` keys that have `prefix`, from `start` on. */
-function* firstKeys(context: Context, prefix: Bytes, count: number, start: Bytes = prefix): Steps<readonly Bytes[]> {
-  const keys: Bytes[] = [];
-  yield* visitKeys(context, { start, prefix, expectedCount: count }, (key) => keys.push(key) < count);
-  return keys;
-}
-
-/**
- * Returns a random group of neighboring keys. A store cannot find a key by its rank, so this extends a prefix one
- * random byte at a time, until few keys have that prefix.
- */
-function* randomGroup(context: Context): Steps<readonly Bytes[]> {
-  let prefix = NO_BYTES;
-  let isNarrower = true;
-  for (;;) {
-    if (isNarrower) {
-      const keys = yield* firstKeys(context, prefix, MAX_RANDOM_CANDIDATES + 1);
-      if (keys.length <= MAX_RANDOM_CANDIDATES) return keys;
-    }
-    const branches = yield* branchesOf(context, prefix);
-    const branch = pick(context, branches);
-    if (branch.length === prefix.length) return [branch];
-    isNarrower = branches.length > 1;
-    prefix = branch;
-  }
-}
-
-/** The prefixes of keys that are one byte longer than `prefix`, and `prefix` itself if it is a key. */
-function* branchesOf(context: Context, prefix: Bytes): Steps<readonly Bytes[]> {
-  const branches: Bytes[] = [];
-  let start = prefix;
-  for (;;) {
-    const [key] = yield* firstKeys(context, prefix, 1, start);
-    if (key === undefined) break;
-    branches.push(key.subarray(0, prefix.length + 1));
-    const nextByte = key.length === prefix.length ? 0 : key[prefix.length] + 1;
-    if (nextByte > 0xff) break;
-    start = concatBytes([prefix, Uint8Array.of(nextByte)]);
-  }
-  return branches;
-}
-
+/** Registers the cursor for `position`, and returns it. A query also asks the server to replicate the cursor. */
 function saveCursor({ environment, limits }: Context, position: Bytes): number {
   const cursor = hash48(position);
-  environment.registries[0].cursors.put(withUint48(cursor), position, 16 * limits.maxCursors * MIN_ENTRY_BYTES);
+  const [writable] = environment.registries;
+  const maxRegistryBytes = 16 * limits.maxCursors * MIN_ENTRY_BYTES;
+  writable.cursors.put(withUint48(cursor), position, maxRegistryBytes);
   environment.followUps?.push([SAVECURSOR, position]);
   return cursor;
 }

@@ -9,6 +9,9 @@ const BACKSLASH = 0x5c;
 const CARET = 0x5e;
 const DASH = 0x2d;
 
+/** Returned in place of a position in the pattern. */
+const NO_MATCH = -1;
+
 /**
  * Whether the whole key matches. Supports `*`, `?`, `[a-c]`, `[^a]` and backslash escapes, in time proportional to the
  * product of the lengths. As in Redis, the empty key matches only `*` and the empty pattern.
@@ -17,25 +20,30 @@ export function matchesGlob(pattern: Bytes, key: Bytes): boolean {
   if (key.length === 0 && pattern.length > 1) return false;
   let patternAt = 0;
   let keyAt = 0;
-  // The position of the last `*` in the pattern, if any, and the end of the part of the key that it has consumed.
-  let star = -1;
+  // Only the last `*` needs backtracking. These are its position, and the end of the part of the key that it covers.
+  let star: number | undefined;
   let starMatchEnd = 0;
   for (;;) {
     if (patternAt < pattern.length && pattern[patternAt] === STAR) {
-      star = patternAt++;
+      star = patternAt;
       starMatchEnd = keyAt;
+      patternAt++;
       if (patternAt === pattern.length) return true;
       continue;
     }
     if (keyAt === key.length) return patternAt === pattern.length;
-    const next = patternAt < pattern.length ? matchOne(pattern, patternAt, key[keyAt]) : -1;
-    if (next >= 0) {
+
+    const next = matchOne(pattern, patternAt, key[keyAt]);
+    if (next !== NO_MATCH) {
       patternAt = next;
       keyAt++;
-    } else if (star >= 0) { // Only the last `*` needs backtracking.
-      patternAt = star + 1;
-      keyAt = ++starMatchEnd;
-    } else return false;
+      continue;
+    }
+    if (star === undefined) return false;
+    // Lets the `*` cover one more byte, and tries the rest of the pattern again.
+    starMatchEnd++;
+    patternAt = star + 1;
+    keyAt = starMatchEnd;
   }
 }
 
@@ -43,44 +51,53 @@ export function matchesGlob(pattern: Bytes, key: Bytes): boolean {
 export function literalPrefix(pattern: Bytes): Bytes {
   const prefix: number[] = [];
   for (let patternAt = 0; patternAt < pattern.length; patternAt++) {
-    let byte = pattern[patternAt];
+    const byte = pattern[patternAt];
     if (byte === STAR || byte === QUESTION_MARK || byte === OPEN) break;
-    if (byte === BACKSLASH && patternAt + 1 < pattern.length) byte = pattern[++patternAt];
-    prefix.push(byte);
+    if (isEscape(pattern, patternAt)) patternAt++;
+    prefix.push(pattern[patternAt]);
   }
   return Uint8Array.from(prefix);
 }
 
-/** Returns the position after the pattern element at `patternAt`, or -1 if `byte` does not match it. */
-function matchOne(pattern: Bytes, patternAt: number, byte: number): number {
-  switch (pattern[patternAt]) {
-    case QUESTION_MARK:
-      return patternAt + 1;
-    case OPEN:
-      return matchClass(pattern, patternAt + 1, byte);
-    case BACKSLASH:
-      if (patternAt + 1 < pattern.length) return pattern[patternAt + 1] === byte ? patternAt + 2 : -1;
-      break;
-  }
-  return pattern[patternAt] === byte ? patternAt + 1 : -1;
+/** Returns the position after the pattern element at `at`, or `NO_MATCH` if `byte` does not match it. */
+function matchOne(pattern: Bytes, at: number, byte: number): number {
+  if (at >= pattern.length) return NO_MATCH;
+  if (pattern[at] === QUESTION_MARK) return at + 1;
+  if (pattern[at] === OPEN) return matchClass(pattern, at + 1, byte);
+  const literalAt = isEscape(pattern, at) ? at + 1 : at;
+  return pattern[literalAt] === byte ? literalAt + 1 : NO_MATCH;
 }
 
-/** Like `matchOne`, for a character class. An unclosed class extends to the end of the pattern. */
+/** Like `matchOne`, for the class whose content starts at `from`. An unclosed class extends to the end of the pattern. */
 function matchClass(pattern: Bytes, from: number, byte: number): number {
-  let patternAt = from;
-  const negated = pattern[patternAt] === CARET;
-  if (negated) patternAt++;
-  let found = false;
-  while (patternAt < pattern.length && pattern[patternAt] !== CLOSE) {
-    if (pattern[patternAt] === BACKSLASH && patternAt + 1 < pattern.length) {
-      if (pattern[++patternAt] === byte) found = true;
-    } else if (patternAt + 2 < pattern.length && pattern[patternAt + 1] === DASH) {
-      const low = Math.min(pattern[patternAt], pattern[patternAt + 2]);
-      const high = Math.max(pattern[patternAt], pattern[patternAt + 2]);
-      if (byte >= low && byte <= high) found = true;
-      patternAt += 2;
-    } else if (pattern[patternAt] === byte) found = true;
-    patternAt++;
+  const isNegated = pattern[from] === CARET;
+  let at = isNegated ? from + 1 : from;
+  let isListed = false;
+  while (at < pattern.length && pattern[at] !== CLOSE) {
+    if (isEscape(pattern, at)) {
+      isListed ||= pattern[at + 1] === byte;
+      at += 2;
+    } else if (isRange(pattern, at)) {
+      isListed ||= isBetween(byte, pattern[at], pattern[at + 2]);
+      at += 3;
+    } else {
+      isListed ||= pattern[at] === byte;
+      at += 1;
+    }
   }
-  return found === negated ? -1 : Math.min(patternAt + 1, pattern.length);
+  return isListed === isNegated ? NO_MATCH : Math.min(at + 1, pattern.length);
+}
+
+/** A backslash at the end of the pattern stands for itself. */
+function isEscape(pattern: Bytes, at: number): boolean {
+  return pattern[at] === BACKSLASH && at + 1 < pattern.length;
+}
+
+function isRange(pattern: Bytes, at: number): boolean {
+  return at + 2 < pattern.length && pattern[at + 1] === DASH;
+}
+
+/** The ends of a range may be in either order. */
+function isBetween(byte: number, a: number, b: number): boolean {
+  return byte >= Math.min(a, b) && byte <= Math.max(a, b);
 }

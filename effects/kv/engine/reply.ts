@@ -1,7 +1,8 @@
 // Redis replies as data, independent of the protocol version.
 import type { Bytes } from "../../../core/entry.ts";
 import type { Tagged } from "../../../core/message.ts";
-import { formatDouble, fromLatin1 } from "./words.ts";
+import { fromLatin1 } from "./words.ts";
+import { formatDouble } from "./doubles.ts";
 
 /** A simple string, without line breaks. */
 export interface LineReply extends Tagged<"Line"> {

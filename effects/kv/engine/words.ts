@@ -1,19 +1,13 @@
-// Conversions between words and strings or numbers. A word is one element of a Redis request, as bytes. These functions
-// run for every request, so they avoid allocations and calls into the runtime.
-//
-// Doubles are parsed and formatted exactly as by C's `strtod` and `printf`, because Redis' replies show them.
+// Conversions between words and strings or integers. A word is one element of a Redis request, as bytes. These
+// functions run for every request, so they avoid allocations and calls into the runtime.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { Slab } from "../../wire/slab.ts";
-
-/** Scratch space for the bits of a double. */
-const BITS = new DataView(new ArrayBuffer(8));
-const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
-const HEXADECIMAL = /^[+-]?0x(?=\.?[\da-f])([\da-f]{0,200})(?:\.([\da-f]{0,50}))?(?:p([+-]?\d+))?$/i;
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
 
 const UTF_8 = new TextDecoder("utf-8", { ignoreBOM: true });
+/** The maximum number of arguments that one call of `String.fromCharCode` gets. */
 const CHUNK = 4_096;
 
 /** Up to this length, a loop copies faster than a call into V8. */
@@ -92,6 +86,7 @@ export const UINT48 = 6;
 /** Prefixes `rest` with a big-endian 48-bit integer, so that byte order is numeric order. */
 export function withUint48(number: number, rest: Bytes = NO_BYTES): Bytes {
   const bytes = newWord(UINT48 + rest.length);
+  // Shifts work on 32 bits, so the two halves of 24 bits are written separately.
   const high = Math.floor(number / 2 ** 24);
   for (let i = 0; i < 3; i++) {
     bytes[2 - i] = high >> 8 * i;
@@ -108,7 +103,7 @@ export function readUint48(bytes: Bytes): number {
   return number;
 }
 
-/** A non-zero 48-bit hash. It is part of the stored format. */
+/** A non-zero 48-bit hash: 32 bits of FNV-1a, and 16 bits of a second hash. It is part of the stored format. */
 export function hash48(bytes: Bytes): number {
   let high = 0x811c9dc5 | 0;
   let low = bytes.length;
@@ -119,10 +114,13 @@ export function hash48(bytes: Bytes): number {
   return (high >>> 0) * 0x1_0000 + (low >>> 16) || 1;
 }
 
-// Integers are parsed as in Redis: no plus sign, leading zeros or spaces.
-const SAFE_DIGITS = 15; // Every 15-digit integer is exact as a double.
+/** Every integer with this many digits is exact as a double. */
+const SAFE_DIGITS = 15;
 
-/** Parses the bytes in [from, to). Returns NaN if they are not an integer of at most 15 digits. */
+/**
+ * Parses the bytes in [from, to) as Redis does: without a plus sign, leading zeros or spaces. Returns NaN if they are not
+ * such an integer of at most 15 digits.
+ */
 export function parseSafe(bytes: Bytes, from: number, to: number): number {
   const negative = bytes[from] === MINUS;
   const first = negative ? from + 1 : from;
@@ -134,80 +132,11 @@ export function parseSafe(bytes: Bytes, from: number, to: number): number {
   return negative ? -value : value;
 }
 
+/** Whether [from, to) holds at least one digit, only digits, and no leading zero. */
 function areDigits(bytes: Bytes, from: number, to: number): boolean {
   if (from >= to || bytes[from] === ZERO) return false;
   for (let i = from; i < to; i++) {
     if (bytes[i] < ZERO || bytes[i] > ZERO + 9) return false;
   }
   return true;
-}
-
-/** Parses the whole of `text`, or returns undefined. */
-export function parseDouble(text: string): number | undefined {
-  if (DECIMAL.test(text)) return Number(text);
-  const sign = text[0] === "-" ? -1 : 1;
-  if (/^[+-]?inf(inity)?$/i.test(text)) return sign * Infinity;
-  if (/^[+-]?nan$/i.test(text)) return NaN;
-  const [, whole, fraction = "", exponent = "0"] = HEXADECIMAL.exec(text) ?? [];
-  if (whole === undefined) return undefined;
-  return sign * ldexp(Number(BigInt(`0x${whole}${fraction}`)), Number(exponent) - 4 * fraction.length);
-}
-
-/** Returns `x * 2^exponent`. The `**` operator is not exact in every runtime. */
-export function ldexp(x: number, exponent: number): number {
-  // A double holds powers of two only up to 2^1023, so a larger exponent is applied in steps.
-  for (let left = Math.max(-3_000, Math.min(3_000, exponent)); left !== 0;) {
-    const step = left % 1_000 || Math.sign(left) * 1_000;
-    BITS.setUint32(0, (step + 1023) << 20); // the bits of 2^step
-    BITS.setUint32(4, 0);
-    x *= BITS.getFloat64(0);
-    left -= step;
-  }
-  return x;
-}
-
-/** Splits the magnitude of a finite `x` into `mantissa * 2^exponent`. */
-export function decompose(x: number): readonly [mantissa: bigint, exponent: number] {
-  BITS.setFloat64(0, Math.abs(x));
-  const biased = BITS.getUint16(0) >> 4;
-  const fraction = BigInt.asUintN(52, BITS.getBigUint64(0));
-  return biased === 0 ? [fraction, -1074] : [fraction | 1n << 52n, biased - 1075];
-}
-
-/** `%.{precision}{style}`. `alternate` is the `#` flag. */
-export function formatDouble(x: number, precision = 17, style = "g", alternate = false): string {
-  if (Number.isNaN(x)) return "-nan";
-  if (x < 0 || Object.is(x, -0)) return `-${formatDouble(-x, precision, style, alternate)}`;
-  if (x === Infinity) return "inf";
-  if (style === "g" && !alternate && Number.isSafeInteger(x) && `${x}`.length <= precision) return `${x}`;
-
-  /** Inserts the decimal point before the last `places` digits. */
-  const withPoint = (digits: string, places: number): string => {
-    const padded = digits.padStart(places + 1, "0");
-    const text = `${padded.slice(0, padded.length - places)}.${padded.slice(padded.length - places)}`;
-    return alternate ? text : text.replace(style === "g" ? /\.?0*$/ : /\.$/, "");
-  };
-  if (style === "f") return withPoint(scaledDigits(x, precision), precision);
-  const places = style === "e" ? precision : Math.max(precision, 1) - 1;
-  const exponent = Number(x.toExponential(places).split("e")[1]);
-  const digits = scaledDigits(x, places - exponent);
-  if (style === "g" && exponent >= -4 && exponent <= places) return withPoint(digits, places - exponent);
-  const exponentDigits = `${Math.abs(exponent)}`.padStart(2, "0");
-  return `${withPoint(digits, places)}e${exponent < 0 ? "-" : "+"}${exponentDigits}`;
-}
-
-/** The digits of `x * 10^places`, rounded half to even. */
-function scaledDigits(x: number, places: number): string {
-  const [mantissa, exponent] = decompose(x);
-  // The exact value is the fraction `mantissa * 2^exponent * 10^places`. Negative powers go into its denominator.
-  const numerator = mantissa * positivePowers(places, exponent);
-  const denominator = positivePowers(-places, -exponent);
-  const quotient = numerator / denominator;
-  const roundsUp = 2n * (numerator % denominator) + (quotient & 1n) > denominator;
-  return `${roundsUp ? quotient + 1n : quotient}`;
-}
-
-/** Returns `10^tens * 2^twos`, where a negative exponent counts as 0. */
-function positivePowers(tens: number, twos: number): bigint {
-  return (10n ** BigInt(Math.max(0, tens))) << BigInt(Math.max(0, twos));
 }

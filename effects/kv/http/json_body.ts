@@ -9,7 +9,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import { fromBase64, toBase64 } from "../../base/bytes.ts";
 import { badRequest, type HttpProblem, problem } from "../../runtime/http/http_problem.ts";
 import { both, parseQuery } from "../../runtime/http/query_string.ts";
-import { writeOptions } from "../../runtime/http/front_end.ts";
+import { writeOptions } from "../../runtime/http/request_options.ts";
 import { isBase64 } from "../../base/input/json.ts";
 import type { RequestOptions } from "../../runtime/node/contract/raft_node.ts";
 import { isInstance } from "../../base/realm.ts";

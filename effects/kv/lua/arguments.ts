@@ -1,6 +1,6 @@
 // What the Lua libraries in `library/` are written against: the types of a library function, the errors that it can
 // raise, and access to its arguments with the conversions and error messages of Lua 5.1.
-import { formatDouble, parseDouble } from "../engine/words.ts";
+import { formatDouble, parseDouble } from "../engine/doubles.ts";
 import type { Step } from "../engine/steps.ts";
 import { meter, STRING_BYTES } from "./meter.ts";
 import { Table, type Value } from "./table.ts";

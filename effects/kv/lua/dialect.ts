@@ -18,32 +18,34 @@ export function toLua53Source(source: string): string {
   const token = /(?:--)?\[(=*)\[|--[^\r\n]*|["']|\/\/|<<|>>|::|[&|]|~(?!=)|\b_ENV\b/g;
   let result = "";
   let copiedUpTo = 0;
-
-  /** Returns the position after the string. 5.1 ignores the backslash of an unknown escape, so this drops it. */
-  function skipString(start: number, quote: string): number {
-    let at = start;
-    for (; at < source.length && source[at] !== quote; at++) {
-      if (source[at] !== "\\") continue;
-      at++;
-      if (at === source.length || KNOWN_ESCAPE.test(source[at])) continue;
-      result += source.slice(copiedUpTo, at - 1);
-      copiedUpTo = at;
-    }
-    return at + 1;
-  }
-
   for (let match = token.exec(source); match !== null; match = token.exec(source)) {
     const [text, equalSigns] = match;
     if (equalSigns !== undefined) {
       const closing = source.indexOf(`]${equalSigns}]`, token.lastIndex);
       token.lastIndex = closing < 0 ? source.length : closing + 1;
     } else if (text === '"' || text === "'") {
-      token.lastIndex = skipString(token.lastIndex, text);
-    } else if (!text.startsWith("--")) {
+      const start = token.lastIndex;
+      const end = closingQuote(source, start, text);
+      result += source.slice(copiedUpTo, start) + withoutUnknownEscapes(source.slice(start, end));
+      copiedUpTo = end;
+      token.lastIndex = end + 1;
+    } else if (LUA_53_TOKENS.includes(text)) {
       return `${result}${source.slice(copiedUpTo, match.index)} ${ERROR_MARKER}${LUA_53_TOKENS.indexOf(text)}`;
     }
   }
   return result + source.slice(copiedUpTo);
+}
+
+/** The position of the quote that ends the string whose content begins at `start`, or else the end of the source. */
+function closingQuote(source: string, start: number, quote: string): number {
+  let at = start;
+  while (at < source.length && source[at] !== quote) at += source[at] === "\\" ? 2 : 1;
+  return Math.min(at, source.length);
+}
+
+/** 5.1 ignores the backslash of an unknown escape, which 5.3 would reject or interpret. */
+function withoutUnknownEscapes(content: string): string {
+  return content.replace(/\\(.)/gs, (escape, character) => KNOWN_ESCAPE.test(character) ? escape : character);
 }
 
 /** Rewords an error of the compiler or the VM as 5.1 reports it. */

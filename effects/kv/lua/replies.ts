@@ -17,7 +17,8 @@ import {
   versioned,
   ZERO,
 } from "../engine/reply.ts";
-import { asLatin1, fromLatin1, parseDouble } from "../engine/words.ts";
+import { asLatin1, fromLatin1 } from "../engine/words.ts";
+import { parseDouble } from "../engine/doubles.ts";
 import { toLong } from "./arguments.ts";
 import { meter } from "./meter.ts";
 import { Table, type Value } from "./table.ts";

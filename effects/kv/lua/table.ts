@@ -4,6 +4,7 @@
 //
 // The collision chains only decide where a key is stored. Lookups use a linear search or a `Map` instead.
 import { meter } from "./meter.ts";
+import { ceilLog2, census, hashOf } from "./table_layout.ts";
 
 /** A function, a coroutine or `cjson.null`. Libraries only pass it around. */
 export interface Reference {
@@ -20,11 +21,13 @@ interface Slot {
   key: Value;
   value: Value;
   hash: number;
-  /** The position of the next slot in the collision chain, or -1. */
+  /** The position of the next slot in the collision chain, or `END_OF_CHAIN`. */
   next: number;
 }
 
-/** The two sizes of each allocation. See `meter.ts`. */
+const END_OF_CHAIN = -1;
+
+/** The meter counts a nominal and a real size for each allocation, in bytes. See `meter.ts`. */
 const NOMINAL = { table: 200, item: 16, slot: 80 };
 /** An item or slot includes a boxed number or a short string. An array or a map starts with spare capacity. */
 const REAL = { table: 160, array: 160, item: 40, map: 240, slot: 160 };
@@ -33,7 +36,6 @@ const ENTRY_BYTES = 64;
 export const MAX_FREE_KEY_LENGTH = 64;
 /** Up to this many slots, a linear search is cheaper than building an index. */
 const MAX_UNINDEXED_SLOTS = 8;
-const DOUBLE = new DataView(new ArrayBuffer(8));
 
 export class Table {
   metatable: Table | null = null;
@@ -162,32 +164,41 @@ export class Table {
     const hash = typeof key === "object"
       ? positions?.size ?? slots.filter((slot) => slot !== UNUSED).length
       : hashOf(key);
-    let at = this.#mainPosition(key, hash);
-    const occupant = slots[at];
-    let { next } = occupant;
-    if (occupant.value === undefined) positions?.delete(occupant.key);
-    else {
-      const free = this.#takeFreeSlot();
-      if (free < 0) return this.#rehashAndSet(key, value);
-      let previous = this.#mainPosition(occupant.key, occupant.hash);
-      if (previous === at) {
-        // The occupant belongs here, so the new key joins its chain.
-        at = free;
-        occupant.next = free;
-      } else {
-        // The occupant is part of another chain, and makes room.
-        while (slots[previous].next !== at) {
-          previous = slots[previous].next;
-          meter.scan(1);
-        }
-        slots[previous].next = free;
-        slots[free] = occupant;
-        positions?.set(occupant.key, free);
-        next = -1;
-      }
+    const main = this.#mainPosition(key, hash);
+    const occupant = slots[main];
+    if (occupant.value === undefined) {
+      // The slot is unused, or its key was set to nil. It stays in its chain.
+      positions?.delete(occupant.key);
+      return this.#store(main, { key, value, hash, next: occupant.next });
     }
-    slots[at] = { key, value, hash, next };
-    positions?.set(key, at);
+    const free = this.#takeFreeSlot();
+    if (free < 0) return this.#rehashAndSet(key, value);
+    const occupantMain = this.#mainPosition(occupant.key, occupant.hash);
+    if (occupantMain === main) {
+      // The occupant belongs here, so the new key joins its chain.
+      this.#store(free, { key, value, hash, next: occupant.next });
+      occupant.next = free;
+    } else {
+      // The occupant is part of another chain, and makes room.
+      this.#predecessor(main, occupantMain).next = free;
+      this.#store(free, occupant);
+      this.#store(main, { key, value, hash, next: END_OF_CHAIN });
+    }
+  }
+
+  #store(at: number, slot: Slot): void {
+    this.#slots[at] = slot;
+    this.#positions?.set(slot.key, at);
+  }
+
+  /** The slot that links to position `at`, in the chain that starts at `chainStart`. */
+  #predecessor(at: number, chainStart: number): Slot {
+    let slot = this.#slots[chainStart];
+    while (slot.next !== at) {
+      slot = this.#slots[slot.next];
+      meter.scan(1);
+    }
+    return slot;
   }
 
   /** Returns the position of the last unused slot, or a negative number if there is none. */
@@ -201,27 +212,18 @@ export class Table {
     return typeof key === "number" ? hash % (mask | 1) : hash & mask;
   }
 
-  /** Chooses the largest array part that is more than half full. */
+  /** Resizes both parts for the present keys and the new `key`, and then sets it. */
   #rehashAndSet(key: Value, value: Value): void {
-    const countByLog = COUNT_BY_LOG.fill(0);
-    let total = countKey(key);
-    for (let i = 0; i < this.#array.length; i++) if (this.#array[i] !== undefined) total += countKey(i + 1);
-    for (const slot of this.#slots) if (slot.value !== undefined) total += countKey(slot.key);
-    let size = 0;
-    let inArray = 0;
-    let sum = 0;
-    for (let log = 0; (1 << log) >> 1 < total; log++) {
-      const half = (1 << log) >> 1;
-      sum += countByLog[log];
-      if (countByLog[log] > 0 && sum > half) {
-        size = 1 << log;
-        inArray = sum;
-      }
-    }
-    this.#resize(size, total - inArray);
+    census.reset();
+    census.add(key);
+    for (let i = 0; i < this.#array.length; i++) if (this.#array[i] !== undefined) census.add(i + 1);
+    for (const slot of this.#slots) if (slot.value !== undefined) census.add(slot.key);
+    const arraySize = census.bestArraySize();
+    this.#resize(arraySize, census.countOutside(arraySize));
     this.set(key, value);
   }
 
+  /** Reinserts all entries in the order of `ltable.c`, which decides their new slots. */
   #resize(arraySize: number, hashSize: number): void {
     const slots = this.#slots;
     this.#lastFree = hashSize === 0 ? 0 : 1 << ceilLog2(hashSize);
@@ -232,9 +234,9 @@ export class Table {
     this.#slots = hashSize === 0 ? NO_SLOTS : filled(this.#lastFree, UNUSED);
     this.#positions = this.#lastFree > MAX_UNINDEXED_SLOTS ? new Map() : undefined;
     const array = this.#array;
-    if (array.length !== arraySize) this.#array = filled(arraySize, undefined);
-    for (let i = 0; i < array.length && array !== this.#array; i++) {
-      if (array[i] !== undefined) this.set(i + 1, array[i]);
+    if (array.length !== arraySize) {
+      this.#array = filled(arraySize, undefined);
+      for (let i = 0; i < array.length; i++) if (array[i] !== undefined) this.set(i + 1, array[i]);
     }
     for (let i = slots.length - 1; i >= 0; i--) {
       if (slots[i].value !== undefined) this.set(slots[i].key, slots[i].value);
@@ -242,17 +244,8 @@ export class Table {
   }
 }
 
-const UNUSED: Slot = { key: undefined, value: undefined, hash: 0, next: -1 };
+const UNUSED: Slot = { key: undefined, value: undefined, hash: 0, next: END_OF_CHAIN };
 const NO_SLOTS: Slot[] = [];
-
-/** During a rehash, the number of integer keys up to each power of two and above the one before. */
-const COUNT_BY_LOG = new Int32Array(27);
-
-/** Adds a key that could be in the array part to `COUNT_BY_LOG`. Returns 1, for summing up all keys. */
-function countKey(key: Value): 1 {
-  if (typeof key === "number" && (key | 0) === key && key > 0 && key <= 1 << 26) COUNT_BY_LOG[ceilLog2(key)]++;
-  return 1;
-}
 
 /** `Array.prototype.fill` is slower for the few items that most tables have. */
 function filled<A>(length: number, item: A): A[] {
@@ -264,20 +257,4 @@ function filled<A>(length: number, item: A): A[] {
 /** The memory of an array part and a hash part with these sizes. */
 function partBytes(items: number, slots: number): number {
   return (items && REAL.array + REAL.item * items) + (slots && REAL.map + REAL.slot * slots);
-}
-
-/** The hash functions of Lua 5.1 for strings, numbers and booleans. */
-function hashOf(key: Value): number {
-  if (typeof key === "string") {
-    let hash = key.length;
-    for (let i = key.length - 1; i >= 0; i--) hash ^= (hash << 5) + (hash >>> 2) + key.charCodeAt(i);
-    return hash;
-  }
-  if (typeof key !== "number" || key === 0) return key ? 1 : 0;
-  DOUBLE.setFloat64(0, key);
-  return DOUBLE.getUint32(0) + DOUBLE.getUint32(4) >>> 0;
-}
-
-function ceilLog2(n: number): number {
-  return 32 - Math.clz32(n - 1);
 }

@@ -38,7 +38,8 @@ import type {
 } from "./command.ts";
 import { addDecimals, formatDecimal, parseDecimal } from "./decimal.ts";
 import { formatInt64, isInt64, parseInt64 } from "./int64.ts";
-import { type DetailedCount, newDeadline } from "./key_changes.ts";
+import { newDeadline } from "./key_changes.ts";
+import type { DetailedCount } from "./watched_replies.ts";
 import { isQuery } from "./transaction_codec.ts";
 import { Tree } from "./tree.ts";
 

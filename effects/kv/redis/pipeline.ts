@@ -52,16 +52,20 @@ export class Pipeline {
   readonly #writer: ReplyWriter;
   readonly #replies: ReplyOrder;
   readonly #onProgress: () => void;
+  /** The kind of all requests in flight. */
   #kind: Kind = "nothing";
   #inFlight = 0;
   /** The writes in flight whose replies may be large. `#window` is their limit. */
   #largeInFlight = 0;
   #window = MIN_WINDOW;
+  /** The plain `SET`s that have not started, and the size of their requests. */
   #puts: Group<Put> | undefined;
   #putBytes = 0;
   /** Reads that have not started, possibly because the client has not consumed earlier replies. */
   readonly #reads: ReadGroup[] = [];
+  /** The number of the newest group of reads. */
   #lastGroup = 0;
+  /** The groups of reads in flight. */
   #queries = 0;
   /** While replies are large, reads run one at a time, so that no reply waits for an earlier one. */
   #maxQueries = MAX_QUERIES;
@@ -103,7 +107,10 @@ export class Pipeline {
   /** Starts an accepted action whose request has `size` bytes. */
   start(action: Action, size: number): void {
     if (action.type === "Respond") return this.#replies.add(action.reply);
-    if (action.type === "Close") return O.isSome(action.reply) ? this.#replies.add(action.reply.value) : undefined;
+    if (action.type === "Close") {
+      if (O.isSome(action.reply)) this.#replies.add(action.reply.value);
+      return;
+    }
     this.#kind = KINDS[action.type];
     this.#inFlight++;
     const slot = this.#replies.open(size, "putBack" in action ? action.putBack : undefined);
@@ -111,9 +118,7 @@ export class Pipeline {
       case "Read":
         return this.#collectRead(action, slot);
       case "Put":
-        if (this.#puts?.slots.length === MAX_GROUP_SIZE || this.#putBytes + size > MAX_GROUP_BYTES) this.#startPuts();
-        this.#putBytes += size;
-        return append(this.#puts ??= { actions: [], slots: [] }, action, slot);
+        return this.#collectPut(action, slot, size);
       case "Write":
         this.#startPuts();
         this.#write([slot], () => this.#server.backend.write(action), mayBeLarge(action.command) ? "large" : "small");
@@ -145,9 +150,19 @@ export class Pipeline {
     const last = this.#reads.at(-1);
     const isOpen = last?.number === this.#lastGroup && last.slots.length < MAX_GROUP_SIZE;
     if (isOpen && last.actions[0].stale === action.stale) return append(last, action, slot);
-    this.#reads.push({ number: ++this.#lastGroup, actions: [action], slots: [slot] });
+    this.#lastGroup++;
+    this.#reads.push({ number: this.#lastGroup, actions: [action], slots: [slot] });
   }
 
+  #collectPut(action: Put, slot: Slot, size: number): void {
+    const isFull = this.#puts?.slots.length === MAX_GROUP_SIZE || this.#putBytes + size > MAX_GROUP_BYTES;
+    if (isFull) this.#startPuts();
+    this.#puts ??= { actions: [], slots: [] };
+    this.#putBytes += size;
+    append(this.#puts, action, slot);
+  }
+
+  /** Submits the collected puts as one command. */
   #startPuts(): void {
     if (this.#puts === undefined) return;
     const { actions, slots } = this.#puts;
@@ -157,56 +172,78 @@ export class Pipeline {
     void this.#write(slots, () => this.#server.backend.write({ command, reply: () => OK }), "small");
   }
 
-  /**
-   * The size of a reply is known only after the read. A large one that cannot be written now is discarded, and the read
-   * is repeated later. `reserved` is the room that such a read has waited for.
-   */
+  /** Submits a group of reads as one query. `reserved` is the memory that a repeated read has waited for. */
   #read(group: ReadGroup, reserved = 0): void {
-    const { backend, unread } = this.#server;
     const { actions, slots } = group;
-    const finish = (replies: readonly RespReply[]): void => {
-      const bytes = replies.reduce((sum, reply) => sum + sizeOfReply(reply), 0);
-      const isLarge = bytes > SMALL_REPLY_BYTES;
-      const isNext = this.#replies.isNext(slots[0]);
-      if (isLarge && isNext && reserved === 0 && !unread.accepts(bytes)) {
-        this.#maxQueries = 1;
-        return unread.reserve(bytes, () => this.#read(group, bytes));
-      }
-      const length = isLarge && !isNext ? 0 : replies.length;
-      this.#queries--;
-      for (let i = 0; i < length; i++) slots[i].reply = replies[i];
-      if (length < slots.length) {
-        this.#reads.push({ ...group, actions: actions.slice(length), slots: slots.slice(length) });
-        this.#reads.sort((a, b) => a.number - b.number);
-        this.#maxQueries = 1;
-      } else if (isNext && !isLarge) this.#maxQueries = MAX_QUERIES;
-      this.#onReplied(length);
-      if (reserved > 0) unread.release(reserved);
-    };
-    backend.read(actions.map(({ call }) => call), actions[0].stale).then(finish, (cause) => {
-      this.#logFailure(cause);
-      finish(slots.map(() => INTERNAL_READ_ERROR));
-    });
+    this.#server.backend.read(actions.map(({ call }) => call), actions[0].stale).then(
+      (replies) => this.#onRead(group, replies, reserved),
+      (cause) => {
+        this.#logFailure(cause);
+        this.#onRead(group, slots.map(() => INTERNAL_READ_ERROR), reserved);
+      },
+    );
   }
 
+  /**
+   * The size of a reply is known only after the read. Large replies that cannot be written now are discarded, and the
+   * read is repeated later. There may also be fewer replies than reads, if the query reached its size limit.
+   */
+  #onRead(group: ReadGroup, replies: readonly RespReply[], reserved: number): void {
+    const { unread } = this.#server;
+    const { slots } = group;
+    const bytes = replies.reduce((sum, reply) => sum + sizeOfReply(reply), 0);
+    const isLarge = bytes > SMALL_REPLY_BYTES;
+    const isNext = this.#replies.isNext(slots[0]);
+    const needsReservation = isLarge && isNext && reserved === 0;
+    if (needsReservation && !unread.accepts(bytes)) {
+      this.#maxQueries = 1;
+      return unread.reserve(bytes, () => this.#read(group, bytes));
+    }
+
+    const answered = isLarge && !isNext ? 0 : replies.length;
+    this.#queries--;
+    for (let i = 0; i < answered; i++) slots[i].reply = replies[i];
+    if (answered < slots.length) this.#requeue(group, answered);
+    else if (isNext && !isLarge) this.#maxQueries = MAX_QUERIES;
+    this.#onReplied(answered);
+    if (reserved > 0) unread.release(reserved);
+  }
+
+  /** Queues the reads of a group again, from position `from` on. */
+  #requeue({ number, actions, slots }: ReadGroup, from: number): void {
+    this.#reads.push({ number, actions: actions.slice(from), slots: slots.slice(from) });
+    this.#reads.sort((a, b) => a.number - b.number);
+    this.#maxQueries = 1;
+  }
+
+  /** Runs `work`, and gives its reply to all `slots`. */
   async #write(slots: readonly Slot[], work: () => Promise<RespReply>, replySize: "small" | "large"): Promise<void> {
     const isLarge = replySize === "large";
     let reply: RespReply = INTERNAL_WRITE_ERROR;
     if (isLarge) this.#largeInFlight++;
     try {
       reply = await work();
-      // A retry must not run after a later request of the connection.
-      for (let i = 0; i < MAX_RETRIES && isLeftOver(reply) && this.#replies.isLast(slots[0]); i++) reply = await work();
+      for (let i = 0; i < MAX_RETRIES && this.#mayRetry(reply, slots[0]); i++) reply = await work();
     } catch (cause) {
       this.#logFailure(cause);
     }
     if (isLarge) {
-      const fitting = this.#server.limits.maxUnwrittenBytes / sizeOfReply(reply);
-      this.#window = Math.max(MIN_WINDOW, Math.min(MAX_WINDOW, 2 * this.#window, fitting));
+      this.#adaptWindow(reply);
       this.#largeInFlight--;
     }
     for (const slot of slots) slot.reply = reply;
     this.#onReplied(slots.length);
+  }
+
+  /** A write that did not fit into its log entry is retried, but never after a later request of the connection. */
+  #mayRetry(reply: RespReply, slot: Slot): boolean {
+    return isLeftOver(reply) && this.#replies.isLast(slot);
+  }
+
+  /** Doubles the window, up to the number of replies of this size that the connection may buffer. */
+  #adaptWindow(reply: RespReply): void {
+    const fitting = this.#server.limits.maxUnwrittenBytes / sizeOfReply(reply);
+    this.#window = Math.max(MIN_WINDOW, Math.min(MAX_WINDOW, 2 * this.#window, fitting));
   }
 
   #onReplied(count: number): void {
@@ -227,6 +264,7 @@ function append<A>(group: Group<A>, action: A, slot: Slot): void {
   group.slots.push(slot);
 }
 
+/** Whether the reply to a write can contain stored values. */
 function mayBeLarge(command: KvCommand): boolean {
   return "returnOld" in command ? command.returnOld : command.type === "Take" || command.type === "Run";
 }

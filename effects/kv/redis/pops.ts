@@ -7,33 +7,22 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { ProposeError, Session } from "../../runtime/node/contract/raft_node.ts";
-import { int } from "../commands/parse.ts";
 import { type Call, sizeOfCall } from "../engine/call.ts";
 import type { DataCommand } from "../engine/context.ts";
-import { forProtocol, type RespReply } from "../engine/reply.ts";
-import { fromLatin1, isWord } from "../engine/words.ts";
+import type { RespReply } from "../engine/reply.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import { RESTORING_CALLS } from "../machine/growth.ts";
 import type { Backend } from "./backend.ts";
 import { INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
 import { errorOf, type NodeAccess } from "./node_access.ts";
+import { inverseOf } from "./inverse_pop.ts";
 
 const cf = "default";
+/** The limits of one log entry of pops. */
 const MAX_CALLS = 1_024;
 const MAX_BYTES = 1 << 20;
-const MAX_PUT_BACK_WORDS = 2_000;
 /** Giving up would lose the elements. Clients are disconnected much earlier if the cluster is unreachable. */
 const TIMEOUT_MS = 600_000;
-
-/**
- * Reverts a move, unless another client has taken the element, or a pop from a key with a TTL. KEYS: the source, and the
- * destination of a move. ARGV: the deadline or 0, LREM's count, the command that adds the elements, and its arguments.
- */
-const PUT_BACK = `
-local isNew = redis.call('exists', KEYS[1]) == 0
-if KEYS[2] and redis.call('lrem', KEYS[2], ARGV[2], ARGV[4]) == 0 then return end
-redis.call(ARGV[3], KEYS[1], unpack(ARGV, 4))
-if isNew and ARGV[1] ~= '0' then redis.call('pexpireat', KEYS[1], ARGV[1]) end`;
 
 interface QueuedCall {
   readonly call: Call;
@@ -86,24 +75,18 @@ export class Pops {
     this.#access.logger?.log("error", "Cannot put back what was popped for a disconnected client", { cause });
   }
 
+  /** Proposes the queued calls, one log entry at a time. */
   async #proposeAll(): Promise<void> {
     if (this.#isProposing) return;
     this.#isProposing = true;
     while (this.#queue.length > 0) {
+      // The calls that an exception fails. Until a group has been taken, these are all queued calls.
       let group = this.#queue;
       try {
         const refusal = await this.#prepare();
         group = this.#takeGroup();
-        if (refusal !== undefined) {
-          // Refusing to put elements back would lose them, so those calls wait for a leader.
-          const isRestoring = ({ call }: QueuedCall): boolean => RESTORING_CALLS.has(call.requests);
-          for (const item of group) if (!isRestoring(item)) item.resolve(refusal);
-          group = group.filter(isRestoring);
-        }
-        const replies = await this.#propose(group);
-        // The calls of an entry share its memory limit. Those that did not fit get another entry.
-        this.#queue.unshift(...group.filter((_, i) => isLeftOver(replies[i])));
-        for (const [i, { resolve }] of group.entries()) if (!isLeftOver(replies[i])) resolve(replies[i]);
+        if (refusal !== undefined) group = refusePops(group, refusal);
+        this.#settle(group, await this.#propose(group));
       } catch (cause) {
         this.#access.logger?.log("error", "A request failed with an internal error", { cause: String(cause) });
         for (const { resolve } of group.splice(0)) resolve(INTERNAL_WRITE_ERROR);
@@ -112,24 +95,34 @@ export class Pops {
     this.#isProposing = false;
   }
 
+  /** The calls of a log entry share its memory limit. Those that did not fit are queued again, for another entry. */
+  #settle(group: readonly QueuedCall[], replies: readonly RespReply[]): void {
+    this.#queue.unshift(...group.filter((_, i) => isLeftOver(replies[i])));
+    for (const [i, { resolve }] of group.entries()) if (!isLeftOver(replies[i])) resolve(replies[i]);
+  }
+
   /** Returns an error if pops cannot be proposed now. Without a leader, that takes the usual timeout. */
   async #prepare(): Promise<RespReply | undefined> {
     const { node } = this.#access;
     const refusal = await this.#backend.machine.probeStore();
     if (refusal !== undefined || !this.#backend.machine.keepsCollections) return refusal;
     if (O.isNone(node.status().lead)) {
+      // An empty linearizable read waits for a leader.
       const reached = await node.read({ type: "Read", cf, calls: [] });
       if (E.isLeft(reached)) return errorOf(reached.left, this.#access, "read");
     }
     if (this.#session !== undefined || node.openSession === undefined) return undefined;
     const opened = await node.openSession({ timeoutMs: TIMEOUT_MS });
-    if (E.isRight(opened)) this.#session = opened.right;
-    else if (opened.left.type !== "Rejected" || opened.left.reason !== "TooManyKeys") {
-      return errorOf(opened.left, this.#access, "read");
+    if (E.isRight(opened)) {
+      this.#session = opened.right;
+      return undefined;
     }
-    return undefined;
+    // If the cluster has no room for another session, pops are proposed without one.
+    const isFull = opened.left.type === "Rejected" && opened.left.reason === "TooManyKeys";
+    return isFull ? undefined : errorOf(opened.left, this.#access, "read");
   }
 
+  /** Removes the calls for one log entry from the queue, and answers those that were withdrawn. */
   #takeGroup(): QueuedCall[] {
     const group: QueuedCall[] = [];
     let bytes = 0;
@@ -159,88 +152,9 @@ export class Pops {
   }
 }
 
-/** The strings in a reply, in order. */
-function wordsIn(general: RespReply): readonly Bytes[] {
-  const reply = forProtocol(general, 2);
-  if ("items" in reply) return reply.items.flatMap(wordsIn);
-  return "bytes" in reply ? [reply.bytes] : [];
-}
-
-/** The requests that revert a pop. `deadline` is that of the popped key, or 0 if it had no TTL. */
-function inverseOf(
-  { name: fullName, group }: DataCommand,
-  request: readonly Bytes[],
-  reply: RespReply,
-  deadline: number,
-): readonly (readonly Bytes[])[] {
-  const name = fullName.replace(/^b/, "");
-  const words = wordsIn(reply);
-  if (words.length === 0) return [];
-  if (name === "lmove" || name === "rpoplpush") return [inverseOfMove(name, request, words, deadline)];
-
-  // These replies begin with the key that was popped from.
-  const isBlocking = name !== fullName;
-  const [key, ...popped] = isBlocking || name.endsWith("mpop") ? words : [request[1], ...words];
-  const add = (command: string, args: readonly Bytes[]): readonly Bytes[] =>
-    deadline > 0 ? putBackScript({ keys: [key], deadline, command, args }) : [fromLatin1(command), key, ...args];
-  if (group === "set") return batchesOf(popped, 1).map((batch) => add("sadd", batch));
-  if (group !== "list") {
-    // The reply has each member before its score, and ZADD the reverse. A member that was added again keeps its score.
-    const scoresFirst = popped.map((_, i) => popped[i % 2 === 0 ? i + 1 : i - 1]);
-    return batchesOf(scoresFirst, 2).map((batch) => add("zadd", [fromLatin1("nx"), ...batch]));
-  }
-  const numkeysAt = isBlocking ? 2 : 1;
-  const isLeft = name === "lmpop" ? isWord(request[numkeysAt + 1 + int(request[numkeysAt])], "left") : name === "lpop";
-  return batchesOf(popped.toReversed(), 1).map((batch) => add(isLeft ? "lpush" : "rpush", batch));
-}
-
-function inverseOfMove(
-  name: string,
-  request: readonly Bytes[],
-  moved: readonly Bytes[],
-  deadline: number,
-): readonly Bytes[] {
-  const fromLeft = name === "lmove" && isWord(request[3], "left");
-  const toLeft = name === "rpoplpush" || isWord(request[4], "left");
-  return putBackScript({
-    keys: request.slice(1, 3),
-    deadline,
-    removeCount: toLeft ? 1 : -1,
-    command: fromLeft ? "lpush" : "rpush",
-    args: moved,
-  });
-}
-
-/** The keys and arguments of `PUT_BACK`. */
-interface PutBackInput {
-  readonly keys: readonly Bytes[];
-  readonly deadline: number;
-  readonly removeCount?: number;
-  readonly command: string;
-  readonly args: readonly Bytes[];
-}
-
-function putBackScript({ keys, deadline, removeCount = 0, command, args }: PutBackInput): readonly Bytes[] {
-  return [
-    ...["eval", PUT_BACK, `${keys.length}`].map(fromLatin1),
-    ...keys,
-    ...[`${deadline}`, `${removeCount}`, command].map(fromLatin1),
-    ...args,
-  ];
-}
-
-/** Splits elements of `width` words each, because one pop can return more than a request may hold. */
-function batchesOf(words: readonly Bytes[], width: number): readonly (readonly Bytes[])[] {
-  const batches: Bytes[][] = [];
-  let bytes = Infinity;
-  for (let at = 0; at < words.length; at += width) {
-    const size = words[at + width - 1].length;
-    if (bytes + size > MAX_BYTES || batches[batches.length - 1].length >= MAX_PUT_BACK_WORDS) {
-      batches.push([]);
-      bytes = 0;
-    }
-    batches[batches.length - 1].push(...words.slice(at, at + width));
-    bytes += size;
-  }
-  return batches;
+/** Answers the pops with `refusal`, and returns the calls that put elements back. Refusing those would lose elements. */
+function refusePops(group: readonly QueuedCall[], refusal: RespReply): QueuedCall[] {
+  const isRestoring = ({ call }: QueuedCall): boolean => RESTORING_CALLS.has(call.requests);
+  for (const item of group) if (!isRestoring(item)) item.resolve(refusal);
+  return group.filter(isRestoring);
 }

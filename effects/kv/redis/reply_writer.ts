@@ -35,8 +35,10 @@ export class ReplyWriter {
   /** The range of the buffer that is not yet in a segment. */
   #from = 0;
   #to = 0;
+  /** The finished pieces of output that `take` returns next, and their total size. */
   #segments: Bytes[] = [];
   #segmentBytes = 0;
+  /** The size of the last result of `take`, until it has been sent. */
   #sendingBytes = 0;
   #protocol: Protocol = 2;
   /** The size from which the values of the current reply are not copied. */
@@ -59,7 +61,7 @@ export class ReplyWriter {
     return this.#sendingBytes + this.size;
   }
 
-  /** Adds a reply, unless replies are suppressed. */
+  /** Adds a reply, unless replies are suppressed. For a pop, `putBack` is called if the reply is never delivered. */
   write(reply: RespReply, putBack?: PutBack): void {
     if (reply.type === "Switch") {
       this.#switch(reply);
@@ -135,6 +137,7 @@ export class ReplyWriter {
     }
   }
 
+  /** Changes the protocol or the suppression of replies. `CLIENT REPLY SKIP` does not shorten `CLIENT REPLY OFF`. */
   #switch({ protocol = this.#protocol, suppressed = this.#suppressed }: SwitchReply): void {
     this.#protocol = protocol;
     this.#suppressed = suppressed === 0 ? 0 : Math.max(suppressed, this.#suppressed);
@@ -175,7 +178,7 @@ export class ReplyWriter {
     this.#sendingBytes = 0;
   }
 
-  /** Writes one byte per character, replacing line breaks and characters above U+00FF. */
+  /** Writes the marker of a type, one byte per character of `text`, and CRLF. */
   #line(marker: number, text: string): void {
     this.#reserve(text.length + 3);
     const buffer = this.#buffer;
@@ -183,16 +186,17 @@ export class ReplyWriter {
     buffer[to++] = marker;
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i);
-      buffer[to++] = code === CR || code === LF ? SPACE : code > 0xff ? QUESTION_MARK : code;
+      buffer[to++] = lineByte(code);
     }
     buffer[to++] = CR;
     buffer[to++] = LF;
     this.#to = to;
   }
 
+  /** Writes the marker of a type, `value`, and CRLF. The digits of a small number are written without making a string. */
   #integer(marker: number, value: number | bigint): void {
     if (typeof value === "bigint" || value < 0 || value > 999_999_999) return this.#line(marker, String(value));
-    this.#reserve(12);
+    this.#reserve(12); // the marker, up to nine digits, and CRLF
     const buffer = this.#buffer;
     buffer[this.#to] = marker;
     let width = 1;
@@ -245,4 +249,10 @@ export class ReplyWriter {
     this.#from = 0;
     this.#to = held;
   }
+}
+
+/** The byte for a character in a one-line reply, which can hold neither line breaks nor characters above U+00FF. */
+function lineByte(code: number): number {
+  if (code === CR || code === LF) return SPACE;
+  return code > 0xff ? QUESTION_MARK : code;
 }

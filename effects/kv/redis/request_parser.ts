@@ -24,6 +24,7 @@ const LARGE_WORD_BYTES = 16_384; // Words of this size, or of half the buffer, g
 const MAX_PREALLOCATION = 1_048_576; // The most that is allocated for a word before its bytes arrive.
 const UNAUTHENTICATED_ARGUMENTS = 10; // As in Redis, this bounds the memory of unauthenticated clients.
 const UNAUTHENTICATED_BULK_BYTES = 16_384;
+/** Stands for a length or position that is not known yet. */
 const NONE = -1;
 
 /**
@@ -41,16 +42,21 @@ export class RequestParser {
   #searchedTo = 0;
   /** The start of the last consumed line. */
   #lineFrom = 0;
+  /** The largest read into the current buffer, which sizes the next one. */
   #largestRead = 0;
-  /** The words of the current request so far. `#missingWords` is 0 between requests. */
+  /** The complete words of the current request. */
   #words: Bytes[] = [];
+  /** The number of words that the current request still lacks. It is 0 between requests. */
   #missingWords = 0;
+  /** The total length of the current request's words whose headers have been read. */
   #requestBytes = 0;
+  /** Whether the current request has too many words, which are therefore read but not kept. */
   #isSkipping = false;
   /** The length of the next word, once its header has been read. */
   #wordLength = NONE;
-  /** A partially received large word. */
+  /** The buffer of a large word that is being received. It may still be shorter than the word. */
   #largeWord: Bytes | null = null;
+  /** The number of bytes in `#largeWord` that have arrived. */
   #largeFilled = 0;
 
   constructor(limits: ParserLimits) {
@@ -100,15 +106,23 @@ export class RequestParser {
     while (O.isNone(this.#failure)) {
       if (this.#missingWords > 0) return this.#readWords(authenticated) ? O.some(this.#complete()) : O.none;
       if (this.#from === this.#to) return O.none;
-      if (this.#buffer[this.#from] !== STAR) {
-        const line = this.#readLine();
-        if (line === null) return O.none;
-        const words = splitInline(line);
-        if (O.isNone(words)) return this.#fail("unbalanced quotes in request");
-        if (words.value.length > 0) return words;
-      } else if (!this.#readArrayHeader(authenticated, maxWords)) return O.none;
+      if (this.#buffer[this.#from] === STAR) {
+        if (!this.#readArrayHeader(authenticated, maxWords)) return O.none;
+        continue;
+      }
+      const words = this.#readInline();
+      const isBlankLine = O.isSome(words) && words.value.length === 0;
+      if (!isBlankLine) return words;
     }
     return O.none;
+  }
+
+  /** The words of an inline command, or none if its line is incomplete or invalid. */
+  #readInline(): Option<RespRequest> {
+    const end = this.#consumeLine("too big inline request");
+    if (end === NONE) return O.none;
+    const words = splitInline(this.#buffer.subarray(this.#lineFrom, end));
+    return O.isSome(words) ? words : this.#fail("unbalanced quotes in request");
   }
 
   #complete(): RespRequest {
@@ -210,27 +224,23 @@ export class RequestParser {
     return true;
   }
 
-  /** Consumes a header line and returns its number, or null if the line is incomplete or too long. */
+  /** Consumes a header line and returns its number, NaN if it has none, or null if the line is incomplete or too long. */
   #readNumber(tooLongMessage: string): number | null {
     const end = this.#consumeLine(tooLongMessage);
     if (end === NONE) return null;
     return this.#buffer[end] === CR ? parseSafe(this.#buffer, this.#lineFrom + 1, end) : NaN;
   }
 
-  #readLine(): Bytes | null {
-    const end = this.#consumeLine("too big inline request");
-    return end === NONE ? null : this.#buffer.subarray(this.#lineFrom, end);
-  }
-
-  /** Consumes a line and returns the end of its content. Its start is left in `#lineFrom`. */
+  /** Consumes a line and returns the end of its content, or `NONE`. The line's start is left in `#lineFrom`. */
   #consumeLine(tooLongMessage: string): number {
     const from = this.#from;
     let at = Math.max(this.#searchedTo, from);
-    const limit = Math.min(this.#to, from + this.#limits.maxInlineBytes + 2);
+    const maxLineBytes = this.#limits.maxInlineBytes + "\r\n".length;
+    const limit = Math.min(this.#to, from + maxLineBytes);
     while (at < limit && this.#buffer[at] !== LF) at++;
     this.#searchedTo = at;
     if (at === limit) {
-      if (limit - from >= this.#limits.maxInlineBytes + 2) this.#failAndStop(tooLongMessage);
+      if (limit - from >= maxLineBytes) this.#failAndStop(tooLongMessage);
       return NONE;
     }
     this.#lineFrom = from;
@@ -239,6 +249,7 @@ export class RequestParser {
     return at > from && this.#buffer[at - 1] === CR ? at - 1 : at;
   }
 
+  /** Moves the unconsumed input to a new buffer. The old one cannot be reused, because parsed words point into it. */
   #renewBuffer(maxBytes: number): void {
     const kept = this.#to - this.#from;
     const wanted = Math.max(MIN_BUFFER, Math.min(maxBytes, 4 * this.#largestRead), 2 * kept + MIN_READ_BYTES);

@@ -1,21 +1,16 @@
 // Redis pub/sub for the clients of this node. `PUBLISH` goes through the log, so a node delivers messages by following
 // the log while it has subscribers. It derives keyspace notifications from the same entries.
 import type { Bytes } from "../../../core/entry.ts";
-import { concatBytes } from "../../base/bytes.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { AppliedCommand, RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import { literalPrefix, matchesGlob } from "../engine/glob.ts";
+import { matchesGlob } from "../engine/glob.ts";
 import { bulk, type RespReply, text } from "../engine/reply.ts";
 import { asLatin1 } from "../engine/words.ts";
-import type { KvCommand, KvReply, Publish } from "../machine/command.ts";
-import type { AllDeleted, KeyChange } from "../machine/events.ts";
+import type { KvCommand, KvReply } from "../machine/command.ts";
 import { eventsOf } from "../machine/key_changes.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
 import type { Client, TopicKind } from "./client_state.ts";
-
-const ASCII = new TextEncoder();
-const PREFIX = "__key";
-const KEYSPACE = ASCII.encode("__keyspace@0__:");
+import { keyEvent, keyEvents, matchesKeyEvents, type Message } from "./keyspace_events.ts";
 
 type WatchedNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "watch">;
 
@@ -33,7 +28,7 @@ export class Subscriptions {
     pattern: new Map(),
     shard: new Map(),
   };
-  /** Key events are derived only while this set is not empty. */
+  /** The topics that can match a keyspace notification. Without any, no notifications are derived. */
   readonly #keyEventTopics = new Set<Topic>();
   /** Aborts the log watch. Null while there are no subscriptions. */
   #watch: AbortController | null = null;
@@ -60,7 +55,9 @@ export class Subscriptions {
     const key = asLatin1(name);
     const topic = this.#topics[kind].get(key);
     client.topics[kind].delete(key);
-    if (topic === undefined || !topic.clients.delete(client) || topic.clients.size > 0) return;
+    if (topic === undefined) return;
+    topic.clients.delete(client);
+    if (topic.clients.size > 0) return;
     this.#topics[kind].delete(key);
     this.#keyEventTopics.delete(topic);
     if (Object.values(this.#topics).some(({ size }) => size > 0)) return;
@@ -91,6 +88,7 @@ export class Subscriptions {
     return this.countOf("channel", channel) + this.countOf("shard", channel) + matching;
   }
 
+  /** Delivers the messages in the log until the last subscription ends, or until this node has missed entries. */
   async #follow({ signal }: AbortController): Promise<void> {
     try {
       for await (const event of this.#node.watch({ snapshot: false, failOnStall: true, signal })) {
@@ -102,8 +100,11 @@ export class Subscriptions {
     } catch (cause) {
       this.#logger.log("error", "Cannot follow the log for subscribers", { cause: String(cause) });
     }
-    if (signal.aborted) return;
-    // As in Redis, a disconnect is how subscribers learn that they have missed messages.
+    if (!signal.aborted) this.#disconnectAll();
+  }
+
+  /** As in Redis, a disconnect is how subscribers learn that they have missed messages. */
+  #disconnectAll(): void {
     const clients = new Set(
       Object.values(this.#topics).flatMap((topics) => [...topics.values()].flatMap((topic) => [...topic.clients])),
     );
@@ -117,20 +118,20 @@ export class Subscriptions {
   #deliverExpired(expired: KvReply | undefined): void {
     if (expired?.type !== "Ran" || this.#keyEventTopics.size === 0) return;
     for (const change of expired.changes ?? []) {
-      if (!("key" in change)) continue;
-      for (const { channel, message } of keyEvent(change.key, "expired")) this.#deliver(channel, message);
+      if ("key" in change) keyEvent(change.key, "expired").forEach((message) => this.#deliver(message));
     }
   }
 
   #deliverEvents(event: AppliedCommand<KvCommand, KvReply>): void {
-    if (this.#keyEventTopics.size === 0 && !["Publish", "Transaction", "Run"].includes(event.command.type)) return;
+    const mayPublish = ["Publish", "Transaction", "Run"].includes(event.command.type);
+    if (!mayPublish && this.#keyEventTopics.size === 0) return;
     for (const change of eventsOf(event)) {
-      const messages = change.type === "Publish" ? [change] : this.#keyEventTopics.size > 0 ? keyEvents(change) : [];
-      for (const { channel, message } of messages) this.#deliver(channel, message);
+      if (change.type === "Publish") this.#deliver(change);
+      else if (this.#keyEventTopics.size > 0) keyEvents(change).forEach((message) => this.#deliver(message));
     }
   }
 
-  #deliver(channel: Bytes, message: Bytes): void {
+  #deliver({ channel, message }: Message): void {
     const key = asLatin1(channel);
     const content = [bulk(channel), bulk(message)];
     push(this.#topics.channel.get(key), [text("message"), ...content]);
@@ -138,6 +139,7 @@ export class Subscriptions {
     for (const topic of this.#matching(channel)) push(topic, [text("pmessage"), bulk(topic.name), ...content]);
   }
 
+  /** The patterns that match `channel`. */
   #matching(channel: Bytes): readonly Topic[] {
     return [...this.#topics.pattern.values()].filter(({ name }) => matchesGlob(name, channel));
   }
@@ -145,39 +147,4 @@ export class Subscriptions {
 
 function push(topic: Topic | undefined, items: readonly RespReply[]): void {
   for (const client of topic?.clients ?? []) client.push({ type: "Push", items });
-}
-
-/** Whether a subscription can match a keyspace notification. */
-function matchesKeyEvents(kind: TopicKind, name: Bytes): boolean {
-  const prefix = asLatin1(kind === "pattern" ? literalPrefix(name) : name, PREFIX.length);
-  return kind === "pattern" ? PREFIX.startsWith(prefix) : prefix === PREFIX;
-}
-
-type Message = Pick<Publish, "channel" | "message">;
-
-/** The notifications for a change. As in Redis, `FLUSHDB` produces none. */
-function keyEvents(change: KeyChange | AllDeleted): readonly Message[] {
-  if (change.type === "AllDeleted") return [];
-  return change.cf === "default" ? namesOf(change).flatMap((event) => keyEvent(change.key, event)) : [];
-}
-
-/** `__keyspace@0__:KEY` receives the event name, and `__keyevent@0__:EVENT` receives the key. */
-function keyEvent(key: Bytes, event: string): readonly Message[] {
-  return [
-    { channel: concatBytes([KEYSPACE, key]), message: ASCII.encode(event) },
-    { channel: ASCII.encode(`__keyevent@0__:${event}`), message: key },
-  ];
-}
-
-function namesOf(change: KeyChange): readonly string[] {
-  switch (change.type) {
-    case "Set":
-      return (change.deadline ?? Infinity) < Infinity ? ["set", "expire"] : ["set"];
-    case "Expires":
-      return [change.deadline < Infinity ? "expire" : "persist"];
-    case "Changed":
-      return [change.event];
-    case "Deleted":
-      return ["del"];
-  }
 }

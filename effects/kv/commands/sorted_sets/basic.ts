@@ -17,8 +17,9 @@ import {
   replyAffected,
   scanMembers,
 } from "../members.ts";
-import { atLeast, float, inPairs, keyword, parseMultiPop, timeout } from "../parse.ts";
-import { decodeScore, orderKey, type Scored, scoredReply, scoreOf, setScore, takeRanks, withScore } from "./scores.ts";
+import { atLeast, parseMultiPop, type Ranks, timeout } from "../parse.ts";
+import { decodeScore, orderKey, type Scored, scoredReply, scoreOf, takeRanks, withScore } from "./scores.ts";
+import { add } from "./add.ts";
 
 type End = "min" | "max";
 
@@ -31,20 +32,18 @@ const ZSET: Members = {
   replies: (item) => withScore({ member: memberOf(item), score: decodeScore(item.value) }),
 };
 
-const ADD_OPTIONS = ["nx", "xx", "gt", "lt", "ch", "incr"];
-
 export const SORTED_SET_COMMANDS: readonly DataCommand[] = [
   command(
     "ZADD key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]",
     "1.2.0 O(log(N)) write denyoom fast",
     "Adds members or updates their scores",
-    (context, args) => add(context, args, new Set()),
+    (context, args) => add(context, args, []),
   ),
   command(
     "ZINCRBY key increment member",
     "1.2.0 O(log(N)) write denyoom fast",
     "Increments a score",
-    (context, args) => add(context, args, new Set(["incr"])),
+    (context, args) => add(context, args, ["incr"]),
   ),
   command(
     "ZREM key member [member ...]",
@@ -127,43 +126,6 @@ export const SORTED_SET_COMMANDS: readonly DataCommand[] = [
   ),
 ];
 
-/** `ZADD`, and `ZINCRBY`, which passes the option `isIncrement`. The options in `args` are added to `options`. */
-function* add(context: Context, args: Args, options: Set<string>): Steps<RespReply> {
-  let at = 1;
-  while (ADD_OPTIONS.includes(keyword(args[at]))) options.add(keyword(args[at++]));
-  const onlyNew = options.has("nx");
-  const onlyExisting = options.has("xx");
-  const onlyGreater = options.has("gt");
-  const onlyLess = options.has("lt");
-  const isIncrement = options.has("incr");
-  const pairs = at < args.length ? inPairs(args.slice(at), SYNTAX_ERROR) : fail(SYNTAX_ERROR);
-  if (onlyNew && onlyExisting) fail("XX and NX options at the same time are not compatible");
-  const comparesScores = onlyGreater || onlyLess;
-  if ((onlyGreater && onlyLess) || (onlyNew && comparesScores)) {
-    fail("GT, LT, and/or NX options at the same time are not compatible");
-  }
-  if (isIncrement && pairs.length > 1) fail("INCR option supports a single increment-element pair");
-
-  const members = yield* mapSteps(pairs, ({ key, value }) => ({ score: float(key), member: value }));
-  const zset = context.findOrCreate(args[0], "zset");
-  const sizeBefore = zset.size;
-  let lastScore: number | undefined;
-  const changed = yield* countSteps(members, ({ member, score }) => {
-    const old = scoreOf(zset, member);
-    if (old === undefined ? onlyExisting : onlyNew) return false;
-    if (isIncrement && old !== undefined) score += old;
-    if (Number.isNaN(score)) fail("resulting score is not a number (NaN)");
-    if (old !== undefined && onlyGreater && score <= old) return false;
-    if (old !== undefined && onlyLess && score >= old) return false;
-    lastScore = score;
-    if (score !== old) setScore(zset, { member, score }, old);
-    return score !== old;
-  });
-  if (changed > 0) zset.changed(isIncrement ? "zincr" : "zadd");
-  if (isIncrement) return double(lastScore);
-  return integer(options.has("ch") ? changed : zset.size - sizeBefore);
-}
-
 function rankFrom(end: End): Handler {
   return (context, [key, member]) => {
     const zset = context.find(key, "zset");
@@ -174,14 +136,12 @@ function rankFrom(end: End): Handler {
   };
 }
 
+/** Removes up to `count` members from one end, and returns them, starting at that end. */
 function take(zset: Collection, end: End, count: number): Steps<Scored[]> {
   const { size } = zset;
-  return takeRanks(
-    zset,
-    end === "min" ? [0, Math.min(count, size)] : [Math.max(0, size - count), size],
-    `zpop${end}`,
-    end === "max",
-  );
+  const isReversed = end === "max";
+  const ranks: Ranks = isReversed ? [Math.max(0, size - count), size] : [0, Math.min(count, size)];
+  return takeRanks(zset, ranks, `zpop${end}`, isReversed);
 }
 
 function pop(end: End): Handler {
@@ -203,6 +163,7 @@ function blockingPop(end: End): Handler {
   };
 }
 
+/** `ZMPOP`, or `BZMPOP` if a timeout in `seconds` is given. */
 function* popFromAny(context: Context, args: Args, seconds?: Bytes): Steps<RespReply> {
   const { keys, isFirst, count } = parseMultiPop(args, "min", "max");
   const timeoutMs = seconds && timeout(seconds);

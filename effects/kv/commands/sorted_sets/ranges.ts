@@ -1,18 +1,15 @@
 // The Redis commands that read, count, store and remove a range of a sorted set. A range is given by rank, by score or
 // lexicographically. Each kind is first resolved to ranks in the tree that is ordered by score.
-import type { Bytes } from "../../../../core/entry.ts";
-import { compareBytes, concatBytes } from "../../../base/bytes.ts";
-import type { Args, Collection, Context, DataCommand, Handler } from "../../engine/context.ts";
+import type { Args, DataCommand, Handler } from "../../engine/context.ts";
 import { command } from "../../engine/definition.ts";
-import { asLatin1, parseDouble } from "../../engine/words.ts";
 import { fail, SYNTAX_ERROR } from "../../engine/errors.ts";
 import { integer } from "../../engine/reply.ts";
-import type { Tree } from "../../machine/tree.ts";
-import { int, parseOptions, type Ranks, ranksOf } from "../parse.ts";
-import { orderKey, orderKeyAfter, readRanks, SCORE_BYTES, scoredReply, storeScored, takeRanks } from "./scores.ts";
+import { int, parseOptions, type Ranks } from "../parse.ts";
+import { readRanks, scoredReply, storeScored, takeRanks } from "./scores.ts";
+import { locate, type RangeKind } from "./bounds.ts";
 
-type RangeKind = "rank" | "score" | "lex";
-
+/** The default count of `LIMIT`. Redis also accepts it in a range by rank, which allows no other count. */
+const NO_LIMIT = -1;
 const LIMIT = "[LIMIT offset count]";
 
 export const RANGE_COMMANDS: readonly DataCommand[] = [
@@ -97,7 +94,7 @@ function range(preset: RangePreset): Handler {
 function parseRangeOptions(words: Args, preset: RangePreset): RangeOptions {
   let { kind, isReversed } = preset;
   let offset = 0;
-  let count = -1;
+  let count = NO_LIMIT;
   let withScores = false;
   const setKind = (value: RangeKind): void => {
     if (kind !== undefined) fail(SYNTAX_ERROR);
@@ -117,7 +114,7 @@ function parseRangeOptions(words: Args, preset: RangePreset): RangeOptions {
     bylex: () => setKind("lex"),
   });
   kind ??= "rank";
-  if (kind === "rank" && count !== -1) {
+  if (kind === "rank" && count !== NO_LIMIT) {
     fail("syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
   }
   if (kind === "lex" && withScores) fail("syntax error, WITHSCORES not supported in combination with BYLEX");
@@ -144,57 +141,5 @@ function removeRange(kind: RangeKind): Handler {
     const { zset, ranks } = locate(context, kind, args);
     const removed = yield* takeRanks(zset, ranks, `zremrangeby${kind}`);
     return integer(removed.length);
-  };
-}
-
-/** Resolves a range to ranks. It parses the bounds before it looks at the key, so that errors come in Redis' order. */
-function locate(context: Context, kind: RangeKind, [key, min, max]: Args): { zset: Collection; ranks: Ranks } {
-  if (kind === "rank") {
-    const start = int(min);
-    const stop = int(max);
-    const zset = context.find(key, "zset");
-    return { zset, ranks: ranksOf(zset.size, start, stop) };
-  }
-  const parse = kind === "score" ? scoreBound : lexBound;
-  const lower = parse(min, "min");
-  const upper = parse(max, "max");
-  const zset = context.find(key, "zset");
-  if (!zset.exists) return { zset, ranks: [0, 0] };
-  const from = lower(zset.secondary);
-  return { zset, ranks: [from, Math.max(from, upper(zset.secondary))] };
-}
-
-/** A parsed bound. It finds the rank at which the range begins or ends, in the tree that is ordered by score. */
-type Bound = (order: Tree) => number;
-
-/** Whether the range begins or ends before the members that equal the bound, as opposed to after them. */
-function cutsBefore(side: "min" | "max", isExclusive: boolean): boolean {
-  return side === "min" ? !isExclusive : isExclusive;
-}
-
-function scoreBound(word: Bytes, side: "min" | "max"): Bound {
-  const bound = asLatin1(word);
-  const isExclusive = bound[0] === "(";
-  const score = parseDouble((bound.slice(isExclusive ? 1 : 0) || "0").trimStart()) ?? NaN;
-  if (Number.isNaN(score)) fail("min or max is not a float");
-  return (order) => order.rank(cutsBefore(side, isExclusive) ? orderKey(score) : orderKeyAfter(score));
-}
-
-/** As in Redis, the result is only defined if the order by score is also lexicographic. */
-function lexBound(word: Bytes, side: "min" | "max"): Bound {
-  const marker = asLatin1(word, 1);
-  if (word.length === 1 && "+-".includes(marker)) return ({ size }) => marker === "+" ? size : 0;
-  if (marker !== "(" && marker !== "[") fail("min or max not valid string range item");
-  // Appending a zero byte gives the smallest string that sorts after the bound.
-  const padding = new Uint8Array(cutsBefore(side, marker === "(") ? 0 : 1);
-  const member = concatBytes([word.subarray(1), padding]);
-  return (order) => {
-    let low = 0;
-    for (let high = order.size; low < high;) {
-      const middle = Math.floor((low + high) / 2);
-      if (compareBytes(order.at(middle).key.subarray(SCORE_BYTES), member) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   };
 }

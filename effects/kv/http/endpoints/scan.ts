@@ -21,7 +21,7 @@ import {
   parseQuery,
   positiveIntParameter,
 } from "../../../runtime/http/query_string.ts";
-import { readOptions, writeOptions } from "../../../runtime/http/front_end.ts";
+import { readOptions, writeOptions } from "../../../runtime/http/request_options.ts";
 import type { ReadOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { Scan, ScannedPairs } from "../../machine/query.ts";
 import type { ColumnFamily, Pairs } from "../../store/pair.ts";

@@ -9,7 +9,7 @@ import type { Bytes } from "../../../../core/entry.ts";
 import { type Awaitable, badRequest, type HttpProblem, problem } from "../../../runtime/http/http_problem.ts";
 import { both, enumParameter, type Parameters, parseQuery } from "../../../runtime/http/query_string.ts";
 import { emptyReply, jsonReply } from "../../../runtime/http/reply.ts";
-import { readOptions, writeOptions } from "../../../runtime/http/front_end.ts";
+import { readOptions, writeOptions } from "../../../runtime/http/request_options.ts";
 import { exactly } from "../../../base/input/json.ts";
 import type { ReadOptions, RequestOptions } from "../../../runtime/node/contract/raft_node.ts";
 import type { KvReply, Lifetime } from "../../machine/command.ts";

@@ -16,6 +16,8 @@ import type { ColumnFamily } from "../../store/pair.ts";
 import type { Call, HttpResult, KvNode } from "../call.ts";
 import { bytesOf, type Encoding, familyOf } from "../encoding.ts";
 import { jsonOf } from "../json_body.ts";
+import type { KvCommand, KvReply } from "../../machine/command.ts";
+import type { WatchEvent } from "../../../runtime/node/contract/raft_node.ts";
 
 export function getWatch(call: Call): HttpResult {
   const { node, streams } = call.service;
@@ -73,27 +75,43 @@ async function* changesAfter(
   // To resume in the middle of an entry, the watch must deliver that entry again.
   const after = from.part === undefined ? from.index : Math.max(0, from.index - 1);
   for await (const event of node.watch({ after, epoch: from.epoch ?? 0, snapshot: false, signal })) {
-    const { epoch, index } = event;
     if (event.type === "Missed") yield { id: formatEventId(event), data: JSON.stringify({ type: "missed" }) };
     if (event.type !== "Applied" && event.type !== "TimePassed") continue;
-
-    const expiryChanges = event.expired?.type === "Ran" ? event.expired.changes ?? [] : [];
-    const expired = expiryChanges.filter((change) => change.type === "Deleted");
-    const changes = event.type === "Applied" ? [...expired, ...keyChanges(event)] : expired;
-    // The cache key for the formatted text. All watchers of a recent entry see the same object here.
-    const source = event.type === "Applied" ? event.command : event.expired ?? event;
-    const isResumed = index === from.index && (epoch ?? 0) === (from.epoch ?? 0);
-    const alreadySent = isResumed ? from.part ?? 0 : 0;
-
-    for (let i = alreadySent; i < changes.length; i++) {
-      const change = changes[i];
-      const isLast = i === changes.length - 1;
-      const id = formatEventId({ index, epoch, part: isLast ? undefined : i + 1 });
-      const text = (): string => formatChange(change, event.time, filter, i < expired.length);
-      // An event without data still advances the client's position.
-      yield matchesFilter(change, filter) ? { id, data: { source, form: filter.encoding, text } } : { id };
-    }
+    for (const serverEvent of eventsOfEntry(event, countSent(event, from), filter)) yield serverEvent;
   }
+}
+
+/** What a watch of the node reports for a log entry that may have changed keys. */
+type EntryEvent = Extract<WatchEvent<KvCommand, KvReply>, { type: "Applied" | "TimePassed" }>;
+
+/** The number of the entry's changes that a client which resumes at `from` has already received. */
+function countSent({ index, epoch }: EntryEvent, from: EventId): number {
+  const isResumedEntry = index === from.index && (epoch ?? 0) === (from.epoch ?? 0);
+  return isResumedEntry ? from.part ?? 0 : 0;
+}
+
+/** One event for each change of the entry, except for the first `skipped`. Expired keys precede the command's changes. */
+function* eventsOfEntry(entry: EntryEvent, skipped: number, filter: WatchFilter): Generator<ServerEvent, void, void> {
+  const { epoch, index, time } = entry;
+  const expired = expiredKeys(entry);
+  const changes = entry.type === "Applied" ? [...expired, ...keyChanges(entry)] : expired;
+  // The cache key for the formatted text. All watchers of a recent entry see the same object here.
+  const source = entry.type === "Applied" ? entry.command : entry.expired ?? entry;
+  for (let i = skipped; i < changes.length; i++) {
+    const change = changes[i];
+    const isLast = i === changes.length - 1;
+    const isExpiry = i < expired.length;
+    const id = formatEventId({ index, epoch, part: isLast ? undefined : i + 1 });
+    const text = (): string => formatChange(change, time, filter, isExpiry);
+    // An event without data still advances the client's position.
+    yield matchesFilter(change, filter) ? { id, data: { source, form: filter.encoding, text } } : { id };
+  }
+}
+
+/** The deletions of the keys that had expired by the entry's time. */
+function expiredKeys({ expired }: EntryEvent): readonly KeyChange[] {
+  const changes = expired?.type === "Ran" ? expired.changes ?? [] : [];
+  return changes.filter((change) => change.type === "Deleted");
 }
 
 function matchesFilter(change: KeyChange | AllDeleted, { cf, prefix }: WatchFilter): boolean {

@@ -12,11 +12,12 @@ import {
 } from "../arguments.ts";
 import { meter } from "../meter.ts";
 import { Table, type Value } from "../table.ts";
-import { packFloat, packInteger, unpackFloat, unpackInteger } from "./struct.ts";
+import { packFloat, packInteger, unpackFloat, unpackInteger } from "./binary_numbers.ts";
 
 /** Deeper tables are packed as nil, because a table may contain itself. */
 const MAX_PACK_DEPTH = 16;
 const MAX_UNPACK_DEPTH = 1_000;
+/** Packing or unpacking one value is charged like this many instructions. */
 const VALUE_COST = 6;
 const byte = String.fromCharCode;
 
@@ -62,14 +63,22 @@ function* pack(value: Value, out: TextBuilder, depth: number): Task<void> {
   if (!(value instanceof Table) || depth === MAX_PACK_DEPTH) return out.add(byte(Marker.Nil));
 
   const entries = value.entries();
-  const { length } = entries;
-  const isArray = entries.every(([key]) =>
-    typeof key === "number" && Number.isInteger(key) && key > 0 && key <= length
-  );
-  if (length < 16) out.add(byte((isArray ? Marker.FixArray : Marker.FixMap) | length));
-  else out.add(header(isArray ? Marker.Array16 : Marker.Map16, length));
+  const isArray = entries.every(([key]) => isIndexUpTo(key, entries.length));
+  out.add(isArray ? arrayHeader(entries.length) : mapHeader(entries.length));
   const items = isArray ? entries.map((_, i) => value.get(i + 1)) : entries.flat();
   for (const item of items) yield* pack(item, out, depth + 1);
+}
+
+function isIndexUpTo(key: Value, length: number): boolean {
+  return typeof key === "number" && Number.isInteger(key) && key > 0 && key <= length;
+}
+
+function arrayHeader(length: number): string {
+  return length < 16 ? byte(Marker.FixArray | length) : header(Marker.Array16, length);
+}
+
+function mapHeader(length: number): string {
+  return length < 16 ? byte(Marker.FixMap | length) : header(Marker.Map16, length);
 }
 
 function stringHeader(length: number): string {
@@ -93,7 +102,10 @@ function header(marker: number, length: number): string {
   return length <= 0xffff ? byte(marker) + packInteger(length, 2) : byte(marker + 1) + packInteger(length, 4);
 }
 
-/** With a limit or an offset, the first result is the offset of the next value, or -1 at the end. */
+/**
+ * Unpacks up to `limit` values from `offset` on, preceded by the offset of the next value, or by -1 at the end. As in
+ * Redis, a limit and an offset of 0 ask for all values, without an offset.
+ */
 function* unpack(data: string, limit: number, offset: number): Task {
   if (offset < 0 || limit < 0) {
     throw new LuaError(`Invalid request to unpack with offset of ${offset} and limit of ${data.length}.`);
@@ -101,7 +113,7 @@ function* unpack(data: string, limit: number, offset: number): Task {
   if (offset > data.length) throw new LuaError(`Start offset ${offset} greater than input length ${data.length}.`);
   const reader = new Reader(data, offset);
   const isWhole = limit === 0 && offset === 0;
-  const values = [] as Value[];
+  const values: Value[] = [];
   while (reader.at < data.length && (isWhole || values.length < limit)) {
     values.push(yield* reader.value(0));
     if (values.length > MAX_RESULTS) {
@@ -111,6 +123,7 @@ function* unpack(data: string, limit: number, offset: number): Task {
   return isWhole ? values : [reader.at < data.length ? reader.at : -1, ...values];
 }
 
+/** Reads MessagePack values from `data`, starting at the position `at`. */
 class Reader {
   constructor(readonly data: string, public at: number) {}
 
@@ -129,9 +142,11 @@ class Reader {
     if (marker === Marker.Float64) return unpackFloat(this.#take(8));
     if (marker >= Marker.Uint8 && marker <= Marker.Int64) {
       const isSigned = marker >= Marker.Uint64; // Redis reads a uint64 as signed
-      return unpackInteger(this.#take(1 << (marker & 3)), isSigned);
+      const size = 1 << (marker & 3); // the two low bits select 1, 2, 4 or 8 bytes
+      return unpackInteger(this.#take(size), isSigned);
     }
     if (marker < Marker.String8) throw new LuaError("Bad data format in input.");
+    // A length field follows. Its size doubles with each marker of the same type.
     if (marker < Marker.Array16) return this.#take(this.#length(1 << (marker - Marker.String8)));
     if (marker < Marker.Map16) return yield* this.#table("array", this.#length(2 << (marker - Marker.Array16)), depth);
     return yield* this.#table("map", this.#length(2 << (marker - Marker.Map16)), depth);

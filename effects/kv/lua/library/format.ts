@@ -1,5 +1,5 @@
 // Lua's `string.format`, with the output of C's `printf` and the error messages of Lua 5.1.
-import { formatDouble } from "../../engine/words.ts";
+import { formatDouble } from "../../engine/doubles.ts";
 import { type Arguments, BadArgument, LuaError, TextBuilder, toUnsignedLong } from "../arguments.ts";
 import { meter, STRING_BYTES } from "../meter.ts";
 
@@ -8,22 +8,32 @@ const TEXT_OR_CONVERSION = /[^%]+|%([-+ #0]*)(\d*)(?:\.(\d*))?(.?)/gs;
 
 export function format(args: Arguments): string {
   const result = new TextBuilder();
+  // The position of the last argument that was used. The first argument is the format.
   let position = 1;
-  for (const [text, flags, width, precision, type] of args.scanned(1).matchAll(TEXT_OR_CONVERSION)) {
-    if (flags === undefined || text === "%%") {
-      result.add(text === "%%" ? "%" : text);
-      continue;
+  for (const match of args.scanned(1).matchAll(TEXT_OR_CONVERSION)) {
+    const [text] = match;
+    if (text === "%%") {
+      result.add("%");
+    } else if (!text.startsWith("%")) {
+      result.add(text);
+    } else {
+      position++;
+      if (position > args.count) throw new BadArgument(position, "no value");
+      const conversion = parseConversion(match);
+      meter.execute(10);
+      result.add(convert(args, position, conversion));
     }
-    if (++position > args.count) throw new BadArgument(position, "no value");
-    if (flags.length > 5) throw new LuaError("invalid format (repeated flags)");
-    if (width.length > 2 || precision?.length > 2) throw new LuaError("invalid format (width or precision too long)");
-    meter.execute(10);
-    const digits = precision === undefined ? undefined : Number(precision);
-    result.add(convert(args, position, { flags, width: Number(width), precision: digits, type }));
   }
   return result.text;
 }
 
+function parseConversion([, flags, width, precision, type]: RegExpMatchArray): Conversion {
+  if (flags.length > 5) throw new LuaError("invalid format (repeated flags)");
+  if (width.length > 2 || precision?.length > 2) throw new LuaError("invalid format (width or precision too long)");
+  return { flags, width: Number(width), precision: precision === undefined ? undefined : Number(precision), type };
+}
+
+/** The parts of a conversion such as `%-8.3f`. */
 interface Conversion {
   readonly flags: string;
   readonly width: number;
@@ -72,11 +82,15 @@ function formatInteger(number: bigint, conversion: Conversion): string {
   const text = number.toString(radix);
   // With a precision of 0, the number 0 has no digits.
   const digits = text.replace(/^[-0]/, "").padStart(precision ?? 1, "0");
-  let prefix = "";
-  if ("di".includes(type)) prefix = signOf(text, flags);
-  else if (flags.includes("#") && radix === 16 && text !== "0") prefix = "0x";
-  else if (flags.includes("#") && radix === 8 && digits[0] !== "0") prefix = "0";
+  const prefix = "di".includes(type) ? signOf(text, flags) : radixPrefix(number, digits, conversion);
   return padNumber(prefix, digits, precision === undefined ? conversion : withoutZeroPadding(conversion));
+}
+
+/** What the `#` flag puts before a hexadecimal or octal number. */
+function radixPrefix(number: bigint, digits: string, { flags, type }: Conversion): string {
+  if (!flags.includes("#")) return "";
+  if ("xX".includes(type)) return number === 0n ? "" : "0x";
+  return type === "o" && digits[0] !== "0" ? "0" : "";
 }
 
 function signOf(text: string, flags: string): string {
@@ -100,6 +114,7 @@ function pad(text: string, { flags, width }: Conversion): string {
   return flags.includes("-") ? text.padEnd(width) : text.padStart(width);
 }
 
+/** As in C, a NUL ends a string. */
 function untilNul(text: string): string {
   return text.split("\0")[0];
 }

@@ -1,6 +1,6 @@
 // Lua's `math` library and Redis' `bit` library. Every result must be the same on all replicas, so transcendental
 // functions come from `../portable_math.ts`, and `math.random` is a seeded generator.
-import { decompose, ldexp } from "../../engine/words.ts";
+import { decompose, ldexp } from "../../engine/doubles.ts";
 import { type Arguments, BadArgument, type Library, LuaError, type Native } from "../arguments.ts";
 import { atan2, pow, UNARY_FUNCTIONS } from "../portable_math.ts";
 

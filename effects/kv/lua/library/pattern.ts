@@ -2,34 +2,19 @@
 // forever.
 //
 // The matching methods take a position `at` in the text and a position `patternAt` in the pattern. They return the
-// position in the text at which the match ends, or -1 if there is no match.
+// position in the text at which the match ends, or `NO_MATCH`. `depth` counts the recursive calls.
 import { LuaError } from "../arguments.ts";
 import { meter } from "../meter.ts";
 import type { Value } from "../table.ts";
+import { itemEnd, matchesItem } from "./pattern_items.ts";
+
+export const NO_MATCH = -1;
 
 /** The lengths that mark a capture that is not closed yet, and the position capture `()`. */
 const OPEN = -1;
 const POSITION = -2;
 const MAX_CAPTURES = 32;
 const MAX_DEPTH = 200;
-
-const CLASSES = new Map(
-  Object.entries({
-    a: /[A-Za-z]/,
-    c: /[^ -~\x80-\xff]/,
-    d: /\d/,
-    l: /[a-z]/,
-    p: /[!-/:-@[-`{-~]/,
-    s: /[\t-\r ]/,
-    u: /[A-Z]/,
-    w: /[A-Za-z\d]/,
-    x: /[A-Fa-f\d]/,
-    z: /\0/,
-  }).flatMap(([name, members]) => {
-    const has = Array.from({ length: 256 }, (_, code) => members.test(String.fromCharCode(code)));
-    return [[name, has], [name.toUpperCase(), has.map((is) => !is)]] as const;
-  }),
-);
 
 export class Matcher {
   readonly #text: string;
@@ -38,10 +23,11 @@ export class Matcher {
 
   constructor(text: string, pattern: string) {
     this.#text = text;
+    // As in C, a NUL ends the pattern.
     [this.#pattern] = pattern.split("\0", 1);
   }
 
-  /** The end of the match that begins at `start`, or -1. */
+  /** The end of the match that begins at `start`, or `NO_MATCH`. */
   matchAt(start: number): number {
     this.#captures.length = 0;
     return this.#match(start, 0, 0);
@@ -58,136 +44,125 @@ export class Matcher {
 
   /** Matches the rest of the pattern, from `patternAt` on, against the text at `at`. */
   #match(at: number, patternAt: number, depth: number): number {
-    const text = this.#text;
     const pattern = this.#pattern;
-    if (depth++ > MAX_DEPTH) throw new LuaError("pattern too complex");
-    while (patternAt < pattern.length && at >= 0) {
+    if (depth > MAX_DEPTH) throw new LuaError("pattern too complex");
+    // Elements that may need backtracking match the rest by recursion. All others advance the two positions.
+    while (patternAt < pattern.length && at !== NO_MATCH) {
       meter.scan(8);
       const symbol = pattern[patternAt];
+      if (symbol === "(") return this.#openCapture(at, patternAt, depth + 1);
+      if (symbol === ")") return this.#closeCapture(at, patternAt, depth + 1);
+      if (symbol === "$" && patternAt + 1 === pattern.length) return at === this.#text.length ? at : NO_MATCH;
+
       const escaped = symbol === "%" ? pattern[patternAt + 1] : "";
-      if (symbol === "(" || symbol === ")") return this.#capture(at, patternAt, depth);
-      if (symbol === "$" && patternAt + 1 === pattern.length) return at === text.length ? at : -1;
       if (escaped === "b") {
         at = this.#balanced(at, patternAt + 2);
-        patternAt += 4;
+        patternAt += "%bxy".length;
       } else if (escaped >= "0" && escaped <= "9") {
         at = this.#backReference(at, Number(escaped));
         patternAt += 2;
       } else if (escaped === "f") {
-        patternAt += 2;
-        if (pattern[patternAt] !== "[") throw new LuaError("missing '[' after '%f' in pattern");
-        const end = this.#itemEnd(patternAt);
-        if (this.#accepts(text[at - 1] ?? "\0", patternAt, end) || !this.#accepts(text[at] ?? "\0", patternAt, end)) {
-          return -1;
-        }
+        const end = frontierEnd(pattern, patternAt + 2);
+        if (!this.#isFrontier(at, patternAt + 2, end)) return NO_MATCH;
         patternAt = end;
       } else {
-        const end = this.#itemEnd(patternAt);
-        if (end < pattern.length && "?*+-".includes(pattern[end])) return this.#repeat(at, patternAt, end, depth);
-        if (!this.#accepts(text[at++], patternAt, end)) return -1;
+        const end = itemEnd(pattern, patternAt);
+        if (pattern[end] === "-") return this.#repeatShortest(at, patternAt, end, depth + 1);
+        if (isGreedyQuantifier(pattern[end])) return this.#repeatLongest(at, patternAt, end, depth + 1);
+        if (!this.#accepts(this.#text[at], patternAt, end)) return NO_MATCH;
+        at++;
         patternAt = end;
       }
     }
     return at;
   }
 
-  /**
-   * Matches the item from `patternAt` to `end`, which a quantifier follows, and then the rest. Only `-` prefers the shortest
-   * run.
-   */
-  #repeat(at: number, patternAt: number, end: number, depth: number): number {
+  /** Matches the item from `patternAt` to the `-` at `end` as few times as possible, and then the rest. */
+  #repeatShortest(at: number, patternAt: number, end: number, depth: number): number {
+    for (;; at++) {
+      const result = this.#match(at, end + 1, depth);
+      if (result !== NO_MATCH) return result;
+      if (!this.#accepts(this.#text[at], patternAt, end)) return NO_MATCH;
+    }
+  }
+
+  /** Matches the item from `patternAt` to the `?`, `*` or `+` at `end` as often as possible, and then the rest. */
+  #repeatLongest(at: number, patternAt: number, end: number, depth: number): number {
     const quantifier = this.#pattern[end];
-    let result = -1;
-    if (quantifier === "-") {
-      for (;;) {
-        result = this.#match(at, end + 1, depth);
-        if (result >= 0 || !this.#accepts(this.#text[at++], patternAt, end)) return result;
-      }
-    }
+    const min = quantifier === "+" ? 1 : 0;
+    const max = quantifier === "?" ? 1 : Infinity;
     let count = 0;
-    while ((quantifier !== "?" || count === 0) && this.#accepts(this.#text[at + count], patternAt, end)) count++;
-    for (; result < 0 && count >= (quantifier === "+" ? 1 : 0); count--) {
-      result = this.#match(at + count, end + 1, depth);
+    while (count < max && this.#accepts(this.#text[at + count], patternAt, end)) count++;
+    for (; count >= min; count--) {
+      const result = this.#match(at + count, end + 1, depth);
+      if (result !== NO_MATCH) return result;
     }
+    return NO_MATCH;
+  }
+
+  /** Opens a capture and matches the rest. The capture is removed again if the rest does not match. */
+  #openCapture(at: number, patternAt: number, depth: number): number {
+    const isPosition = this.#pattern[patternAt + 1] === ")";
+    this.#captures.push({ start: at, length: isPosition ? POSITION : OPEN });
+    if (this.#captures.length > MAX_CAPTURES) throw new LuaError("too many captures");
+    const result = this.#match(at, patternAt + (isPosition ? 2 : 1), depth);
+    if (result === NO_MATCH) this.#captures.pop();
     return result;
   }
 
-  /** Opens or closes a capture, matches the rest, and undoes the change if the rest does not match. */
-  #capture(at: number, patternAt: number, depth: number): number {
-    if (this.#pattern[patternAt] === "(") {
-      const isPosition = this.#pattern[patternAt + 1] === ")";
-      this.#captures.push({ start: at, length: isPosition ? POSITION : OPEN });
-      if (this.#captures.length > MAX_CAPTURES) {
-        throw new LuaError("too many captures");
-      }
-      const result = this.#match(at, patternAt + (isPosition ? 2 : 1), depth);
-      if (result < 0) this.#captures.pop();
-      return result;
-    }
+  /** Closes the innermost capture and matches the rest. The capture is reopened if the rest does not match. */
+  #closeCapture(at: number, patternAt: number, depth: number): number {
     const open = this.#captures.findLast(({ length }) => length === OPEN);
     if (open === undefined) throw new LuaError("invalid pattern capture");
     open.length = at - open.start;
     const result = this.#match(at, patternAt + 1, depth);
-    if (result < 0) open.length = OPEN;
+    if (result === NO_MATCH) open.length = OPEN;
     return result;
   }
 
-  /** `%bxy`: matches from an x to its balancing y. */
+  /** `%bxy`: matches from an x to its balancing y. `patternAt` is the position of the x. */
   #balanced(at: number, patternAt: number): number {
     if (patternAt + 1 >= this.#pattern.length) throw new LuaError("unbalanced pattern");
-    if (this.#text[at] !== this.#pattern[patternAt]) return -1;
-    for (let open = 1; ++at < this.#text.length; meter.scan(2)) {
-      if (this.#text[at] === this.#pattern[patternAt + 1]) open--;
-      else if (this.#text[at] === this.#pattern[patternAt]) open++;
-      if (open === 0) return at + 1;
+    const opening = this.#pattern[patternAt];
+    const closing = this.#pattern[patternAt + 1];
+    if (this.#text[at] !== opening) return NO_MATCH;
+    let unclosed = 1;
+    for (let i = at + 1; i < this.#text.length; i++) {
+      if (this.#text[i] === closing) unclosed--;
+      else if (this.#text[i] === opening) unclosed++;
+      if (unclosed === 0) return i + 1;
+      meter.scan(2);
     }
-    return -1;
+    return NO_MATCH;
   }
 
+  /** `%f[set]`: whether the character at `at` is in the set and the previous one is not. A NUL pads the text. */
+  #isFrontier(at: number, setAt: number, end: number): boolean {
+    return !this.#accepts(this.#text[at - 1] ?? "\0", setAt, end) && this.#accepts(this.#text[at] ?? "\0", setAt, end);
+  }
+
+  /** `%1` to `%9`: matches the text of an earlier capture again. */
   #backReference(at: number, index: number): number {
     const { start, length } = this.#captures[index - 1] ?? { start: 0, length: OPEN };
     if (length === OPEN) throw new LuaError("invalid capture index");
-    if (length === POSITION) return -1;
+    if (length === POSITION) return NO_MATCH;
     meter.scan(length);
-    return this.#text.startsWith(this.#text.slice(start, start + length), at) ? at + length : -1;
+    return this.#text.startsWith(this.#text.slice(start, start + length), at) ? at + length : NO_MATCH;
   }
 
-  /** The end of the single-character item at `patternAt`. */
-  #itemEnd(patternAt: number): number {
-    const pattern = this.#pattern;
-    if (pattern[patternAt] === "%" && patternAt + 1 === pattern.length) {
-      throw new LuaError("malformed pattern (ends with '%')");
-    }
-    if (pattern[patternAt] !== "[") return patternAt + (pattern[patternAt] === "%" ? 2 : 1);
-    patternAt += pattern[patternAt + 1] === "^" ? 2 : 1;
-    do {
-      if (patternAt >= pattern.length) throw new LuaError("malformed pattern (missing ']')");
-      patternAt += pattern[patternAt] === "%" ? 2 : 1;
-    } while (pattern[patternAt] !== "]");
-    return patternAt + 1;
-  }
-
-  /** Whether the single-character item from `patternAt` to `end` matches `character`. */
+  /** Whether the item from `patternAt` to `end` matches `character`, which is undefined at the end of the text. */
   #accepts(character: string | undefined, patternAt: number, end: number): boolean {
-    const pattern = this.#pattern;
     meter.scan(4 + end - patternAt);
-    if (character === undefined) return false;
-    if (pattern[patternAt] === "%") return isInClass(character, pattern[patternAt + 1]);
-    if (pattern[patternAt] !== "[") return pattern[patternAt] === "." || pattern[patternAt] === character;
-    const isNegated = pattern[patternAt + 1] === "^";
-    for (patternAt += isNegated ? 2 : 1; patternAt < end - 1; patternAt++) {
-      const low = pattern[patternAt];
-      if (low === "%") {
-        if (isInClass(character, pattern[++patternAt])) return !isNegated;
-        continue;
-      }
-      if (pattern[patternAt + 1] === "-" && patternAt + 2 < end - 1) patternAt += 2;
-      if (low <= character && character <= pattern[patternAt]) return !isNegated;
-    }
-    return isNegated;
+    return character !== undefined && matchesItem(character, this.#pattern, patternAt, end);
   }
 }
 
-function isInClass(character: string, name: string): boolean {
-  return CLASSES.get(name)?.[character.charCodeAt(0)] ?? character === name;
+function isGreedyQuantifier(symbol: string | undefined): boolean {
+  return symbol === "?" || symbol === "*" || symbol === "+";
+}
+
+/** The end of the set that must follow `%f`. */
+function frontierEnd(pattern: string, setAt: number): number {
+  if (pattern[setAt] !== "[") throw new LuaError("missing '[' after '%f' in pattern");
+  return itemEnd(pattern, setAt);
 }

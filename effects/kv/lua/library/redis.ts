@@ -3,7 +3,8 @@
 import { createHash } from "node:crypto";
 import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
 import type { LogLevel } from "../../../base/logging/logger.ts";
-import { asLatin1, asText, formatDouble, fromLatin1 } from "../../engine/words.ts";
+import { asLatin1, asText, fromLatin1 } from "../../engine/words.ts";
+import { formatDouble } from "../../engine/doubles.ts";
 import { error, type Protocol, type RespReply } from "../../engine/reply.ts";
 import { complete, isSteps, type Work } from "../../engine/steps.ts";
 import { REDIS_VERSION } from "../../engine/version.ts";

@@ -1,8 +1,8 @@
 // Lua's `table` library, as in Lua 5.1. A function that calls back into Lua is a generator, and yields `[function,
 // ...arguments]` to get the result.
-import { isTruthy, type Library, LuaError, type Task, TextBuilder, toText, typeOf } from "../arguments.ts";
+import { type Library, LuaError, type Task, TextBuilder, toText, typeOf } from "../arguments.ts";
 import { meter } from "../meter.ts";
-import { Table, type Value } from "../table.ts";
+import { sort } from "./table_sort.ts";
 
 export const TABLE: Library = {
   getn: (args) => args.table(1).length,
@@ -15,6 +15,7 @@ export const TABLE: Library = {
     if (args.count !== 2 && args.count !== 3) throw new LuaError("wrong number of arguments to 'insert'");
     const end = table.length + 1;
     const position = args.count === 2 ? end : args.int(2);
+    // Moving an element at a negative position costs more, because it is in the table's hash part.
     meter.scan(Math.max(0, end - position) + Math.max(0, -position) * 256);
     for (let i = end; i > position; i--) table.set(i, table.get(i - 1));
     table.set(position, args.optional(args.count));
@@ -69,59 +70,3 @@ export const TABLE: Library = {
     return [];
   },
 };
-
-/** Quicksort with the pivot choice of Lua 5.1. It is unstable, so only the same choice puts ties in the same order. */
-function* sort(table: Table, comparator: Value): Task<void> {
-  const at = (i: number): Value => table.get(i);
-  const swap = (i: number, j: number): void => {
-    const value = at(i);
-    table.set(i, at(j));
-    table.set(j, value);
-  };
-  const ranges = [[1, table.length]];
-  for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
-    const [low, high] = range;
-    if (low >= high) continue;
-
-    // Orders the first, middle and last element, whose median becomes the pivot.
-    if (yield* isLess(at(high), at(low), comparator)) swap(low, high);
-    if (high - low === 1) continue;
-    const middle = (low + high) >>> 1;
-    if (yield* isLess(at(middle), at(low), comparator)) swap(middle, low);
-    else if (yield* isLess(at(high), at(middle), comparator)) swap(middle, high);
-    if (high - low === 2) continue;
-
-    // Partitions the elements in between. A scan runs out of its range only if the comparator is inconsistent.
-    const pivot = at(middle);
-    swap(middle, high - 1);
-    let i = low;
-    let j = high - 1;
-    for (;;) {
-      while (yield* isLess(at(++i), pivot, comparator)) if (i > high) throw INVALID_ORDER;
-      while (yield* isLess(pivot, at(--j), comparator)) if (j < low) throw INVALID_ORDER;
-      if (j < i) break;
-      swap(i, j);
-    }
-    swap(high - 1, i);
-
-    // The smaller part is sorted first, so it is pushed last.
-    const lower = [low, i - 1];
-    const upper = [i + 1, high];
-    if (i - low < high - i) ranges.push(upper, lower);
-    else ranges.push(lower, upper);
-    yield;
-  }
-}
-
-const INVALID_ORDER = new LuaError("invalid order function for sorting");
-
-function* isLess(a: Value, b: Value, comparator: Value): Task<boolean> {
-  meter.execute(typeof a === "string" ? 1 + (a.length >> 8) : 1);
-  if (comparator !== undefined) return isTruthy(yield [comparator, a, b]);
-  if (typeof a === "number" && typeof b === "number") return a < b;
-  if (typeof a === "string" && typeof b === "string") return a < b;
-  const [method, other] = [a, b].map((value) => value instanceof Table ? value.metatable?.get("__lt") : undefined);
-  if (method !== undefined && method === other) return isTruthy(yield [method, a, b]);
-  const types = typeOf(a) === typeOf(b) ? `two ${typeOf(a)} values` : `${typeOf(a)} with ${typeOf(b)}`;
-  throw new LuaError(`attempt to compare ${types}`, 0);
-}

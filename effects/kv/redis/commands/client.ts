@@ -1,26 +1,14 @@
 // The `CLIENT` command, which inspects, names and closes the connections of this node.
-import * as O from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../../core/entry.ts";
 import type { Argument } from "../../engine/command_table.ts";
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../../engine/errors.ts";
-import { asLatin1, fromLatin1, isWord, parseSafe } from "../../engine/words.ts";
-import {
-  error,
-  type ErrorReply,
-  integer,
-  NIL,
-  NO_LIST,
-  OK,
-  oneIf,
-  type RespReply,
-  text,
-  verbatim,
-} from "../../engine/reply.ts";
+import { asLatin1, isWord, parseSafe } from "../../engine/words.ts";
+import { error, integer, NIL, NO_LIST, OK, oneIf, type RespReply, text, verbatim } from "../../engine/reply.ts";
 import { type Action, respond } from "../action.ts";
-import { type Client, isSubscribed } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { container, optional, token } from "./container.ts";
+import { describeClient, kill, listClients } from "./client_list.ts";
 
 /** Such characters would break the output of `CLIENT LIST`. */
 export const WRONG_NAME: RespReply = error("ERR Client names cannot contain spaces, newlines or special characters.");
@@ -74,7 +62,7 @@ export const CLIENT: CommandSpec = container(
       2,
       "Describes this connection",
       [],
-      (_, { server, client }) => verbatim(describe(client, server.clock.now())),
+      (_, { server, client }) => verbatim(describeClient(client, server.clock.now())),
     ),
     subcommand("list", -2, "Describes this node's connections", [optional(FILTER)], listClients),
     {
@@ -130,57 +118,6 @@ function setInfo(request: RespRequest, { client }: CommandContext): RespReply {
   return OK;
 }
 
-function listClients(request: RespRequest, context: CommandContext): RespReply {
-  const [first, ...ids] = request.slice(2).map((word) => asLatin1(word));
-  const found = first?.toLowerCase() === "id" && ids.length > 0
-    ? ids.flatMap((id) => context.server.clients.get(Number(id)) ?? [])
-    : filterClients(request.slice(2), context, { skipsSelf: false });
-  if ("type" in found) return found;
-  const now = context.server.clock.now();
-  return verbatim(found.map((client) => describe(client, now)).join(""));
-}
-
-/** The old form takes one address and replies with OK. A client that kills itself still gets the reply. */
-function kill(request: RespRequest, context: CommandContext): Action {
-  const isOldForm = request.length === 3;
-  const filters = isOldForm ? [fromLatin1("addr"), request[2]] : request.slice(2);
-  const found = filterClients(filters, context, { skipsSelf: !isOldForm });
-  if ("type" in found) return respond(found);
-  for (const other of found) if (other !== context.client) other.disconnect();
-  const reply = !isOldForm ? integer(found.length) : found.length > 0 ? OK : error("ERR No such client");
-  return found.includes(context.client) && !context.isInTransaction
-    ? { type: "Close", reply: O.some(reply) }
-    : respond(reply);
-}
-
-/** The clients that pass every pair of a filter name and a value. */
-function filterClients(
-  words: RespRequest,
-  { client, server }: CommandContext,
-  defaults: { skipsSelf: boolean },
-): Client[] | ErrorReply {
-  let { skipsSelf } = defaults;
-  let found = [...server.clients.values()];
-  if (words.length % 2 !== 0) return SYNTAX_ERROR;
-  for (let i = 0; i < words.length; i += 2) {
-    const name = asLatin1(words[i], 8).toLowerCase();
-    const value = asLatin1(words[i + 1], 128);
-    const lower = value.toLowerCase();
-    if (name === "id") {
-      if (!(parseSafe(words[i + 1], 0, value.length) > 0)) return error("ERR client-id should be greater than 0");
-      found = found.filter(({ id }) => id === Number(value));
-    } else if (name === "type") {
-      if (!/^(normal|pubsub|master|replica|slave)$/.test(lower)) return error(`ERR Unknown client type '${value}'`);
-      found = found.filter((other) => (isSubscribed(other) ? "pubsub" : "normal") === lower);
-    } else if (name === "user") {
-      if (value !== "default") return error(`ERR No such user '${value}'`);
-    } else if (name === "addr") found = found.filter(({ address }) => address === value);
-    else if (name === "skipme" && (lower === "yes" || lower === "no")) skipsSelf = lower === "yes";
-    else return SYNTAX_ERROR;
-  }
-  return found.filter((other) => !skipsSelf || other !== client);
-}
-
 function unblock([, , word, reason, extra]: RespRequest, { server }: CommandContext): RespReply {
   const id = parseSafe(word, 0, word.length);
   const isError = reason !== undefined && isWord(reason, "error");
@@ -212,30 +149,6 @@ function track(request: RespRequest, { client }: CommandContext): RespReply {
 
 function cache(_: RespRequest, { client }: CommandContext): RespReply {
   return client.tracking ? NO_CACHING : CACHING_WITHOUT_TRACKING;
-}
-
-function describe(client: Client, now: number): string {
-  const { id, address: addr, name, since, lastInputAt, topics, lastCommand: cmd, protocol: resp } = client;
-  const [age, idle] = [since, lastInputAt].map((time) => Math.max(0, Math.floor((now - time) / 1_000)));
-  const states = { P: isSubscribed(client), x: O.isSome(client.transaction), b: client.unblock, r: client.readOnly };
-  const flags = Object.entries(states).flatMap(([flag, isSet]) => isSet ? [flag] : []).join("") || "N";
-  const fields = {
-    id,
-    addr,
-    name,
-    age,
-    idle,
-    flags,
-    db: 0,
-    sub: topics.channel.size,
-    psub: topics.pattern.size,
-    cmd,
-    user: "default",
-    "lib-name": client.library,
-    "lib-ver": client.libraryVersion,
-    resp,
-  };
-  return `${Object.entries(fields).map((field) => field.join("=")).join(" ")}\n`;
 }
 
 function subcommand(

@@ -1,31 +1,18 @@
 // The Redis commands that manage a connection, such as `AUTH`, `HELLO` and `SELECT`. This node answers them itself.
 // Every export of this file is added to the command table.
 import * as O from "fp-ts/lib/Option.js";
-import { type Bytes, NO_BYTES } from "../../../../core/entry.ts";
+import { NO_BYTES } from "../../../../core/entry.ts";
 import { rightsOf } from "../../../runtime/http/token.ts";
 import { pong } from "../../commands/server.ts";
 import type { Argument } from "../../engine/command_table.ts";
-import { NO_SUCH_DATABASE, NOT_AN_INTEGER, SYNTAX_ERROR, wrongArity } from "../../engine/errors.ts";
-import { asLatin1, isWord, parseSafe } from "../../engine/words.ts";
-import { bulk, error, integer, line, list, mapOf, OK, type RespReply, text } from "../../engine/reply.ts";
-import { REDIS_VERSION } from "../../engine/version.ts";
+import { NO_SUCH_DATABASE, NOT_AN_INTEGER, wrongArity } from "../../engine/errors.ts";
+import { parseSafe } from "../../engine/words.ts";
+import { bulk, line, list, OK, text } from "../../engine/reply.ts";
 import { respond } from "../action.ts";
 import { isSubscribed } from "../client_state.ts";
-import type { CommandContext, CommandSpec } from "../context.ts";
-import { isPassword } from "../password.ts";
-import type { RespRequest } from "../request_parser.ts";
-import { isClientName, WRONG_NAME } from "./client.ts";
+import type { CommandSpec } from "../context.ts";
+import { auth, hello } from "./handshake.ts";
 
-const WRONG_PASSWORD = error("WRONGPASS invalid username-password pair or user is disabled.");
-const NO_PASSWORD = error(
-  "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?",
-);
-const NO_PROTOCOL = error("NOPROTO unsupported protocol version");
-const NOT_A_PROTOCOL = error("ERR Protocol version is not an integer or out of range");
-const HELLO_NEEDS_AUTH = error(
-  "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> " +
-    "option can be used to authenticate the client and select the RESP protocol version at the same time",
-);
 const FLAGS = ["noscript", "loading", "stale", "fast"];
 const BEFORE_AUTH = [...FLAGS, "no_auth"];
 const USERNAME: Argument = { name: "username", type: "string" };
@@ -56,14 +43,7 @@ export const AUTH: CommandSpec = connectionCommand("auth", -2, "Authenticates th
   since: "1.0.0",
   flags: BEFORE_AUTH,
   arguments: [{ ...USERNAME, optional: true }, PASSWORD],
-  interpret(request, context) {
-    if (request.length > 3) return respond(SYNTAX_ERROR);
-    const hasPassword = Object.values(context.server.passwords).some((read) => O.isSome(read?.() ?? O.none));
-    if (request.length === 2 && !hasPassword) return respond(NO_PASSWORD);
-    return respond(
-      authenticate(request.length === 3 ? O.some(request[1]) : O.none, request[request.length - 1], context),
-    );
-  },
+  interpret: (request, context) => respond(auth(request, context)),
 });
 
 export const HELLO: CommandSpec = connectionCommand("hello", -1, "Negotiates the protocol version", {
@@ -87,9 +67,11 @@ export const SELECT: CommandSpec = connectionCommand("select", 2, "Selects datab
   interpret([, word], { server, client }) {
     const index = parseSafe(word, 0, word.length);
     if (Number.isNaN(index)) return respond(NOT_AN_INTEGER);
-    // Redis also rejects higher indexes and keeps the current database, so clients expect that.
-    const isElsewhere = index > 0 && index < REDIS_DATABASES;
-    if (index === 0 || isElsewhere) client.databaseRefusedAt = isElsewhere ? O.some(server.clock.now()) : O.none;
+    // A client may ignore the error and believe that it has switched, so its later data commands are refused. That is
+    // not so for an index that Redis rejects too: clients expect to keep their database then.
+    const existsInRedis = index > 0 && index < REDIS_DATABASES;
+    if (existsInRedis) client.databaseRefusedAt = O.some(server.clock.now());
+    if (index === 0) client.databaseRefusedAt = O.none;
     return respond(index === 0 ? OK : NO_SUCH_DATABASE);
   },
 });
@@ -135,64 +117,6 @@ export const QUIT: CommandSpec = connectionCommand("quit", -1, "Ends the connect
   flags: BEFORE_AUTH,
   interpret: () => ({ type: "Close", reply: O.some(OK) }),
 });
-
-function hello(request: RespRequest, context: CommandContext): RespReply {
-  const { server, client } = context;
-  let { protocol } = client;
-  if (request.length > 1) {
-    const version = parseSafe(request[1], 0, request[1].length);
-    if (Number.isNaN(version)) return NOT_A_PROTOCOL;
-    if (version !== 2 && version !== 3) return NO_PROTOCOL;
-    protocol = version;
-  }
-
-  let name: Bytes | undefined;
-  let credentials: RespRequest | undefined;
-  for (let i = 2; i < request.length; i++) {
-    const left = request.length - 1 - i;
-    if (isWord(request[i], "auth") && left >= 2) {
-      credentials = request.slice(i + 1, i + 3);
-      i += 2;
-    } else if (isWord(request[i], "setname") && left >= 1) {
-      name = request[++i];
-      if (!isClientName(name)) return WRONG_NAME;
-    } else return error(`ERR Syntax error in HELLO option '${asLatin1(request[i])}'`);
-  }
-
-  const reply = credentials === undefined ? OK : authenticate(O.some(credentials[0]), credentials[1], context);
-  if (reply !== OK) return reply;
-  if (client.rights === "none") return HELLO_NEEDS_AUTH;
-  if (name !== undefined) client.name = asLatin1(name);
-  client.protocol = protocol;
-  const facts = mapOf({
-    server: text("redis"),
-    version: text(REDIS_VERSION),
-    proto: integer(protocol),
-    id: integer(client.id),
-    mode: text("standalone"),
-    role: text(server.node.status().role === "leader" ? "master" : "replica"),
-    modules: list([]),
-  });
-  return { type: "Switch", reply: facts, protocol };
-}
-
-/** As in Redis, any password is accepted for the default user if none is configured. */
-function authenticate(username: O.Option<Bytes>, given: Bytes, { server, client }: CommandContext): RespReply {
-  let matched: string | undefined;
-  const rights = rightsOf(server.passwords, (password) => {
-    if (isPassword(given, password)) matched = password;
-    return matched === password;
-  });
-  const isUser = O.isNone(username) || asLatin1(username.value) === "default";
-  if (isUser && rights !== "none") {
-    client.rights = rights;
-    client.password = matched;
-    return OK;
-  }
-  server.counters.authenticationFailures++;
-  server.logger.log("warn", "Authentication failed: wrong password", { client: client.address });
-  return WRONG_PASSWORD;
-}
 
 function connectionCommand(
   name: string,

@@ -2,11 +2,9 @@
 // submits them to the state machine as one atomic call.
 import * as O from "fp-ts/lib/Option.js";
 import { NO_BYTES } from "../../../../core/entry.ts";
-import type { Call } from "../../engine/call.ts";
-import type { CommandTable, FoundCommand } from "../../engine/command_table.ts";
+import type { CommandTable } from "../../engine/command_table.ts";
 import { fail, replyOfError } from "../../engine/errors.ts";
-import { error, list, OK, type RespReply } from "../../engine/reply.ts";
-import { isWord } from "../../engine/words.ts";
+import { error, OK, type RespReply } from "../../engine/reply.ts";
 import type { Expectation } from "../../machine/command.ts";
 import { type Action, respond, runAlone } from "../action.ts";
 import { type Client, QueuedTransaction } from "../client_state.ts";
@@ -14,7 +12,7 @@ import type { CommandContext, CommandSpec } from "../context.ts";
 import { INTERNAL_READ_ERROR } from "../error_replies.ts";
 import { observeKeys } from "../fallback.ts";
 import type { RespRequest } from "../request_parser.ts";
-import { receivers } from "./data.ts";
+import { exec } from "./exec.ts";
 
 const MAX_WATCHED = 1_024;
 /** Watched keys go into the log, and during an upgrade so do their values. */
@@ -33,8 +31,12 @@ export function transactionCommands(table: () => CommandTable<CommandSpec>): rea
       endTransaction(context.client);
       const { isAborted, requests } = transaction.value;
       if (isAborted) return respond(error("EXECABORT Transaction discarded because of previous errors."));
-      const found = requests.map((request) => table().commandOf(request)).filter(O.isSome).map(({ value }) => value);
-      return exec(requests, found, watched, context);
+      // Only requests with a known command were queued.
+      const queued = requests.flatMap((request) => {
+        const found = table().commandOf(request);
+        return O.isSome(found) ? [{ request, spec: found.value.spec, fullName: found.value.fullName }] : [];
+      });
+      return exec(queued, watched, context);
     }),
     transactionCommand("discard", "Discards a transaction", (_, { client }) => {
       if (O.isNone(client.transaction)) return respond(error("ERR DISCARD without MULTI"));
@@ -54,70 +56,6 @@ export function transactionCommands(table: () => CommandTable<CommandSpec>): rea
   ];
 }
 
-/** Data commands form one call. Commands about the connection or the node run here, once that call has succeeded. */
-function exec(
-  requests: readonly RespRequest[],
-  found: readonly FoundCommand<CommandSpec>[],
-  watched: Client["watched"],
-  context: CommandContext,
-): Action {
-  const { client, server } = context;
-  const { backend } = server;
-  const reason = whyDiscarded(requests, found);
-  if (reason !== null) return respond(error(`EXECABORT Transaction discarded: ${reason}`));
-
-  const commands = found.flatMap(({ spec }) => spec.data ?? []);
-  const tokens = watched.filter((key) => "token" in key);
-  const expected = watched.filter((key) => !("token" in key));
-  const dataRequests = requests.filter((_, i) => found[i].spec.data !== undefined);
-  const unwatched: Call = { ...backend.callOf(dataRequests, client), multi: true };
-  const call = tokens.length > 0 ? { ...unwatched, watched: tokens } : unwatched;
-  const storesScripts = !(call.isGuest && backend.machine.keepsCollections) &&
-    commands.some(({ group }) => group === "scripting");
-  const usesLog = expected.length > 0 || storesScripts || commands.some(({ isWrite }) => isWrite);
-  if (watched.length === 0 && found.every(({ spec }) => spec.data !== undefined && spec.group !== "pubsub")) {
-    return usesLog ? backend.callAction(call) : { type: "Read", call, stale: false };
-  }
-  return runAlone(async () => {
-    if (watched.length > 0) await server.blocked.served();
-    const [result] = usesLog ? [await backend.run(call, expected)] : await backend.read([call], false);
-    return result.type === "List" ? await addLocalReplies(result.items, requests, found, context) : result;
-  });
-}
-
-const NOT_IN_TRANSACTION = /^(raft\|(?!status|help)|hello|client\|reply|.*subscribe)/;
-
-function whyDiscarded(requests: readonly RespRequest[], found: readonly FoundCommand<CommandSpec>[]): string | null {
-  const refused = found.find(({ fullName }) => NOT_IN_TRANSACTION.test(fullName));
-  if (refused !== undefined) {
-    return `${refused.fullName.replace("|", " ").toUpperCase()} is not allowed in a transaction`;
-  }
-  const selectsOther = requests.some((request, i) => found[i].fullName === "select" && !isWord(request[1], "0"));
-  return selectsOther ? "DB index is out of range" : null;
-}
-
-/** Runs a transaction's local commands, and puts their replies between those of its data commands. */
-async function addLocalReplies(
-  dataReplies: readonly RespReply[],
-  requests: readonly RespRequest[],
-  found: readonly FoundCommand<CommandSpec>[],
-  { client, server }: CommandContext,
-): Promise<RespReply> {
-  const replies: RespReply[] = [];
-  let next = 0;
-  for (const [i, { spec }] of found.entries()) {
-    if (spec.data !== undefined) {
-      const reply = dataReplies[next++];
-      replies.push(spec.group === "pubsub" ? receivers(requests[i], server) : reply);
-      continue;
-    }
-    const action = spec.interpret(requests[i], { client, server, isInTransaction: true });
-    if (action.type === "RunAlone") replies.push(await action.run());
-    else replies.push(action.type === "Respond" ? action.reply : INTERNAL_READ_ERROR);
-  }
-  return list(replies);
-}
-
 function watchAction(request: RespRequest, context: CommandContext): Action {
   if (O.isSome(context.client.transaction)) return respond(error("ERR WATCH inside MULTI is not allowed"));
   return runAlone(() =>
@@ -129,6 +67,10 @@ function watchAction(request: RespRequest, context: CommandContext): Action {
   );
 }
 
+/**
+ * Adds keys to those that the client watches. For each key, the state machine issues a token, which is invalid once the
+ * key has changed. A store without collections cannot do that, so the keys' values are remembered instead.
+ */
 async function watch(request: RespRequest, { client, server }: CommandContext): Promise<RespReply> {
   const { backend } = server;
   const keys = request.slice(1).map((key) => key.slice());
@@ -142,7 +84,9 @@ async function watch(request: RespRequest, { client, server }: CommandContext): 
     watched.push(
       ...reply.items.map((item, i) => ({ key: keys[i], token: item.type === "Integer" ? Number(item.value) : 0 })),
     );
-  } else watched.push(...await observeKeys(server, keys));
+  } else {
+    watched.push(...await observeKeys(server, keys));
+  }
   const sizeOf = ({ key, value = O.none }: Expectation): number => key.length + (O.toUndefined(value)?.length ?? 0);
   if (watched.reduce((sum, key) => sum + sizeOf(key), 0) > MAX_WATCHED_BYTES) {
     fail(`the watched keys must total at most ${MAX_WATCHED_BYTES} bytes`);

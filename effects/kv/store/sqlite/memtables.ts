@@ -55,18 +55,15 @@ export class Memtables {
     const gap = this.#gaps[family];
     const from = gap !== undefined && contains(gap, start) ? gap.end : start;
     if (from === null) return;
-    let hasSkippedTombstone = false;
-    let isFirst = true;
-    for (const { key, value } of this.#merge(family, from, stored)) {
-      if (value === null) {
-        hasSkippedTombstone = true;
-        continue;
-      }
-      if (isFirst && hasSkippedTombstone) this.#gaps[family] = { start: new Uint8Array(start), end: key };
-      isFirst = false;
-      yield { key, value };
+    const merged = this.#merge(family, from, stored);
+    let next = merged.next().value;
+    if (next?.value === null) {
+      while (next?.value === null) next = merged.next().value;
+      this.#gaps[family] = { start: new Uint8Array(start), end: next?.key ?? null };
     }
-    if (isFirst && hasSkippedTombstone) this.#gaps[family] = { start: new Uint8Array(start), end: null };
+    for (; next; next = merged.next().value) {
+      if (next.value !== null) yield { key: next.key, value: next.value };
+    }
   }
 
   /** Merges the memtables' sorted keys with the database's rows. A memtable's value or tombstone replaces the row. */
@@ -74,28 +71,21 @@ export class Memtables {
     family: number,
     start: Bytes,
     stored: (start: Bytes) => Iterator<Pair, void>,
-  ): Generator<{ readonly key: Bytes; readonly value: Bytes | null }, void> {
+  ): Generator<{ readonly key: Bytes; readonly value: Bytes | null }, undefined> {
     const tables = [...this.#frozen, this.current];
-    const cleared = tables.findLastIndex((table) => table.cleared.includes(family));
-    const runs = tables.slice(Math.max(cleared, 0)).flatMap((table) => table.keysFrom(family, start));
-    const heads = runs.map((run) => run.next().value);
-    const rows = cleared < 0 ? stored(start) : null;
+    // A memtable that has cleared the family hides the older memtables and the database.
+    const lastCleared = tables.findLastIndex((table) => table.cleared.includes(family));
+    const runs = tables.slice(Math.max(lastCleared, 0)).flatMap((table) => table.keysFrom(family, start));
+    const keys = new MergedKeys(runs);
+    const rows = lastCleared < 0 ? stored(start) : null;
     let row = rows?.next().value;
-    for (;;) {
-      // The smallest key in any memtable. The rows before it come first.
-      let key: Bytes | null = null;
-      for (const head of heads) if (head && (key === null || compareBytes(head, key) < 0)) key = head;
-      while (row && (key === null || compareBytes(row.key, key) < 0)) {
-        yield row;
-        row = rows?.next().value;
-      }
-      if (key === null) return;
+    for (let key = keys.peek(); key !== null; key = keys.peek()) {
+      for (; row && compareBytes(row.key, key) < 0; row = rows?.next().value) yield row;
       yield { key: key.slice(), value: this.get(family, key) ?? null };
       if (row && compareBytes(row.key, key) === 0) row = rows?.next().value;
-      for (const [i, head] of heads.entries()) {
-        if (head && compareBytes(head, key) === 0) heads[i] = runs[i].next().value;
-      }
+      keys.skip(key);
     }
+    for (; row; row = rows?.next().value) yield row;
   }
 
   /** A null value writes a tombstone. */
@@ -145,6 +135,34 @@ export class Memtables {
     this.#gaps = [];
     this.isInBatch = false;
     this.#lastFlushed = null;
+  }
+}
+
+/** The keys of several sorted runs, in order and without duplicates. */
+class MergedKeys {
+  readonly #runs: readonly Iterator<Bytes, void>[];
+  /** The next key of each run, or undefined if the run has ended. */
+  readonly #heads: (Bytes | void)[];
+
+  constructor(runs: readonly Iterator<Bytes, void>[]) {
+    this.#runs = runs;
+    this.#heads = runs.map((run) => run.next().value);
+  }
+
+  /** The smallest remaining key, or null. */
+  peek(): Bytes | null {
+    let smallest: Bytes | null = null;
+    for (const head of this.#heads) {
+      if (head && (smallest === null || compareBytes(head, smallest) < 0)) smallest = head;
+    }
+    return smallest;
+  }
+
+  /** Advances every run whose next key is `key`. */
+  skip(key: Bytes): void {
+    for (const [i, head] of this.#heads.entries()) {
+      if (head && compareBytes(head, key) === 0) this.#heads[i] = this.#runs[i].next().value;
+    }
   }
 }
 

@@ -5,6 +5,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import { compareBytes, concatBytes } from "../../../base/bytes.ts";
 import { STORED_FAMILIES } from "../pair.ts";
+import { type KeyReader, sortByKey } from "./sort_by_key.ts";
 
 /** The family byte of a record that a later record replaces. */
 export const SUPERSEDED = 255;
@@ -64,23 +65,12 @@ export function sortedKeys(blocks: readonly Bytes[], family: number): (start: By
       if (compareBytes(records.key(sorted[middle]), start) < 0) low = middle + 1;
       else high = middle;
     }
-    while (low < sorted.length) yield records.key(sorted[low++]);
+    for (let i = low; i < sorted.length; i++) yield records.key(sorted[i]);
   };
 }
 
-/** The limit for numeric sorting: of a double's 53 bits, 32 hold the key prefix and 21 the record number. */
-const MAX_PACKED_RECORDS = 1 << 21;
-
-const MAX_DIGITS = 16;
-
-/** Maps a key byte to a digit: 0 past the end of the key, otherwise `byte - min + 1`. */
-interface Digit {
-  readonly base: number;
-  readonly min: number;
-}
-
 /** Concatenated records, each identified by its offset. */
-class Records {
+class Records implements KeyReader {
   readonly #bytes: Uint8Array<ArrayBuffer>;
   readonly #view: DataView<ArrayBuffer>;
 
@@ -90,29 +80,23 @@ class Records {
   }
 
   key(at: number): Bytes {
-    return this.#bytes.subarray(at + RECORD_HEADER, at + RECORD_HEADER + this.#keyLength(at));
+    return this.#bytes.subarray(at + RECORD_HEADER, at + RECORD_HEADER + this.keyLength(at));
   }
 
   value(at: number): Bytes | null {
-    const from = at + RECORD_HEADER + this.#keyLength(at);
+    const from = at + RECORD_HEADER + this.keyLength(at);
     const length = this.#view.getUint32(at + VALUE_LENGTH, true);
     return length === REMOVED ? null : this.#bytes.subarray(from, from + length);
   }
 
   /** The offset of the next record. */
   after(at: number): number {
-    return at + RECORD_HEADER + this.#keyLength(at) + this.#view.getUint32(at + VALUE_ROOM, true);
+    return at + RECORD_HEADER + this.keyLength(at) + this.#view.getUint32(at + VALUE_ROOM, true);
   }
 
   /** Returns the offsets of a family's live records in key order. */
   sorted(family: number): readonly number[] {
-    const records = this.#live(family);
-    if (records.length > MAX_PACKED_RECORDS) return records.sort((a, b) => this.#compare(a, b));
-    const sortKeys = this.#sortKeys(records).sort();
-    const sorted = new Array<number>(records.length);
-    for (let i = 0; i < sorted.length; i++) sorted[i] = records[sortKeys[i] % MAX_PACKED_RECORDS];
-    this.#sortRuns(sorted, sortKeys);
-    return sorted;
+    return sortByKey(this, this.#live(family));
   }
 
   #live(family: number): number[] {
@@ -123,91 +107,11 @@ class Records {
     return records;
   }
 
-  /**
-   * Packs each record's first distinguishing key bytes and its index into one number. Sorting these numbers orders most
-   * records and is much faster than comparing keys scattered in memory.
-   */
-  #sortKeys(records: readonly number[]): Float64Array<ArrayBuffer> {
-    const shared = this.#sharedPrefix(records);
-    const digits = this.#digits(records, shared);
-    const sortKeys = new Float64Array(records.length);
-    for (let i = 0; i < records.length; i++) {
-      const length = this.#keyLength(records[i]) - shared;
-      const from = records[i] + RECORD_HEADER + shared;
-      let packed = 0;
-      for (let j = 0; j < digits.length; j++) {
-        const { base, min } = digits[j];
-        packed = base * packed + (j < length ? this.#bytes[from + j] - min + 1 : 0);
-      }
-      sortKeys[i] = packed * MAX_PACKED_RECORDS + i;
-    }
-    return sortKeys;
-  }
-
-  /** Chooses a radix for each byte after the shared prefix. Narrower byte ranges let more bytes fit into 32 bits. */
-  #digits(records: readonly number[], shared: number): readonly Digit[] {
-    const digits: Digit[] = [];
-    let size = 1;
-    for (let j = 0; j < MAX_DIGITS; j++) {
-      let min = 255;
-      let max = 0;
-      for (const at of records) {
-        if (shared + j >= this.#keyLength(at)) continue;
-        const byte = this.#bytes[at + RECORD_HEADER + shared + j];
-        if (byte < min) min = byte;
-        if (byte > max) max = byte;
-      }
-      const base = Math.max(0, max - min + 1) + 1; // The extra digit makes shorter keys sort first.
-      size *= base;
-      if (size > 2 ** 32) break;
-      digits.push({ base, min });
-    }
-    return digits;
-  }
-
-  #sharedPrefix(records: readonly number[]): number {
-    if (records.length === 0) return 0;
-    let shared = this.#keyLength(records[0]);
-    const first = records[0] + RECORD_HEADER;
-    for (const at of records) {
-      const length = Math.min(shared, this.#keyLength(at));
-      const from = at + RECORD_HEADER;
-      shared = 0;
-      while (shared < length && this.#bytes[from + shared] === this.#bytes[first + shared]) shared++;
-    }
-    return shared;
-  }
-
-  /** Breaks ties between equal packed prefixes by comparing the full keys. */
-  #sortRuns(records: number[], sortKeys: Float64Array): void {
-    let from = 0;
-    while (from < records.length) {
-      const nextPrefix = (Math.floor(sortKeys[from] / MAX_PACKED_RECORDS) + 1) * MAX_PACKED_RECORDS;
-      let to = from + 1;
-      while (to < records.length && sortKeys[to] < nextPrefix) to++;
-      if (to - from > 1) {
-        const run = records.slice(from, to).sort((a, b) => this.#compare(a, b));
-        for (let i = 0; i < run.length; i++) records[from + i] = run[i];
-      }
-      from = to;
-    }
-  }
-
-  #compare(a: number, b: number): number {
-    const bytes = this.#bytes;
-    const lengthOfA = this.#keyLength(a);
-    const lengthOfB = this.#keyLength(b);
-    const length = Math.min(lengthOfA, lengthOfB);
-    const keyA = a + RECORD_HEADER;
-    const keyB = b + RECORD_HEADER;
-    for (let i = 0; i < length; i++) {
-      const difference = bytes[keyA + i] - bytes[keyB + i];
-      if (difference !== 0) return difference;
-    }
-    return lengthOfA - lengthOfB;
-  }
-
-  #keyLength(at: number): number {
+  keyLength(at: number): number {
     return this.#view.getUint32(at + KEY_LENGTH, true);
+  }
+
+  keyByte(at: number, position: number): number {
+    return this.#bytes[at + RECORD_HEADER + position];
   }
 }
