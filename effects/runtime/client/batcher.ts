@@ -14,7 +14,8 @@ import { groupBy } from "../../base/group_by.ts";
 import { type Random, randomName } from "../../base/random/random.ts";
 import { type ClientError, failureOf, type NodeRequest } from "./attempt.ts";
 import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
-import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure, type RetryingSender } from "./retrying_sender.ts";
+import type { RetryingSender } from "./retrying_sender.ts";
+import { type AttemptHistory, errorOf, NO_ATTEMPTS, recordFailure } from "./attempt_history.ts";
 
 /** The kind of request that one batcher sends. */
 export interface RequestKind {

@@ -1,49 +1,23 @@
 // A client's watch. If a connection breaks or goes silent, it resumes on another node after the last event received.
-import * as E from "fp-ts/lib/Either.js";
 import { formatEventId } from "../http/event_id.ts";
-import type { Logger } from "../../base/logging/logger.ts";
-import type { WatchEvent, WatchOptions } from "../node/contract/raft_node.ts";
-import { abortable, follow } from "../../base/abortable.ts";
-import { type ClientRejected, openEventStream } from "./attempt.ts";
-import type { ClientCodec } from "./client_codec.ts";
-import { NodeSelector, type NodeUrls } from "./node_selector.ts";
-import { readEvents } from "./read_events.ts";
+import type { WatchOptions } from "../node/contract/raft_node.ts";
+import { abortable } from "../../base/abortable.ts";
+import type { ClientRejected } from "./attempt.ts";
+import { NodeSelector } from "./node_selector.ts";
 import { backOff, type SenderParts } from "./retrying_sender.ts";
-import { acceptedBy, SNAPSHOT_TYPE } from "./value_encoding.ts";
-import { positionOf, WatchDecoder } from "./watch_events.ts";
-
-/** An event from a client's `watch`. `Rejected` reports an error and ends the watch. */
-export type ClientWatchEvent<Command, Reply> = WatchEvent<Command, Reply> | ClientRejected;
-
-export interface ClientWatchParts<Command, Reply> extends SenderParts {
-  readonly urls: NodeUrls;
-  readonly codec: Pick<ClientCodec<Command, Reply>, "command" | "reply">;
-  /** Called for each connection, because the token may be rotated. */
-  readonly headers: () => Headers;
-  readonly closed: AbortSignal;
-  readonly logger: Logger;
-}
-
-/** A connection without events or keep-alives for this long is dead. Older nodes can be quiet for 30 seconds. */
-const IDLE_TIMEOUT_MS = 40_000;
-
-/** The time allowed until the first event id. It grows with each failed round, for slow links. */
-const CONNECT_TIMEOUT_MS = 3_000;
+import { positionOf } from "./watch_events.ts";
+import { type ClientWatchEvent, type ClientWatchParts, connectWatch, type Received } from "./watch_connection.ts";
 
 /** If failed connections delay the start for longer than this, the watch begins with a gap event. */
 const MAX_START_DELAY_MS = 1_000;
 
 /** A watch that has found no healthy node for this long is stalled. */
 const STALL_MS = 30_000;
+const STALLED = `A watch is stalled: no node has served it for ${STALL_MS / 1_000} seconds. ` +
+  "Check that the nodes are reachable and have a quorum.";
 
 /** A node without a quorum accepts a watch but ends it within 10 seconds, so only a later keep-alive proves health. */
 const HEALTHY_AFTER_MS = 12_000;
-
-/** An event, or null for a keep-alive, with the id to resume from. */
-interface Received<Command, Reply> {
-  readonly event: ClientWatchEvent<Command, Reply> | null;
-  readonly id?: string;
-}
 
 export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEvent<Command, Reply>> {
   /** Resolves when the start position is fixed, so that every later command will be delivered. */
@@ -53,10 +27,13 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
   /** Not shared with requests: watches need not follow the leader. */
   readonly #selector: NodeSelector;
   readonly #cancelStart = new AbortController();
+  /** The id of the event after which the watch begins. */
   #startId: string | undefined;
   /** The stall that ended the watch before it had a start position. */
   #startFailure: ClientRejected | undefined;
+  /** Whether any connection has ended. */
   #hasFailed = false;
+  /** Whether the watch may have missed commands before its start position was fixed. */
   #isLate = false;
 
   constructor(parts: ClientWatchParts<Command, Reply>, options: WatchOptions) {
@@ -103,18 +80,20 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
   /** Reconnects until the signal aborts or an error is permanent. */
   async *#receive(signal: AbortSignal): AsyncGenerator<Received<Command, Reply>, void, void> {
     const { clock, logger, urls } = this.#parts;
+    const outage = new Outage(clock);
     let lastId = this.#startId;
-    let outage: { readonly since: number; attempts: number; isLogged: boolean } | undefined;
-    for (let failures = 0; !signal.aborted;) {
+    // The connections that have ended since the last event. A round is one connection to each node.
+    let failures = 0;
+    while (!signal.aborted) {
       const url = this.#selector.current;
       const round = Math.floor(failures / urls.all.length);
       const connectedAt = clock.now();
       try {
-        for await (const received of this.#connect(url, lastId, round, signal)) {
+        for await (const received of connectWatch(this.#parts, this.#options, { url, lastId, round }, signal)) {
           if (signal.aborted) return;
           lastId = received.id ?? lastId;
           if (received.event !== null) failures = 0;
-          if (received.event !== null || clock.now() - connectedAt > HEALTHY_AFTER_MS) outage = undefined;
+          if (received.event !== null || clock.now() - connectedAt > HEALTHY_AFTER_MS) outage.end();
           yield received;
           if (received.event?.type === "Rejected") return;
         }
@@ -124,69 +103,44 @@ export class ClientWatch<Command, Reply> implements AsyncIterable<ClientWatchEve
 
       this.#hasFailed = true;
       this.#selector.markFailed(url);
-      outage ??= { since: clock.now(), attempts: 0, isLogged: false };
-      outage.attempts++;
-      const isStalled = outage.attempts >= urls.all.length && clock.now() - outage.since >= STALL_MS;
-      if (isStalled && !outage.isLogged && !signal.aborted) {
-        const message = `A watch is stalled: no node has served it for ${STALL_MS / 1_000} seconds. ` +
-          "Check that the nodes are reachable and have a quorum.";
-        if (this.#options.failOnStall) return yield { event: { type: "Rejected", reason: "Unreachable", message } };
-        logger.log("error", message);
-        outage.isLogged = true;
+      const hasJustStalled = outage.recordFailure(urls.all.length);
+      if (hasJustStalled && !signal.aborted) {
+        if (this.#options.failOnStall) {
+          return yield { event: { type: "Rejected", reason: "Unreachable", message: STALLED } };
+        }
+        logger.log("error", STALLED);
       }
       failures++;
       const hasTriedAllNodes = failures % urls.all.length === 0;
       if (hasTriedAllNodes) await backOff(this.#parts, round, signal);
     }
   }
-
-  async *#connect(
-    url: string,
-    lastId: string | undefined,
-    round: number,
-    stop: AbortSignal,
-  ): AsyncGenerator<Received<Command, Reply>, void, void> {
-    const { clock, codec, fetch, urls } = this.#parts;
-    const { after, snapshot = true } = this.#options;
-    const headers = E.tryCatch(
-      this.#parts.headers,
-      () => "Cannot watch: the token function threw, or the token is invalid.",
-    );
-    if (E.isLeft(headers)) {
-      return yield { event: { type: "Rejected", reason: "InvalidRequest", message: headers.left } };
-    }
-    headers.right.set("accept", `text/event-stream, ${SNAPSHOT_TYPE}, ${acceptedBy(codec.command, codec.reply)}`);
-    if (lastId !== undefined) headers.right.set("last-event-id", lastId);
-    const path = `watch?snapshot=${snapshot}${after === undefined ? "" : `&after=${after}`}`;
-
-    const timeout = new AbortController();
-    const { signal } = timeout;
-    const release = follow(timeout, [stop]);
-    let cancel = clock.after(Math.min(CONNECT_TIMEOUT_MS * (round + 1), IDLE_TIMEOUT_MS), () => timeout.abort());
-    try {
-      const opened = await openEventStream(url, { fetch, headers: headers.right, path, signal });
-      if (E.isLeft(opened)) {
-        const { message, reason, retry } = opened.left;
-        if (retry === "never") yield { event: { type: "Rejected", reason, message } };
-        return;
-      }
-      urls.learn(url, opened.right.hints.members);
-      const decoder = new WatchDecoder(codec);
-      for await (const raw of readEvents(opened.right.body, signal)) {
-        cancel(); // time spent in the consumer is not idle time
-        urls.learn(url, raw.members ?? "");
-        const decoded = decoder.decode(raw);
-        yield E.isLeft(decoded) ? { event: decodeError(decoded.left) } : { event: decoded.right, id: raw.id };
-        cancel = clock.after(IDLE_TIMEOUT_MS, () => timeout.abort());
-      }
-    } finally {
-      cancel();
-      release();
-    }
-  }
 }
 
-function decodeError(why: string): ClientRejected {
-  const message = `Cannot decode a watch event: ${why}. The client and the nodes must use the same codec.`;
-  return { type: "Rejected", reason: "NotServed", message };
+/** A period in which no node serves a watch. */
+class Outage {
+  readonly #clock: SenderParts["clock"];
+  /** Undefined while the watch is served. */
+  #since: number | undefined;
+  #failures = 0;
+  #isStalled = false;
+
+  constructor(clock: SenderParts["clock"]) {
+    this.#clock = clock;
+  }
+
+  /** Returns true once per outage: when it has lasted `STALL_MS`, and all `nodeCount` nodes have been tried. */
+  recordFailure(nodeCount: number): boolean {
+    this.#since ??= this.#clock.now();
+    this.#failures++;
+    if (this.#isStalled) return false;
+    this.#isStalled = this.#failures >= nodeCount && this.#clock.now() - this.#since >= STALL_MS;
+    return this.#isStalled;
+  }
+
+  end(): void {
+    this.#since = undefined;
+    this.#failures = 0;
+    this.#isStalled = false;
+  }
 }

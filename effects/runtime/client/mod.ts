@@ -22,7 +22,7 @@ export type { Fetch } from "./attempt.ts";
 export type { ClientCodec } from "./client_codec.ts";
 export type { ClientError, ClientRejected, ClientTimeout, ClientUnknown, WhyNotServed } from "./attempt.ts";
 export { type Client, type ClientOptions, connect } from "./connect.ts";
-export type { ClientWatchEvent } from "./client_watch.ts";
+export type { ClientWatchEvent } from "./watch_connection.ts";
 export type { Cancel, Clock } from "../../base/clock/clock.ts";
 export type { LogFields, Logger, LogLevel } from "../../base/logging/logger.ts";
 export { jsonCodec } from "../../machine/json_codec.ts";

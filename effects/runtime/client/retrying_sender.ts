@@ -1,14 +1,18 @@
 // The client's retry loop: chooses node after node, and tracks whether any attempt may have taken effect.
+//
+// The nodes deduplicate a retried command only within `RETRY_WINDOW_MS`. A command therefore carries the time of its
+// first attempt, and is not retried after that window (see `first_attempt.ts`).
 import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { withAnySignal } from "../../base/abortable.ts";
 import { type Clock, dateOf, wait } from "../../base/clock/clock.ts";
 import type { Random } from "../../base/random/random.ts";
-import { type Attempt, attempt, type ClientError, type Failure, type Fetch, type NodeRequest } from "./attempt.ts";
+import { type Attempt, attempt, type ClientError, type Fetch, type NodeRequest } from "./attempt.ts";
 import { FIRST_SENT_PARAMETER, RETRY_WINDOW_MS } from "./first_attempt.ts";
 import { AVOID_FEATURES_MS, NodeSelector, type NodeUrls } from "./node_selector.ts";
 import { ACCEPTS_HEADER, type Feature, readHints, SESSION_HEADER } from "./routing_hints.ts";
+import { type AttemptHistory, errorOf, isDefinitelyRejected, NO_ATTEMPTS, recordFailure } from "./attempt_history.ts";
 
 /** After this many refusals, a command is sent without its time. Nodes behind one URL may have very different clocks. */
 const MAX_TIME_REFUSALS = 3;
@@ -70,12 +74,11 @@ export class RetryingSender {
     let timeRefusals = 0;
     for (let tries = 0; !stop.aborted; tries++) {
       const now = clock.now();
-      const leftMs = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
-      if (leftMs <= (isDefinitelyRejected(history) ? MIN_RETRY_MS : 0)) break;
+      const leftMs = timeForAttempt(history, deadline, now);
+      if (leftMs === 0) break;
 
       const url = this.#selector.current;
-      const refused = (): Sent => ({ result: E.left(errorOf(history, "Unknown")), history, isRefused: true });
-      if ("batch" in request.parameters && !this.accepts("batches")) return refused();
+      if ("batch" in request.parameters && !this.accepts("batches")) return { ...failed(history), isRefused: true };
       const firstSentAt = Math.min(history.uncertainSince, now);
       const timed = timeRefusals < MAX_TIME_REFUSALS ? this.#withTime(request, url, firstSentAt) : request;
       const { headers, result } = await this.#attempt(url, timed, leftMs, stop);
@@ -86,19 +89,21 @@ export class RetryingSender {
       const { nodeTime, refusesFeature, retry } = result.left;
       if (nodeTime !== undefined && timed !== request) {
         timeRefusals++;
-        if (nodeTime === "unsupported") this.#lacksTimesAt.set(url, clock.now());
-        else this.#dateOffset = nodeTime - clock.now();
+        this.#onTimeRefused(url, nodeTime);
         continue;
       }
-      // A command that may have been applied in a session needs a node that accepts the session.
-      const needsSession = "number" in request.parameters && history.uncertainSince < Infinity;
-      if (refusesFeature) this.#selector.markRefused(url);
-      if (refusesFeature && !needsSession) return refused();
+      if (refusesFeature) {
+        this.#selector.markRefused(url);
+        if (!needsSession(request, history)) return { ...failed(history), isRefused: true };
+        this.#selector.markFailed(url);
+      }
       history = recordFailure(history, result.left, request, now);
-      if (refusesFeature) this.#selector.markFailed(url);
-      else if (retry === "never") return { result: E.left(errorOf(history, "Unknown")), history };
-      if (retry === "later" || (tries + 1) % this.#urls.all.length === 0) {
-        await backOff(this.#parts, Math.floor(tries / this.#urls.all.length), stop, deadline - clock.now());
+      if (retry === "never" && !refusesFeature) return failed(history);
+
+      const nodeCount = this.#urls.all.length;
+      const hasTriedAllNodes = (tries + 1) % nodeCount === 0;
+      if (retry === "later" || hasTriedAllNodes) {
+        await backOff(this.#parts, Math.floor(tries / nodeCount), stop, deadline - clock.now());
       }
     }
     return { result: E.left(errorOf(history, "Timeout")), history };
@@ -126,6 +131,14 @@ export class RetryingSender {
     return { ...request, parameters: { ...request.parameters, [FIRST_SENT_PARAMETER]: date } };
   }
 
+  /** A node has refused the time in a command. It either does not support times, or has reported its own time. */
+  #onTimeRefused(url: string, nodeTime: number | "unsupported"): void {
+    const now = this.#parts.clock.now();
+    if (nodeTime === "unsupported") this.#lacksTimesAt.set(url, now);
+    else this.#dateOffset = nodeTime - now;
+  }
+
+  /** Sends the request once, and learns from the response which node to ask next. */
   async #attempt(url: string, request: NodeRequest, leftMs: number, signal: AbortSignal): Promise<Attempt> {
     const { clock, fetch } = this.#parts;
     const timeoutMs = Math.min(MAX_ATTEMPT_MS, leftMs, Math.max(leftMs / 2, MIN_ATTEMPT_MS));
@@ -144,6 +157,23 @@ export class RetryingSender {
   }
 }
 
+/** The milliseconds that are left for another attempt, or 0 if none should be made. */
+function timeForAttempt(history: AttemptHistory, deadline: number, now: number): number {
+  const leftMs = Math.min(deadline, history.uncertainSince + RETRY_WINDOW_MS) - now;
+  const minMs = isDefinitelyRejected(history) ? MIN_RETRY_MS : 0;
+  return leftMs <= minMs ? 0 : leftMs;
+}
+
+/** A command that may have been applied in a session must be retried in it, on a node that accepts the session. */
+function needsSession(request: NodeRequest, history: AttemptHistory): boolean {
+  const isInSession = "number" in request.parameters;
+  return isInSession && history.uncertainSince < Infinity;
+}
+
+function failed(history: AttemptHistory): Sent {
+  return { result: E.left(errorOf(history, "Unknown")), history };
+}
+
 /** Waits with exponential backoff. The jitter keeps clients from retrying in lockstep. */
 export async function backOff(
   { clock, random }: Pick<SenderParts, "clock" | "random">,
@@ -153,56 +183,4 @@ export async function backOff(
 ): Promise<void> {
   const maxMs = Math.min(BACKOFF_MS.first * 2 ** round, BACKOFF_MS.max);
   await wait(Math.min(leftMs, maxMs * (0.5 + random.next() / 2)), clock, signal);
-}
-
-const NOT_SENT: Failure = {
-  reason: "Aborted",
-  message: "The request timed out or was aborted, or the client was closed, before it was sent.",
-  executed: "no",
-  retry: "never",
-};
-
-/** A summary of the failed attempts of one request. */
-export interface AttemptHistory {
-  /** The most informative failure. */
-  readonly last: Failure;
-  /** The start time of the first attempt that may have taken effect. */
-  readonly uncertainSince: number;
-}
-
-export const NO_ATTEMPTS: AttemptHistory = { last: NOT_SENT, uncertainSince: Infinity };
-
-export function recordFailure(
-  { last, uncertainSince }: AttemptHistory,
-  failure: Failure,
-  { path }: Pick<NodeRequest, "path">,
-  startedAt: number,
-): AttemptHistory {
-  const { executed, reason } = failure;
-  // A node's response is more informative than a connection error, and the first timeout more than later, shorter ones.
-  const isFromNode = reason !== "Unreachable" && (reason !== "Aborted" || executed === "no");
-  const isMoreInformative = last === NOT_SENT || isFromNode || (executed === "perhaps" && last.executed === "no");
-  // Reads have no side effects, so earlier attempts do not matter. A failed command is the outcome of all its attempts.
-  const before = path === "read" || reason === "CommandFailed" ? Infinity : uncertainSince;
-  return {
-    last: isMoreInformative ? failure : last,
-    uncertainSince: Math.min(before, executed === "perhaps" ? startedAt : Infinity),
-  };
-}
-
-/** Whether a node rejected the request and no attempt can have taken effect. */
-function isDefinitelyRejected({ last, uncertainSince }: AttemptHistory): boolean {
-  return last !== NOT_SENT && last.reason !== "Unreachable" && !isUncertain({ last, uncertainSince });
-}
-
-/** Whether a command may have taken effect, or a read timed out. */
-function isUncertain({ last, uncertainSince }: AttemptHistory): boolean {
-  return uncertainSince < Infinity || last.executed === "perhaps";
-}
-
-/** Builds the final error. `uncertainType` is its type if the outcome is uncertain. */
-export function errorOf(history: AttemptHistory, uncertainType: "Unknown" | "Timeout"): ClientError {
-  const { code, message, reason } = history.last;
-  if (isUncertain(history)) return { type: uncertainType, message };
-  return { type: "Rejected", reason, message, ...code !== undefined && { code } };
 }

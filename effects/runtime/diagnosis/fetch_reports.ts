@@ -102,32 +102,48 @@ function withIds(unanswered: readonly MissingReport[], reports: readonly NodeRep
 async function fetchReport(
   address: Address,
   id: NodeId | null,
-  { ask, listens, timeout }: ReportTransport,
+  transport: ReportTransport,
 ): Promise<Either<MissingReport, NodeReport>> {
-  const missingBecause = (why: string): MissingReport => ({ address, id, why, silence: null, isRefused: false });
-  const failed = (why: string, more: Partial<MissingReport> = {}): Either<MissingReport, never> =>
-    E.left({ ...missingBecause(why), ...more });
-  const signal = timeout(TIMEOUT_MS);
+  const signal = transport.timeout(TIMEOUT_MS);
+  let answer: Either<Absence, NodeReport>;
   try {
-    const response = await ask(`http://${address}/diagnosis`, signal);
+    const response = await transport.ask(`http://${address}/diagnosis`, signal);
     const body = response.body === null ? O.none : await readAtMost(response.body.getReader(), MAX_REPORT_BYTES);
-    if (response.status === 401) return failed("missing or wrong token", { isRefused: true });
-    const waiting = response.status === 503 ? discoveryMessageIn(body) : null;
-    if (waiting !== null) return failed(waiting, { isDiscovering: true, silence: "empty" });
-    if (response.status === 404) return failed("no /diagnosis route: an old version, or not a node");
-    if (response.status !== 200 || O.isNone(body)) return failed(`HTTP status ${response.status}`);
-    return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft(missingBecause));
+    answer = reportIn(response.status, body);
   } catch (error) {
-    if (isInstance(error, SyntaxError)) return failed("the response is not JSON");
-    const why = reasonOf(isInstance(error, Error) ? error.cause ?? error : error);
-    if (!signal.aborted) {
-      return /refused/i.test(why) ? failed("connection refused", { silence: "refused" }) : failed(why);
-    }
-    const isThere = await listens(address, timeout(TIMEOUT_MS / 3)).catch(() => false);
-    return isThere
-      ? failed("connected, but no response", { silence: "mute" })
-      : failed("connection timed out", { silence: "lost" });
+    if (isInstance(error, SyntaxError)) answer = E.left({ why: "the response is not JSON" });
+    else answer = E.left(signal.aborted ? await explainTimeout(address, transport) : explainError(error));
   }
+  return pipe(
+    answer,
+    E.mapLeft(({ why, ...details }) => ({ address, id, why, silence: null, isRefused: false, ...details })),
+  );
+}
+
+/** Why an address returned no report. */
+type Absence = Pick<MissingReport, "why"> & Partial<Pick<MissingReport, "silence" | "isRefused" | "isDiscovering">>;
+
+/** Decodes a response. Throws a `SyntaxError` if the body of a success is not JSON. */
+function reportIn(status: number, body: O.Option<Uint8Array>): Either<Absence, NodeReport> {
+  if (status === 401) return E.left({ why: "missing or wrong token", isRefused: true });
+  const waiting = status === 503 ? discoveryMessageIn(body) : null;
+  if (waiting !== null) return E.left({ why: waiting, isDiscovering: true, silence: "empty" });
+  if (status === 404) return E.left({ why: "no /diagnosis route: an old version, or not a node" });
+  if (status !== 200 || O.isNone(body)) return E.left({ why: `HTTP status ${status}` });
+  return pipe(decodeReport(JSON.parse(new TextDecoder().decode(body.value))), E.mapLeft((why) => ({ why })));
+}
+
+function explainError(error: unknown): Absence {
+  const why = reasonOf(isInstance(error, Error) ? error.cause ?? error : error);
+  return /refused/i.test(why) ? { why: "connection refused", silence: "refused" } : { why };
+}
+
+/** The kernel accepts a connection even for a stalled process, which distinguishes that from an unreachable machine. */
+async function explainTimeout(address: Address, { listens, timeout }: ReportTransport): Promise<Absence> {
+  const isListening = await listens(address, timeout(TIMEOUT_MS / 3)).catch(() => false);
+  return isListening
+    ? { why: "connected, but no response", silence: "mute" }
+    : { why: "connection timed out", silence: "lost" };
 }
 
 /** The explanation in the body of a 503 response, if it comes from a node that waits in discovery. */
@@ -173,8 +189,8 @@ export function adviseCollected(
   const needsOperator = ({ cause }: Finding): boolean =>
     cause.type !== "Removed" || !reports.some(({ forming, id }) => id === cause.node && forming !== undefined);
   // A node without a leader cannot know that the others serve, and that its remedy would destroy their data.
-  const withoutRemedy = (waitsFor: string): string =>
-    hasLeader ? waitsFor.split(`. ${LOST_MAJORITY.split(".", 1)[0]}`, 1)[0] : waitsFor;
+  const [startOfRemedy] = LOST_MAJORITY.split(".", 1);
+  const withoutRemedy = (waitsFor: string): string => hasLeader ? waitsFor.split(`. ${startOfRemedy}`, 1)[0] : waitsFor;
   return [
     ...nextSteps(findings.filter(needsOperator), situation),
     ...reports.flatMap(({ forming, id }) => forming ? `Node ${id} waits for ${withoutRemedy(forming.waitsFor)}.` : []),

@@ -13,7 +13,8 @@ import { contain } from "../../base/logging/contain.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { counterOf, EventCounter, recurringIn } from "../../base/logging/recurring.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
-import { type Alarm, mergeObservations, type Noticed, type Observation, subjectOf } from "./observation.ts";
+import type { Alarm, Noticed, Observation } from "./observation.ts";
+import { mergeObservations, subjectOf } from "./merge_observations.ts";
 
 /** An entry ends when its observation has not repeated for this long. */
 const END_AFTER_MS = 10_000;

@@ -112,44 +112,6 @@ export function expiryAlarm(
   return { type: "Alert", peer: node, code: "CertificateExpiry", what };
 }
 
-/** Observations with the same subject are merged when they repeat. */
-export function subjectOf(noticed: Noticed): string {
-  if (noticed.type === "Alert") return `${noticed.peer} ${noticed.what}`;
-  if ("probes" in noticed) return `Lossy ${noticed.peer}`;
-  return "peer" in noticed ? `${noticed.type} ${noticed.peer}` : noticed.type;
-}
-
-/** Merges two observations with the same subject. */
-export function mergeObservations(earlier: Noticed, later: Noticed): Noticed {
-  if (earlier.type === "Starved" && later.type === "Starved") return { ...later, times: earlier.times + later.times };
-  if (earlier.type === "SlowDisk" && later.type === "SlowDisk") {
-    return { ...later, leader: earlier.leader, slowestMs: Math.max(earlier.slowestMs, later.slowestMs) };
-  }
-  if (earlier.type === "Stalled" && later.type === "Stalled") {
-    return { ...later, longestMs: Math.max(earlier.longestMs, later.longestMs) };
-  }
-  if (earlier.type === "Behind" && later.type === "Behind") {
-    return { ...later, entries: Math.max(earlier.entries, later.entries) };
-  }
-  if (earlier.type === "SlowPeer" && later.type === "SlowPeer") {
-    if (earlier.probes && later.probes) {
-      const probes = { lost: earlier.probes.lost + later.probes.lost, of: earlier.probes.of + later.probes.of };
-      return { ...later, probes };
-    }
-    return { ...later, roundTripMs: Math.max(earlier.roundTripMs, later.roundTripMs) };
-  }
-  if (earlier.type === "Unreachable" && later.type === "Unreachable") {
-    return { ...earlier, ...later, connected: earlier.connected && later.connected };
-  }
-  if (earlier.type === "FailedRequests" && later.type === "FailedRequests") {
-    const refused = { ...earlier.refused };
-    for (const [why, count] of Object.entries(later.refused)) refused[why] = (refused[why] ?? 0) + count;
-    const undecided = earlier.undecided + later.undecided;
-    return { ...later, refused, undecided, index: later.index ?? earlier.index };
-  }
-  return later;
-}
-
 const OVERLOAD_REASONS: ReadonlySet<string> = new Set(["Overloaded", "UncommittedSizeExceeded", "TooManyKeys"]);
 
 /** The fault that an observation shows without any other node's view, or null. */
@@ -161,7 +123,11 @@ export function localCause(node: NodeId, noticed: Noticed): Cause | null {
   if (noticed.type === "Alert") {
     return { type: "Alert", node: noticed.peer, what: noticed.what, ...noticed.code && { code: noticed.code } };
   }
-  if (noticed.type !== "FailedRequests") return null;
+  return noticed.type === "FailedRequests" ? causeOfFailedRequests(node, noticed) : null;
+}
+
+/** It is an overload if that was the most frequent reason for a rejection, and no request was left undecided. */
+function causeOfFailedRequests(node: NodeId, noticed: FailedRequests): Cause {
   const { index, undecided } = noticed;
   const reasons = Object.entries(noticed.refused).sort(([, a], [, b]) => b - a);
   const refused = reasons.reduce((sum, [, count]) => sum + count, 0);

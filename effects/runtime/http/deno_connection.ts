@@ -8,7 +8,8 @@ import { isInstance } from "../../base/realm.ts";
 import { CLOSING, isStreamed, problemReply } from "./reply.ts";
 import type { RequestHandler } from "./request_handler.ts";
 
-type ServeConnection = (
+/** Deno's internal `serveHttpOnConnection`. */
+export type ServeConnection = (
   connection: Deno.Conn,
   signal: { addEventListener(type: "abort", abort: () => void): void },
   handler: (request: Request, info: Deno.ServeHandlerInfo) => Promise<Response>,
@@ -61,8 +62,10 @@ export class DenoConnection {
   readonly #onFailure: (failure: NativeServerFailure) => void;
   /** The second argument of the handler. */
   readonly #peer: { readonly remoteAddr: Deno.Addr };
+  /** Makes Deno close the connection. */
   #abort: () => void = () => {};
   #requestsInFlight = 0;
+  /** Draining does not close the connection before this time. See `BUSY_MS`. */
   #busyUntil = 0;
   /** When the connection was accepted, or had its last reply. */
   #activeAt = now();
@@ -144,14 +147,8 @@ export class DenoConnection {
 
   async #answer(request: Request, info: Deno.ServeHandlerInfo): Promise<Response> {
     if (this.#options.isClosed?.()) return problemReply(CLOSING);
-    if (this.#isHttp2 === undefined) {
-      if (typeof request?.headers?.get !== "function" || !("completed" in Object(info))) {
-        this.#fail("the handler received unexpected arguments");
-        return problemReply(CLOSING);
-      }
-      if (!VERDICTS.has(this.#serve)) VERDICTS.set(this.#serve, "works");
-      this.#isHttp2 = request.headers.get("host") === null; // HTTP/2 has `:authority` instead
-    }
+    const isFirst = this.#isHttp2 === undefined;
+    if (isFirst && !this.#inspectFirstRequest(request, info)) return problemReply(CLOSING);
 
     this.#requestsInFlight++;
     let response: Response;
@@ -162,6 +159,23 @@ export class DenoConnection {
     }
     if (this.#isHttp2 && request.method === "HEAD") response = await withoutBody(response);
 
+    this.#finishRequest(response, info);
+    return response;
+  }
+
+  /** Learns the HTTP version. Returns false if Deno's function has called the handler in an unexpected way. */
+  #inspectFirstRequest(request: Request, info: Deno.ServeHandlerInfo): boolean {
+    if (typeof request?.headers?.get !== "function" || !("completed" in Object(info))) {
+      this.#fail("the handler received unexpected arguments");
+      return false;
+    }
+    if (!VERDICTS.has(this.#serve)) VERDICTS.set(this.#serve, "works");
+    this.#isHttp2 = request.headers.get("host") === null; // HTTP/2 has `:authority` instead
+    return true;
+  }
+
+  /** Announces the close in the response while draining, and ends the request once the response has been sent. */
+  #finishRequest(response: Response, info: Deno.ServeHandlerInfo): void {
     const isLast = this.#state !== "open" && !this.#isHttp2;
     if (isLast) response.headers.set("connection", "close");
     if (isStreamed(response)) {
@@ -171,9 +185,9 @@ export class DenoConnection {
       // After the last reply, the client normally closes the connection first.
       this.#onAnswered(this.#isHttp2 || isLast ? BUSY_MS.reply : 0);
     }
-    return response;
   }
 
+  /** `busyMs` is how long the connection must stay open for the end of the response. */
   #onAnswered(busyMs: number): void {
     const { idleMs } = this.#options;
     this.#requestsInFlight--;

@@ -5,12 +5,10 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { pipe } from "fp-ts/lib/function.js";
 import type { NodeId } from "../../../core/entry.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { limitRepeats } from "../../base/logging/repeats.ts";
-import type { ReadOptions, RequestOptions } from "../node/contract/raft_node.ts";
 import { isInstance } from "../../base/realm.ts";
 import type { Span, Tracer } from "../telemetry/tracer.ts";
 import { AccessPolicy, type AccessRules, isPreflight } from "./access_policy.ts";
@@ -20,7 +18,7 @@ import { badRequest, type HttpProblem, INTERNAL_ERROR, problem, quote, withFailu
 import type { LargeReplies } from "./large_replies.ts";
 import type { RequestLimits } from "./limits.ts";
 import type { RequestHandler } from "./request_handler.ts";
-import { both, enumParameter, type Parameters, positiveIntParameter, splitOnce } from "./query_string.ts";
+import { splitOnce } from "./query_string.ts";
 import { emptyReply, problemReply } from "./reply.ts";
 import type { Rights } from "./token.ts";
 
@@ -105,14 +103,13 @@ export function frontEnd<Service extends HttpService>(
     let result: Either<HttpProblem, Response>;
     try {
       const needed = rightsNeeded(request, query, endpoint);
-      const isConfidential = endpoint?.isConfidential === true && !isPreflight(request);
+      const isConfidential = isConfidentialRequest(request, endpoint);
       const denied = policy.check({ request, authority, connection, needed, isConfidential });
       result = O.isSome(denied)
         ? E.left(denied.value)
         : await dispatch(options, path, endpoint, { service, request, parts, query, span });
     } catch (thrown) {
-      const error = isInstance(thrown, Error) ? thrown.stack ?? thrown.message : String(thrown);
-      logger.log("error", "An HTTP request failed with an internal error.", { method, route, error });
+      logger.log("error", "An HTTP request failed with an internal error.", { method, route, error: stackOf(thrown) });
       result = E.left(INTERNAL_ERROR);
     }
     const response = E.isRight(result)
@@ -134,6 +131,15 @@ export function frontEnd<Service extends HttpService>(
 function rightsNeeded<Service>(request: Request, query: string, endpoint: Endpoint<Service> | undefined): Rights {
   if (endpoint?.isPublic || isPreflight(request)) return "none";
   return endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
+}
+
+/** The response to a CORS preflight has no content. */
+function isConfidentialRequest<Service>(request: Request, endpoint: Endpoint<Service> | undefined): boolean {
+  return endpoint?.isConfidential === true && !isPreflight(request);
+}
+
+function stackOf(thrown: unknown): string {
+  return isInstance(thrown, Error) ? thrown.stack ?? thrown.message : String(thrown);
 }
 
 function logDenial<Service>(
@@ -158,6 +164,7 @@ export function isReading(method: string): boolean {
 /** Other methods share one label, so that clients cannot inflate the cardinality of the metrics. */
 const KNOWN_METHODS = new Set(["GET", "HEAD", "PUT", "POST", "DELETE", "OPTIONS", "PATCH"]);
 
+/** Checks what applies to every endpoint, and then calls the handler for the request's method. */
 function dispatch<Service extends HttpService>(
   { pathHint }: FrontEndOptions<Service>,
   path: string,
@@ -209,37 +216,3 @@ function endSpan(span: Span, { method, problem, route, status }: CompletedReques
   if (problem !== undefined && status >= 500) span.fail(problem.error.message);
   span.end();
 }
-
-/** A request with the server's limit on `timeoutMs`. */
-export interface LimitedRequest {
-  readonly request: Request;
-  readonly service: { readonly limits: Pick<RequestLimits, "maxTimeoutMs"> };
-}
-
-/** The options of a read: `consistency` and `timeoutMs`. */
-export function readOptions(call: LimitedRequest, parameters: Parameters): Either<HttpProblem, ReadOptions> {
-  return pipe(
-    both(enumParameter(parameters, "consistency", ["linearizable", "stale"]), timeout(call, parameters)),
-    E.map(([consistency, timeoutMs]) => ({ consistency, timeoutMs })),
-  );
-}
-
-/** The options of a write: `timeoutMs`, and the header `Idempotency-Key`. */
-export function writeOptions(call: LimitedRequest, parameters: Parameters): Either<HttpProblem, RequestOptions> {
-  return pipe(
-    both(timeout(call, parameters), idempotencyKey(call.request)),
-    E.map(([timeoutMs, idempotencyKey]) => ({ timeoutMs, idempotencyKey })),
-  );
-}
-
-function timeout({ service }: LimitedRequest, parameters: Parameters): Either<HttpProblem, number | undefined> {
-  return positiveIntParameter(parameters, "timeoutMs", service.limits.maxTimeoutMs);
-}
-
-function idempotencyKey({ headers }: Request): Either<HttpProblem, string | undefined> {
-  const key = headers.get("idempotency-key") ?? undefined;
-  return key === undefined || IDEMPOTENCY_KEY.test(key) ? E.right(key) : E.left(BAD_IDEMPOTENCY_KEY);
-}
-
-const IDEMPOTENCY_KEY = /^[\x20-\x7e]{1,128}$/;
-const BAD_IDEMPOTENCY_KEY = badRequest("Idempotency-Key must consist of 1 to 128 printable ASCII characters.");

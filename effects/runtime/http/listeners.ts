@@ -6,7 +6,13 @@ import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
 import { keepAccepting } from "../../base/platform/keep_accepting.ts";
 import type { HostAndPort } from "../transport/address.ts";
-import { CLIENT_GONE, type ConnectionOptions, DenoConnection, findServeConnection } from "./deno_connection.ts";
+import {
+  CLIENT_GONE,
+  type ConnectionOptions,
+  DenoConnection,
+  findServeConnection,
+  type ServeConnection,
+} from "./deno_connection.ts";
 import { answerNodeRequest, MAX_HEADER_BYTES } from "./node_request.ts";
 import type { RequestHandler } from "./request_handler.ts";
 
@@ -37,50 +43,77 @@ const BACKLOG = 4_096;
 /** Binds a port with the fastest listener of this runtime. In Deno, it throws if that fails. */
 export function listenHttp(options: ListenOptions, handler: RequestHandler): HttpListener {
   const serve = findServeConnection();
-  if (serve === undefined) return serveInNode(options, handler);
-  const { cert, hostname, key = "", maxConnections = Infinity, port } = options;
-  const at = { hostname, port, tcpBacklog: BACKLOG };
-  const listener = cert === undefined
-    ? Deno.listen(at)
-    : Deno.listenTls({ ...at, cert, key, alpnProtocols: ["h2", "http/1.1"] });
-  const connections = new Set<DenoConnection>();
-  const failure = Promise.withResolvers<never>();
-  let isListening = true;
-  let resumeAccepting = (): void => {};
+  return serve === undefined ? serveInNode(options, handler) : new DenoListener(serve, options, handler);
+}
 
-  const accept = async (): Promise<void> => {
-    while (isListening) {
-      const accepted = await listener.accept().catch((error) =>
-        CLIENT_GONE.has(error.code) ? null : Promise.reject(error)
-      );
+/** Accepts connections, and passes each to Deno's native server. */
+class DenoListener implements HttpListener {
+  readonly addr: HostAndPort;
+  readonly finished: Promise<void>;
+  readonly #listener: Deno.TcpListener | Deno.TlsListener;
+  readonly #connections = new Set<DenoConnection>();
+  /** Settles when no more connections are accepted. */
+  readonly #accepting: Promise<void>;
+  #isListening = true;
+  /** Wakes the accepting loop if it waits for a connection to close. */
+  #resumeAccepting = (): void => {};
+
+  constructor(serve: ServeConnection, options: ListenOptions, handler: RequestHandler) {
+    const { cert, hostname, key = "", maxConnections = Infinity, port } = options;
+    const at = { hostname, port, tcpBacklog: BACKLOG };
+    this.#listener = cert === undefined
+      ? Deno.listen(at)
+      : Deno.listenTls({ ...at, cert, key, alpnProtocols: ["h2", "http/1.1"] });
+    this.addr = this.#listener.addr;
+
+    const failure = Promise.withResolvers<never>();
+    const open = (accepted: Deno.Conn): DenoConnection =>
+      new DenoConnection(serve, accepted, handler, options, failure.reject);
+    // Closing the listener makes a pending `accept` fail, which is not an error.
+    this.#accepting = this.#acceptAll(open, maxConnections)
+      .catch((error) => this.#isListening ? Promise.reject(error) : undefined);
+    this.finished = Promise.race([this.#accepting, failure.promise]);
+  }
+
+  async shutdown(): Promise<void> {
+    this.#isListening = false;
+    this.#listener.close();
+    this.#resumeAccepting();
+    await this.#accepting.catch(() => {}); // it may still accept one connection
+    for (const connection of this.#connections) connection.drain();
+    await Promise.all([...this.#connections].map(({ closed }) => closed));
+  }
+
+  destroy(): void {
+    for (const connection of this.#connections) connection.destroy();
+  }
+
+  async #acceptAll(open: (accepted: Deno.Conn) => DenoConnection, maxConnections: number): Promise<void> {
+    while (this.#isListening) {
+      const accepted = await this.#listener.accept().catch(nullIfClientGone);
       if (accepted === null) continue;
-      if (isListening && connections.size >= maxConnections) {
-        for (const connection of connections) connection.drainAfterNextRequest();
-        await new Promise<void>((resolve) => resumeAccepting = resolve);
-      }
-      const connection = new DenoConnection(serve, accepted, handler, options, failure.reject);
-      connections.add(connection);
-      void connection.closed.then(() => {
-        connections.delete(connection);
-        resumeAccepting();
-      });
+      if (this.#isListening && this.#connections.size >= maxConnections) await this.#makeRoom();
+      this.#add(open(accepted));
     }
-  };
+  }
 
-  const finished = accept().catch((error) => isListening ? Promise.reject(error) : undefined);
-  return {
-    addr: listener.addr,
-    finished: Promise.race([finished, failure.promise]),
-    async shutdown() {
-      isListening = false;
-      listener.close();
-      resumeAccepting();
-      await finished.catch(() => {}); // it may still accept one connection
-      for (const connection of connections) connection.drain();
-      await Promise.all([...connections].map(({ closed }) => closed));
-    },
-    destroy: () => connections.forEach((connection) => connection.destroy()),
-  };
+  /** Asks all connections to close soon. Resolves when the first has closed, or at a shutdown. */
+  #makeRoom(): Promise<void> {
+    for (const connection of this.#connections) connection.drainAfterNextRequest();
+    return new Promise((resolve) => this.#resumeAccepting = resolve);
+  }
+
+  #add(connection: DenoConnection): void {
+    this.#connections.add(connection);
+    void connection.closed.then(() => {
+      this.#connections.delete(connection);
+      this.#resumeAccepting();
+    });
+  }
+}
+
+function nullIfClientGone(error: { readonly code: string }): Promise<never> | null {
+  return CLIENT_GONE.has(error.code) ? null : Promise.reject(error);
 }
 
 /** Binds a port with `node:http`, which works in every runtime. */
@@ -88,6 +121,7 @@ export function serveInNode(
   { hostname, port, cert, key, onError }: ListenOptions,
   handler: RequestHandler,
 ): HttpListener & Required<Pick<HttpListener, "listening">> {
+  // For each socket, a promise that resolves when its latest response has ended.
   const lastAnswers = new WeakMap<Socket, Promise<void>>();
   const answerTo = (request: IncomingMessage, response: ServerResponse): void => {
     response.once("close", () => {

@@ -4,7 +4,7 @@
 // leader, not the snapshot or the transfer.
 import * as E from "fp-ts/lib/Either.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
-import { readOptions } from "../http/front_end.ts";
+import { readOptions } from "../http/request_options.ts";
 import type { HttpProblem } from "../http/http_problem.ts";
 import { parseQuery } from "../http/query_string.ts";
 import { streamReply } from "../http/reply.ts";

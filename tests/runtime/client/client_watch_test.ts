@@ -1,6 +1,6 @@
 /** Client watches under node and connection failures, on simulated time. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import type { ClientWatchEvent } from "../../../effects/runtime/client/client_watch.ts";
+import type { ClientWatchEvent } from "../../../effects/runtime/client/watch_connection.ts";
 import type { WatchOptions } from "../../../effects/runtime/node/contract/raft_node.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { right } from "../../support/either.ts";
