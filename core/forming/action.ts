@@ -1,21 +1,30 @@
-// What `stepForming` asks the shell to do. Actions run in order, and the process may be killed between any two.
+// What `stepForming` asks the shell to do. Actions run in order, and the process may be killed between any two. Where a
+// comment says that an action *observes* something, the shell passes that observation back to `stepForming`.
 //
-// Where a comment names an observation, the shell feeds that back to `stepForming`. A *place* is a node's id together with its
-// cluster's founders, an *incarnation* is the random id of a data directory, and a *probe* asks a process who it is.
+// Terms:
+// - The *shell* is the code in `effects/` that performs the actions and reports the observations.
+// - A *place* is a node's id together with the founders of its cluster.
+// - An *incarnation* is the random id of a data directory.
+// - A *probe* asks the process at an address who it is.
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// - A *fence* is the fencing token of a job, which is derived from the term.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";
 import type { JoinRequest } from "./observation.ts";
 import type { Declaration, Probe, ProbeAnswer, ProbeRequest } from "./probe.ts";
 import type { Objection, WhyStartFails, WhyStopped, WhyWaiting } from "./reasons.ts";
-import type { Forming, GaveWay, Place, Stored } from "./state.ts";
+import type { Forming } from "./state.ts";
+import type { Place } from "./config.ts";
+import type { GaveWay, Stored } from "./stored.ts";
 
+/** The next state, and the actions to perform. */
 export type FormingStep<State extends Forming = Forming> = readonly [State, readonly Action[]];
 
 export type Action =
   /** Makes these fields durable. */
   | { readonly type: "Store"; readonly stored: Stored }
-  /** Responds to the probe that was just observed. The shell words the `objection`, and adds it to the answer. */
+  /** Responds to the probe that was just observed. The shell adds the `objection` to the answer, as a sentence. */
   | { readonly type: "Answer"; readonly answer: ProbeAnswer; readonly objection?: Objection }
   | StartAction
   | NodeAction;
@@ -24,7 +33,7 @@ export type Action =
 type StartAction =
   /** Opens the transport without an id, and then observes `SearchBegan`. */
   | { readonly type: "Search" }
-  /** Sends the probes, and observes a `Round` with the answers that have come within `ms`. */
+  /** Sends the probes, and observes a `Round` with the answers that have arrived within `ms`. */
   | { readonly type: "Ask"; readonly probes: readonly Probe[]; readonly ms: number }
   /** Sends the probes, and observes a `Round` once all have ended. It does not await an address that keeps timing out. */
   | { readonly type: "Probe"; readonly probes: readonly Probe[] }
@@ -62,11 +71,13 @@ export interface StartOver {
 
 /** Replaces the contents of the data directory in one atomic step, and keeps the former files. */
 export interface MoveAside {
+  /** `Premature` means that the node's cluster was founded although the deployment already had one. */
   readonly cause: "Premature" | "LostData" | "Removed";
-  /** Distinguishes the former files from those of earlier moves. Empty if only the date can. */
+  /** Part of the former files' new names, to tell them from those of earlier moves. If it is empty, the date is used. */
   readonly label: string;
   /** The number of acknowledged requests that are discarded, which the process must report. */
   readonly acknowledged: number;
+  /** What the new directory begins with. */
   readonly stored: Stored;
   /** Whether the new directory begins with a raised term, as after `RaiseTerm`. */
   readonly raisesTerm: boolean;
@@ -78,7 +89,7 @@ type NodeAction =
   | { readonly type: "Listen"; readonly ms: number }
   /** Stores the data directories of the founders that have been admitted. */
   | { readonly type: "RememberFounders" }
-  /** A node does not campaign before this action. */
+  /** Lets the node campaign. It does not do so before this action. */
   | { readonly type: "AllowCampaign" }
   /** Sends the probe from a running node, and observes `Surveyed`. */
   | { readonly type: "Survey"; readonly probe: Probe }
@@ -98,7 +109,7 @@ type NodeAction =
   | { readonly type: "ReportEmpty"; readonly id: NodeId }
   /** Alerts the operator that a node of another cluster runs at `address`. */
   | { readonly type: "RaiseAlarm"; readonly clusterId: string; readonly address: Address }
-  /** Closes a program that can never serve again. */
+  /** Closes a job or a store whose node can never serve again. */
   | { readonly type: "Exclude"; readonly cause: Exclusion }
   /** Lets a graceful shutdown continue. */
   | { readonly type: "Close"; readonly outcome: "Stays" | Departure }
@@ -124,4 +135,5 @@ export interface Reconfigure {
 /** How an ephemeral member's attempt to leave has ended. */
 export type Departure = "Left" | "LastVoter" | "TimedOut";
 
+/** Why a node can never serve again. */
 export type Exclusion = "Removed" | "Outdated" | "WrongData";

@@ -3,12 +3,13 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 
+/** A host and a port, such as `10.0.0.1:7000` or `raft-0.raft:7000`. */
 export type Address = string;
 
 /** The random id of a data directory. */
 export type Incarnation = string;
 
-/** The initial members of a cluster. They are its name, and never change. */
+/** The initial members of a cluster. They never change, and their hash is the cluster's name. */
 export type Founders = ReadonlyMap<NodeId, Address>;
 
 /** Longer than the usual DNS caches keep a stale answer. */
@@ -27,7 +28,7 @@ export function isStatic(address: Address): boolean {
   return !isHostName(address) || address.startsWith("localhost:");
 }
 
-/** The seed, if there is only one and it is a DNS name. Such a *shared name* may resolve to any number of nodes. */
+/** The *shared name*: the only configured address, if that is a DNS name. It may resolve to any number of nodes. */
 export function sharedNameOf(seeds: readonly Address[], canResolve: boolean): Option<Address> {
   return seeds.length === 1 && !isStatic(seeds[0]) && canResolve ? O.some(seeds[0]) : O.none;
 }

@@ -3,6 +3,12 @@
 // Raft assumes that all nodes share one history and that none forgets a vote or an acknowledged entry (§5.2). Wiped
 // disks, old copies and partial restores break those assumptions, so such peers are refused. These rules have no state
 // besides what is stored, and the shell reports their findings to `stepForming`.
+//
+// Terms:
+// - An *incarnation* is the random id of a data directory.
+// - A *lineage* identifies one history of a log. A restore or a recovery begins a new one.
+// - The *cluster record* is the replicated list of the members and their incarnations.
+// - A peer's *profile* is what it reports about itself in the handshake. An outdated peer sends none.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
@@ -70,8 +76,13 @@ export function admit(local: LocalView, peer: Handshake, isFounding = false): Ad
   }
 
   const learned = withPeer(local, id, afterHandshake(known, peer));
+  return { refusal: O.none, learned: { ...learned, ...earlierFounding(local, peer) } };
+}
+
+/** Members agree on the earliest first start of any of them. Data without that time is from an older release, so it wins. */
+function earlierFounding({ metadata }: LocalView, { profile }: Handshake): Partial<Remembered> {
   const foundedAt = profile?.foundedAt ?? Infinity;
-  return { refusal: O.none, learned: foundedAt < (metadata.foundedAt ?? 0) ? { ...learned, foundedAt } : learned };
+  return foundedAt < (metadata.foundedAt ?? 0) ? { foundedAt } : {};
 }
 
 /** The index as of which the peer's own cluster record lists its incarnation, or 0 if it does not. */
@@ -132,7 +143,10 @@ function checkVersions(local: LocalView, { id, profile, version }: Handshake): O
   return pipe(versionGap(stated, local), O.map((gap): Refusal => ({ code: "Outdated", node: id, gap })));
 }
 
-/** Whether the peer's data directory cannot descend from the one that was seen before. */
+/**
+ * Whether the peer's data directory is an old copy of the one that was seen before. It is if it lacks entries that the
+ * peer has acknowledged, if its count of starts has not risen, or if it does not remember the start that this node has seen.
+ */
 function isRolledBack(known: KnownPeer, { last = Infinity, profile, session, starts }: Handshake): boolean {
   if (profile?.rolledBack) return true;
   // `last` dates from the start of the process, so it says nothing about entries that the same process acknowledged.
@@ -146,6 +160,7 @@ function isRolledBack(known: KnownPeer, { last = Infinity, profile, session, sta
 
 // ---- What any handshake reveals, even a refused one ----
 
+/** Whether the peer has data of an existing cluster. */
 export function hasCluster({ last = 0, profile }: Handshake): boolean {
   return profile ? profile.applied > 0 || (!profile.isEmpty && profile.lineage.id !== null) : last > 0;
 }
@@ -156,22 +171,24 @@ export function reportsOldCopy({ metadata }: LocalView, { profile }: Handshake):
 }
 
 /**
- * Whether this node was removed, if the peer can know that. It must have applied as much as this node, and as the peer
- * whose report at `removedAt` stands.
+ * Whether the peer reports this node as removed, or none if the peer cannot know. To know, it must have applied as much as
+ * this node, and at least up to `removedAt`, the applied index of the last peer that reported a removal.
  */
 export function reportedRemoval(local: LocalView, peer: Handshake, removedAt: number): Option<boolean> {
   const { profile } = peer;
   if (profile === undefined || profile.applied < Math.max(local.applied, removedAt)) return O.none;
   // A node of another history knows nothing about this one's members. It may be a recovered copy of one of them.
-  return isNamesake(local, profile) && O.isNone(checkHistory(local, peer)) ? O.some(profile.recipientRemoved) : O.none;
+  return hasSameClusterName(local, profile) && O.isNone(checkHistory(local, peer))
+    ? O.some(profile.recipientRemoved)
+    : O.none;
 }
 
-/** Some if the peer has another history. Its cluster's id is given if that cluster is a rival of this node's. */
+/** Some if the peer has another history. The id of its cluster is given if that has the same founders as this one. */
 export function strangerOf(local: LocalView, peer: Handshake): Option<{ readonly clusterId: Option<string> }> {
   const { profile } = peer;
   if (profile === undefined || O.isNone(checkHistory(local, peer))) return O.none;
   return O.some({
-    clusterId: isNamesake(local, profile) && !local.isEmpty ? O.fromNullable(profile.lineage.id) : O.none,
+    clusterId: hasSameClusterName(local, profile) && !local.isEmpty ? O.fromNullable(profile.lineage.id) : O.none,
   });
 }
 
@@ -184,6 +201,6 @@ export function adoptedLineage(local: LocalView, peer: Handshake): Option<Partia
 }
 
 /** Whether the peer's cluster has the same name, whatever its history is. */
-function isNamesake({ name }: LocalView, { cluster = name }: Profile): boolean {
+function hasSameClusterName({ name }: LocalView, { cluster = name }: Profile): boolean {
   return cluster === name;
 }

@@ -1,14 +1,21 @@
 // Chooses the next step of a process without data, once it has probed the addresses that it knows.
 //
-// The answers may come from several clusters, for example because a DNS answer is stale. In order of preference, the process
-// takes an id that a cluster has already assigned to it, asks a cluster that matches its list of addresses to add it, asks a
-// matching cluster that has contacted it, or proposes to found a cluster. The other functions say why a join has not happened.
+// The answers may come from several clusters, for example because a DNS answer is stale. In order of preference, the
+// process takes an id that a cluster has already assigned to it, asks a cluster that matches its list to add it, asks a
+// matching cluster that has contacted it, or proposes to found a cluster. The other functions say why a join has not
+// happened.
+//
+// Terms:
+// - The *list* is the configured addresses, each of which is a *seed*.
+// - A *contact* is the address of a member that has reached this process by itself.
+// - An answer's `standing` is the summary of its cluster, which a node sends once it knows the cluster's id.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import type { Address } from "./addresses.ts";
 import { mayBeForeign } from "./deployments.ts";
-import { type Answered, isListedCluster } from "./probe.ts";
+import type { Answered } from "./probe.ts";
+import { isListedCluster } from "./listed_cluster.ts";
 import type { WhyNotJoined, WhyStartFails } from "./reasons.ts";
 import type { Searching } from "./state.ts";
 import { versionGap } from "./versions.ts";
@@ -31,6 +38,7 @@ export function choose({ config, contacts, list }: Searching, answers: readonly 
   const assigning = clusters.find((cluster) => cluster.some((node) => node === assigner)) ?? [];
 
   const isAtListedAddress = (cluster: Cluster): boolean => cluster.some(({ name }) => list.includes(name));
+  // The other clusters that answered at a listed address, and those among them that match the list.
   const reached = clusters.filter((cluster) => cluster !== assigning && isAtListedAddress(cluster));
   const listed = reached.filter((cluster) => isListedCluster(cluster, list, O.toUndefined(config.address)));
   const calling = clusters.filter((cluster) => hasCalled(cluster, contacts) && isListedCluster(cluster, list));
@@ -44,7 +52,10 @@ export function choose({ config, contacts, list }: Searching, answers: readonly 
   );
 }
 
-/** A founder of a proposed cluster assigns ids too. Until that cluster has its id, an existing cluster takes precedence. */
+/**
+ * Takes the id that `from` has assigned, unless `from` is a founder of a cluster that has no id yet, and one of the
+ * `others` has. The process then joins that existing cluster, and abandons the new one.
+ */
 function takeId(from: Answered, cluster: Cluster, others: readonly Cluster[]): Option<Choice> {
   const id = from.answer.assignedId;
   const comesFirst = hasClusterId(from) || !others.flat().some(hasClusterId);
@@ -65,7 +76,10 @@ export function hasClusterId({ answer }: Answered): boolean {
   return answer.standing !== undefined;
 }
 
-/** Groups the nodes that have an id by cluster. One that does not know its cluster's id yet fits any of that name. */
+/**
+ * Groups the nodes that have an id by cluster. A node that does not know its cluster's id yet is grouped with the first
+ * node that has the same founders and knows that id.
+ */
 function clustersIn(answers: readonly Answered[]): readonly Cluster[] {
   const nodes = answers.filter(({ answer }) => answer.hasId);
   const keyOf = (node: Answered): string => {
@@ -84,7 +98,7 @@ export function whyNotAsk(state: Searching, [cluster, ...others]: readonly Clust
   const [{ address, name }] = cluster;
   if (others.length > 0) return O.some({ type: "TwoClusters", address, other: others[0][0].address });
   if (!mayBeForeign(state, cluster)) return O.none;
-  // Without a leader, the remedy for that matters more.
+  // If the cluster has no leader, the operator needs to learn that first.
   return O.some(leadersOf(cluster).length > 0 ? { type: "MayBeForeign", address, name } : whyNotAdded(state, cluster));
 }
 

@@ -11,11 +11,18 @@
 //   resolve to the process, it joins once it finds most of the members under the name, or otherwise after a minute.
 // - An ephemeral process that has met a cluster founds no other until that cluster proves to be foreign: it keeps
 //   answering for 30 s, while neither finds the other under the shared name.
+//
+// Terms:
+// - A process is *empty* if it has never had a log entry or a snapshot.
+// - A *shared name* is a list of one DNS name that resolves to all processes.
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// - An answer's `standing` is the summary of its cluster, which a node sends once it knows the cluster's id.
 import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
 import { DNS_CACHE_MS, isStatic, withContacts } from "./addresses.ts";
 import type { Answered } from "./probe.ts";
-import type { Searching, Unconfirmed } from "./state.ts";
+import type { Searching } from "./state.ts";
+import type { Unconfirmed } from "./stored.ts";
 
 /** The TTL of Kubernetes' DNS. The process's own cluster would have found it by then. */
 const MAX_UNRELATED_MS = DNS_CACHE_MS / 2;
@@ -25,10 +32,7 @@ function leadsBack(nodes: readonly Answered[]): boolean {
   return nodes.some(({ answer }) => answer.hasFoundProber !== false);
 }
 
-/**
- * Whether the process must not ask this cluster to add it yet. A process that the name does not list is never found. It
- * may ask if the name leads it to most of the members that they find there themselves, or once the caches have expired.
- */
+/** Whether the cluster of `nodes` may belong to another deployment, so that the process must not ask to join it yet. */
 export function mayBeForeign({ answer, found, sharedName, waitedMs }: Searching, nodes: readonly Answered[]): boolean {
   const shared = O.toUndefined(sharedName);
   const usingName = nodes.filter((node) => node.name === shared && node.answer.names?.[0] === shared);
@@ -37,12 +41,14 @@ export function mayBeForeign({ answer, found, sharedName, waitedMs }: Searching,
 
   // The name resolves to this process, so its own cluster would have found it.
   if (found.includes(answer.incarnation)) return true;
+  // The name does not list this process, so no cluster can find it. The process trusts the name if it has found most of
+  // the members that they find there themselves, or once the DNS caches have expired.
   const reached = new Set(usingName.map((node) => node.answer.incarnation));
   const hasReachedMost = 2 * reached.size > Math.max(...memberCounts);
   return !hasReachedMost && waitedMs < DNS_CACHE_MS;
 }
 
-/** Notes a cluster that the name leads to now. Its other members can answer for it if these nodes stop. */
+/** Notes the cluster of `nodes`. Its members' addresses are kept, so that it can be probed after the name has moved on. */
 function withUnconfirmed(all: readonly Unconfirmed[], nodes: readonly Answered[]): readonly Unconfirmed[] {
   const cluster = nodes.flatMap(({ answer }) => answer.standing?.clusterId ?? []).at(0) ?? `${nodes[0].cluster}`;
   const members = nodes.flatMap(({ answer }) => answer.names ?? []).filter(isStatic);
@@ -50,7 +56,7 @@ function withUnconfirmed(all: readonly Unconfirmed[], nodes: readonly Answered[]
   return [...all.filter((one) => one.cluster !== cluster), { cluster, addresses, unrelatedMs: 0 }];
 }
 
-/** Drops the clusters that have proved foreign. Silence proves nothing: the last voter of its own may have crashed. */
+/** Drops the clusters that have proved foreign. A silent one stays: it may be this process's own, after a crash. */
 export function withoutForeign(
   all: readonly Unconfirmed[],
   answers: readonly Answered[],
@@ -70,8 +76,9 @@ function aged(unconfirmed: Unconfirmed, answers: readonly Answered[], elapsedMs:
 }
 
 /**
- * A process that has met its cluster never founds one. An ephemeral cluster may have shrunk to one voter, whose crash
- * must not let its replacements start afresh, so there even a cluster that may be foreign counts until it proves so.
+ * Stores that the process has met `clusters`, after which it founds none. A cluster that may be foreign is stored only by
+ * an ephemeral process: its own cluster may have shrunk to one voter, and if that voter crashes before it has found the
+ * process, the process must not found a new cluster.
  */
 export function rememberClusters(state: Searching, clusters: readonly (readonly Answered[])[]): FormingStep<Searching> {
   if (O.isNone(state.sharedName) || clusters.some(leadsBack)) return metCluster(state);
@@ -80,6 +87,7 @@ export function rememberClusters(state: Searching, clusters: readonly (readonly 
     : [state, []];
 }
 
+/** `sawCluster` is also set while there are unconfirmed clusters. Without any, it refers to the process's own. */
 function hasMetOwnCluster({ answer, unconfirmed }: Searching): boolean {
   return answer.sawCluster && unconfirmed.length === 0;
 }
@@ -97,6 +105,7 @@ export function setUnconfirmed(before: Searching, unconfirmed: readonly Unconfir
   return store(state, { sawCluster: unconfirmed.length > 0 });
 }
 
+/** Stores `sawCluster` with the contacts and the unconfirmed clusters, and reports it in later answers. */
 function store(state: Searching, { sawCluster }: { readonly sawCluster: boolean }): FormingStep<Searching> {
   const { answer, contacts, unconfirmed } = state;
   const stored = { sawCluster, contacts, unconfirmed };

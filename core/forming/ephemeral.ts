@@ -1,23 +1,27 @@
-// Ephemeral members: processes that may never return with their data. This file has their stages: when one is ready, and
-// how it joins again after a removal. `wanted_voters.ts` decides who votes, and `leaving.ts` when a leaver may close.
+// Ephemeral members: processes that may never return with their data. This file moves one through its stages, and
+// decides when it is ready. `wanted_voters.ts` decides who votes, `leaving.ts` when a member may close, and
+// `own_requests.ts` how a removed member joins again.
 //
-// A removed process keeps running its node and keeps its data: the others may need its vote to learn of the change, and
-// its answers keep empty processes from founding a second cluster.
+// Terms:
+// - A *roster* is the members as one node has stored them durably.
+// - `expect` is the configured size of the cluster.
+// - A member that has joined is *established* once it has run for 30 s.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 import type { FormingStep } from "./action.ts";
-import type { Address, Founders } from "./addresses.ts";
+import type { Founders } from "./addresses.ts";
 import { awaitedFounders } from "./founders.ts";
 import { joinRequest } from "./founding.ts";
-import { addressesToAsk, awaitsTransfer, confirmRemoval, isLastVoter, RECENT_MS, tickLeaving } from "./leaving.ts";
-import type { MemberView, View } from "./observation.ts";
+import { awaitsTransfer, confirmRemoval, SIGN_OF_LIFE_MS, tickLeaving } from "./leaving.ts";
+import type { MemberView, View } from "./node_view.ts";
 import { clusterFacts, reconfigure, tickPresence } from "./presence.ts";
-import { type Answered, answered, type ProbeRequest, type ProbeResult, type Roster } from "./probe.ts";
-import type { WhyStopped } from "./reasons.ts";
-import { idle, type Running, type Settling, type Stage } from "./state.ts";
-import { inOrder, isSoleVoter, memberOf, ownAddress, sharedName, votersOf, withFollowUp } from "./view.ts";
+import type { Roster } from "./probe.ts";
+import type { Running } from "./state.ts";
+import type { Settling, Stage } from "./stages.ts";
+import { inOrder, isSoleVoter, memberOf, sharedName, votersOf } from "./view.ts";
 import { newestExpect, whyUnpromoted } from "./wanted_voters.ts";
+import { removalsIn } from "./own_requests.ts";
 
 /** What a running node waits for while it is not an ordinary member. */
 export type MemberWait =
@@ -33,12 +37,13 @@ export function tickEphemeral(state: Running, view: View, elapsedMs: number): Fo
   ]);
 }
 
+/** Lets a leader move to the wanted voters, unless it is about to transfer its leadership. */
 export function changeVoters(state: Running, view: View): FormingStep {
   return [state, awaitsTransfer(state, view) ? [] : reconfigure(state, view)];
 }
 
 /** A connected peer has declared its presence, or has reported its roster to this leaving node. */
-export function declared(state: Running, view: View, roster: Option<Roster>): FormingStep {
+export function onDeclared(state: Running, view: View, roster: Option<Roster>): FormingStep {
   const { stage } = state;
   return stage.type === "Leaving" && O.isSome(roster)
     ? confirmRemoval(state, stage, view, { removals: removalsIn(view, [roster.value]), results: [] })
@@ -57,8 +62,9 @@ function tickStage(state: Running, view: View, elapsedMs: number): FormingStep {
 
   const wait = whyUnready(state, stage, view);
   if (O.isNone(wait)) return enter({ type: "Member" });
+  // `voterMs` counts only while the member is a voter, and waits to hear from the other voters.
   if (wait.value.type !== "DoubtfulVoters") return enter(stage);
-  return enter({ ...stage, voterMs: Math.min(stage.voterMs + elapsedMs, RECENT_MS) });
+  return enter({ ...stage, voterMs: Math.min(stage.voterMs + elapsedMs, SIGN_OF_LIFE_MS) });
 }
 
 /** Why it is not yet safe to stop an old process in favor of this one. */
@@ -73,6 +79,7 @@ function whyUnready(state: Running, { voterMs }: Settling, view: View): Option<M
   return ids.length === 0 ? O.none : O.some({ type: "DoubtfulVoters", ids, needsOperator });
 }
 
+/** Whether this learner gets no vote because the established members would then lose their majority. */
 function isTooYoung(state: Running, view: View, leader: NodeId): boolean {
   const cluster = clusterFacts(state, view, leader);
   const voters = cluster.members.filter(({ id, isVoter }) => isVoter || id === view.id);
@@ -80,17 +87,17 @@ function isTooYoung(state: Running, view: View, leader: NodeId): boolean {
 }
 
 /**
- * The voters whose removal may be pending: there are too many, and these have not been heard in the last `ms`. Until all
- * members support ephemeral ones, an operator removes those that are replaced, so any voter may be due.
+ * The voters whose removal may be pending: there are more voters than expected, and these have not been heard in the last
+ * `ms`. Normally only an ephemeral voter can be removed. While the cluster version is too low to record who is ephemeral,
+ * an operator removes the replaced voters, so any voter may be affected.
  */
 function doubtfulVoters(state: Running, view: View, ms: number): readonly MemberView[] {
   const isRecorded = view.supports.ephemeralMembers;
   const expect = isRecorded ? newestExpect(votersOf(view)) : ownExpect(state, view);
   const voters = votersOf(view);
   if (voters.length <= expect) return [];
-  return voters.filter(({ ephemeralExpect, isConnected, silentMs }) =>
-    (ephemeralExpect > 0 || !isRecorded) && (!isConnected || silentMs > ms)
-  );
+  const removable = isRecorded ? voters.filter(({ ephemeralExpect }) => ephemeralExpect > 0) : voters;
+  return removable.filter(({ isConnected, silentMs }) => !isConnected || silentMs > ms);
 }
 
 /** The `expect` that this node declares to its peers, or 0 if it is not ephemeral. */
@@ -98,66 +105,7 @@ export function ownExpect(state: Running, view: View): number {
   return joinRequest(state.config, O.fromNullable(sharedName(state, view))).ephemeralExpect ?? 0;
 }
 
-/** The addresses that receive `ownRequest`. */
-export function addresseesOf(state: Running, view: View): readonly Address[] {
-  const { config: { seeds }, stage } = state;
-  if (stage.type === "Leaving") return addressesToAsk(state, stage, view);
-  return [...seeds, ...view.members.map(({ address }) => address)];
-}
-
-/** The request to leave or to join again, which the survey carries to the leader. */
-export function ownRequest(state: Running, view: View): Option<ProbeRequest> {
-  // The last voter has nobody to ask. It surveys as usual, so that new processes at a vacant list learn of it.
-  if (state.stage.type === "Leaving" && !isLastVoter(view)) {
-    return O.some({ incarnation: view.incarnation, address: null, isLeaving: true });
-  }
-  if (state.stage.type !== "Rejoining") return O.none;
-  return O.some({
-    ...joinRequest(state.config, O.fromNullable(sharedName(state, view))),
-    incarnation: view.successor,
-    address: O.toUndefined(ownAddress(state, view)) ?? view.boundAddress,
-    cluster: view.cluster,
-    clusterId: O.toUndefined(view.clusterId),
-  });
-}
-
-/** Learns from a survey whether this member has left, was removed, or has been admitted again. */
-export function withRosters(state: Running, view: View, results: readonly ProbeResult[]): FormingStep {
-  const { config, stage } = state;
-  if (!config.isEphemeral) return [state, []];
-  const peers = answered(results).filter(({ answer, cluster }) =>
-    cluster === view.cluster && (O.isNone(view.clusterId) || answer.standing?.clusterId === view.clusterId.value)
-  );
-  const removals = removalsIn(view, peers.flatMap(({ answer }) => answer.roster ?? []));
-  if (stage.type !== "Leaving" && stage.type !== "Rejoining") {
-    return [removals.length > 0 ? { ...state, stage: { type: "Rejoining" } } : state, []];
-  }
-  // The list need not lead to the leader.
-  const informed = peers.flatMap(({ answer }) => answer.leader ?? [])
-    .filter((leader) =>
-      !view.members.some(({ address, id }) => address === leader && id === O.toUndefined(view.leader))
-    )
-    .reduce((state, leader) => withFollowUp(state, leader, RECENT_MS), state);
-  return stage.type === "Leaving"
-    ? confirmRemoval(informed, stage, view, { removals, results })
-    : rejoin(informed, view, peers);
-}
-
-function removalsIn({ id }: View, rosters: readonly Roster[]): readonly Roster[] {
-  return rosters.filter(({ highestId, members }) => id <= highestId && !members.includes(id));
-}
-
-function rejoin(state: Running, view: View, peers: readonly Answered[]): FormingStep {
-  const admission = peers.find(({ answer }) => answer.assignedId !== null);
-  if (!admission?.answer.assignedId) return [state, []];
-  const reason: WhyStopped = { type: "Readmitted", newId: admission.answer.assignedId };
-  const gaveWay = { clusterId: O.getOrElse(() => "")(view.clusterId), hadTerms: false, successor: view.successor };
-  return [idle(state.config), [
-    { type: "StoreGaveWay", gaveWay, reason, contacts: [admission.name] },
-    { type: "Stop", reason, restarts: true },
-  ]];
-}
-
+/** What the node waits for, as its status reports it. None for an ordinary member. */
 export function waitOf(state: Running, view: View): Option<MemberWait> {
   const { stage } = state;
   switch (stage.type) {

@@ -9,17 +9,24 @@
 //   leader continues, with one probe a second.
 //
 // If a founder was interrupted, and the others have founded the cluster without it, it abandons its attempt and joins.
+//
+// Terms:
+// - The *founders* are the initial members of a cluster.
+// - A *place* is a node's id together with the founders of its cluster.
+// - A process is *empty* if it has never had a log entry or a snapshot.
+// - The *list* is the configured addresses, each of which is a *seed*.
+// - A *shared name* is a list of one DNS name that resolves to all processes.
+// - A *contact* is the address of a member that has reached this process by itself.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { E, O, pipe } from "../fp_ts.ts";
-import { type Address, type Incarnation, isSame, isStatic, numbered } from "./addresses.ts";
+import { type Address, type Incarnation, isSame, numbered } from "./addresses.ts";
 import { type Answered, answered, type ProbeAnswer, type ProbeRequest, type ProbeResult } from "./probe.ts";
 import type { WhyNotFounded } from "./reasons.ts";
-import type { Config, Place, Searching } from "./state.ts";
-
-/** Two groups of three cannot miss each other among five nodes, whatever the name servers tell each node. */
-const DEFAULT_SHARED_EXPECT = 3;
+import type { Searching } from "./state.ts";
+import type { Config, Place } from "./config.ts";
+import { type Candidates, expectOf, listedCandidates, sharedCandidates } from "./candidates.ts";
 
 /**
  * Deploys may have moved a cluster of ephemeral members away from its list long ago. Its leader then visits the list once
@@ -27,32 +34,24 @@ const DEFAULT_SHARED_EXPECT = 3;
  */
 const AWAIT_VISIT_MS = 1_500;
 
+/** The outcome of a search: this process's place in a cluster. */
 export interface Placement {
   readonly place: Place;
   /** The founders' incarnations. */
   readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
 }
 
-/** The founders' answers by their addresses. */
-type Candidates = ReadonlyMap<Address, Answered>;
-
 /** The state with this node's new proposal, and its place once the founders agree. */
 type Proposal = readonly [Searching, Either<WhyNotFounded, Placement>];
-
-/** The cluster size that a process is configured for. */
-export function expectOf({ claim, expect, seeds }: Config, sharedName: Option<Address>): number {
-  if (O.isSome(claim)) return claim.value.founders.size;
-  return O.toUndefined(expect) ?? (O.isSome(sharedName) ? DEFAULT_SHARED_EXPECT : seeds.length);
-}
 
 /** The part of a request to join that follows from the configuration. */
 export function joinRequest(config: Config, sharedName: Option<Address>): Partial<ProbeRequest> {
   return { ...config.versions, ...config.isEphemeral && { ephemeralExpect: expectOf(config, sharedName) } };
 }
 
-/** Updates this node's proposal, or withdraws it. */
+/** Updates this process's proposal from the results of a round of probes, or withdraws it if there is an obstacle. */
 export function propose(state: Searching, all: readonly ProbeResult[]): Proposal {
-  // A node of a foreign cluster hides whichever node its address should lead to.
+  // A node with an id belongs to another cluster. The process that its address should lead to counts as silent.
   const results = all.map((one) => one.answer?.hasId ? { ...one, answer: undefined } : one);
   const withdrawn = { ...state, answer: { ...state.answer, incarnations: new Map() } };
   return pipe(
@@ -92,12 +91,14 @@ function placeAmong({ answer: own }: Searching, nodes: Candidates): Either<WhyNo
 }
 
 /**
- * This node's own proposal must have stood for the whole round. Otherwise two nodes could each see the other's previous
- * proposal, and start different clusters.
+ * Makes `placement` this process's proposal, and returns it as the result if all founders already propose the same. That
+ * includes this process, whose proposal must have stood for the whole round. Otherwise two processes could each see the
+ * other's previous proposal, and start different clusters.
  */
 function agree(state: Searching, nodes: Candidates, placement: Placement): Proposal {
   const { incarnations, place: { founders } } = placement;
   const peers = [...nodes.values()];
+  // An older release sends neither `names` nor the incarnations that it proposes.
   const agrees = ({ answer }: { readonly answer: ProbeAnswer }): boolean =>
     isSame(answer.founders, founders) && (answer.names === undefined || isSame(answer.incarnations, incarnations));
   const proposed = new Map(O.isSome(state.sharedName) ? peers.map((one) => [one.answer.incarnation, one.address]) : []);
@@ -105,74 +106,4 @@ function agree(state: Searching, nodes: Candidates, placement: Placement): Propo
     { ...state, answer: { ...state.answer, founders, incarnations }, proposed },
     [state, ...peers].every(agrees) ? E.right(placement) : E.left({ type: "ProposalsDiffer" }),
   ];
-}
-
-/** The first `expect` listed addresses, each of which must lead to exactly one empty node. */
-function listedCandidates(
-  { answer: { founders }, list }: Searching,
-  results: readonly ProbeResult[],
-): Either<WhyNotFounded, Candidates> {
-  const nodes = new Map<Address, Answered>();
-  for (const address of founders.values()) {
-    const [first, ...others] = answered(results).filter(({ name }) => name === address);
-    if (first === undefined) return E.left({ type: "FounderSilent", address, founderCount: founders.size });
-    const { address: advertised, founders: theirs, incarnation } = first.answer;
-    if (others.some(({ answer }) => answer.incarnation !== incarnation)) {
-      return E.left({ type: "AddressIsShared", address });
-    }
-    if (advertised && isOtherNode(advertised, address, list)) {
-      return E.left({ type: "AddressLeadsElsewhere", address, advertised });
-    }
-    if (!isSame(theirs, founders)) return E.left({ type: "DifferentList", address });
-    nodes.set(address, first);
-  }
-  return E.right(nodes);
-}
-
-/** Whether `advertised` cannot be an alias of the DNS name `listed`: it is listed too, or has another ordinal. */
-function isOtherNode(advertised: Address, listed: Address, list: readonly Address[]): boolean {
-  if (advertised === listed || isStatic(listed)) return false;
-  const hostOf = (address: Address): string => address.replace(/:\d+$/, "");
-  const patternOf = (address: Address): string => hostOf(address).replace(/\d/g, "");
-  const hasOtherOrdinal = hostOf(advertised) !== hostOf(listed) && patternOf(advertised) === patternOf(listed);
-  return list.includes(advertised) || hasOtherOrdinal;
-}
-
-/** Every node that the shared name leads to, by its own address. A silent one could be a member with data. */
-function sharedCandidates(
-  state: Searching,
-  results: readonly ProbeResult[],
-  shared: Address,
-): Either<WhyNotFounded, Candidates> {
-  const { config, proposed, sharedName } = state;
-  const found = results.filter(({ name }) => name === shared);
-  // A node that listens on one IP version only is silent at its address of the other.
-  const isIpv6 = ({ address }: ProbeResult): boolean => address.startsWith("[");
-  const versions = new Set(answered(found).map(isIpv6));
-  const silent = found.find((one) => !one.answer && (versions.size === 0 || versions.has(isIpv6(one))));
-  if (silent !== undefined) return E.left({ type: "SilentUnderName", address: silent.address, name: shared });
-
-  const distinct = new Map(answered(found).map((one) => [one.answer.incarnation, one]));
-  const gone = [...proposed].find(([incarnation]) => !distinct.has(incarnation))?.[1];
-  if (gone !== undefined) return E.left({ type: "ProposedFounderSilent", address: gone });
-  const expect = expectOf(config, sharedName);
-  if (distinct.size < expect) {
-    return E.left({
-      type: "TooFewNodes",
-      name: shared,
-      count: distinct.size,
-      expect,
-      isDefault: O.isNone(config.expect),
-    });
-  }
-
-  const nodes = new Map<Address, Answered>();
-  for (const one of distinct.values()) {
-    const { address, hasFoundProber, names } = one.answer;
-    if (names?.[0] !== shared) return E.left({ type: "DifferentName", address: one.address });
-    if (!address || !hasFoundProber) return E.left({ type: "NotFoundByFounder", address: one.address, name: shared });
-    if (nodes.has(address)) return E.left({ type: "AdvertisedTwice", address });
-    nodes.set(address, one);
-  }
-  return E.right(nodes);
 }

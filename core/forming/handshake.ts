@@ -1,4 +1,11 @@
 // What two nodes report to each other in a handshake, and what they store about it. `admission.ts` decides on it.
+//
+// Terms:
+// - An *incarnation* is the random id of a data directory.
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// - The *cluster record* is the replicated list of the members and their incarnations.
+// - A *start token* is a random string that a node stores at each start. An old copy of a directory lacks the later
+//   ones.
 import type { NodeId } from "../entry.ts";
 import type { FinalTrial } from "../releases/switching.ts";
 import type { Incarnation } from "./addresses.ts";
@@ -14,13 +21,14 @@ export interface Lineage {
   readonly epoch: number;
 }
 
-/** A node's report about itself. Fields without a comment mirror its stored metadata. */
+/** A node's report about itself. */
 export interface Profile {
   /** The highest cluster version that the node supports. */
   readonly version: number;
   /** The application version that the node runs. */
   readonly appVersion: number;
   readonly lineage: Lineage;
+  /** Every node of this lineage that has applied this index knows the cluster id. */
   readonly identifiedAt: number;
   /** The index of the last applied entry. */
   readonly applied: number;
@@ -28,13 +36,17 @@ export interface Profile {
   readonly isEmpty: boolean;
   /** Whether the node's cluster record lists the node's current incarnation. */
   readonly isRecorded: boolean;
+  /** Whether the node knows that its data directory is an old copy. */
   readonly rolledBack: boolean;
+  /** How often the node has started. */
   readonly starts: number;
+  /** The tokens of the node's recent starts, newest first. */
   readonly startTokens: readonly string[];
   /** The recipient's start token, if the node has refused that process for a rollback. */
   readonly refusedToken: string | null;
   /** Whether the node's cluster record lists the recipient as removed. */
   readonly recipientRemoved: boolean;
+  /** The earliest first start of any member, in Unix milliseconds. */
   readonly foundedAt: number;
   /** The node's term. */
   readonly term: number;
@@ -42,23 +54,25 @@ export interface Profile {
   readonly cluster: string;
   /** Set in an empty founder that waits for an absent one. */
   readonly missesFounders?: boolean;
-  /** The `expect` of an ephemeral member. Other nodes do not send it. */
+  /** The cluster size that an ephemeral member expects. Other nodes do not send it. */
   readonly ephemeralExpect?: number;
   /** Only ephemeral members send it, from cluster version 8. */
   readonly presence?: Presence;
   /** Sent to a recipient that is leaving, once the node has stored its removal. */
   readonly roster?: Roster;
-  /** Set if the node exchanges marks. */
+  /** Set if the node exchanges marks, the hashes with which replicas compare their states. */
   readonly hasMarks?: boolean;
-  /** Only for a machine with versions. */
+  /** Sent only if the state machine has versions. */
   readonly machine?: MachineDeclaration;
 }
 
 /** What any future leader must know from an ephemeral member to choose the voters. */
 export interface Presence {
+  /** Whether the sender has yet to run for 30 s and read the state. The majority should not depend on it meanwhile. */
   readonly isYoung: boolean;
   /** Set if the sender is young only because it cannot read the state. */
   readonly isLongRunning?: boolean;
+  /** Whether the sender is closing, and asks to be removed. */
   readonly isLeaving: boolean;
   /** The members that the sender has not heard for ten seconds. */
   readonly dead: readonly NodeId[];
@@ -98,7 +112,7 @@ export interface KnownPeer {
   readonly durableIndex: number;
   /** Whether the member was refused for a rollback and has not been admitted since. */
   readonly rolledBack: boolean;
-  /** The `hasPassed` of its last declaration about its machine. */
+  /** The `hasPassed` of the member's last `MachineDeclaration`. */
   readonly hasPassed?: boolean;
   /** The `expect` that an ephemeral founder declared before it had an id. */
   readonly ephemeralExpect?: number;

@@ -1,15 +1,23 @@
-// How a leader adds an empty node. Joining nodes keep asking, so one step at a time suffices, and none needs a retry.
+// How a leader adds an empty process. It checks the request, probes the process's address (the action `Verify`), and
+// then makes one change of members. The process repeats its request until it has an id, so no step needs a retry.
 //
 // A removal cannot be undone, so it needs evidence that a name server cannot fake: a silent member is replaced only if
-// an empty node is configured with that member's address, or if the member has declared itself ephemeral.
+// an empty process is configured with that member's address, or if the member is ephemeral.
 //
-// If more than three processes join at once, the later ones repeat their requests less often, but at least every 3 s.
+// Terms:
+// - A process is *empty* if it has never had a log entry or a snapshot.
+// - An *incarnation* is the random id of a data directory.
+// - The *list* is the configured addresses, each of which is a *seed*.
+// - A *shared name* is a list of one DNS name that resolves to all processes.
+// - A *static* address is an IP address or `localhost`, which no stale DNS answer can redirect.
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import { E, O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Incarnation, isStatic } from "./addresses.ts";
-import type { JoinRequest, MemberView, View } from "./observation.ts";
+import type { JoinRequest } from "./observation.ts";
+import type { MemberView, View } from "./node_view.ts";
 import { type Answered, joinerOf, type ProbeRequest } from "./probe.ts";
 import type { Objection } from "./reasons.ts";
 import type { Running } from "./state.ts";
@@ -24,20 +32,23 @@ export function hasFound({ joiners }: Running, incarnation: Incarnation): boolea
   return [...joiners.values()].some((found) => found.includes(incarnation));
 }
 
+/** Handles a probe from a process that is not a member. Only the leader may add it. */
 export function requestedJoin(before: Running, view: View, request: ProbeRequest): FormingStep {
   const ownId = O.toUndefined(view.clusterId);
   const { address, appVersion, cluster = view.cluster, clusterId = ownId, incarnation } = request;
   if (idOf(view, incarnation) !== undefined || clusterId !== ownId) return [before, []];
+  // An early survey finds the process. Among many processes, only the leader sends one, and only if it has to.
   const needsSurvey = !isCrowded(before, view) || (leads(view) && !hasFound(before, incarnation));
-  const state = { ...before, wasProbed: before.wasProbed || needsSurvey };
+  const state = { ...before, hasNewProber: before.hasNewProber || needsSurvey };
   const hold: Action = { type: "HoldVersions", request };
-  // An inquiry states no versions, and leads to no change of members.
+  // A probe without an address does not ask to join. If it states versions, the process is about to ask.
   if (address === null) return [state, appVersion === undefined ? [] : [hold]];
   if (!state.config.acceptsJoins || !leads(view) || cluster !== view.cluster) return [state, [hold]];
   const [next, actions] = verify(state, view, { ...request, address });
   return [next, [hold, ...actions]];
 }
 
+/** Probes the process's address, and those of the silent members, at which the same process may answer. */
 function verify(state: Running, view: View, request: JoinRequest): FormingStep {
   const silent = view.members.filter((member) => !isLive(state, member)).map(({ address }) => address);
   return pipe(
@@ -54,7 +65,10 @@ function checkVersions(view: View, request: JoinRequest): Option<Objection> {
   return pipe(versionGap(request, view), O.map((gap): Objection => ({ type: "Outdated", gap })));
 }
 
-/** The shared name must lead to a process that goes by its IP address. Others check that themselves (`deployments.ts`). */
+/**
+ * The leader must have found a process under the shared name if that process advertises an IP address. A process with a
+ * DNS name of its own checks the cluster itself (`deployments.ts`).
+ */
 function checkSharedName(state: Running, view: View, { address, incarnation }: JoinRequest): Option<Objection> {
   const name = sharedName(state, view);
   const listsEveryNode = name !== undefined && !view.members.some((member) => member.address === name);
@@ -63,7 +77,10 @@ function checkSharedName(state: Running, view: View, { address, incarnation }: J
     : O.none;
 }
 
-/** A member that has lost its data is removed first, because adding would raise a quorum that it cannot contribute to. */
+/**
+ * Adds the process once its address has been probed. If it replaces a member that has lost its data, that member is
+ * removed first: an addition would raise the quorum, to which the lost member cannot contribute.
+ */
 export function verifiedJoin(
   state: Running,
   view: View,
@@ -107,8 +124,8 @@ function replacedMember(
 }
 
 /**
- * Whether the address of an empty process proves that `member` has lost its data.
- * A name can be stale. An IP address can be reused, unless the deployment is configured with fixed ones.
+ * Whether an empty process at the address of `member` proves that the member has lost its data. An IP address can pass to
+ * another process, unless the list consists of fixed ones. A DNS name can be stale, unless the process is configured with it.
  */
 function provesLoss(
   { config: { seeds } }: Running,
@@ -122,6 +139,7 @@ function provesLoss(
 /** Reports an objection once. Only the latest `MAX_OBJECTIONS` are remembered. */
 function reportObjection(state: Running, { address, incarnation }: JoinRequest, reason: Objection): FormingStep {
   if (JSON.stringify(state.objections.get(incarnation)) === JSON.stringify(reason)) return [state, []];
-  const objections = new Map([...state.objections].slice(1 - MAX_OBJECTIONS)).set(incarnation, reason);
+  const latest = [...state.objections].slice(-(MAX_OBJECTIONS - 1));
+  const objections = new Map(latest).set(incarnation, reason);
   return [{ ...state, objections }, [{ type: "ReportObjection", address, reason }]];
 }

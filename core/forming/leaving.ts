@@ -4,28 +4,38 @@
 //
 // The member closes once a majority has confirmed its removal, or after `MAX_LEAVING_MS`. The last voter cannot be removed, so
 // it only *lingers* briefly, in case a new process is about to join and take over.
+//
+// Terms:
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// - A *roster* is the members as one node has stored them durably.
+// - The *list* is the configured addresses, each of which is a *seed*.
 import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import type { Departure, FormingStep } from "./action.ts";
 import type { Address } from "./addresses.ts";
-import type { MemberView, View } from "./observation.ts";
+import type { MemberView, View } from "./node_view.ts";
 import { MAX_SILENCE_MS } from "./presence.ts";
 import type { ProbeRequest, ProbeResult, Roster } from "./probe.ts";
-import { idle, type Leaving, type Running } from "./state.ts";
+import { idle, type Running } from "./state.ts";
+import type { Leaving } from "./stages.ts";
 import { idOf, isLive, isSoleVoter, leads, memberOf, votersOf } from "./view.ts";
 
 /** With the five seconds in which a job may end, this fits into the usual 30 seconds of grace. */
 const MAX_LEAVING_MS = 15_000;
 
-/** How long a request or a message shows that a process is alive. Each sends one at least every second. */
-export const RECENT_MS = 2_000;
+/** The rest of the time for leaving must suffice to declare a silent voter dead, which may block the removal. */
+const MAX_TRANSFER_MS = MAX_LEAVING_MS - MAX_SILENCE_MS;
 
+/** How long a request or a message shows that a process is alive. A running process sends one at least every second. */
+export const SIGN_OF_LIFE_MS = 2_000;
+
+/** Enters the stage `Leaving`. The next tick surveys at once, which sends the request to leave. */
 export function beginLeaving(state: Running, { members }: View): Running {
   if (state.stage.type === "Leaving") return state;
   const stage: Leaving = {
     type: "Leaving",
     remainingMs: MAX_LEAVING_MS,
-    lingerMs: RECENT_MS,
+    lingerMs: SIGN_OF_LIFE_MS,
     transferMs: 0,
     known: members.map(({ address }) => address),
     confirmations: new Map(),
@@ -45,7 +55,7 @@ export function tickLeaving(state: Running, stage: Leaving, view: View, elapsedM
   return closeIfDone(state, view, {
     ...stage,
     remainingMs: stage.remainingMs - elapsedMs,
-    lingerMs: isAlone ? stage.lingerMs - elapsedMs : RECENT_MS,
+    lingerMs: isAlone ? stage.lingerMs - elapsedMs : SIGN_OF_LIFE_MS,
     transferMs: hasSuccessor(state, view) ? stage.transferMs + elapsedMs : 0,
   });
 }
@@ -58,7 +68,7 @@ function awaitsMajority(state: Running, view: View): boolean {
   const live = votersOf(view).filter((voter) => isLive(state, voter));
   const hasLeader = live.some(({ id }) => id === O.toUndefined(view.leader));
   const hasLiveMajority = 2 * live.length > votersOf(view).length;
-  const mayHaveBlockedVoter = live.some(({ silentMs }) => silentMs >= RECENT_MS);
+  const mayHaveBlockedVoter = live.some(({ silentMs }) => silentMs >= SIGN_OF_LIFE_MS);
   return hasLiveMajority && (!hasLeader || mayHaveBlockedVoter);
 }
 
@@ -69,12 +79,12 @@ export function confirmRemoval(
   view: View,
   { removals, results }: { readonly removals: readonly Roster[]; readonly results: readonly ProbeResult[] },
 ): FormingStep {
-  // A name lists a new process before that process listens.
+  // DNS lists a new process before that process listens, so a silent address that is new is a sign of one.
   const isStarting = ({ address, answer, name }: ProbeResult): boolean =>
     answer === undefined && address !== name && !stage.known.includes(address) && !stage.known.includes(name);
   const confirmations = new Map(stage.confirmations);
   for (const roster of removals) confirmations.set(roster.from, roster);
-  const lingerMs = results.some(isStarting) ? RECENT_MS : stage.lingerMs;
+  const lingerMs = results.some(isStarting) ? SIGN_OF_LIFE_MS : stage.lingerMs;
   return closeIfDone(state, view, { ...stage, confirmations, lingerMs });
 }
 
@@ -102,7 +112,7 @@ function whyClose({ confirmations, lingerMs, remainingMs }: Leaving, view: View)
  */
 export function awaitsTransfer(state: Running, view: View): boolean {
   const { stage } = state;
-  return stage.type === "Leaving" && hasSuccessor(state, view) && stage.transferMs < MAX_LEAVING_MS - MAX_SILENCE_MS;
+  return stage.type === "Leaving" && hasSuccessor(state, view) && stage.transferMs < MAX_TRANSFER_MS;
 }
 
 /** The addresses that a leaver must probe. If all leavers probed all members, a large scale-down would overload them. */
@@ -110,25 +120,27 @@ export function addressesToAsk(state: Running, { confirmations }: Leaving, view:
   const peers = view.members.filter((member) =>
     member.id !== view.id && (member.id === O.toUndefined(view.leader) || !isLeaving(state, member))
   );
-  const reached = peers.filter(({ isConnected, silentMs }) => isConnected && silentMs < RECENT_MS);
+  const reached = peers.filter(({ isConnected, silentMs }) => isConnected && silentMs < SIGN_OF_LIFE_MS);
   const uninformed = peers.filter((peer) => !reached.includes(peer));
   const hasUnknownVoter = [...confirmations.values()].some(({ voters }) => voters.some((id) => !memberOf(view, id)));
   // The list leads to members that this node does not know, and to a process that could take over from the last voter.
-  const listed = reached.length === 0 || hasUnknownVoter || leads(view) ? state.config.seeds : [];
+  const needsList = reached.length === 0 || hasUnknownVoter || leads(view);
+  const listed = needsList ? state.config.seeds : [];
   return [...listed, ...uninformed.map(({ address }) => address)];
 }
 
 /** Notes a probe's request to leave. Any other request may come from a process that could take over. */
-export function heardRequest(state: Running, view: View, request: ProbeRequest): Running {
+export function noteRequest(state: Running, view: View, request: ProbeRequest): Running {
   const { stage } = state;
   if (!request.isLeaving) {
-    return stage.type === "Leaving" ? { ...state, stage: { ...stage, lingerMs: RECENT_MS } } : state;
+    return stage.type === "Leaving" ? { ...state, stage: { ...stage, lingerMs: SIGN_OF_LIFE_MS } } : state;
   }
   const member = memberOf(view, idOf(view, request.incarnation));
   if (member === undefined || member.id === view.id) return state;
-  return { ...state, leavers: new Map(state.leavers).set(member.id, RECENT_MS) };
+  return { ...state, leavers: new Map(state.leavers).set(member.id, SIGN_OF_LIFE_MS) };
 }
 
+/** Whether this node leads, and another voter could take over. */
 function hasSuccessor(state: Running, view: View): boolean {
   const canTakeOver = (voter: MemberView): boolean =>
     voter.isConnected && isLive(state, voter) && !isLeaving(state, voter);

@@ -1,13 +1,20 @@
 // The input of `stepForming`: what the shell has observed. Most observations answer one of the actions in `action.ts`.
 //
-// A *place* is a node's id together with its cluster's *founders*, the initial members. An *incarnation* is the random id of a
-// data directory. A *probe* asks the process at an address who it is. `step.ts` has the phases, and the other terms.
+// Terms:
+// - The *shell* is the code in `effects/` that performs the actions and reports the observations.
+// - The *founders* are the initial members of a cluster.
+// - A *place* is a node's id together with the founders of its cluster.
+// - An *incarnation* is the random id of a data directory.
+// - A *probe* asks the process at an address who it is.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import type { Address, Incarnation } from "./addresses.ts";
-import type { Presence } from "./handshake.ts";
-import type { Declaration, ProbeRequest, ProbeResult, Roster, Visit } from "./probe.ts";
-import type { Place, Stored } from "./state.ts";
+import type { ProbeRequest, ProbeResult, Roster, Visit } from "./probe.ts";
+import type { Place } from "./config.ts";
+import type { Stored } from "./stored.ts";
+import type { View } from "./node_view.ts";
+
+export type { MemberView, Removed, View } from "./node_view.ts";
 
 /** `stepForming` ignores an observation that does not belong to its current phase. */
 export type Observation =
@@ -15,7 +22,7 @@ export type Observation =
   | Misplaced
   | Opened
   | SearchBegan
-  /** The transport cannot open without an id, as with one certificate per node. */
+  /** The action `Search` has failed, because the transport needs an id, as with one certificate per node. */
   | { readonly type: "CannotSearch"; readonly sawCluster: boolean; readonly message: string }
   | Round
   | Contact
@@ -25,7 +32,7 @@ export type Observation =
 /** The process has started, and has not opened its storage yet. */
 export interface Started {
   readonly type: "Started";
-  /** The stored place, if it is known. */
+  /** The stored place. None for a new directory, and sometimes after a power failure. */
   readonly place: Option<Place>;
   /** Whether this start follows a `StartOver`. */
   readonly isRepeated: boolean;
@@ -35,7 +42,9 @@ export interface Started {
 export interface Misplaced {
   readonly type: "Misplaced";
   readonly tried: Place;
+  /** The place that the storage belongs to, if it has one. */
   readonly stored: Option<Place>;
+  /** Describes the mismatch for the operator. */
   readonly message: string;
 }
 
@@ -79,6 +88,7 @@ export type Contact =
   /** A node with the same founders has dialed this address for an id that this process does not have. */
   | { readonly type: "Dialed"; readonly address: Address };
 
+/** What can happen to a running node. */
 export type NodeEvent =
   | Contact
   /** Time has passed, not counting pauses of the process. With 0, only the view has changed. */
@@ -89,7 +99,7 @@ export type NodeEvent =
   | { readonly type: "MetCluster"; readonly address: Option<Address> }
   /** A peer was refused because its log belongs to another cluster. That cluster's id is given if it has the same founders. */
   | { readonly type: "MetStranger"; readonly address: Address; readonly clusterId: Option<string> }
-  /** An admitted peer has reported a change of its `Presence`, or has sent its list of members to this leaving node. */
+  /** A connected peer has reported a change of its `Presence`. If this node is leaving, `roster` has the peer's members. */
   | { readonly type: "Declared"; readonly roster: Option<Roster> }
   /** A handshake with a node of the same founders was refused, by either side. That node has reached `term`. */
   | { readonly type: "MetRefusedTerm"; readonly term: number }
@@ -97,111 +107,10 @@ export type NodeEvent =
   | { readonly type: "Surveyed"; readonly name: Address; readonly results: readonly ProbeResult[] }
   /** The results of the action `Verify`, which checks the address of a process that asks to join. */
   | { readonly type: "Verified"; readonly request: JoinRequest; readonly results: readonly ProbeResult[] }
-  /** A program's node has had no leader for a long time. */
+  /** The node of a job or a store has had no leader for a long time. `refusal` is why its peers refuse it, if they do. */
   | { readonly type: "Outage"; readonly refusal: Option<"Outdated" | "WrongData"> }
   /** A graceful shutdown has begun, and waits for the action `Close`. */
   | { readonly type: "Closing" };
 
+/** A probe that asks to add the process at `address`. */
 export type JoinRequest = ProbeRequest & { readonly address: Address };
-
-/** The running node, as far as forming depends on it. */
-export interface View extends Place, IdentityView, LogView, MembershipView {}
-
-/** Who this node and its cluster are. */
-interface IdentityView {
-  readonly incarnation: Incarnation;
-  /** A random string that is new at each start. It distinguishes two processes that run on copies of one directory. */
-  readonly startToken: string;
-  /** An unused incarnation, in case this node is removed and joins again with a new directory. */
-  readonly successor: Incarnation;
-  /** The cluster name, which is a hash of the founders. */
-  readonly cluster: string;
-  /** The cluster's random id. None until the first leader has assigned it. */
-  readonly clusterId: Option<string>;
-  /** The earliest first start of any member, in Unix milliseconds, or 0 if it is unknown. */
-  readonly foundedAt: number;
-  /** When the cluster was last restored or recovered, in Unix milliseconds, or 0. */
-  readonly restoredAt: number;
-  /** The address on which the transport listens. */
-  readonly boundAddress: Address;
-  /** Whether the transport can resolve a DNS name to all its addresses. */
-  readonly canResolve: boolean;
-  /** The time since this node started. */
-  readonly uptimeMs: number;
-}
-
-/** What this node's data directory holds. */
-interface LogView {
-  /** Whether the node has never had a log entry or a snapshot. */
-  readonly isEmpty: boolean;
-  /** Whether the node has met an existing cluster while it was empty. It then never founds one. */
-  readonly sawCluster: boolean;
-  /** Whether a peer has found that this directory is an outdated copy of the member's real one. */
-  readonly isOldCopy: boolean;
-  /** Whether this cluster has held an election, and so may have given a fence to a job. */
-  readonly hadTerms: boolean;
-  /** The node's term, and the stored `minTerm` or 0 (`fences.ts`). If this is absent, the node never raises its term. */
-  readonly terms?: { readonly current: number; readonly min: number };
-  /** Whether the node has a leader, and has applied its whole log. */
-  readonly isCurrent: boolean;
-  /** Whether this node has received the state as of its own addition, and its release can read that state. */
-  readonly canReadState: boolean;
-  /** Whether the log, committed or not, changes the program's state. A snapshot counts as a change. */
-  readonly content: "Changed" | "Unchanged" | "Unknown";
-  /** How many of the program's requests an unchanged log holds. */
-  readonly requestCount: number;
-}
-
-/** The members, and this node's role among them. */
-interface MembershipView {
-  readonly leader: Option<NodeId>;
-  readonly members: readonly MemberView[];
-  /** Whether this node has been removed from the cluster. */
-  readonly isRemoved: boolean;
-  /** Whether this node is a learner that a leader will promote. */
-  readonly awaitsPromotion: boolean;
-  /** Whether this ephemeral member has run for long enough that the majority may depend on it. */
-  readonly isEstablished: boolean;
-  /** Whether this leader has a change of members that is not applied yet. */
-  readonly isChangingMembers: boolean;
-  readonly isJoint: boolean;
-  /** The data directory of each member that this node has met, or that the log names. */
-  readonly incarnations: ReadonlyMap<NodeId, Incarnation>;
-  /** The versions and the `expect` that the ephemeral founders have declared. Only a founder knows them. */
-  readonly declarations: readonly Declaration[];
-  readonly removed: Removed;
-  /** The highest id of any member, past or present. */
-  readonly highestId: NodeId;
-  /** The members as this node has stored them durably, which may lag behind `members`. */
-  readonly roster: Roster;
-  /** The application version and the cluster version that a peer must have. */
-  readonly minAppVersion: number;
-  readonly minVersion: number;
-  /** The features that the cluster version allows. */
-  readonly supports: { readonly ephemeralMembers: boolean; readonly presence: boolean };
-}
-
-/** The former members. Ephemeral ones are not listed, because every deploy adds more. */
-export interface Removed {
-  readonly ids: ReadonlySet<NodeId>;
-  /** The highest id of a former ephemeral member, or 0. */
-  readonly upTo: NodeId;
-}
-
-export interface MemberView {
-  readonly id: NodeId;
-  readonly address: Address;
-  readonly isVoter: boolean;
-  /** True for the node itself. */
-  readonly isConnected: boolean;
-  /** The time since the member's last message. 0 for the node itself. */
-  readonly silentMs: number;
-  /** Whether this node leads, and the member is a learner that awaits its promotion and has caught up. */
-  readonly isPromotable: boolean;
-  /** Whether the member has last reported that it waits for an absent founder. */
-  readonly missesFounders: boolean;
-  /** The member's latest declaration. None for the node itself. */
-  readonly presence: Option<Presence>;
-  /** The member's `expect` if the log records it as ephemeral, and otherwise 0. */
-  readonly ephemeralExpect: number;
-}

@@ -1,16 +1,25 @@
-// The facts from which `wanted_voters.ts` decides, and the leader's change towards its result.
+// Collects the facts from which `wanted_voters.ts` chooses the voters, and makes the leader change to that choice.
+// Every member keeps these facts, so that they outlast an election.
 //
-// Every member keeps these facts, so that they outlast an election. An ephemeral member declares its presence in each
-// handshake and whenever it changes, which also informs a member that has just joined. A member is *young* until it has run
-// for `YOUTH_MS`, and *established* from then on. It is *dead* once it has been silent for `MAX_SILENCE_MS`.
+// Terms:
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
+// - Its *presence* is what it reports about itself in each handshake, and whenever that changes.
+// - It is *young* from its join until it has run for `YOUTH_MS` and can read the state, and *established* from then on.
+// - It is *dead* once it has been silent for `MAX_SILENCE_MS`.
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 import type { Action, FormingStep, Reconfigure } from "./action.ts";
 import type { Presence } from "./handshake.ts";
-import type { MemberView, View } from "./observation.ts";
+import type { MemberView, View } from "./node_view.ts";
 import { countDown, type Running } from "./state.ts";
 import { isLive, leads, memberOf } from "./view.ts";
-import { type ClusterFacts, isDeparting, type MemberFacts, wantedVoters, withStandIns } from "./wanted_voters.ts";
+import {
+  type ClusterFacts,
+  countLongRunningAsEstablished,
+  isDeparting,
+  type MemberFacts,
+  wantedVoters,
+} from "./wanted_voters.ts";
 
 /** How long an ephemeral member may be silent, after the first election timeout. */
 export const MAX_SILENCE_MS = 10_000;
@@ -21,7 +30,7 @@ export const YOUTH_MS = 30_000;
 /** Counts the silence of the other members, and stores that this one is established once it is. */
 export function tickPresence(state: Running, view: View, elapsedMs: number): FormingStep {
   const leavers = countDown(state.leavers, elapsedMs);
-  // A platform kills a release that never becomes ready, however long it has run.
+  // A release that cannot read the state never becomes ready, so the platform will kill it however long it has run.
   const isDue = isLongRunning(state, view) && view.canReadState;
   return [
     { ...state, leavers, silences: countSilences(state, view, elapsedMs) },
@@ -47,6 +56,7 @@ function isYoung({ config }: Running, { founders, id, isEstablished }: Age): boo
   return config.isEphemeral && !isEstablished && !founders.has(id);
 }
 
+/** Whether the member has run for long enough, but is not established yet. */
 function isLongRunning(state: Running, age: Age): boolean {
   return isYoung(state, age) && age.uptimeMs >= YOUTH_MS;
 }
@@ -63,8 +73,9 @@ export function ownPresence(state: Running, view: Age): Presence {
 
 /** What this node knows about every member, in the order of their ids. */
 export function clusterFacts(state: Running, view: View, leader: NodeId): ClusterFacts {
-  // A crash closes the connection long before the silence shows.
+  // An ephemeral member must also be connected, because a crash closes the connection long before the silence shows.
   const live = view.members.filter((one) => isLive(state, one) && (one.isConnected || one.ephemeralExpect === 0));
+  // The report of any live member counts, so that a new leader need not wait for the whole time again.
   const reportedDead = live.flatMap((member) => presenceOf(state, view, member)?.dead ?? []);
   const healthOf = (member: MemberView): MemberFacts["health"] => {
     if (live.includes(member)) return "Live";
@@ -72,7 +83,7 @@ export function clusterFacts(state: Running, view: View, leader: NodeId): Cluste
   };
   const members = view.members.toSorted((a, b) => a.id - b.id)
     .map((member) => memberFacts(state, view, member, healthOf(member)));
-  return withStandIns({ leader, members, mayDemote: view.supports.presence });
+  return countLongRunningAsEstablished({ leader, members, mayDemote: view.supports.presence });
 }
 
 function memberFacts(state: Running, view: View, member: MemberView, health: MemberFacts["health"]): MemberFacts {

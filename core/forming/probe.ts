@@ -1,12 +1,19 @@
-// The probes with which processes find each other. A probe asks the process at an address who it is, and needs no handshake. Probes
-// and their answers are JSON on the wire, hence the null and optional fields.
+// The probes with which processes find each other. A probe asks the process at an address who it is, and needs no
+// handshake. Probes and their answers are JSON on the wire, hence the null and optional fields.
 //
 // DNS proves nothing: an answer may be late or stale, and its IP address may have passed to another node or cluster.
-// Nodes are therefore recognized by their *incarnation*, the random id of their data directory, and clusters by the addresses that they themselves claim.
+// Nodes are therefore recognized by their incarnations, and clusters by the addresses that they themselves report.
+//
+// Terms:
+// - The *founders* are the initial members of a cluster.
+// - An *incarnation* is the random id of a data directory.
+// - The *list* is the configured addresses, each of which is a *seed*.
+// - A *shared name* is a list of one DNS name that resolves to all processes.
+// - An *ephemeral* member may never return with its data, so the leader removes it when it closes or stays silent.
 import type { NodeId } from "../entry.ts";
-import { type Address, type Founders, type Incarnation, isStatic } from "./addresses.ts";
+import type { Address, Founders, Incarnation } from "./addresses.ts";
 
-/** A probe from a node that asks whether a cluster has an id for it. If it has an address, it is also a request to join. */
+/** The content of a probe that asks whether a cluster has an id for the sender. With an address, it also asks to join. */
 export interface ProbeRequest {
   readonly incarnation: Incarnation;
   readonly address: Address | null;
@@ -61,7 +68,7 @@ export interface ProbeAnswer {
   /** Why the leader does not add the prober. */
   readonly objection?: string;
   /** A summary of the node's cluster. It is present once the node knows that cluster's id. */
-  readonly standing?: Standing;
+  readonly standing?: ClusterSummary;
   /** The members that the node has stored. */
   readonly roster?: Roster;
   /** The incarnation under which a removed ephemeral member asks to join again. */
@@ -72,12 +79,16 @@ export interface ProbeAnswer {
   readonly declarations?: readonly Declaration[];
 }
 
-/** What an ephemeral founder would state in its first handshake. If it is lost before that, it can still be removed. */
+/**
+ * What an ephemeral founder reports about itself before the cluster exists. If that founder is lost before its first
+ * handshake, the others still know that it is ephemeral, and may remove it.
+ */
 export type Declaration = Pick<ProbeRequest, "appVersion" | "ephemeralExpect" | "incarnation" | "version">;
 
 /** A cluster's summary of itself. If two clusters meet, their summaries decide which one gives way (`rivals.ts`). */
-export interface Standing {
+export interface ClusterSummary {
   readonly clusterId: string;
+  /** The earliest first start of any member, in Unix milliseconds, or 0 if it is unknown. */
   readonly foundedAt: number;
   /** When the cluster was last restored or recovered, or 0. Older releases do not send it. */
   readonly restoredAt?: number;
@@ -85,7 +96,7 @@ export interface Standing {
   readonly term?: number;
   /** Whether a program may have changed the cluster's state. Absent while the node is too far behind to know. */
   readonly hasCommands?: boolean;
-  /** The ids of the clusters that the node has recently reached at its own addresses, and that must give way to it. */
+  /** The ids of the other clusters that the node has recently found at its listed addresses, and that should give way. */
   readonly met: readonly string[];
 }
 
@@ -137,29 +148,4 @@ export function answered(results: readonly ProbeResult[]): readonly Answered[] {
 /** The incarnation under which the answering process can join: that of its empty directory, or of its next one. */
 export function joinerOf({ hasId, incarnation, successor }: ProbeAnswer): Incarnation | undefined {
   return hasId ? successor : incarnation;
-}
-
-/**
- * Whether the DNS name `name` also belongs to the `others` that answer there, so that a sole founder cannot use it as its own
- * address. If the founder is `configured` with that name, a process that advertises another name does not count, because only
- * a stale DNS answer can have led to it.
- */
-export function standsForOthers(name: Address, others: readonly Answered[], configured: Address | null): boolean {
-  const hasNoOwnName = (address?: Address | null): boolean => !!address && (address === name || isStatic(address));
-  return others.some(({ answer }) => configured !== name || hasNoOwnName(answer.address));
-}
-
-/**
- * Whether the cluster that answered in `results` is the one that `peers` means: it claims most of the listed
- * addresses or the configured address `own`, or all its founders are listed.
- */
-export function isListedCluster(results: readonly Answered[], peers: readonly Address[], own?: Address): boolean {
-  const founders = results.flatMap(({ answer }) => [...answer.founders.values()]);
-  const claimed = new Set([
-    ...founders,
-    ...results.flatMap(({ answer, name }) => [...answer.names ?? [], answer.leader, isStatic(name) ? name : null]),
-  ]);
-  const claimsMostPeers = 2 * peers.filter((peer) => claimed.has(peer)).length > peers.length;
-  const claimsOwnName = own !== undefined && !isStatic(own) && claimed.has(own);
-  return claimsMostPeers || claimsOwnName || founders.every((founder) => peers.includes(founder));
 }

@@ -1,11 +1,15 @@
 // Why a process waits, is not added, fails to start or stops. The shell turns each reason into a sentence for the operator.
+//
+// Terms:
+// - The *founders* are the initial members of a cluster.
+// - A *shared name* is a list of one DNS name that resolves to all processes.
 import type { NodeId } from "../entry.ts";
 import type { Address, Founders } from "./addresses.ts";
 
 /** Why an empty process has no id yet. */
 export type WhyWaiting = WhyNotFounded | WhyNotJoined;
 
-/** Why the processes at the configured addresses have not founded a cluster. `founding.ts` has the condition for each reason. */
+/** Why the processes at the configured addresses have not founded a cluster. `founding.ts` and `candidates.ts` have the conditions. */
 export type WhyNotFounded =
   | { readonly type: "FounderSilent"; readonly address: Address; readonly founderCount: number }
   | { readonly type: "AddressIsShared"; readonly address: Address }

@@ -1,25 +1,17 @@
-// What a process does with the data directory that it finds. A running node never moves its own data: it stores its
-// decision and stops, so a restart after a kill takes the same path as a planned one.
+// What a process does with the data directory that it finds. `started` chooses the place before the storage is open,
+// and `open_storage.ts` then decides whether the node runs on the data.
 //
-// A *place* is an id together with the cluster's founders. The configured place is the *claim*. `started` chooses the place
-// before the storage is open, and `opened` then decides whether the node runs on the data that it has found.
-import type { Option } from "fp-ts/lib/Option.js";
+// Terms:
+// - The *founders* are the initial members of a cluster.
+// - A *place* is a node's id together with the founders of its cluster.
+// - The *claim* is the id and the founders that the program has configured, if any.
+// - To *search* is to probe the configured addresses for a cluster, before the process has an id.
 import type { NodeId } from "../entry.ts";
-import { O, pipe } from "../fp_ts.ts";
-import type { Action, FormingStep, MoveAside } from "./action.ts";
+import { O } from "../fp_ts.ts";
+import type { Action } from "./action.ts";
 import { type Address, type Founders, hasGrown, isSame } from "./addresses.ts";
-import { mustMeetFounders } from "./founders.ts";
-import type { Misplaced, Opened, Started } from "./observation.ts";
-import {
-  type Config,
-  firstStage,
-  type GaveWay,
-  idle,
-  isSoleFounder,
-  type Place,
-  type Running,
-  type Stage,
-} from "./state.ts";
+import type { Misplaced, Started } from "./observation.ts";
+import type { Config, Place } from "./config.ts";
 
 /**
  * How long the only initial member listens before it founds a cluster. If it has lost its data, it looks like a new node,
@@ -27,7 +19,10 @@ import {
  */
 export const LISTEN_MS = 300;
 
-/** How soon a member must dial a peer again. Any member at a sole founder's address would start as it if emptied. */
+/**
+ * How soon a member must dial a peer again. If the process at the sole founder's address loses its disk, it starts as that
+ * founder, and must be reached while it listens.
+ */
 export function maxRedialMs(founders: Founders, peer: NodeId, address: Address | undefined): number {
   const [[founder, founderAddress]] = founders;
   return founders.size === 1 && (peer === founder || address === founderAddress) ? LISTEN_MS / 2 : Infinity;
@@ -39,6 +34,7 @@ export function started(config: Config, { isRepeated, place }: Started): Action 
   const start = (place: Place): Action => ({ type: "StartNode", place, address });
   if (O.isNone(claim)) return O.isSome(place) ? start(place.value) : { type: "Search" };
   if (O.isSome(place)) return start(resume(config, claim.value, place.value));
+  // A new directory may replace a lost one, so a job or a store first asks the other founders whether its id was used.
   const asks = isRepeated || (isProgram && mayWait && claim.value.founders.size > 1);
   return asks && maySearch(config) ? { type: "Search" } : start(claim.value);
 }
@@ -49,11 +45,14 @@ function resume(config: Config, claim: Place, stored: Place): Place {
   const isGrown = hasGrown(stored.founders, claim.founders);
   const founders = isGrown ? stored.founders : claim.founders;
   const mayHaveRejoined = config.isProgram ? maySearch(config) : isGrown;
-  // Another initial member's id means a wrong data directory.
+  // A node that has rejoined keeps its new id. The id of another founder, however, means a wrong data directory.
   return { id: mayHaveRejoined && !founders.has(stored.id) ? stored.id : claim.id, founders };
 }
 
-/** After a power failure, the stored place may be unknown until the storage is open. A search opens it first. */
+/**
+ * The storage belongs to another place than the one that was tried. After a power failure, the stored place may be unknown
+ * until the storage is open, so the process starts again if the stored place is one that it could have resumed.
+ */
 export function misplaced(config: Config, { message, stored, tried }: Misplaced): Action {
   const { claim, startsOver } = config;
   const place = O.isSome(claim) && O.isSome(stored) ? resume(config, claim.value, stored.value) : tried;
@@ -63,7 +62,8 @@ export function misplaced(config: Config, { message, stored, tried }: Misplaced)
     : { type: "Fail", reason: { type: "Misplaced", message } };
 }
 
-function maySearch({ claim, isAddedByOperator }: Config): boolean {
+/** Whether the process may look for a cluster. A node that an operator adds must keep its configured id. */
+export function maySearch({ claim, isAddedByOperator }: Config): boolean {
   return O.isNone(claim) || (!isAddedByOperator && claim.value.founders.has(claim.value.id));
 }
 
@@ -75,81 +75,4 @@ export function cannotSearch(
   return O.isSome(claim) && !sawCluster
     ? { type: "StartNode", place: claim.value, address }
     : { type: "Fail", reason: { type: "CannotSearch", message } };
-}
-
-export function opened(config: Config, found: Opened): FormingStep {
-  return pipe(
-    insteadOfRunning(config, found),
-    O.match((): FormingStep => run(config, found), (action: Action): FormingStep => [idle(config), [action]]),
-  );
-}
-
-/** Whether the process may set its data aside by itself, instead of waiting for an operator. */
-export function mayStartOver({ startsOver }: Config, { isGrowth }: Pick<GaveWay, "isGrowth">): boolean {
-  return startsOver === "Always" || (startsOver === "AfterGrowth" && isGrowth === true);
-}
-
-/** What the process must do if an earlier run has stored that its data must not be used. */
-function insteadOfRunning(config: Config, { isEmpty, isNew, place, stored }: Opened): Option<Action> {
-  const { contacts, gaveWay, sawCluster } = stored;
-  const moveAside = (move: MoveAside): Option<Action> => O.some({ type: "StartOver", move: O.some(move) });
-  if (gaveWay !== undefined) {
-    const { acknowledged = 0, clusterId, hadTerms = true, message, successor } = gaveWay;
-    if (!mayStartOver(config, gaveWay)) {
-      return O.some({ type: "Fail", reason: { type: "GaveWay", message } });
-    }
-    // Only a removed member has chosen the incarnation of its successor.
-    const isRemoved = successor !== undefined;
-    return moveAside({
-      cause: isRemoved ? "Removed" : "Premature",
-      label: isRemoved ? `${place.id}` : clusterId,
-      acknowledged,
-      stored: { sawCluster: true, contacts, incarnation: successor },
-      // The leader learns this term from the node's first response, and the next election is held above it.
-      raisesTerm: hadTerms,
-    });
-  }
-  if (!sawCluster || config.startsOver === "Never") return O.none;
-  if (isNew) return maySearch(config) ? O.some({ type: "StartOver", move: O.none }) : O.none;
-  return isEmpty && isSoleFounder(place) && mayStartOver(config, {})
-    ? moveAside({ cause: "LostData", label: "", acknowledged: 0, stored: { sawCluster, contacts }, raisesTerm: false })
-    : O.none;
-}
-
-function run(config: Config, found: Opened): FormingStep {
-  const [stage, actions] = beginning(config, found);
-  const state: Running = {
-    phase: "Running",
-    config,
-    stage,
-    isComplete: false,
-    sinceSurveyMs: Infinity,
-    wasProbed: false,
-    followUps: new Map(),
-    vacantMs: 0,
-    watchTurn: 0,
-    occupants: new Map(),
-    rivals: new Map(),
-    joiners: new Map(),
-    foundAddress: O.none,
-    objections: new Map(),
-    highestRemovedId: 0,
-    silences: new Map(),
-    leavers: new Map(),
-  };
-  return [state, actions];
-}
-
-function beginning(config: Config, found: Opened): readonly [Stage, readonly Action[]] {
-  if (mustMeetFounders(found)) return [{ type: "Founding" }, []];
-  const ms = listeningMs(config, found);
-  return ms > 0 ? [{ type: "Listening" }, [{ type: "Listen", ms }]] : [firstStage(config), [{ type: "AllowCampaign" }]];
-}
-
-function listeningMs({ acceptsJoins, electionMs, mayWait }: Config, { isEmpty, place }: Opened): number {
-  // No earlier member can dial a port that the system assigns.
-  if (!isEmpty || !isSoleFounder(place) || [...place.founders.values()][0].endsWith(":0")) return 0;
-  if (mayWait) return LISTEN_MS;
-  // A test with its own clock advances it only as far as a first start has always needed.
-  return acceptsJoins ? 0 : Math.min(LISTEN_MS, electionMs);
 }

@@ -21,7 +21,8 @@ import type { FormingStep } from "./action.ts";
 import type { Observation } from "./observation.ts";
 import { stepRunning } from "./running.ts";
 import { beginSearch, stepSearching } from "./search.ts";
-import { cannotSearch, misplaced, opened, started } from "./start.ts";
+import { cannotSearch, misplaced, started } from "./start.ts";
+import { opened } from "./open_storage.ts";
 import type { Forming } from "./state.ts";
 
 export function stepForming(state: Forming, observation: Observation): FormingStep {

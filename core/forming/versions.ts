@@ -4,7 +4,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { O } from "../fp_ts.ts";
 import type { VersionGap } from "./reasons.ts";
 
-/** A version that is not stated passes. */
+/** The first version that is lower than required, if any. A version that is not stated passes. */
 export function versionGap(
   { appVersion = Infinity, version = Infinity }: { readonly appVersion?: number; readonly version?: number },
   { minAppVersion = 0, minVersion = 0 }: { readonly minAppVersion?: number; readonly minVersion?: number },

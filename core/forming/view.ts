@@ -1,10 +1,15 @@
-// What the rules of a running node share: questions about the node, and the way in which rules are combined.
+// What the rules of a running node share: questions about the node, and the way in which rules are combined. A rule
+// takes the state, and returns the next state with some actions.
+//
+// Terms:
+// - An *incarnation* is the random id of a data directory.
+// - The *list* is the configured addresses, each of which is a *seed*.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import type { Action, FormingStep } from "./action.ts";
 import { type Address, sharedNameOf } from "./addresses.ts";
-import type { MemberView, Removed, View } from "./observation.ts";
+import type { MemberView, Removed, View } from "./node_view.ts";
 import type { Running } from "./state.ts";
 
 /** Applies the rules in order, until one of them stops the node. */
@@ -20,6 +25,7 @@ export function inOrder(state: Running, rules: readonly ((state: Running) => For
   return [current, actions];
 }
 
+/** Whether this node is the leader. */
 export function leads({ id, leader }: View): boolean {
   return O.exists((one) => one === id)(leader);
 }
@@ -46,7 +52,7 @@ export function isLive({ config: { electionMs, waits } }: Running, { isConnected
   return silentMs < (isConnected ? electionMs : waits.shortTimeoutMs);
 }
 
-/** Whether `id` has been a member, given that it is none now. */
+/** Whether `id`, which is not a member now, has been one before. */
 export function wasMember({ ids, upTo }: Removed, id: NodeId): boolean {
   return ids.has(id) || id <= upTo;
 }
@@ -61,19 +67,19 @@ export function sharedName({ config }: Running, { canResolve }: View): Address |
   return O.toUndefined(sharedNameOf(config.seeds, canResolve));
 }
 
-/** The address that this node goes by. The recorded one can change while the log is replayed. */
-export function ownAddress({ config, foundAddress }: Running, view: View): Option<Address> {
+/** The address that this node advertises. The one in the log comes last, because it changes while the log is replayed. */
+export function ownAddress({ config, ownNewAddress }: Running, view: View): Option<Address> {
   return pipe(
-    foundAddress,
+    ownNewAddress,
     O.alt(() => config.address),
     O.alt(() => O.fromNullable(memberOf(view, view.id)?.address)),
   );
 }
 
 /** Makes the node probe `address` periodically for at least `ms`, although it may not be in the list. */
-export function withFollowUp(state: Running, address: Address, ms: number): Running {
+export function withExtraAddress(state: Running, address: Address, ms: number): Running {
   return {
     ...state,
-    followUps: new Map(state.followUps).set(address, Math.max(ms, state.followUps.get(address) ?? 0)),
+    extraAddresses: new Map(state.extraAddresses).set(address, Math.max(ms, state.extraAddresses.get(address) ?? 0)),
   };
 }

@@ -24,6 +24,7 @@ export interface History {
 
 export const NO_HISTORY: History = { commits: [], unhealthyAt: new Map() };
 
+/** Records the leader's commit index and its unhealthy peers, and forgets what is too old to matter. */
 export function tickHistory({ commits, unhealthyAt }: History, node: Node, now: number): History {
   if (node.role !== "leader" || node.configuration.learners.length === 0) return NO_HISTORY;
   const recentCommits = commits.filter(({ at }) => now - at <= MAX_PROMOTION_LAG.ms);
@@ -40,6 +41,7 @@ export interface Promotion {
   readonly applied: number | undefined;
   /** The voters after the change that includes this promotion. */
   readonly voters: readonly NodeId[];
+  /** Whether to promote the learner even if writes may then stall. */
   readonly isForced: boolean;
 }
 
@@ -79,6 +81,7 @@ function lags(leader: Leader, history: History, id: NodeId): boolean {
   return matchOf(leader, id) < (history.commits.at(0)?.index ?? leader.commit);
 }
 
+/** The highest index that a member has acknowledged, or 0 if it is not in the configuration. */
 function matchOf({ configuration, own }: Leader, id: NodeId): number {
   const position = positionOf(configuration, id);
   return position < 0 ? 0 : own.progress[position].match;

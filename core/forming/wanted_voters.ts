@@ -5,27 +5,21 @@
 // keep `expect` voters. The whole set is therefore computed at once, as in Elasticsearch's `Reconfigurator`.
 //
 // The leader decides which members vote, by these classes:
-// - An ephemeral member that has joined is young until it has run for 30 s without a restart, and can read the state.
+// - An ephemeral member, which may never return with its data, is young from its join until it has run for 30 s
+//   without a restart, and can read the state.
 // - All other members are established.
 // - A member is dead once it has been silent for one election timeout and ten more seconds. With a long election
 //   timeout, a member whose connection has closed is dead after 11 s.
 //
 // The option `expect` is the expected size of the cluster. The value of the newest ephemeral voter applies, so a deploy
-// can change it. This file, `leaving.ts` and `ephemeral.ts` follow these rules:
-// - Several members close. They leave in one change. Any dead ephemeral voters that would block this change are removed
-//   with them. `close` usually waits up to 15 s for the change to finish.
-// - The last voter closes. It never leaves, because it has the only copy of the state. It waits two seconds for a
-//   successor, and longer while one is joining. If none comes, the state stays in its directory, and processes that
-//   start later wait for it to return.
-// - Many processes join. If `expect` is three or more, and at least that many established members remain, those members
-//   keep a majority of the votes. A young member whose vote would end this majority remains a learner, and is not
-//   ready. Once there are `2 * expect - 1` voters, even a single new process may therefore have to wait.
-// - An ephemeral member is dead. A new process replaces it, and one with the same address replaces a silent member at
-//   once. Without a new process, it is removed only if it is a learner or there are more than `expect` voters. Until it
-//   is gone, the cluster's `appVersion` cannot rise.
-// - A removed member is still running. It runs no job and founds no cluster, but asks to join again. Ids are never
-//   reused, so it gets a new one. It then renames its files to `*.removed-ID`, which replaces any earlier such files.
-//   If its `appVersion` is outdated, it stops instead.
+// can change it. The rules are:
+// - Members that close leave in one change. Dead ephemeral voters that would block this change are removed with them.
+// - The last voter never leaves, because it has the only copy of the state.
+// - If `expect` is three or more, and at least that many established members remain, those members keep a majority of
+//   the votes. A young member whose vote would end this majority remains a learner. Once there are `2 * expect - 1`
+//   voters, even a single new process may therefore have to wait.
+// - A new process replaces a dead ephemeral member. Without a new process, the dead member is removed only if it is a
+//   learner or there are more than `expect` voters.
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
@@ -64,6 +58,7 @@ const MIN_PROTECTED_EXPECT = 3;
 
 /** The voters that the cluster should have. They stay as they are if the result would have no live majority. */
 export function wantedVoters(cluster: ClusterFacts): Members {
+  // Each step takes the voters that the previous step has left.
   const staying = currentVoters(cluster).filter(stays);
   const established = promotable(cluster).filter(({ isYoung }) => !isYoung);
   const promoted = established.reduce(promote, staying);
@@ -77,7 +72,7 @@ export function wantedVoters(cluster: ClusterFacts): Members {
  * Where too few established members stay, the long-running voters count as established. After a release that cannot read
  * the state, they hold its only copies, so the next release must not outvote them before it has shown that it runs.
  */
-export function withStandIns(cluster: ClusterFacts): ClusterFacts {
+export function countLongRunningAsEstablished(cluster: ClusterFacts): ClusterFacts {
   if (isProtected(cluster)) return cluster;
   const members = cluster.members.map((one) => one.isVoter && one.isLongRunning ? { ...one, isYoung: false } : one);
   return { ...cluster, members };
@@ -94,7 +89,8 @@ export function whyUnpromoted(cluster: ClusterFacts, voters: Members): Option<Wh
   // A silent ephemeral voter soon answers or can be swapped out. A permanent one may be away for long.
   const hasSilent = voters.some((voter) => isEphemeral(voter) && !isLive(voter));
   const isProven = (voter: MemberFacts): boolean => isLive(voter) && (voter.isVoter || !voter.isYoung);
-  // Within `expect`, only the swap removes that voter, so the learner must not take an additional vote first.
+  // With at most `expect` voters, a dead voter is removed only in exchange for a learner. If this learner were promoted
+  // while that voter is merely silent, no learner would be left for the exchange.
   const missesSwap = voters.length > currentVoters(cluster).length && voters.length <= newestExpect(voters);
   return hasSilent && (missesSwap || !isMajority(voters, isProven)) ? O.some({ type: "BesideSilentVoter" }) : O.none;
 }
@@ -104,7 +100,10 @@ export function newestExpect(members: readonly Pick<MemberFacts, "ephemeralExpec
   return members.filter(isEphemeral).toSorted((a, b) => b.id - a.id).at(0)?.ephemeralExpect ?? Infinity;
 }
 
-/** Whether enough established members stay that no young one may be needed. A newcomer's own `expect` cannot lift that. */
+/**
+ * Whether the established members must keep their majority, which is so if at least `expect` of them stay. The `expect` of
+ * an established member is preferred, so that a young one cannot end the protection by expecting more.
+ */
 function isProtected({ members }: ClusterFacts): boolean {
   const established = members.filter((one) => (one.isVoter || one.isPromotable) && isReliable(one) && stays(one));
   const expect = newestExpect(established.some(isEphemeral) ? established : members);
@@ -133,14 +132,16 @@ function promote(voters: Members, learner: MemberFacts): Members {
   return [...without(voters, voters.find(isRemovablyDead)), learner];
 }
 
+/** Promotes a young learner, unless there is a reason against it. */
 function admit(cluster: ClusterFacts, voters: Members, newcomer: MemberFacts): Members {
   const promoted = promote(voters, newcomer);
   return O.isNone(whyUnpromoted(cluster, promoted)) ? promoted : voters;
 }
 
 /**
- * A leaver exits at its deadline, with or without its vote, so the other rules yield until the rest has a live majority.
- * If that is not enough, as few leavers as possible keep their votes.
+ * A leaving member exits at its deadline even if it is still a voter, so its removal takes precedence over the other rules.
+ * Until the remaining voters have a live majority, this drops dead voters, then promotes young learners, and as a last
+ * resort lets leaving members keep their votes, the leader first.
  */
 function unblockLeavers(cluster: ClusterFacts, voters: Members): Members {
   const leavers = currentVoters(cluster).filter(({ isLeaving }) => isLeaving)
@@ -162,6 +163,7 @@ function keepLastLeader({ leader, members }: ClusterFacts, voters: Members): Mem
   return hasSuccessor ? voters : [...voters, ...members.filter(({ id }) => id === leader)];
 }
 
+/** Removes the `candidates` from `voters` in order, until `isDone` holds for the rest. */
 function dropUntil(voters: Members, candidates: Members, isDone: (rest: Members) => boolean): Members {
   return candidates.reduce((rest, candidate) => isDone(rest) ? rest : without(rest, candidate), voters);
 }
@@ -178,6 +180,7 @@ function promotable({ members }: ClusterFacts): Members {
   return members.filter((member) => member.isPromotable && !member.isVoter && stays(member));
 }
 
+/** The young learners that could be promoted. */
 function newcomers(cluster: ClusterFacts): Members {
   return promotable(cluster).filter(({ isYoung }) => isYoung);
 }

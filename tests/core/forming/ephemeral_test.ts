@@ -2,11 +2,12 @@ import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
 import { waitOf } from "../../../core/forming/ephemeral.ts";
 import type { Presence } from "../../../core/forming/handshake.ts";
-import type { MemberView, NodeEvent, View } from "../../../core/forming/observation.ts";
+import type { NodeEvent } from "../../../core/forming/observation.ts";
+import type { MemberView, View } from "../../../core/forming/node_view.ts";
 import { clusterFacts, ownPresence } from "../../../core/forming/presence.ts";
 import type { ProbeAnswer } from "../../../core/forming/probe.ts";
 import { LOST_MAJORITY } from "../../../effects/runtime/findings/lost_majority.ts";
-import type { Leaving, Stage } from "../../../core/forming/state.ts";
+import type { Leaving, Stage } from "../../../core/forming/stages.ts";
 import { describeMemberWait } from "../../../effects/runtime/node/forming/member_waits.ts";
 import {
   A,
@@ -314,7 +315,7 @@ table("rejoining", [
     "",
   ],
   ["not to a permanent member", inNode(surveyed(reports(2, [2]))), ""],
-  ["it keeps its data while it waits", inNode(surveyed(node(C)), {}, REJOINING), "", `followUps = {${B}`],
+  ["it keeps its data while it waits", inNode(surveyed(node(C)), {}, REJOINING), "", `extraAddresses = {${B}`],
   ["also if another cluster admits it", inNode(surveyed(node(C, { ...OTHER, assignedId: 4 })), {}, REJOINING), ""],
   [
     "its own cluster admits it",

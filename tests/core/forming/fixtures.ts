@@ -2,9 +2,11 @@
 import * as O from "fp-ts/lib/Option.js";
 import { waitsOf } from "../../../core/blocking.ts";
 import type { Founders } from "../../../core/forming/addresses.ts";
-import type { MemberView, NodeEvent, Observation, Opened, View } from "../../../core/forming/observation.ts";
-import type { ProbeAnswer, ProbeResult, Standing } from "../../../core/forming/probe.ts";
-import { type Config, type Forming, idle, type Place, type Running } from "../../../core/forming/state.ts";
+import type { NodeEvent, Observation, Opened } from "../../../core/forming/observation.ts";
+import type { MemberView, View } from "../../../core/forming/node_view.ts";
+import type { ClusterSummary, ProbeAnswer, ProbeResult } from "../../../core/forming/probe.ts";
+import { type Forming, idle, type Running } from "../../../core/forming/state.ts";
+import type { Config, Place } from "../../../core/forming/config.ts";
 import { stepForming } from "../../../core/forming/step.ts";
 
 export const [A, B, C, D, E] = [1, 2, 3, 4, 5].map((n) => `10.0.0.${n}:70`);
@@ -55,7 +57,7 @@ export function empty(address: string, more: Partial<ProbeAnswer> = {}, name = a
   return { name, address, answer, cluster: [...answer.founders.values()].join() };
 }
 
-export function standing(more: Partial<Standing> = {}): Standing {
+export function standing(more: Partial<ClusterSummary> = {}): ClusterSummary {
   return { clusterId: "ours", foundedAt: 50, restoredAt: 0, hasCommands: true, met: [], ...more };
 }
 
@@ -113,7 +115,7 @@ export type Setup = Partial<Omit<Running, "config">> & { readonly config?: Parti
 /** An ordinary member that has just surveyed. */
 export function running({ config, ...more }: Setup = {}): Running {
   const state = after(idle({ ...PROGRAM, ...config }), opened()) as Running;
-  return { ...state, stage: { type: "Member" }, isComplete: true, sinceSurveyMs: 0, ...more };
+  return { ...state, stage: { type: "Member" }, hasMetAllListed: true, sinceSurveyMs: 0, ...more };
 }
 
 export type Input = () => readonly [Forming, Observation];

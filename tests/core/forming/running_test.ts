@@ -1,7 +1,8 @@
 import { assertEquals } from "@std/assert";
 import * as O from "fp-ts/lib/Option.js";
-import type { JoinRequest, NodeEvent, View } from "../../../core/forming/observation.ts";
-import type { ProbeAnswer, ProbeRequest, ProbeResult, Standing } from "../../../core/forming/probe.ts";
+import type { JoinRequest, NodeEvent } from "../../../core/forming/observation.ts";
+import type { View } from "../../../core/forming/node_view.ts";
+import type { ClusterSummary, ProbeAnswer, ProbeRequest, ProbeResult } from "../../../core/forming/probe.ts";
 import { isAtRest } from "../../../core/forming/running.ts";
 import type { Rival } from "../../../core/forming/state.ts";
 import {
@@ -68,10 +69,10 @@ table("the node's own data", [
   ["and only once", inNode(MET, { ...EMPTY, sawCluster: true }), ""],
   ["a node with a log need not", inNode(MET), ""],
   ["founders may swap addresses", inNode({ type: "Dialed", address: B }, EMPTY), ""],
-  ["a visitor is followed up", inNode(visit(A, A), SOLE), "", `followUps = {${D}: 10000}`],
+  ["a visitor is followed up", inNode(visit(A, A), SOLE), "", `extraAddresses = {${D}: 10000}`],
   [
     "one with a longer list proves no cluster",
-    inNode(visit(A, A, B), { ...SOLE, ...EMPTY }, { followUps: new Map([[D, 20_000]]) }),
+    inNode(visit(A, A, B), { ...SOLE, ...EMPTY }, { extraAddresses: new Map([[D, 20_000]]) }),
     "",
   ],
   ["a foreign one is ignored", inNode(visit(A, D, A), SOLE), ""],
@@ -94,7 +95,7 @@ table("the node's own data", [
     "a sole founder with a log follows up a dial for a later id",
     inNode({ type: "Dialed", address: B }, SOLE),
     "",
-    "followUps =",
+    "extraAddresses =",
   ],
   ["not while it replays its log", inNode(tick(0), { ...SOLE, isRemoved: true, leader: O.none }), ""],
   ["among others, they refuse it", inNode(tick(0), { isOldCopy: true }), ""],
@@ -118,14 +119,14 @@ const removed = (upTo: number, ...ids: number[]) => ({ removed: { upTo, ids: new
 const rival = (more: Partial<Rival>): Setup => ({
   rivals: new Map([["other", { address: C, ageMs: 0, remainingMs: 5_000, standing: O.none, ...more }]]),
 });
-const rivalWith = (more: Partial<Standing>) =>
+const rivalWith = (more: Partial<ClusterSummary>) =>
   rival({ standing: O.some(standing({ clusterId: "other", hasCommands: false, ...more })) });
 const UNCHANGED = { content: "Unchanged" } as const;
 
 table("answers", [
   [
     "a leader's",
-    inNode(probed(), members({}, {}, {}, {}), { ...FOUND, ...OBJECTED, foundAddress: O.some(E) }),
+    inNode(probed(), members({}, {}, {}, {}), { ...FOUND, ...OBJECTED, ownNewAddress: O.some(E) }),
     "Answer",
     `leader: ${E}`,
   ],
@@ -260,7 +261,7 @@ table("adding and replacing", [
   ],
 ]);
 
-const INCOMPLETE = { isComplete: false };
+const INCOMPLETE = { hasMetAllListed: false };
 const UNMET = { ...ONE_DOWN, incarnations: listOf("a", "b") };
 const selfAt = (address: string, name = SHARED) => node(address, { incarnation: `at ${A}` }, name);
 const CALM = tick(10_000);
@@ -276,7 +277,7 @@ table("the survey", [
   ["not earlier", inNode(tick(9_999), {}, seeds(SHARED)), ""],
   [
     "after a probe, 1 s is enough",
-    inNode(tick(500), {}, { ...seeds(SHARED), wasProbed: true, sinceSurveyMs: 500 }),
+    inNode(tick(500), {}, { ...seeds(SHARED), hasNewProber: true, sinceSurveyMs: 500 }),
     "Survey",
   ],
   ["less is not", inNode(tick(999), ONE_DOWN, seeds(A)), ""],
@@ -294,7 +295,7 @@ table("the survey", [
     "and otherwise not",
     inNode(CALM, { ...ONE_DOWN, incarnations: new Map([[2, "b"], [3, "c"]]) }, INCOMPLETE),
     "",
-    "isComplete = true",
+    "hasMetAllListed = true",
   ],
   ["a cluster stays complete", inNode(CALM, UNMET), ""],
   ["a listed address without a member", inNode(CALM, {}, { ...seeds(A, D), ...INCOMPLETE }), "Survey"],
@@ -302,7 +303,7 @@ table("the survey", [
     "one with a later member",
     inNode(CALM, members({}, {}, {}, {}), { ...seeds(A, D), ...INCOMPLETE }),
     "",
-    "isComplete = true",
+    "hasMetAllListed = true",
   ],
   [
     "the node's own name",
@@ -314,7 +315,7 @@ table("the survey", [
   ["nor does one without an address", inNode(CALM, { id: 4 }, seeds(D)), "Survey", `{name: ${D}}`],
   [
     "a follow-up is probed until it expires",
-    inNode(tick(1_000), {}, { followUps: new Map([[D, 1_001], [E, 1_000]]) }),
+    inNode(tick(1_000), {}, { extraAddresses: new Map([[D, 1_001], [E, 1_000]]) }),
     "Survey",
     `{name: ${D}}`,
   ],
@@ -367,43 +368,43 @@ table("the survey", [
 const SUCCESSORS = members({}, {}, {}).members!.slice(1);
 const VACANT = { id: 2, founders: listOf(A), members: SUCCESSORS };
 const BY_NAME = { ...VACANT, founders: listOf(SHARED) };
-const WATCHING = { ...seeds(SHARED), vacantMs: 1 };
-const LONG_VACANT = { ...seeds(D, E), vacantMs: 3_600_000 };
+const WATCHING = { ...seeds(SHARED), listVacantMs: 1 };
+const LONG_VACANT = { ...seeds(D, E), listVacantMs: 3_600_000 };
 const UNWATCHED = "sinceSurveyMs = 100";
 
 table("a list that leads to no member", [
   ["is visited every 100 ms", inNode(tick(100), VACANT, seeds(A)), "Survey", `to: ${A}`],
-  ["not more often", inNode(tick(99), VACANT, seeds(A)), "", "vacantMs = 99"],
+  ["not more often", inNode(tick(99), VACANT, seeds(A)), "", "listVacantMs = 99"],
   ["also under a name", inNode(tick(100), BY_NAME, seeds(SHARED)), "Survey", `to: ${SHARED}`],
-  ["for an hour", inNode(tick(100), VACANT, { ...seeds(A), vacantMs: 3_599_899 }), "Survey"],
-  ["and no longer", inNode(tick(100), VACANT, { ...seeds(A), vacantMs: 3_599_999 }), "", "vacantMs = 3600000"],
+  ["for an hour", inNode(tick(100), VACANT, { ...seeds(A), listVacantMs: 3_599_899 }), "Survey"],
+  ["and no longer", inNode(tick(100), VACANT, { ...seeds(A), listVacantMs: 3_599_999 }), "", "listVacantMs = 3600000"],
   ["not if the list has grown", inNode(tick(100), VACANT, seeds(A, B)), "", UNWATCHED],
   ["or names another address", inNode(tick(100), VACANT, seeds(B)), "", UNWATCHED],
   ["each of several addresses", inNode(tick(100), {}, seeds(D, E)), "Survey Survey", `vacantList: [${D}, ${E}]`],
   ["also that of a member that is down", inNode(tick(100), ONE_DOWN, seeds(C, D)), "Survey Survey"],
-  ["later, the leader visits one a second", inNode(tick(1_000), {}, LONG_VACANT), "Survey", "watchTurn = 1"],
-  ["in turn", inNode(tick(1_000), {}, { ...LONG_VACANT, watchTurn: 1 }), "Survey", `to: ${E}`],
+  ["later, the leader visits one a second", inNode(tick(1_000), {}, LONG_VACANT), "Survey", "nextVisit = 1"],
+  ["in turn", inNode(tick(1_000), {}, { ...LONG_VACANT, nextVisit: 1 }), "Survey", `to: ${E}`],
   ["and a follower none", inNode(tick(10_000), FOLLOWER, LONG_VACANT), ""],
-  ["unless something is amiss", inNode(tick(1_000), FOLLOWER, { ...LONG_VACANT, wasProbed: true }), "Survey Survey"],
+  ["unless something is amiss", inNode(tick(1_000), FOLLOWER, { ...LONG_VACANT, hasNewProber: true }), "Survey Survey"],
   ["a shared name is not watched", inNode(tick(100), {}, seeds(SHARED)), "", UNWATCHED],
-  ["nor a member's alias", inNode(tick(100), {}, { ...seeds(D), occupants: new Map([[D, [3]]]) }), "", UNWATCHED],
-  ["until that member has left", inNode(tick(100), {}, { ...seeds(D), occupants: new Map([[D, [4]]]) }), "Survey"],
+  ["nor a member's alias", inNode(tick(100), {}, { ...seeds(D), membersBySeed: new Map([[D, [3]]]) }), "", UNWATCHED],
+  ["until that member has left", inNode(tick(100), {}, { ...seeds(D), membersBySeed: new Map([[D, [4]]]) }), "Survey"],
   [
     "or once a successor has its address",
-    inNode(tick(100), { ...VACANT, founders: listOf(B) }, { ...seeds(B), vacantMs: 1 }),
+    inNode(tick(100), { ...VACANT, founders: listOf(B) }, { ...seeds(B), listVacantMs: 1 }),
     "",
-    "vacantMs = 0",
+    "listVacantMs = 0",
   ],
   [
     "the watch ends if the name leads to a member",
     inNode(surveyed(empty(D, {}, SHARED), node(C, {}, SHARED)), BY_NAME, WATCHING),
     "",
-    `occupants = {${SHARED}: [3]}`,
+    `membersBySeed = {${SHARED}: [3]}`,
   ],
   ["not to a stranger", inNode(surveyed(node(D, {}, SHARED)), BY_NAME, WATCHING), ""],
 ]);
 
-const older = (more: Partial<Standing> = {}, answer: Partial<ProbeAnswer> = {}, name = C): NodeEvent =>
+const older = (more: Partial<ClusterSummary> = {}, answer: Partial<ProbeAnswer> = {}, name = C): NodeEvent =>
   surveyed(
     node(C, { standing: standing({ clusterId: "other", foundedAt: 49, met: ["ours"], ...more }), ...answer }, name),
   );
@@ -510,11 +511,11 @@ table("a removed member after a rollout", [
 Deno.test("forming: a member is at rest unless a rule waits for the time", () => {
   const waiting: Setup[] = [
     LISTENING,
-    { wasProbed: true },
-    { followUps: new Map([[D, 1]]) },
-    { vacantMs: 1 },
-    { leavers: new Map([[2, 1]]), followUps: new Map([[D, 1]]) },
-    { rivals: new Map([["theirs", OTHER]]), followUps: new Map([[D, 1]]) },
+    { hasNewProber: true },
+    { extraAddresses: new Map([[D, 1]]) },
+    { listVacantMs: 1 },
+    { leavers: new Map([[2, 1]]), extraAddresses: new Map([[D, 1]]) },
+    { rivals: new Map([["theirs", OTHER]]), extraAddresses: new Map([[D, 1]]) },
   ];
   assertEquals([isAtRest(running()), waiting.map(running).some(isAtRest)], [true, false]);
 });
@@ -529,9 +530,9 @@ table("a crowd under a shared name", [
   ["unless half are missing", inNode(tick(1_000), members({}, {}, DOWN, DOWN), CROWD), "Survey Survey Survey"],
   ["six processes are no crowd", inNode(tick(1_000), ONE_DOWN, found("a", "b", "c", `at ${B}`)), "Survey Survey"],
   ["nor is a list", inNode(tick(1_000), ONE_DOWN, { ...CROWD, ...seeds(A) }), "Survey"],
-  ["its leader hurries to find a new process", inNode(inquiry("e"), {}, CROWD), "Answer", "wasProbed = true"],
+  ["its leader hurries to find a new process", inNode(inquiry("e"), {}, CROWD), "Answer", "hasNewProber = true"],
   ["but not one that it has found", inNode(inquiry("a"), {}, CROWD), "Answer"],
-  ["which cancels no survey", inNode(inquiry("a"), {}, { ...CROWD, wasProbed: true }), "Answer"],
+  ["which cancels no survey", inNode(inquiry("a"), {}, { ...CROWD, hasNewProber: true }), "Answer"],
   ["a follower does not hurry", inNode(inquiry("e"), { leader: O.some(2) }, CROWD), "Answer"],
 ]);
 
@@ -550,7 +551,7 @@ table("copies of a directory", [
   ["a recovered copy is another cluster", meetsCopy({ standing: standing({ clusterId: "other" }) }), "", "rivals"],
   ["stale DNS may lead to a copy in another deployment", meetsCopy({ names: ["staging:70"] }), ""],
   ["among several voters, the peers refuse a copy", meetsCopy({}, members({}, {}, {})), ""],
-  ["a copy without a leader is watched", meetsCopy({ leader: null }), "", "followUps"],
+  ["a copy without a leader is watched", meetsCopy({ leader: null }), "", "extraAddresses"],
   ["a node stops before it leads, if it can", meetsCopy({}, { leader: O.none }), "Stop -> Idle"],
 ]);
 

@@ -1,7 +1,9 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Observation } from "../../../core/forming/observation.ts";
 import type { ProbeAnswer, ProbeResult } from "../../../core/forming/probe.ts";
-import { type Config, idle, type Stored } from "../../../core/forming/state.ts";
+import { idle } from "../../../core/forming/state.ts";
+import type { Config } from "../../../core/forming/config.ts";
+import type { Stored } from "../../../core/forming/stored.ts";
 import {
   A,
   after,

@@ -3,7 +3,9 @@ import * as O from "fp-ts/lib/Option.js";
 import { isStatic, numbered, withContacts } from "../../../core/forming/addresses.ts";
 import type { Observation } from "../../../core/forming/observation.ts";
 import { maxRedialMs } from "../../../core/forming/start.ts";
-import { type Config, type GaveWay, idle, type Place } from "../../../core/forming/state.ts";
+import { idle } from "../../../core/forming/state.ts";
+import type { Config, Place } from "../../../core/forming/config.ts";
+import type { GaveWay } from "../../../core/forming/stored.ts";
 import { A, B, C, D, type Input, listOf, opened, placeOf, PROGRAM, running } from "./fixtures.ts";
 import { table } from "./table.ts";
 

@@ -1,10 +1,10 @@
 import { assert, assertEquals, assertGreater } from "@std/assert";
 import {
   type ClusterFacts,
+  countLongRunningAsEstablished,
   isDeparting,
   type MemberFacts,
   wantedVoters,
-  withStandIns,
 } from "../../../core/forming/wanted_voters.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { times } from "../../support/times.ts";
@@ -26,7 +26,7 @@ function clusterOf(words: string, expect = 3): ClusterFacts {
     isLeaving: word.includes(">"),
     health: word.includes("x") ? "Dead" : word.includes("?") ? "Silent" : "Live",
   }));
-  return withStandIns({ leader: 1, members, mayDemote: true });
+  return countLongRunningAsEstablished({ leader: 1, members, mayDemote: true });
 }
 
 const wantedIds = (cluster: ClusterFacts): string => wantedVoters(cluster).map(({ id }) => id).sort().join("");

@@ -1,6 +1,6 @@
 // The deployments that the exhaustive check explores.
 import * as O from "fp-ts/lib/Option.js";
-import type { Config } from "../../../../core/forming/state.ts";
+import type { Config } from "../../../../core/forming/config.ts";
 import { PROGRAM } from "../fixtures.ts";
 import { addressOf, type Scenario, SHARED_NAME } from "./world.ts";
 

@@ -3,11 +3,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Action, Departure, MoveAside, Reconfigure } from "../../../../core/forming/action.ts";
 import { isPartOf, isSame } from "../../../../core/forming/addresses.ts";
-import type { Contact, NodeEvent, Observation, View } from "../../../../core/forming/observation.ts";
-import type { Probe, ProbeResult, Standing } from "../../../../core/forming/probe.ts";
+import type { Contact, NodeEvent, Observation } from "../../../../core/forming/observation.ts";
+import type { View } from "../../../../core/forming/node_view.ts";
+import type { ClusterSummary, Probe, ProbeResult } from "../../../../core/forming/probe.ts";
 import { listedFounders } from "../../../../core/forming/search.ts";
 import { LISTEN_MS } from "../../../../core/forming/start.ts";
-import { type Config, type Forming, idle, type Place } from "../../../../core/forming/state.ts";
+import { type Forming, idle } from "../../../../core/forming/state.ts";
+import type { Config, Place } from "../../../../core/forming/config.ts";
 import { stepForming } from "../../../../core/forming/step.ts";
 import { BeyondLimit, mayBlockLeaver, NO_FAULTS } from "./limits.ts";
 import {
@@ -83,15 +85,15 @@ function reduced(state: Forming): Forming {
       members: state.members.toSorted(),
     };
   }
-  const { followUps, rivals, stage } = state;
+  const { extraAddresses, rivals, stage } = state;
   return {
     ...state,
     joiners: isShared && state.joiners.get(SHARED_NAME)?.length ? state.joiners : NONE,
     // Every timer may fire at any time, so the remaining durations do not matter.
-    wasProbed: false,
+    hasNewProber: false,
     sinceSurveyMs: 0,
-    vacantMs: Math.sign(state.vacantMs),
-    occupants: NONE,
+    listVacantMs: Math.sign(state.listVacantMs),
+    membersBySeed: NONE,
     silences: NONE,
     stage: stage.type === "Settling"
       ? { ...stage, voterMs: 0 }
@@ -99,7 +101,9 @@ function reduced(state: Forming): Forming {
       ? { ...stage, remainingMs: 15_000, transferMs: 0 }
       : stage,
     // The shared name leads to every process anyway.
-    followUps: isShared || followUps.size === 0 ? NONE : new Map([...followUps.keys()].map((address) => [address, 1])),
+    extraAddresses: isShared || extraAddresses.size === 0
+      ? NONE
+      : new Map([...extraAddresses.keys()].map((address) => [address, 1])),
     rivals: rivals.size === 0 ? NONE : new Map(
       [...rivals].map(([id, { standing }]) => [id, { ...ANY_RIVAL, standing: O.map(withoutMet)(standing) }]),
     ),
@@ -112,7 +116,7 @@ function reduced(state: Forming): Forming {
 const ANY_RIVAL = { address: "", ageMs: 60_000, remainingMs: 1 };
 
 /** Only the `met` of a fresh answer is read. */
-const withoutMet = (standing: Standing): Standing => ({ ...standing, met: [] });
+const withoutMet = (standing: ClusterSummary): ClusterSummary => ({ ...standing, met: [] });
 
 const NONE: ReadonlyMap<never, never> = new Map<never, never>();
 
@@ -168,7 +172,7 @@ export class Shell {
     const { state } = this.#processes[i];
     if (state?.phase !== "Running") return;
     this.#processes[i] = { ...this.#processes[i], state: { ...state, sinceSurveyMs: Infinity } };
-    this.#isDirty ||= elapsedMs > 0 && state.followUps.size + state.rivals.size > 0;
+    this.#isDirty ||= elapsedMs > 0 && state.extraAddresses.size + state.rivals.size > 0;
     for (const j of state.stage.type === "Leaving" ? this.#peersOf(i) : []) {
       this.observe(i, { type: "Declared", roster: O.some(rosterOf(this.#disk(j))) });
     }
@@ -606,8 +610,8 @@ export class Shell {
     else if (!disk.copy) {
       const committed = this.world.clusters[disk.log.cluster - 1];
       const { index, isChanged } = disk.pending ?? disk.log;
-      const isComplete = index === committed.index && isChanged === committed.isChanged;
-      check(isComplete, "durability", `process ${i + 1} is elected without a committed entry`);
+      const hasMetAllListed = index === committed.index && isChanged === committed.isChanged;
+      check(hasMetAllListed, "durability", `process ${i + 1} is elected without a committed entry`);
       this.#write(i, { log: committed, pending: undefined });
     }
     this.update(i, { leader: i });

@@ -13,11 +13,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import { admit, type LocalView } from "../../../../core/forming/admission.ts";
 import { type Handshake, knownPeer } from "../../../../core/forming/handshake.ts";
-import type { MemberView, View } from "../../../../core/forming/observation.ts";
-import type { Config, Forming, Place, Stored } from "../../../../core/forming/state.ts";
+import type { MemberView, View } from "../../../../core/forming/node_view.ts";
+import type { Forming } from "../../../../core/forming/state.ts";
+import type { Config, Place } from "../../../../core/forming/config.ts";
+import type { Stored } from "../../../../core/forming/stored.ts";
 import type { Probe, Roster } from "../../../../core/forming/probe.ts";
 import { ownPresence } from "../../../../core/forming/presence.ts";
-import { expectOf } from "../../../../core/forming/founding.ts";
+import { expectOf } from "../../../../core/forming/candidates.ts";
 import type { Faults } from "./limits.ts";
 
 export const SHARED_NAME = "app:1";

@@ -18,7 +18,7 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "shared-name-is-one-node",
     area: "shell",
-    file: "core/forming/founding.ts",
+    file: "core/forming/candidates.ts",
     find: "const DEFAULT_SHARED_EXPECT = 3;",
     replace: "const DEFAULT_SHARED_EXPECT = 1;",
     description: "A node that finds only itself under the name of all nodes bootstraps a cluster of its own.",
