@@ -3,7 +3,7 @@ import type { Simulation, Tests } from "../detector.ts";
 import type { Mutant } from "../mutant.ts";
 
 const JOINS = "core/forming/joins.ts";
-const RIVALS = "core/forming/rivals.ts";
+const GIVE_WAY = "core/forming/give_way.ts";
 
 const DEPLOYMENTS: Simulation = { by: "simulator", profile: "calm", deployments: true, limit: 60 };
 
@@ -52,7 +52,7 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "second-cluster-keeps-serving",
     area: "shell",
-    file: RIVALS,
+    file: GIVE_WAY,
     find: "=> isPremature(state, view, other)",
     replace: "=> false",
     description: "A sole founder that lost its volume serves an empty cluster beside the original.",
@@ -72,7 +72,7 @@ export const DISCOVERY: readonly Mutant[] = [
   {
     name: "added-processes-never-look-again",
     area: "shell",
-    file: RIVALS,
+    file: GIVE_WAY,
     find: "answer.hasId && hasGrown(",
     replace: "false && hasGrown(",
     description: "A process that starts before the original one, and has elected no leader, never joins it.",

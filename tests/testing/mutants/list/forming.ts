@@ -13,7 +13,7 @@ export const FORMING: readonly Mutant[] = [
   {
     name: "sole-founder-campaigns-at-once",
     area: "shell",
-    file: "core/forming/start.ts",
+    file: "core/forming/open_storage.ts",
     find: "if (mayWait) return LISTEN_MS;",
     replace: "if (mayWait) return 0;",
     description: "An emptied sole founder elects itself before its members can dial it.",
@@ -23,7 +23,7 @@ export const FORMING: readonly Mutant[] = [
   {
     name: "changed-cluster-gives-way-to-a-shorter-list",
     area: "shell",
-    file: "core/forming/rivals.ts",
+    file: "core/forming/give_way.ts",
     find: '!state.hasMetAllListed && view.content === "Unchanged"',
     replace: "!state.hasMetAllListed",
     description: "Added processes discard their writes when the original process appears.",
@@ -33,7 +33,7 @@ export const FORMING: readonly Mutant[] = [
   {
     name: "old-copy-keeps-leading",
     area: "shell",
-    file: "core/forming/running.ts",
+    file: "core/forming/stop_rules.ts",
     find: "view.isOldCopy || view.isRemoved",
     replace: "view.isRemoved",
     description: "An old copy of a sole voter serves although its peers have refused it.",
@@ -53,7 +53,7 @@ export const FORMING: readonly Mutant[] = [
   {
     name: "majority-founds-a-cluster",
     area: "shell",
-    file: "core/forming/start.ts",
+    file: "core/forming/open_storage.ts",
     find: "if (mustMeetFounders(found))",
     replace: "if (false)",
     description: "Two empty founders elect a leader that lacks a write which the third has acknowledged.",
@@ -63,7 +63,7 @@ export const FORMING: readonly Mutant[] = [
   {
     name: "premature-fence-is-forgotten",
     area: "shell",
-    file: "core/forming/start.ts",
+    file: "core/forming/open_storage.ts",
     find: "raisesTerm: hadTerms",
     replace: "raisesTerm: false",
     description: "The original cluster issues lower fences than the one that gave way to it.",
@@ -73,7 +73,7 @@ export const FORMING: readonly Mutant[] = [
   {
     name: "emptied-founder-never-asks",
     area: "shell",
-    file: "core/forming/search.ts",
+    file: "core/forming/rounds.ts",
     find: "...own, ...contacts,",
     replace: "...own,",
     description: "An emptied sole founder waits for good, because its list leads only to itself.",

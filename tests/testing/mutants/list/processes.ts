@@ -12,7 +12,7 @@ export const PROCESSES: readonly Mutant[] = [
   {
     name: "sole-founder-does-not-listen",
     area: "shell",
-    file: "core/forming/start.ts",
+    file: "core/forming/open_storage.ts",
     find: "if (mayWait) return LISTEN_MS;",
     replace: "if (mayWait) return 0;",
     description: "A sole founder that has lost its disk founds a second cluster at once.",
