@@ -9,5 +9,6 @@ export type { DispatchOptions, ReplicateOptions } from "./replicate/store.ts";
 export { StoreError, type StoreRequestOptions } from "./replicate/store_request.ts";
 
 // For the commands, the simulator and `readHistory`. No entry point exports these.
-export { COMMAND_CODEC, isStoreSnapshot } from "./replicate/store_machine.ts";
+export { isStoreSnapshot } from "./replicate/store_machine.ts";
+export { COMMAND_CODEC } from "./replicate/store_commands.ts";
 export { startTieBreaker } from "./replicate/tie_breaker.ts";

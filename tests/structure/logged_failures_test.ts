@@ -25,7 +25,8 @@ const UNWATCHED: Readonly<Record<string, string>> = {
   "embedded/replicate/outage_watch.ts": "logs each outage once, which the headline shows",
   "embedded/replicate/predecessor.ts": "runs before the node",
   "embedded/jobs/standby.ts": "a standby has no node",
-  "embedded/jobs/start_job.ts": "logs only before a node starts, or why it ends",
+  "embedded/jobs/job_worker.ts": "logs only before a node starts, or why it ends",
+  "embedded/jobs/start_job.ts": "logs only before a node starts",
   "embedded/replicate/rejoining.ts": "runs between two nodes",
   "embedded/replicate/inherited_options.ts": "checks the options once, before the start",
 };

@@ -2,12 +2,10 @@
 // exists only on Linux, and backs up file locks that may not work. A standby reads the note to find a holder that the
 // lock cannot exclude. The holder checks it to notice a successor. `standby.ts` describes the whole protocol.
 import * as O from "fp-ts/lib/Option.js";
-import * as t from "io-ts";
 import fs from "node:fs";
 import process from "node:process";
 import {
   type HoldView,
-  noteExpiryMs,
   type RivalSocket,
   type SocketId,
   type Standing,
@@ -17,22 +15,16 @@ import {
 import type { Clock } from "../../base/clock/clock.ts";
 import { spaceLimitOf } from "../../base/input/no_space.ts";
 import { descriptorsOf, inspect, type KernelLock, usesFallbackLock } from "../../base/platform/lock_file.ts";
-import { mayRead, maySignal } from "../../base/platform/permissions.ts";
-import { withoutWaitingForFiles, withSpareFiles } from "../../base/platform/spare_files.ts";
 import { randomName, systemRandom } from "../../base/random/random.ts";
-
-const NOTE = t.intersection([
-  t.type({ pid: t.number, pidNamespace: t.string, kinds: t.readonlyArray(t.string) }),
-  t.partial({
-    // Workers in different containers can have equal notes otherwise. Releases up to 0.10.0 write none.
-    id: t.string,
-    // The time of the takeover, but always after that in the replaced note. Releases up to 0.10.0 write none.
-    claimedAt: t.number,
-    socket: t.intersection([t.type({ name: t.string }), t.partial({ origin: t.string })]),
-  }),
-]);
-
-type Note = t.TypeOf<typeof NOTE>;
+import {
+  expiryMs,
+  isInThisContainer,
+  type Note,
+  noteText,
+  parseNote,
+  readWithSpare,
+  tryReadNote,
+} from "./note_content.ts";
 
 const IS_LINUX = process.platform === "linux";
 
@@ -64,8 +56,9 @@ export class HolderNote {
   readonly #path: string;
   readonly #clock: Clock;
   /** The modification time of another holder's note, and since when it has had it. The wall clock may jump. */
-  #lastChange = { modifiedAt: NaN, since: 0 };
+  #lastChange: { readonly modifiedAt: number; readonly since: number } | undefined;
   #own: OwnNote | undefined;
+  /** The kinds of lock that this holder has taken. */
   #kinds: readonly KernelLock[] = [];
   /** The lock file's modification time after this holder's takeover. */
   #lockModifiedAt: number | undefined;
@@ -194,11 +187,12 @@ export class HolderNote {
     return { kinds, escapesFallback: isVisible && descriptorsOf(pid, fs.realpathSync(this.#lockPath)).length === 0 };
   }
 
+  /** The note that another worker has left, if there is one. */
   #previousNote(kinds: readonly KernelLock[], rivals: readonly RivalSocket[]): PreviousNote | undefined {
     const modifiedAt = fs.statSync(this.#path, { throwIfNoEntry: false })?.mtimeMs;
     if (modifiedAt === undefined) return undefined;
     const now = this.#clock.now();
-    if (modifiedAt !== this.#lastChange.modifiedAt) this.#lastChange = { modifiedAt, since: now };
+    if (modifiedAt !== this.#lastChange?.modifiedAt) this.#lastChange = { modifiedAt, since: now };
     if (!usesFallbackLock(this.#lockPath)) return { isValid: false, content: tryReadNote(this.#path) };
     // Here the note decides who holds the lock, so a failure to read it must not be ignored.
     const content = parseNote(fs.readFileSync(this.#path, "utf8"));
@@ -206,70 +200,12 @@ export class HolderNote {
   }
 }
 
-function expiryMs(note: Note | undefined, own: readonly KernelLock[], rivals: readonly RivalSocket[]): number {
-  if (note === undefined) return noteExpiryMs(own, null, rivals);
-  const { kinds, pid, socket } = note;
-  return noteExpiryMs(own, { kinds, isVisible: isInThisContainer(note) && isInspectable(pid), socket }, rivals);
-}
-
-function noteText({ claimedAt, id }: OwnNote, kinds: readonly KernelLock[], socket: SocketId | undefined): string {
-  return JSON.stringify({ id, claimedAt, pid: process.pid, pidNamespace: pidNamespace(), kinds, socket });
-}
-
-function parseNote(text: string): Note | undefined {
-  try {
-    const note: unknown = JSON.parse(text);
-    return NOTE.is(note) ? note : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function tryReadNote(path: string): Note | undefined {
-  return O.toUndefined(O.tryCatch(() => parseNote(readWithSpare(path))));
-}
-
-/** A holder has spare descriptors, and must not block while it waits for another. */
-function readWithSpare(path: string): string {
-  return withoutWaitingForFiles(() => withSpareFiles(() => fs.readFileSync(path, "utf8")));
-}
-
-/** Closes the file if that fails. */
+/** The inode of an open file. If it cannot be read, the file is closed. */
 function inodeOf(file: number): number {
   try {
     return fs.fstatSync(file).ino;
   } catch (error) {
     fs.closeSync(file);
     throw error;
-  }
-}
-
-function isInThisContainer({ pidNamespace: namespace }: Note): boolean {
-  return namespace !== "" && namespace === pidNamespace();
-}
-
-/** Empty if it is unknown. */
-function pidNamespace(): string {
-  const path = "/proc/self/ns/pid";
-  return mayRead(path) ? inspect(() => fs.readlinkSync(path)) ?? "" : "";
-}
-
-/** Whether the fallback would have found the descriptors of this process, if it still exists. */
-function isInspectable(pid: number): boolean {
-  try {
-    fs.readlinkSync(`/proc/${pid}/cwd`); // needs the same access as the links of its descriptors
-    return true;
-  } catch (error) {
-    // A zombie has only lost its links. With `hidepid=2`, a live process of another user has no directory at all.
-    return Object(error).code === "ENOENT" && (fs.existsSync(`/proc/${pid}`) || hasEnded(pid));
-  }
-}
-
-function hasEnded(pid: number): boolean {
-  try {
-    if (maySignal()) process.kill(pid, 0);
-    return false;
-  } catch (error) {
-    return Object(error).code === "ESRCH";
   }
 }

@@ -76,7 +76,8 @@ import { withoutWaitingForFiles } from "../../base/platform/spare_files.ts";
 import { createDirectory } from "../replicate/own_directory.ts";
 import { CHECK_MS, Hold } from "./hold.ts";
 import { HolderNote } from "./holder_note.ts";
-import { needsSocket, openHolderSocket, RivalSockets } from "./holder_socket.ts";
+import { needsSocket, openHolderSocket } from "./holder_socket.ts";
+import { RivalSockets } from "./rival_sockets.ts";
 import { fileId, LockPoller } from "./lock_poller.ts";
 
 const LOCK = "holder";
@@ -116,6 +117,7 @@ export async function holdDirectory(
 /** The lock file of the last attempt. */
 interface LockFile {
   readonly id: string;
+  /** An open descriptor, through which the lock can still be tested after the file was deleted. */
   probe?: LockProbe;
   /** When the standby noticed that the file was deleted or replaced. */
   goneAt?: number;
@@ -132,6 +134,7 @@ class Standby {
   readonly #poller: LockPoller;
   readonly #rivals: RivalSockets;
   #file: LockFile | undefined;
+  /** Whether any attempt has ended without an error, which shows that the directory is usable. */
   #hasStoodBy = false;
   /** Since when each attempt has failed, and since when with a lasting kind of error. */
   #failing: { readonly since: number; lastingSince?: number; isLogged?: boolean } | undefined;
@@ -146,7 +149,7 @@ class Standby {
     this.#rivals = new RivalSockets(directory);
   }
 
-  /** After a failure, the lock counts as held. */
+  /** Tries to take the directory. The result is "held" if another worker has it, and "unknown" after an error. */
   async attempt(): Promise<Hold | "held" | "unknown"> {
     try {
       const result = await this.#tryLock();
@@ -177,6 +180,7 @@ class Standby {
     O.tryCatch(() => probe?.close());
   }
 
+  /** Step 1 of the protocol. */
   async #tryLock(): Promise<Hold | "held" | "unknown"> {
     this.#rivals.disconnect();
     const path = this.#path;
@@ -198,7 +202,7 @@ class Standby {
     return hold ?? "held";
   }
 
-  /** Listens before it looks at the other sockets again, so that two standbys cannot both replace a note. */
+  /** Steps 2 to 4. It listens before it probes the other sockets again, so that two standbys cannot both replace a note. */
   async #claim(lock: HeldLock, id: string): Promise<Hold | undefined> {
     const directory = this.#directory;
     const note = this.#note;
@@ -208,7 +212,8 @@ class Standby {
     let hold: Hold | undefined;
     try {
       const rivals = hasSockets ? await this.#rivals.probe(socket) : [];
-      if (hasLiveRival(rivals) || fileId(path) !== id || !note.claim(lock.kinds, rivals, socket?.id)) return undefined;
+      if (hasLiveRival(rivals) || fileId(path) !== id) return undefined;
+      if (!note.claim(lock.kinds, rivals, socket?.id)) return undefined;
       this.#poller.announce();
       if (!note.confirm()) return undefined;
       this.#rivals.removeDead();

@@ -5,7 +5,9 @@
 import { parseJson } from "../../base/parse_json.ts";
 import type { TimeSlice } from "../../base/clock/clock.ts";
 import { type JsonRules, NotJson, patchBetween } from "./json_diff.ts";
-import { type Container, hasNoPrototype, isContainer, keysOf, mapObject, type Patch, Patcher } from "./json_patch.ts";
+import { type Container, hasNoPrototype, isContainer, type Patch } from "./json_patch.ts";
+import { keysOf, mapObject } from "./edit_object.ts";
+import { Patcher } from "./patcher.ts";
 
 export { NotJson };
 

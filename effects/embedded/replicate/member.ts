@@ -60,13 +60,13 @@ export interface ClusterMember {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** What differs between the starts of one process, which starts a new node each time that it rejoins its cluster. */
+/** The settings of one start. A process starts a new node each time that it rejoins its cluster. */
 export interface Start {
   /** Ends the wait for a cluster or a predecessor. */
   readonly signal?: AbortSignal;
   /** The node that this start replaces. Its monitor is still open. */
   readonly previous?: ClusterMember["node"];
-  /** See `InternalSettings`. */
+  /** Whether this worker takes the directory over from another. See `InternalSettings`. */
   readonly isTakeover?: boolean;
   /** Creates the transport, unless the options have one. */
   readonly tcp?: typeof tcpTransport;
@@ -87,11 +87,12 @@ export async function startMember<Command, Reply, Query, Answer>(
   stateMachine: StateMachine<Command, Reply, Query, Answer>,
   { canReadState, diskAt, isTakeover, previous, signal, tcp = tcpTransport }: Start & StateReader = {},
 ): Promise<NodeHandle<Command, Reply, Query, Answer>> {
+  // `settings` are the options that the node itself accepts.
   const { closeOnSignal: _, dataDir, insecure, listen: _listen, tls, ...settings } = options;
   const { id } = options;
   const { address, bound, cluster } = checkPlacement(options);
-  const directory = dataDir ?? (options.storage ? "" : defaultDirectory(kind, id, cluster, address ?? bound));
   const isDefaultDirectory = dataDir === undefined && !options.storage;
+  const directory = isDefaultDirectory ? defaultDirectory(kind, id, cluster, address ?? bound) : dataDir ?? "";
   const mayFoundCluster = !options.join && previous === undefined;
   if (kind === "store" && isDefaultDirectory && mayFoundCluster) {
     refuseDataOfOtherPort(directory, [...cluster.values()]);
@@ -109,10 +110,9 @@ export async function startMember<Command, Reply, Query, Answer>(
   // A recording covers one cluster, and the previous member has closed it.
   const recorder = previous === undefined ? options.recorder : undefined;
   const entry = entryOf(options, cluster, ownStorage);
-  // Over the default transport, earlier members dial in real time, which a program's own clock does not measure.
-  const mayListen = id === undefined || clock === systemClock || (entry.mayWait && options.transport !== undefined);
   const monitor = options.monitor === undefined ? undefined : await monitorFor(options, previous);
 
+  // One attempt to start. It is repeated if the node finds that it must set its data aside and join as a new member.
   const start = async (isRepeated: boolean): Promise<NodeHandle<Command, Reply, Query, Answer>> => {
     const place = (onWait?: (reason: string) => void): ReturnType<typeof placeMember> =>
       placeMember({ ...settings, appVersion, onWait, signal, storage, transport }, entry, isRepeated);
@@ -121,7 +121,7 @@ export async function startMember<Command, Reply, Query, Answer>(
       // Nothing newer is needed, and the workers of a job must be able to share a directory with those of 0.16.0.
       maxVersion: MIN_PEER_VERSION,
       commands: { ...PROGRAM_COMMANDS, canReadState },
-      entry: { ...entry, mayWait: mayListen },
+      entry: { ...entry, mayWait: mayAwaitEarlierMembers(options, entry) },
       hasFixedState: kind === "job",
       isTakeover,
       monitor,
@@ -137,6 +137,17 @@ export async function startMember<Command, Reply, Query, Answer>(
   }
 }
 
+/**
+ * Whether a sole founder may wait for the members of an earlier cluster to dial it. Over the default transport, they dial
+ * in real time, which a program's own clock does not measure.
+ */
+function mayAwaitEarlierMembers(
+  { clock = systemClock, id, transport }: MemberOptions | DiscoveringMemberOptions,
+  entry: Partial<Config>,
+): boolean {
+  return id === undefined || clock === systemClock || (entry.mayWait === true && transport !== undefined);
+}
+
 /** A process that rejoins keeps the monitor of its previous node, whose port is still open. */
 async function monitorFor(
   options: MemberOptions | DiscoveringMemberOptions,
@@ -150,6 +161,7 @@ function storageIn(directory: string, diskAt: Start["diskAt"]): Storage {
   return fileStorage(directory, { disk: diskAt?.(directory), recordBytes: 0 });
 }
 
+/** Finds the node's id and its cluster's initial members: by discovery, or from the configured id and the stored data. */
 async function placeMember(
   options:
     & (MemberOptions | DiscoveringMemberOptions)

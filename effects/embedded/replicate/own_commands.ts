@@ -4,7 +4,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes } from "../../../core/entry.ts";
 import type { CommandReader } from "../../runtime/node/forming/node_view.ts";
-import { COMMAND_CODEC, FENCE_WRITER, type Part } from "./store_machine.ts";
+import { FENCE_WRITER } from "./store_machine.ts";
+import { COMMAND_CODEC, type Part } from "./store_commands.ts";
 
 /** The end of the JSON of a commit without patches or idempotency keys. Release 0.5.0 writes no `noOps` field. */
 const EMPTY_COMMIT = '"keys":[],"patches":[]}';

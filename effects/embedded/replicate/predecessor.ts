@@ -6,7 +6,7 @@ import { ABORT_GRACE_MS } from "../../../core/leadership/claim.ts";
 import { systemClock, wait } from "../../base/clock/clock.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import { mayWait } from "../../runtime/start_node.ts";
-import type { Storage } from "../../runtime/storage/storage.ts";
+import type { Storage, StorageError } from "../../runtime/storage/storage.ts";
 import type { Transport } from "../../runtime/transport/transport.ts";
 import type { MemberOptions } from "./member_options.ts";
 
@@ -30,50 +30,63 @@ export function waitingForPredecessor(
   options: Omit<MemberOptions, "id">,
   signal: AbortSignal | undefined,
 ): { readonly storage: Storage; readonly transport: Transport } {
-  const { clock = systemClock, jobGraceMs = 0, logger = defaultLogger } = options;
-  const limitMs = MAX_PREDECESSOR_MS + Math.max(0, jobGraceMs - ABORT_GRACE_MS);
-  const limit = `${Math.round(limitMs / 1_000)} seconds`;
-  /** Set once anything was found busy. The storage and the transport share it. */
-  let deadline: number | undefined;
+  const predecessor = new PredecessorWait(options, signal);
+  const busyPort = ({ message }: { readonly message: string }): string | null =>
+    predecessor.hasBegun && PORT_IN_USE.test(message) ? message : null;
+  return {
+    storage: {
+      peekIdentity: storage.peekIdentity?.bind(storage),
+      open: (repair) => predecessor.openWhenFree(() => storage.open(repair), busyDirectory),
+    },
+    transport: {
+      open: (local, handler) => predecessor.openWhenFree(() => transport.open(local, handler), busyPort),
+    },
+  };
+}
 
-  async function openWhenFree<Failure extends { readonly message: string }, A>(
+function busyDirectory(error: StorageError): string | null {
+  return error.type === "Locked" ? `Cannot open ${error.path}: it is locked, by this process or another.` : null;
+}
+
+/** One wait for a predecessor. The directory and the port share its time limit. */
+class PredecessorWait {
+  readonly #options: Omit<MemberOptions, "id">;
+  readonly #signal: AbortSignal | undefined;
+  /** Set once anything was found busy. */
+  #deadline: number | undefined;
+
+  constructor(options: Omit<MemberOptions, "id">, signal: AbortSignal | undefined) {
+    this.#options = options;
+    this.#signal = signal;
+  }
+
+  get hasBegun(): boolean {
+    return this.#deadline !== undefined;
+  }
+
+  /** Repeats `open` while `whatIsBusy` describes its failure as something that the predecessor still holds. */
+  async openWhenFree<Failure extends { readonly message: string }, A>(
     open: () => Promise<Either<Failure, A>>,
     whatIsBusy: (failure: Failure) => string | null,
   ): Promise<Either<Failure, A>> {
+    const { clock = systemClock, jobGraceMs = 0, logger = defaultLogger } = this.#options;
+    const limitMs = MAX_PREDECESSOR_MS + Math.max(0, jobGraceMs - ABORT_GRACE_MS);
+    const limit = `${Math.round(limitMs / 1_000)} seconds`;
     for (;;) {
       const opened = await open();
       if (E.isRight(opened)) return opened;
       const busy = whatIsBusy(opened.left);
-      if (busy === null || !mayWait(options) || signal?.aborted) return opened;
+      if (busy === null || !mayWait(this.#options) || this.#signal?.aborted) return opened;
 
-      if (deadline === undefined) {
+      if (this.#deadline === undefined) {
         logger.log("error", `Waiting up to ${limit} for a predecessor to stop.`, { busy });
-        deadline = clock.now() + limitMs;
+        this.#deadline = clock.now() + limitMs;
       }
-      if (clock.now() >= deadline) {
+      if (clock.now() >= this.#deadline) {
         const message = `${busy} It was not released within ${limit}. ${PREDECESSOR_REMEDY}`;
         return E.left({ ...opened.left, message });
       }
-      await wait(PREDECESSOR_POLL_MS, clock, signal);
+      await wait(PREDECESSOR_POLL_MS, clock, this.#signal);
     }
   }
-
-  return {
-    storage: {
-      peekIdentity: storage.peekIdentity?.bind(storage),
-      open: (repair) =>
-        openWhenFree(
-          () => storage.open(repair),
-          (error) =>
-            error.type === "Locked" ? `Cannot open ${error.path}: it is locked, by this process or another.` : null,
-        ),
-    },
-    transport: {
-      open: (local, handler) =>
-        openWhenFree(
-          () => transport.open(local, handler),
-          ({ message }) => deadline !== undefined && PORT_IN_USE.test(message) ? message : null,
-        ),
-    },
-  };
 }

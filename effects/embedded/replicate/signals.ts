@@ -1,26 +1,23 @@
 // Implements `closeOnSignal`: SIGINT and SIGTERM close a member, or cancel its start.
 //
-// The hard part is to coexist with the program's own listeners, and with frameworks and exit hooks. These often end the
-// process by removing their listener and sending the signal again, which would cut a member's graceful close short. So
-// while members are closing, such a repeated signal is postponed, and delivered once they have closed.
+// The hard part is to coexist with the program's own listeners, and with exit hooks such as `signal-exit`. An exit hook
+// ends the process if it is the only listener, by removing itself and sending the signal again. That must happen during
+// a start, but must not interrupt a graceful close. `signal_listeners.ts` orders and detects the listeners, and
+// `repeated_signals.ts` postpones a second signal.
 import process from "node:process";
-import { clearTimeout, setTimeout } from "node:timers";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
-import { threadState } from "../../base/platform/thread_state.ts";
-import { reportEarlyExit } from "./early_exit.ts";
-import { DUPLICATE_SIGNAL_MS } from "../../base/platform/duplicate_signal.ts";
+import { hasProgramListener, listenFirst, moveToEnd, OWN_LISTENERS, type Signal, SIGNALS } from "./signal_listeners.ts";
+import {
+  catchDuplicates,
+  CLEANUP_MS,
+  CLOSING,
+  isCatching,
+  raise,
+  stopPostponing,
+  watchRepeats,
+} from "./repeated_signals.ts";
 
-/** The signals, and the exit code that a shell reports for each. */
-const EXIT_CODES = { SIGINT: 130, SIGTERM: 143 } as const;
-
-type Signal = keyof typeof EXIT_CODES;
-
-const SIGNALS: readonly Signal[] = ["SIGINT", "SIGTERM"];
-
-/** How long the program's own cleanup may run after a signal, before this module does anything that could end it. */
-const CLEANUP_MS = 2_000;
-
-/** The same for the cleanup after one member's `stopped`, if the signal has also cancelled the start of another. */
+/** How long the program may clean up after one member has stopped, if the signal has cancelled the start of another. */
 const CLEANUP_BESIDE_START_MS = 5_000;
 
 /** `deno run --watch` calls the listeners of SIGTERM without a signal, and restarts the program after this time. */
@@ -29,24 +26,12 @@ const WATCH_RESTART_MS = 500;
 /** How long a signal may take from the runtime's handler to a listener. */
 const DELIVERY_MS = 100;
 
-/** The listeners that are not the program's own. */
-const OWN_LISTENERS = threadState("signalListeners", new WeakSet<object>());
-
-/** One promise for each running member of this process that a signal is closing. */
-const CLOSING = threadState("closingOnSignal", new Set<Promise<void>>());
-
-/** For each recent signal, the function that stops catching its duplicates. */
-const CATCHING = threadState("caughtSignals", new Map<Signal, () => void>());
-
-/** Has `unwatch` while `watchRepeats` is in effect. */
-const REPEATS = threadState<{ unwatch?: () => void }>("repeatedSignals", {});
-
 /** Listens for the first signal on behalf of one member. A later one has its default effect. */
 export class SignalWatch {
   readonly #close: () => void;
-  /** An earlier `once` listener has run and removed itself by the time a signal reaches this one. */
+  /** The signals that the program handled at the start. A `once` listener is gone before a signal reaches this one. */
   readonly #handledAtStart = SIGNALS.filter(hasProgramListener);
-  /** Deno's own listeners run before this one even during the start, and may remove themselves. */
+  /** Those of them that have only a `Deno.addSignalListener`. It runs before this one, and may remove itself. */
   readonly #handledByDeno = this.#handledAtStart.filter((signal) => process.listenerCount(signal) === 0);
   #isStarting = true;
   /** Resolves if the process outlives a signal that has cancelled the start. */
@@ -76,16 +61,13 @@ export class SignalWatch {
   async end(clock: Clock = systemClock): Promise<void> {
     this.#unlisten();
     const signal = this.#repeatable;
-    if (signal !== undefined && CATCHING.has(signal) && !hasProgramListener(signal)) {
+    if (signal !== undefined && isCatching(signal) && !hasProgramListener(signal)) {
       // Removing the last listener would drop a repeat that is still in flight, and the program would never end.
       await wait(DELIVERY_MS, clock);
     }
     CLOSING.delete(this.#ended);
     // Programs rely on having their signals back once `stopped` settles.
-    if (CLOSING.size === 0) {
-      SIGNALS.forEach(stopCatching);
-      REPEATS.unwatch?.();
-    }
+    if (CLOSING.size === 0) stopPostponing();
     this.#resolveEnded();
   }
 
@@ -96,22 +78,29 @@ export class SignalWatch {
   }
 
   #receive(signal: Signal): void {
-    const hasListener = hasProgramListener(signal);
-    if (!this.#isStarting) {
-      CLOSING.add(this.#ended);
-      const isHandledByProgram = hasListener || this.#handledAtStart.includes(signal);
-      if (isHandledByProgram) {
-        this.#repeatable = signal;
-        watchRepeats(signal);
-      }
-      // An exit hook that has yet to run acts only if it is the sole listener.
-      if (hasListener) queueMicrotask(() => catchDuplicates(signal, { isHandledByProgram: true }));
-      else catchDuplicates(signal, { isHandledByProgram });
-    } else if (!hasListener && !this.#handledByDeno.includes(signal)) {
-      this.#exiting = Promise.resolve(signal).then(exitAfterClosing); // the other members get the signal first
-    }
+    if (this.#isStarting) this.#receiveWhileStarting(signal);
+    else this.#receiveWhileRunning(signal);
     this.#unlisten();
     this.#close();
+  }
+
+  #receiveWhileStarting(signal: Signal): void {
+    if (hasProgramListener(signal) || this.#handledByDeno.includes(signal)) return;
+    this.#exiting = Promise.resolve(signal).then(exitAfterClosing); // the other members get the signal first
+  }
+
+  /** Protects the close that follows from a second delivery of the signal. */
+  #receiveWhileRunning(signal: Signal): void {
+    const hasListener = hasProgramListener(signal);
+    CLOSING.add(this.#ended);
+    const isHandledByProgram = hasListener || this.#handledAtStart.includes(signal);
+    if (isHandledByProgram) {
+      this.#repeatable = signal;
+      watchRepeats(signal);
+    }
+    // An exit hook that has yet to run acts only if it is the sole listener, so the new listener is added after it.
+    if (hasListener) queueMicrotask(() => catchDuplicates(signal, { isHandledByProgram }));
+    else catchDuplicates(signal, { isHandledByProgram });
   }
 
   #unlisten(): void {
@@ -132,114 +121,4 @@ async function exitAfterClosing(signal: Signal): Promise<void> {
     await wait(DELIVERY_MS, systemClock);
   }
   raise(signal);
-}
-
-/** An exit hook such as `signal-exit` ends the process only if it is the sole listener, so this one must go first. */
-function listenFirst(signal: Signal, listener: () => void): void {
-  if (!("Deno" in globalThis)) {
-    process.prependListener(signal, listener);
-    return;
-  }
-  // Deno always calls listeners in the order of their registration.
-  const others = process.rawListeners(signal) as (() => void)[];
-  process.on(signal, listener);
-  for (const other of others) moveToEnd(signal, other);
-}
-
-function moveToEnd(signal: Signal, listener: () => void): void {
-  // Removing a sole listener would drop a signal that is pending.
-  if (process.listenerCount(signal) > 1) process.off(signal, listener).on(signal, listener);
-}
-
-function hasProgramListener(signal: Signal): boolean {
-  const listeners = process.listeners(signal);
-  return listeners.length === 0 ? hasDenoListener(signal) : listeners.some((listener) => !OWN_LISTENERS.has(listener));
-}
-
-/**
- * Nothing lists the listeners of `Deno.addSignalListener`, but only the first one opens a resource. Without Deno's
- * undocumented list of resources, such a listener goes unnoticed, and `raise` calls it a second time.
- */
-function hasDenoListener(signal: Signal): boolean {
-  const deno = Object(Reflect.get(globalThis, "Deno"));
-  const countBound = (): number =>
-    Object.values(deno[deno.internal]?.core?.resources?.() ?? {}).filter((name) => name === "signal").length;
-  const before = countBound();
-  if (before === 0) return false;
-  const probe = (): void => {};
-  process.on(signal, probe);
-  const wasBound = countBound() === before;
-  process.off(signal, probe);
-  return wasBound;
-}
-
-/**
- * Keeps an immediate duplicate from ending the process while it closes. But a program's own listener may repeat the signal
- * in order to end. A duplicate that may be of that kind is only postponed.
- */
-function catchDuplicates(signal: Signal, { isHandledByProgram }: { readonly isHandledByProgram: boolean }): void {
-  if (CATCHING.has(signal)) return;
-  // Deno passes the current signal even to a listener that is added meanwhile.
-  let isFirstDelivered = false;
-  queueMicrotask(() => isFirstDelivered = true);
-  const listener = (): void => {
-    if (!isFirstDelivered || !isHandledByProgram || hasProgramListener(signal)) return;
-    afterCleanup(() => {
-      if (!hasProgramListener(signal)) raise(signal);
-    });
-  };
-  OWN_LISTENERS.add(listener);
-  process.on(signal, listener);
-  const timer = setTimeout(() => stopCatching(signal), DUPLICATE_SIGNAL_MS).unref();
-  CATCHING.set(signal, () => {
-    clearTimeout(timer);
-    process.off(signal, listener);
-  });
-}
-
-/**
- * An exit hook or a framework ends the process by removing its listener and repeating the signal. No listener can catch
- * that in time, and no exit event follows, so `process.kill` is wrapped until the members have closed. A prompt repeat is
- * postponed like any duplicate. A later one may be the program's deadline, and is only reported.
- */
-function watchRepeats(signal: Signal): void {
-  if (REPEATS.unwatch !== undefined) return;
-  const { kill } = process;
-  let isFirstDelivered = false;
-  queueMicrotask(() => isFirstDelivered = true);
-  const wrapper: typeof kill = (pid, sent = "SIGTERM") => {
-    const isEnding = pid === process.pid && sent === signal && !hasProgramListener(signal);
-    if (isEnding && (!isFirstDelivered || CATCHING.has(signal))) {
-      afterCleanup(() => raise(signal));
-      return true;
-    }
-    if (isEnding) reportEarlyExit();
-    return kill.call(process, pid, sent);
-  };
-  Reflect.set(process, "kill", wrapper);
-  REPEATS.unwatch = () => {
-    delete REPEATS.unwatch;
-    if (process.kill === wrapper) process.kill = kill;
-  };
-}
-
-function afterCleanup(end: () => void): void {
-  void Promise.all(CLOSING).then(() => setTimeout(end, CLEANUP_MS).unref());
-}
-
-function stopCatching(signal: Signal): void {
-  CATCHING.get(signal)?.();
-  CATCHING.delete(signal);
-}
-
-/** Ends the process by the signal, or passes it to a listener that the program has added meanwhile. */
-function raise(signal: Signal): void {
-  stopCatching(signal);
-  // The kernel gives no signal a default effect in PID 1.
-  if (process.pid === 1 && !hasProgramListener(signal)) process.exit(EXIT_CODES[signal]);
-  try {
-    process.kill(process.pid, signal);
-  } catch {
-    process.exit(EXIT_CODES[signal]); // the runtime demands a permission for it
-  }
 }

@@ -6,23 +6,28 @@
 // Before cluster version 4 the log held actions, which every replica passed to the reducer. Those still apply until the
 // first `Part` seals the log. The first commit contains the whole state, so it never depends on their replay.
 //
-// A command is a line of JSON with the fields of `Part`, and then up to 256 Ki characters of a commit. A commit is JSON
-// with one patch per action (`json_patch.ts`). A snapshot is the table of `serialize` in `frozen_json.ts`, whose row 0
+// `store_commands.ts` defines the commands. A snapshot is the table of `serialize` in `frozen_json.ts`, whose row 0
 // holds the state, and from cluster version 4 also the revision and the idempotency keys.
-import * as E from "fp-ts/lib/Either.js";
-import * as t from "io-ts";
 import { createHash } from "node:crypto";
 import { parseJson } from "../../base/parse_json.ts";
 import type { Bytes, NodeId } from "../../../core/entry.ts";
 import { type Clock, TimeSlice } from "../../base/clock/clock.ts";
-import { jsonCodec } from "../../machine/json_codec.ts";
 import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
-import type { Batch, Codec, StateMachine } from "../../machine/state_machine.ts";
+import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
 import { FrozenJson, serialize } from "./frozen_json.ts";
-import type { Patch } from "./json_patch.ts";
 import { reducerError, type StoreError } from "./store_request.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
+import {
+  COMMAND_CODEC,
+  type Commit,
+  type KeyRecord,
+  type LegacyAction,
+  type Part,
+  REPLY_CODEC,
+  type StoreCommand,
+  type StoreReply,
+} from "./store_commands.ts";
 
 /** An entry can hold a whole batch of changes, so replaying one is slow compared with most state machines. */
 export const ENTRIES_PER_SNAPSHOT = 2_000;
@@ -32,63 +37,6 @@ export const ENTRIES_PER_SNAPSHOT = 2_000;
  * keep every writer's last token too, so a store can gain a job while they still run.
  */
 export const FENCE_WRITER = 0;
-
-/** The changes of one batch of actions. */
-export interface Commit {
-  /** In the first commit, the state before `patches`. */
-  readonly initial?: Patch;
-  readonly patches: readonly Patch[];
-  /** The `appVersion` whose shape the state has afterwards. */
-  readonly version: number;
-  /** How many of the oldest idempotency keys expire. The writer decides, so replicas need no common settings. */
-  readonly expiredKeys: number;
-  readonly keys: readonly KeyRecord[];
-  /** Former ephemeral members whose tokens are dropped. */
-  readonly formerWriters?: readonly NodeId[];
-}
-
-/** An action that was applied with an idempotency key. */
-export interface KeyRecord {
-  readonly key: string;
-  /** A hash of the action. */
-  readonly digest: string;
-  /** Unix milliseconds. */
-  readonly time: number;
-  /** The JSON of the caller's result, or null. */
-  readonly result: string | null;
-}
-
-/** A piece of a commit's JSON. The last piece applies the commit. With a `count` of 0, it only asks for a turn or passes. */
-export interface Part {
-  readonly writer: NodeId;
-  /** Identifies the commit. */
-  readonly token: string;
-  /** The revision that the commit was computed from. */
-  readonly base: number;
-  readonly index: number;
-  readonly count: number;
-  /** How long other writers should wait for this one when it is its turn. With 0, it needs no turn. */
-  readonly turnMs: number;
-  /** Whether the writer of this commit keeps a place in the queue of turns. */
-  readonly again?: boolean;
-  /** Marks a commit that changes nothing, with the number of its acknowledged actions. The store's own commits have 0. */
-  readonly noOps?: number;
-  readonly text: string;
-}
-
-/** A command from before cluster version 4. */
-export interface LegacyAction {
-  /** Identifies the `dispatch` call. */
-  readonly id: string;
-  readonly action: unknown;
-  /** The first command fixes the initial state, so replicas agree even if they were started with different ones. */
-  readonly initial?: unknown;
-}
-
-export type StoreCommand = Part | LegacyAction;
-
-/** Why a legacy action was rejected, or null. */
-export type StoreReply = { readonly reason: StoreError["reason"]; readonly message: string } | null;
 
 export type StoreNode = RaftNode<StoreCommand, StoreReply, null, void> & {
   notifyLeadership(event: LeadershipEvent): Promise<unknown>;
@@ -157,6 +105,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
   expected: ExpectedCommit | null = null;
   /** May be a draft (`FrozenJson.applyToDraft`), so only `#applyChanges` reads it directly. */
   #state: unknown;
+  /** By writer, the parts of an incomplete commit. */
   #staged = new Map<NodeId, Staged>();
   readonly #reducer: (state: unknown, action: unknown) => unknown;
   readonly #clock: Clock;
@@ -239,6 +188,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     if (root !== undefined) this.#observer.changed(root, this.version, this.revision);
   }
 
+  /** A part has no effect if its commit was already applied, or is based on another revision. */
   #applyPart(part: Part): null {
     this.isSealed = true;
     if (this.tokens.get(part.writer) === part.token) return null;
@@ -250,10 +200,11 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
 
   /** Returns the commit's JSON if this part completes it. */
   #assemble({ count, index, text, token, writer }: Part): string | null {
-    if (count <= 1) return count === 1 ? text : null;
+    if (count < 1) return null; // the part only concerns the writer's turn
+    if (count === 1) return text;
     const staged = this.#staged.get(writer);
     const earlier = staged?.token === token ? staged.texts : [];
-    if (index !== earlier.length) return null;
+    if (index !== earlier.length) return null; // a duplicate, or an earlier part is missing
     const texts = [...earlier, text];
     this.#staged.set(writer, { token, texts });
     return texts.length === count ? texts.join("") : null;
@@ -271,6 +222,7 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
     this.#staged.clear();
   }
 
+  /** Updates the state. Each intermediate state is frozen and reported, unless nobody needs it. */
   #applyChanges(token: string, { initial, patches, version }: Commit): void {
     // The writer of this commit has already computed its states.
     const isOwn = this.expected?.token === token && this.expected.from === this.state;
@@ -294,11 +246,12 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
 
   /** Drops the `expiredCount` oldest idempotency keys, and adds new ones. */
   #updateKeys(expiredCount: number, added: readonly KeyRecord[]): void {
-    let remaining = expiredCount;
-    if (remaining > 0) {
+    if (expiredCount > 0) {
+      let deleted = 0;
       for (const key of this.keys.keys()) {
         this.keys.delete(key);
-        if (--remaining === 0) break;
+        deleted++;
+        if (deleted === expiredCount) break;
       }
     }
     for (const record of added) this.keys.set(record.key, record);
@@ -321,39 +274,6 @@ export class StoreMachine implements StateMachine<StoreCommand, StoreReply, null
 }
 
 const ENCODER = new TextEncoder();
-/** A part may start with U+FEFF. */
-const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
-
-const LEGACY_CODEC = jsonCodec<LegacyAction>(
-  t.intersection([t.type({ id: t.string, action: t.unknown }), t.partial({ initial: t.unknown })]),
-);
-
-const HEADER_CODEC = jsonCodec<Omit<Part, "text">>(
-  t.intersection([
-    t.type({ writer: t.number, token: t.string, base: t.number, index: t.number, count: t.number, turnMs: t.number }),
-    t.partial({ again: t.boolean, noOps: t.number }),
-  ]),
-);
-
-const NEWLINE = 10;
-
-/** A part is a line of JSON and then its text. A legacy action is JSON without a newline. */
-export const COMMAND_CODEC: Codec<StoreCommand> = {
-  encode(command) {
-    if (!("writer" in command)) return LEGACY_CODEC.encode(command);
-    const { again, base, count, index, noOps, text, token, turnMs, writer } = command;
-    const header = { writer, token, base, index, count, turnMs, again: again || undefined, noOps };
-    return ENCODER.encode(`${JSON.stringify(header)}\n${text}`);
-  },
-  decode(bytes) {
-    const end = bytes.indexOf(NEWLINE);
-    if (end < 0) return LEGACY_CODEC.decode(bytes);
-    const header = HEADER_CODEC.decode(bytes.subarray(0, end));
-    return E.isLeft(header) ? header : E.right({ ...header.right, text: DECODER.decode(bytes.subarray(end + 1)) });
-  },
-};
-
-const REPLY_CODEC = jsonCodec(t.union([t.null, t.type({ reason: t.string, message: t.string })])) as Codec<StoreReply>;
 
 /** Whether a snapshot that begins with `opening` was written by a `StoreMachine`. */
 export function isStoreSnapshot(opening: string): boolean {

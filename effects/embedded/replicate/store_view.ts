@@ -26,6 +26,15 @@ interface Subscription {
   readonly leading?: AbortSignal;
 }
 
+/** The announcement of the state with which a process has restarted. */
+interface Resumption {
+  readonly state: unknown;
+  /** Until this time, a new subscriber still gets the current state. */
+  readonly setUpEnd: number;
+  readonly notified: Set<Subscription>;
+  isAnnounced?: boolean;
+}
+
 /** The newest state that a process has shown to its program. */
 export interface Shown extends Pick<StoreMachine, "revision" | "state" | "version"> {
   readonly clusterId: string | undefined;
@@ -39,6 +48,7 @@ interface StoreViewOptions {
   readonly clock: Clock;
   readonly electionMs: number | undefined;
   readonly stopped: AbortSignal;
+  /** If the process has rejoined with an empty log, what its previous store showed. */
   readonly shownBefore: Shown | undefined;
 }
 
@@ -52,8 +62,8 @@ export class StoreView {
   readonly #subscriptions = new Set<Subscription>();
   /** What the process showed before it started over, until this replica has passed it. */
   #shownBefore: Shown | undefined;
-  /** Notifies a subscriber that has missed the resumed state. Null once a request has returned a state to the program. */
-  #announceLate: ((subscription: Subscription) => void) | null = null;
+  /** Null once the time for set-up is over, or a request has returned a state to the program. */
+  #resumption: Resumption | null = null;
   /** Whether subscribers have missed a state, because the replica was known to be wrong. */
   #hasWithheldState = false;
   #node!: StoreNode;
@@ -106,7 +116,10 @@ export class StoreView {
     return shown !== undefined && shown.revision > this.#machine.revision ? shown : this.#machine;
   }
 
-  /** What the previous store showed, if that includes `revision`. Another cluster's revisions are not comparable. */
+  /**
+   * What the previous store showed, if that includes `revision`. It is forgotten once the replica has passed it, or turns
+   * out to belong to another cluster, whose revisions are not comparable.
+   */
   #alreadyShown(revision: number): Shown | undefined {
     const shown = this.#shownBefore;
     if (shown === undefined) return undefined;
@@ -124,7 +137,7 @@ export class StoreView {
   subscribe(listener: (state: never) => unknown, leading?: AbortSignal): () => void {
     const subscription = { listener, leading };
     if (!leading?.aborted) this.#subscriptions.add(subscription);
-    if (leading === undefined) this.#announceLate?.(subscription);
+    if (leading === undefined && this.#resumption !== null) this.#announceLate(this.#resumption, subscription);
     return () => void this.#subscriptions.delete(subscription);
   }
 
@@ -152,43 +165,46 @@ export class StoreView {
    */
   async announceResumedState(): Promise<void> {
     const { state } = this.#machine;
-    const signal = this.#stopped;
-    const isDue = (): boolean => state !== undefined && this.#machine.state === state && !signal.aborted;
-    if (!isDue() || this.#alreadyShown(this.#machine.revision)) return;
+    if (state === undefined || this.#stopped.aborted || this.#alreadyShown(this.#machine.revision)) return;
 
-    const notify = this.#notifierOncePerSubscription();
-    let isAnnounced = false;
-    const announce = (): void => {
-      isAnnounced = true;
-      if (isDue()) notify(this.#subscriptions);
-    };
-    const setUpEnd = this.#clock.now() + this.#setUpMs;
-    this.#announceLate = (subscription) => {
-      const hasMissedState = isAnnounced || !isDue();
-      if (hasMissedState && !signal.aborted && this.#clock.now() <= setUpEnd) notify([subscription]);
-    };
-
-    const cancel = this.#clock.after(MAX_RESUME_WAIT_MS, announce);
-    while (isDue() && E.isLeft(await this.#node.barrier())) await wait(RETRY_DELAY_MS, this.#clock, signal);
+    const resumed: Resumption = { state, setUpEnd: this.#clock.now() + this.#setUpMs, notified: new Set() };
+    this.#resumption = resumed;
+    const cancel = this.#clock.after(MAX_RESUME_WAIT_MS, () => this.#announce(resumed));
+    while (this.#isStillAt(state) && E.isLeft(await this.#node.barrier())) {
+      await wait(RETRY_DELAY_MS, this.#clock, this.#stopped);
+    }
     cancel();
-    announce();
-    await wait(Math.max(0, setUpEnd - this.#clock.now()), this.#clock, signal);
-    this.#announceLate = null;
+    this.#announce(resumed);
+    await wait(Math.max(0, resumed.setUpEnd - this.#clock.now()), this.#clock, this.#stopped);
+    this.#resumption = null;
   }
 
-  /** Returns a function that gives the current state to those of the subscriptions that it has not notified yet. */
-  #notifierOncePerSubscription(): (subscriptions: Iterable<Subscription>) => void {
-    const notified = new Set<Subscription>();
-    return (subscriptions) => {
-      const waiting = [...subscriptions].filter((subscription) => !notified.has(subscription));
-      for (const subscription of waiting) notified.add(subscription);
-      if (waiting.length > 0) this.#notifyUnlessInitial(this.#machine.state, this.#machine.version, waiting);
-    };
+  /** Whether the store runs and still has `state`. After a change, subscribers have been notified anyway. */
+  #isStillAt(state: unknown): boolean {
+    return this.#machine.state === state && !this.#stopped.aborted;
+  }
+
+  #announce(resumed: Resumption): void {
+    resumed.isAnnounced = true;
+    if (this.#isStillAt(resumed.state)) this.#notifyOnce(resumed, this.#subscriptions);
+  }
+
+  /** Gives the current state to a subscriber that comes after the announcement, but within the time for set-up. */
+  #announceLate(resumed: Resumption, subscription: Subscription): void {
+    const hasMissedState = resumed.isAnnounced || !this.#isStillAt(resumed.state);
+    if (!hasMissedState || this.#stopped.aborted) return;
+    if (this.#clock.now() <= resumed.setUpEnd) this.#notifyOnce(resumed, [subscription]);
+  }
+
+  #notifyOnce({ notified }: Resumption, subscriptions: Iterable<Subscription>): void {
+    const waiting = [...subscriptions].filter((subscription) => !notified.has(subscription));
+    for (const subscription of waiting) notified.add(subscription);
+    if (waiting.length > 0) this.#notifyUnlessInitial(this.#machine.state, this.#machine.version, waiting);
   }
 
   /** Call when a request returns a state to the program, so that later subscribers get only changes. */
   endSetUp(): void {
-    this.#announceLate = null;
+    this.#resumption = null;
   }
 
   #notifyUnlessInitial(state: unknown, version: number, subscriptions?: Iterable<Subscription>): void {

@@ -14,13 +14,8 @@ import { type ClusterMember, Member, type Start, startMember } from "./member.ts
 import type { DiscoveringMemberOptions, MemberOptions } from "./member_options.ts";
 import { decodeMemberOptions } from "./member_options.ts";
 import { Rejoining } from "./rejoining.ts";
-import {
-  ENTRIES_PER_SNAPSHOT,
-  isStoreSnapshot,
-  type StoreCommand,
-  StoreMachine,
-  type StoreReply,
-} from "./store_machine.ts";
+import { ENTRIES_PER_SNAPSHOT, isStoreSnapshot, StoreMachine } from "./store_machine.ts";
+import type { StoreCommand, StoreReply } from "./store_commands.ts";
 
 /** Starts a tie-breaker. Rejects with a `StartFailure` if its node cannot start. */
 export async function startTieBreaker(options: MemberOptions | DiscoveringMemberOptions): Promise<ClusterMember> {

@@ -9,7 +9,7 @@
 // a process that has caught up from a snapshot starts with an empty one.
 import type { NodeId } from "../../../core/entry.ts";
 import type { MemberStatus } from "../../runtime/node/contract/raft_node.ts";
-import type { Part } from "./store_machine.ts";
+import type { Part } from "./store_commands.ts";
 
 /**
  * How long a writer that seems to have died gets no place, because its last entries may still be applied. After that it

@@ -298,7 +298,7 @@ export const LEADERSHIP: readonly Mutant[] = [
   {
     name: "job-commits-through-next-leader",
     area: "shell",
-    file: "effects/embedded/replicate/store.ts",
+    file: "effects/embedded/replicate/write_loop.ts",
     find: "{ signal: leading, timeoutMs",
     replace: "{ timeoutMs",
     description: "A change of a job's run is forwarded to the next leader, and overwrites the next run's progress.",
