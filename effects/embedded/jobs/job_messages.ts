@@ -1,5 +1,4 @@
 // The messages that a worker of `startJob` logs. Each says what has happened and what the operator can do.
-import type process from "node:process";
 
 export const CANNOT_RUN = "This worker cannot run its job until it is restarted.";
 

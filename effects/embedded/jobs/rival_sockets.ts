@@ -4,7 +4,6 @@
 import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import net from "node:net";
-import type process from "node:process";
 import type { RivalSocket } from "../../../core/leadership/holder.ts";
 import { isConnectShortage } from "../../base/platform/shortage.ts";
 import { fileId } from "./lock_poller.ts";

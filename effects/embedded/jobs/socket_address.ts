@@ -2,8 +2,6 @@
 // shorter than a path may be, so a deep directory is reached through `/proc`.
 import { Buffer } from "node:buffer";
 import fs from "node:fs";
-import type net from "node:net";
-import type process from "node:process";
 import type { SocketId } from "../../../core/leadership/holder.ts";
 import { inspect } from "../../base/platform/lock_file.ts";
 import { mayRead, mayUseSocket } from "../../base/platform/permissions.ts";

@@ -1,7 +1,6 @@
 // `startJob`: runs a job in exactly one worker of an application. The workers of one machine compete for the job's
 // directory (`standby.ts`). The one that holds it runs a cluster member, as `runOnLeader` does, and the others stand
 // by. Unlike `runOnLeader`, it returns at once, and leaves signals to the application.
-import type process from "node:process";
 import { defaultLogger } from "../../base/logging/writers.ts";
 import { threadState } from "../../base/platform/thread_state.ts";
 import { LatestRun } from "../replicate/job.ts";
