@@ -30,6 +30,7 @@ export interface Outcome {
   readonly line?: number;
 }
 
+/** One run of a script. */
 interface Execution<State> {
   readonly state: State;
   readonly thread: Untyped;
@@ -42,8 +43,12 @@ interface Execution<State> {
 // fengari's status codes. Higher ones are errors.
 const OK = 0;
 const YIELDED = 1;
+
+/** Asks a call for all of its results. */
 const ALL_RESULTS = -1;
+/** The mask of the hook that fengari calls after a number of instructions. The VM pauses a script through it. */
 const COUNT_HOOK = 8;
+/** Calling a library function is charged like this many instructions. */
 const CALL_COST = 2;
 
 export class Interpreter<State> {
@@ -128,6 +133,7 @@ export class Interpreter<State> {
     const thread = this.#newThread().value;
     const status = withPortablePow(() => api.luaL_loadbufferx(thread, bytes, bytes.length, fromLatin1(name), "t"));
     this.#rethrowFatal();
+    // fengari reports a JavaScript exception, such as a stack overflow in its parser, with a negative status.
     if (status < OK) return "the script is too complex";
     const [result] = pop(thread, 1);
     return typeof result === "string" ? toLua51Message(result) : result;
@@ -212,6 +218,7 @@ export class Interpreter<State> {
       }
       if (next.done) return this.#pushAll(thread, next.value);
       if (Array.isArray(next.value)) {
+        // The task has yielded `[function, ...arguments]`. If that call pauses, it never returns here.
         const count = this.#pushAll(thread, next.value) - 1;
         api.lua_callk(thread, count, 1, 0, () => this.#advance(thread, task, pop(thread, 1)[0]));
         [input] = pop(thread, 1);
@@ -222,6 +229,7 @@ export class Interpreter<State> {
     }
   }
 
+  /** Returns the number of values that it has pushed. */
   #pushAll(thread: Untyped, results: Results): number {
     const count = Array.isArray(results) ? results.length : 1;
     if (count > 8) this.#fengari.api.luaL_checkstack(thread, count + 8, null);
@@ -260,7 +268,7 @@ export class Interpreter<State> {
     api.luaL_checkany(thread, 2);
     api.lua_settop(thread, 2);
     const [handler] = pop(thread, 1);
-    return this.#protectedCall(thread, handler ?? false);
+    return this.#protectedCall(thread, handler ?? false); // a nil handler must still count as given
   }
 
   /** `pcall`, or `xpcall` with a handler. As in Redis, `pcall` turns the error table of a command into a string. */
@@ -279,6 +287,7 @@ export class Interpreter<State> {
     return finish(thread, api.lua_pcallk(thread, api.lua_gettop(thread) - 2, ALL_RESULTS, 0, 0, finish));
   }
 
+  /** The `coroutine` library, except for `yield`. */
   #coroutines(): Library<State> {
     const { api, pop, push } = this.#fengari;
     const threadIn = (args: Arguments): Untyped => {
@@ -313,6 +322,7 @@ export class Interpreter<State> {
     };
   }
 
+  /** `coroutine.resume`. The first result says whether the coroutine ran without an error. */
   *#resumeCoroutine(thread: Untyped, args: readonly Value[]): Task<readonly Value[]> {
     const from = this.#caller;
     const state = this.#statusOf(thread);
@@ -328,10 +338,11 @@ export class Interpreter<State> {
     return [true, ...this.#fengari.pop(thread, this.#fengari.api.lua_gettop(thread))];
   }
 
+  /** `coroutine.status`. */
   #statusOf(thread: Untyped): string {
     if (thread === this.#caller) return "running";
     if (thread.status !== OK) return thread.status === YIELDED ? "suspended" : "dead";
-    if (thread.ci !== thread.base_ci) return "normal";
+    if (thread.ci !== thread.base_ci) return "normal"; // it has resumed another coroutine
     return this.#fengari.api.lua_gettop(thread) === 0 ? "dead" : "suspended";
   }
 
@@ -340,6 +351,7 @@ export class Interpreter<State> {
     return this.#takeFromMain();
   }
 
+  /** Makes a Lua function from a function that takes its arguments from the stack, and returns its count of results. */
   #reference(work: (thread: Untyped) => number): Value {
     this.#fengari.api.lua_pushcfunction(this.#main, work);
     return this.#takeFromMain();

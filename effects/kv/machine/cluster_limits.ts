@@ -5,7 +5,8 @@
 // Earlier entries therefore replay with the fixed limits under which they first ran.
 import { NO_BYTES } from "../../../core/entry.ts";
 import { asLatin1, fromLatin1 } from "../engine/words.ts";
-import { leaf, type Page, type Pages } from "./pages.ts";
+import type { Pages } from "./pages.ts";
+import { leaf, type Page } from "./page.ts";
 import type { ClusterLimits } from "./query.ts";
 
 /** The stored form. A missing or zero setting selects its default. */

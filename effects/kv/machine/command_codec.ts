@@ -75,14 +75,21 @@ const KINDS = [
 const CONDITIONS = ["always", "ifAbsent", "ifPresent"] as const;
 const EXPIRE_CONDITIONS = ["always", "ifForever", "ifMortal", "ifEarlier", "ifLater", "ifMortalAndLater"] as const;
 const LIFETIMES = ["Kept", "Forever", "For", "Until"] as const;
+/** The kinds that exist only for the default column family. */
 const DEFAULT_ONLY: ReadonlySet<string> = new globalThis.Set(["SetLiving", "Expire", "Transaction", "Publish", "Run"]);
-const KIND_BITS = 15;
+
+// The first byte of a command.
+const KIND_BITS = 0b1111;
 const FAMILY_SHIFT = 4;
-const FAMILY_BITS = 3;
+const FAMILY_BITS = 0b11;
 /** The opcode's high bits are shifted past the two column-family bits. */
 const HIGH_SHIFT = 2;
-const CONDITION_BITS = 3;
-const RETURN_OLD = 4;
+
+// The flags of `Set` and `SetLiving`.
+const CONDITION_BITS = 0b11;
+const RETURN_OLD = 0b100;
+
+// The flags of `Copy`.
 const MAY_EXIST = 1;
 const REMOVE = 2;
 
@@ -111,6 +118,7 @@ function writeCommand(writer: Writer, command: KvCommand): void {
   writeRest(writer, command);
 }
 
+/** Writes what follows the first byte. */
 function writeRest(writer: Writer, command: KvCommand): void {
   switch (command.type) {
     case "Set":
@@ -183,14 +191,14 @@ function writeLifetime(writer: Writer, lifetime: Lifetime): void {
   if (lifetime.type === "Until") writer.varint(lifetime.time);
 }
 
-// Untyped callers can pass anything, and an undecodable command in the log would stop every node.
-
+/** Untyped callers can pass anything, and an undecodable command in the log would stop every node. */
 function codeOf<A>(name: A, list: readonly A[]): number {
   const index = list.indexOf(name);
   if (index < 0) throw new TypeError(`Cannot encode a command: expected one of ${list.join(", ")}, got ${name}.`);
   return index;
 }
 
+/** Like `codeOf`, this guards against untyped callers. */
 function checked(bytes: Bytes): Bytes {
   if (isInstance(bytes, Uint8Array)) return bytes;
   throw new TypeError("Cannot encode a command: keys and values must be Uint8Arrays.");
@@ -268,6 +276,7 @@ function readCondition(reader: Reader): Pick<Set, "condition" | "returnOld"> {
   return { condition, returnOld: (flags & RETURN_OLD) !== 0 };
 }
 
+/** Reads the commands that exist only for the default column family. */
 function readInDefault(reader: Reader, type: "SetLiving" | "Expire" | "Transaction" | "Publish" | "Run"): KvCommand {
   const cf = "default";
   switch (type) {
@@ -307,6 +316,7 @@ function readLifetime(reader: Reader): Lifetime {
   }
 }
 
+/** Reads and writes the commands within a transaction. */
 const STEPS: CommandCodec = { write: writeCommand, read: readStep };
 
 /** Checks the opcode first, so that nested transactions cannot overflow the stack. */

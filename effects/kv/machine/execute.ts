@@ -4,9 +4,8 @@ import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import { CommandError, LimitExceeded } from "../engine/errors.ts";
-import { complete, countSteps, type Steps, type Work } from "../engine/steps.ts";
-import { MAX_REPLY_BYTES, readKeys, totalLength } from "./answer_query.ts";
+import { CommandError } from "../engine/errors.ts";
+import { countSteps, type Steps, type Work } from "../engine/steps.ts";
 import { PLAIN_STRING } from "./attributes.ts";
 import type { KeySpace } from "./key_space.ts";
 import type {
@@ -17,7 +16,6 @@ import type {
   Count,
   Delete,
   Executed,
-  Expectation,
   Expire,
   Failed,
   Increment,
@@ -40,10 +38,10 @@ import { addDecimals, formatDecimal, parseDecimal } from "./decimal.ts";
 import { formatInt64, isInt64, parseInt64 } from "./int64.ts";
 import { newDeadline } from "./key_changes.ts";
 import type { DetailedCount } from "./watched_replies.ts";
-import { isQuery } from "./transaction_codec.ts";
 import { Tree } from "./tree.ts";
 
-const TOO_LARGE: Failed = { type: "Failed", reason: "TooLong" };
+/** A long `SetMany` yields after this many keys, so that other tasks can run. */
+const PAIRS_PER_STEP = 16;
 
 /** 512 MiB, as in Redis. */
 const MAX_VALUE_LENGTH = 0x2000_0000;
@@ -54,6 +52,7 @@ const NOT_WRITTEN: Written = { type: "Written", written: false, old: O.none };
 export type SingleCommand = Exclude<KvCommand, Transaction | Run>;
 export type SingleReply = Exclude<KvReply, Executed | Ran>;
 
+/** Returns the reply, or the steps that produce it if the command may take long. */
 export function execute(space: KeySpace, command: SingleCommand): Work<SingleReply> {
   try {
     return dispatch(space, command);
@@ -106,8 +105,10 @@ function set(space: KeySpace, command: Set | SetLiving): Written | Failed {
   if (deadline < Infinity && space.store.keepsAttributes !== true) return failed("NoDeadlines");
   const old = returnOld ? space.getString(cf, key) : O.none;
   const written = condition === "always" || space.has(cf, key) === (condition === "ifPresent");
-  if (written && deadline <= space.time) space.remove(cf, key);
-  else if (written) space.put(cf, key, value, deadline === Infinity ? PLAIN_STRING : { ...PLAIN_STRING, deadline });
+  if (written) {
+    if (deadline <= space.time) space.remove(cf, key);
+    else space.put(cf, key, value, deadline === Infinity ? PLAIN_STRING : { ...PLAIN_STRING, deadline });
+  }
   if (returnOld) return { type: "Written", written, old };
   return written ? WRITTEN : NOT_WRITTEN;
 }
@@ -116,7 +117,7 @@ function* setMany(space: KeySpace, { type, cf, pairs }: SetMany | SetNew): Steps
   if (type === "SetNew" && (yield* countSteps(pairs, ({ key }) => space.has(cf, key))) > 0) return NOT_WRITTEN;
   for (let i = 0; i < pairs.length; i++) {
     space.put(cf, pairs[i].key, pairs[i].value);
-    if (i % 16 === 15) yield;
+    if ((i + 1) % PAIRS_PER_STEP === 0) yield;
   }
   return type === "SetNew" ? WRITTEN : count(pairs.length);
 }
@@ -133,6 +134,7 @@ function* remove(space: KeySpace, { cf, keys }: Delete): Steps<DetailedCount> {
   return removed.length === keys.length ? count(keys.length) : { ...count(removed.length), removed };
 }
 
+/** Writes into a string at an offset, or at its end. The reply is the new length. */
 function overwrite(space: KeySpace, command: AppendValue | SetRange): Count | Failed {
   const { cf, key, value } = command;
   const old = O.toUndefined(space.getString(cf, key)) ?? NO_BYTES;
@@ -188,6 +190,7 @@ function take(space: KeySpace, { cf, key }: Take): Written {
   return { type: "Written", written: O.isSome(old), old };
 }
 
+/** Copies or renames a key. For a string, the reply counts its bytes. */
 function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<DetailedCount | Failed> {
   if (!space.has(cf, key)) return failed("NoKey");
   if (!replace && space.has(cf, to)) return failed("Exists");
@@ -207,14 +210,15 @@ function* copy(space: KeySpace, { cf, key, to, replace, remove }: Copy): Steps<D
 function* copyTrees({ elements, journal }: KeySpace, from: number): Steps<number> {
   const roots = [elements.allocate(), elements.allocate()];
   for (const [i, root] of roots.entries()) {
+    // The page layout is replicated state, so the faster copy by pages is used only once the cluster has stored limits.
+    if (journal.limits !== undefined) {
+      yield* elements.copy(from + i, root);
+      continue;
+    }
     const tree = new Tree(elements, root);
-    // The page layout is replicated state, so it changes only with the stored limits.
-    if (journal.limits !== undefined) yield* elements.copy(from + i, root);
-    else {
-      for (const item of new Tree(elements, from + i, journal).items()) {
-        tree.insert(tree.size, item);
-        yield;
-      }
+    for (const item of new Tree(elements, from + i, journal).items()) {
+      tree.insert(tree.size, item);
+      yield;
     }
   }
   return roots[0];
@@ -230,6 +234,7 @@ function expire(space: KeySpace, { cf, key, lifetime, condition }: Expire): Coun
   return count(1);
 }
 
+/** Whether a key with the deadline `old` gets the deadline `next`. The names describe the old deadline. */
 const CONDITIONS: Readonly<Record<Expire["condition"], (old: number, next: number) => boolean>> = {
   always: () => true,
   ifForever: (old) => old === Infinity,
@@ -239,6 +244,7 @@ const CONDITIONS: Readonly<Record<Expire["condition"], (old: number, next: numbe
   ifMortalAndLater: (old, next) => old < Infinity && old > next,
 };
 
+/** The key's deadline after a write with this `lifetime`, or `Infinity` if it has none. */
 function deadlineAfter(space: KeySpace, key: Bytes, lifetime: Lifetime): number {
   return newDeadline(lifetime, space.time) ?? O.toUndefined(space.deadlineOf(key)) ?? Infinity;
 }
@@ -257,60 +263,4 @@ function count(count: number): Count {
 
 function failed(reason: Failed["reason"]): Failed {
   return { type: "Failed", reason };
-}
-
-/** A transaction that exceeds the memory limit is always rolled back, and its last reply is that failure. */
-export function* transact(space: KeySpace, { expected, steps, allOrNothing }: Transaction): Steps<Executed> {
-  for (const [unexpected, expectation] of expected.entries()) {
-    if (!preconditionHolds(space, expectation)) return { type: "Executed", executed: false, replies: [], unexpected };
-    yield;
-  }
-  const replies: Executed["replies"][number][] = [];
-  function* run(): Steps<boolean> {
-    let readBytes = 0;
-    for (const step of steps) {
-      if (step.type === "Get") readBytes += yield* totalLength(space, step);
-      if (step.type === "Get" && readBytes > MAX_REPLY_BYTES) replies.push(TOO_LARGE);
-      else replies.push(isQuery(step) ? yield* readKeys(space, step) : yield* complete(execute(space, step)));
-      if (allOrNothing && replies.at(-1)?.type === "Failed") return false;
-      yield;
-    }
-    return true;
-  }
-  const executed = yield* atomically(space, run(), (executed) => executed);
-  return {
-    type: "Executed",
-    executed: executed ?? false,
-    replies: executed === undefined ? [...replies, TOO_LARGE] : replies,
-  };
-}
-
-/** Executes a command that may need much more memory than its own size. */
-export function* executeLimited(space: KeySpace, command: SingleCommand): Steps<SingleReply> {
-  function* run(): Steps<SingleReply> {
-    return yield* complete(execute(space, command));
-  }
-  return (yield* atomically(space, run(), () => true)) ?? TOO_LARGE;
-}
-
-/** Rolls `work` back unless `isKept` accepts its result. Returns undefined if it exceeded the memory limit. */
-function* atomically<A>(space: KeySpace, work: Steps<A>, isKept: (result: A) => boolean): Steps<A | undefined> {
-  const { journal, limits } = space;
-  let result: A | undefined;
-  journal.beginTyped(limits.current);
-  try {
-    result = yield* work;
-  } catch (cause) {
-    if (!(cause instanceof LimitExceeded)) throw cause;
-  }
-  if (result !== undefined && isKept(result)) journal.commit();
-  else yield* journal.rollBack();
-  return result;
-}
-
-function preconditionHolds(space: KeySpace, { key, exists, value, deadline }: Expectation): boolean {
-  if (exists && !space.has("default", key)) return false;
-  if (deadline !== undefined && O.toUndefined(space.deadlineOf(key)) !== O.toUndefined(deadline)) return false;
-  if (value === undefined) return true;
-  return isSameValue(space.get("default", key), value) && !space.isCollection("default", key);
 }

@@ -12,7 +12,8 @@ import { AllowanceExceeded } from "../engine/errors.ts";
 import { readUint48, UINT48, withUint48 } from "../engine/words.ts";
 import type { Meter } from "./journal.ts";
 import type { KeySpace } from "./key_space.ts";
-import { leaf, type Pages } from "./pages.ts";
+import type { Pages } from "./pages.ts";
+import { leaf } from "./page.ts";
 
 /** The most that a call may add from `smallGrowthBytes`. BullMQ adds less to pause a queue, and more to take a job. */
 const MAX_SMALL_GROWTH = 256;

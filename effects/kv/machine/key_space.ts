@@ -13,7 +13,7 @@ import { isInstance } from "../../base/realm.ts";
 import { fail, WRONG_TYPE } from "../engine/errors.ts";
 import { awaited, type Steps } from "../engine/steps.ts";
 import { asLatin1 } from "../engine/words.ts";
-import type { ColumnFamily, Pairs, StoredFamily } from "../store/pair.ts";
+import type { ColumnFamily, StoredFamily } from "../store/pair.ts";
 import type { PairStore } from "../store/store.ts";
 import {
   type Attributes,
@@ -60,7 +60,9 @@ export class KeySpace {
   time = 0;
   /** A lower bound of all stored deadlines. */
   #nextDeadline = 0;
+  /** Caches the attributes of recently used keys. */
   readonly #hot = new HotKeys();
+  /** Whether any row has been written since this object was created. */
   hasStoredKey = false;
 
   constructor(readonly store: PairStore) {
@@ -130,12 +132,7 @@ export class KeySpace {
   /** The number of keys that have not expired. */
   *count(cf: ColumnFamily | "due"): Steps<number> {
     let count = yield* awaited(this.store.count(cf));
-    if (cf === "default" || cf === "due") {
-      for (const row of this.#expiredRows(Infinity)) {
-        if (isInstance(row, Promise)) yield row;
-        else count--;
-      }
-    }
+    if (cf === "default" || cf === "due") yield* this.#visitExpired(Infinity, () => count--);
     return count;
   }
 
@@ -205,18 +202,13 @@ export class KeySpace {
   /** Deletes a bounded number of expired keys and discarded pages, and returns those keys. Call before a batch writes. */
   *sweep(): Steps<readonly Bytes[]> {
     const keys: Bytes[] = [];
-    const rows = this.#expiredRows(EXPIRED_PER_SWEEP);
-    let row = rows.next();
-    for (; !row.done; row = rows.next()) {
-      if (isInstance(row.value, Promise)) yield row.value;
-      else keys.push(row.value);
-    }
+    const nextDeadline = yield* this.#visitExpired(EXPIRED_PER_SWEEP, (key) => keys.push(key));
     for (const key of keys) {
       this.#replaceAttributes(key, PLAIN_STRING, "discard");
       this.#write("default", key, null);
       yield;
     }
-    this.#nextDeadline = row.value;
+    this.#nextDeadline = nextDeadline;
     for (const pages of [this.elements, this.registries.pages]) {
       for (let i = 0; i < PAGES_PER_SWEEP && pages.hasGarbage; i++) {
         pages.collect();
@@ -232,33 +224,23 @@ export class KeySpace {
     this.#hot.clear();
     this.elements.reset();
     this.registries.pages.reset();
-    this.#nextDeadline = this.store.keepsAttributes !== true || this.store.count("due") === 0 ? Infinity : 0;
-    if (this.#nextDeadline > 0 || this.store.keepsCollections !== true) return;
-    try {
-      const first = this.store.scan("due", NO_BYTES, 1);
-      if (isInstance(first, Promise) || first.pairs.length === 0) return;
-      this.#nextDeadline = decodeDueRow(first.pairs[0].key).deadline;
-    } catch {
-      // 0 is a valid bound. The first sweep fails in the same way, at a point where the node can repair the store.
-    }
+    this.#nextDeadline = earliestDeadlineBound(this.store);
   }
 
-  /** Yields up to `limit` expired keys, with promises to wait for in between, and returns the deadline after them. */
-  *#expiredRows(limit: number): Generator<Bytes | Promise<unknown>, number> {
+  /** Visits up to `limit` expired keys, in the order of their deadlines. Returns the deadline of the next key. */
+  *#visitExpired(limit: number, visit: (key: Bytes) => void): Steps<number> {
     if (this.#nextDeadline > this.time) return this.#nextDeadline;
     let start = O.some(dueRow(this.#nextDeadline, NO_BYTES));
     let count = 0;
     for (let size = FIRST_SCAN_ROWS; O.isSome(start); size = Math.min(4 * size, EXPIRED_PER_SWEEP)) {
       let page = this.store.scan("due", start.value, size);
       // Even a synchronous store gets a pause before each later page, so that heartbeats continue.
-      if (isInstance(page, Promise) || size > FIRST_SCAN_ROWS) {
-        page = yield* awaited(page) as Generator<Promise<unknown>, Pairs>;
-      }
+      if (isInstance(page, Promise) || size > FIRST_SCAN_ROWS) page = yield* awaited(page);
       for (const pair of page.pairs) {
         const { deadline, key } = decodeDueRow(pair.key);
         if (deadline > this.time || count === limit) return deadline;
         count++;
-        yield key;
+        visit(key);
       }
       start = page.next;
     }
@@ -290,18 +272,16 @@ export class KeySpace {
   #replaceAttributes(key: Bytes, next: Attributes, oldElements: "keep" | "discard"): void {
     const old = this.#attributesOf("default", key);
     if (old.deadline === next.deadline && old.root === next.root) return;
-    if (old.type !== "string" && old.root !== next.root && oldElements === "discard") {
+    const losesElements = old.type !== "string" && old.root !== next.root;
+    if (losesElements && oldElements === "discard") {
       // A collection has two trees, with consecutive roots.
       this.elements.drop(old.root);
       this.elements.drop(old.root + 1);
     }
     if (old.deadline < Infinity) this.#write("due", dueRow(old.deadline, key), null);
     if (next.deadline < Infinity) this.#write("due", dueRow(next.deadline, key), NO_BYTES);
-    this.#write(
-      "attributes",
-      key,
-      next.type === "string" && next.deadline === Infinity ? null : encodeAttributes(next),
-    );
+    const isPlainString = next.type === "string" && next.deadline === Infinity;
+    this.#write("attributes", key, isPlainString ? null : encodeAttributes(next));
     this.#nextDeadline = Math.min(this.#nextDeadline, next.deadline);
   }
 
@@ -328,4 +308,16 @@ export class KeySpace {
 
 function storedSize(key: Bytes, value: Bytes | null): number {
   return value === null ? 0 : ROW_OVERHEAD + key.length + value.length;
+}
+
+/** A lower bound of the stored deadlines, as far as it can be found without waiting. 0 is always a valid one. */
+function earliestDeadlineBound(store: PairStore): number {
+  if (store.keepsAttributes !== true || store.count("due") === 0) return Infinity;
+  if (store.keepsCollections !== true) return 0;
+  try {
+    const first = store.scan("due", NO_BYTES, 1);
+    return isInstance(first, Promise) || first.pairs.length === 0 ? 0 : decodeDueRow(first.pairs[0].key).deadline;
+  } catch {
+    return 0; // The first sweep fails in the same way, at a point where the node can repair the store.
+  }
 }

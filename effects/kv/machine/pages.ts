@@ -1,89 +1,22 @@
-// The pages of B+trees, stored as the rows of one family. `Pages` caches them, journals changes for rollback, and writes
-// changed pages once per batch. Deleting a subtree only pushes it on a garbage stack, which later entries work off.
+// Stores the pages of B+trees (`page.ts`) as the rows of one family, whose keys are the page ids as 6 big-endian bytes.
 //
-// ```text
-// row key  page id (6 bytes, big-endian)
-// leaf     0 · count · key, value of each item
-// branch   1 · count · lower bound, page id, number of items of each child
-// ```
-//
-// Page 0 is a branch with one child: its id is the top of the garbage stack, and its count the last id allocated.
+// `Pages` caches the pages, records changes in the journal for a rollback, and writes the changed (*dirty*) pages once
+// per batch. Deleting a subtree only pushes it on a *garbage stack*, whose pages later entries delete bit by bit. Page
+// 0, the header, holds the top of that stack and the counter for page ids.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
 import { isInstance } from "../../base/realm.ts";
-import { Reader } from "../../wire/reader.ts";
-import { Writer } from "../../wire/writer.ts";
-import { readList } from "../engine/call_codec.ts";
 import type { Steps } from "../engine/steps.ts";
 import { withUint48 } from "../engine/words.ts";
-import type { Pair, StoredFamily } from "../store/pair.ts";
+import type { StoredFamily } from "../store/pair.ts";
 import { type PairStore, StoreFailure } from "../store/store.ts";
 import { type Journal, ROW_OVERHEAD, WRITE_COPIES } from "./journal.ts";
+import { branch, type Child, decodePage, EMPTY_PAGE, LEAF_TAG, type Page, PageEncoder, rowSizeOf } from "./page.ts";
+import { PageCache } from "./page_cache.ts";
 
-export interface Child {
-  /** A lower bound of the keys below this child. It is ignored for the first child. */
-  readonly key: Bytes;
-  readonly id: number;
-  readonly count: number;
-}
-
-interface PageOf<IsLeaf, Item> {
-  readonly isLeaf: IsLeaf;
-  readonly items: readonly Item[];
-  /** The bytes of its keys and values. */
-  readonly payload: number;
-  /** The number of items in the leaves below it. */
-  readonly count: number;
-}
-
-export type Leaf = PageOf<true, Pair>;
-export type Branch = PageOf<false, Child>;
-
-/** Pages are immutable, so a rollback only restores a reference. */
-export type Page = Leaf | Branch;
-
-export function leaf(items: readonly Pair[], payload: number = payloadOf(items)): Leaf {
-  return { isLeaf: true, items, payload, count: items.length };
-}
-
-export function branch(items: readonly Child[]): Branch {
-  let payload = 0;
-  let count = 0;
-  for (const child of items) {
-    payload += child.key.length;
-    count += child.count;
-  }
-  return { isLeaf: false, items, payload, count };
-}
-
-/** Replaces `count` items from `at` on with `item`, without visiting the other items. */
-export function spliced({ items, payload }: Leaf, at: number, count: number, item?: Pair): Leaf {
-  const rest = payload - payloadOf(items, at, Math.min(at + count, items.length));
-  return item === undefined
-    ? leaf(items.toSpliced(at, count), rest)
-    : leaf(items.toSpliced(at, count, item), rest + item.key.length + item.value.length);
-}
-
-/** Replaces the child at `at` with `parts`, without visiting the other children. */
-export function withChildren({ items, payload, count }: Branch, at: number, parts: readonly Child[]): Branch {
-  const added = branch(parts);
-  return {
-    isLeaf: false,
-    items: items.toSpliced(at, 1, ...parts),
-    payload: payload - items[at].key.length + added.payload,
-    count: count - items[at].count + added.count,
-  };
-}
-
-/** Stands for a page that is not stored. */
-export const EMPTY_PAGE: Page = leaf([]);
-
-const LEAF_TAG = 0;
 const HEADER_ID = 0;
 /** Lower ids are for trees with a fixed root. */
 const LAST_RESERVED_ID = 31;
-const MAX_CACHE_BYTES = 8 << 20;
-const BYTES_PER_ITEM = 200;
 /** Beyond this many, changed pages are encoded early. A decoded page of small items takes 20 times its size. */
 const MAX_DECODED_DIRTY = 512;
 /** The memory of a changed page besides its bytes: the undo action, and its entries in maps and the memtable. */
@@ -97,14 +30,12 @@ export class Pages {
   #dirty = new Map<number, Page | Bytes>();
   /** The changed pages that may be held in decoded form. */
   readonly #decoded = new Set<number>();
-  /** Two generations approximate a least-recently-used cache. */
-  #recent = new Map<number, Page>();
-  #older = new Map<number, Page>();
-  #recentBytes = 0;
-  /** The pages whose previous version the journal holds, with their charged sizes, and the undo log that holds them. */
+  readonly #cache = new PageCache();
+  /** The pages whose previous version the journal holds, with the memory that was counted for each. */
   readonly #journaled = new Map<number, number>();
+  /** The undo log that `#journaled` refers to. Each request has a new one. */
   #journaledIn: unknown = null;
-  #writer = new Writer(4_096);
+  readonly #encoder = new PageEncoder();
 
   constructor(store: PairStore, family: StoredFamily, journal: Journal) {
     this.#store = store;
@@ -123,9 +54,9 @@ export class Pages {
 
   get(id: number): Page {
     const dirty = this.#dirty.get(id);
-    if (dirty === undefined) return this.#recent.get(id) ?? this.#cache(id, this.#older.get(id) ?? this.#load(id));
+    if (dirty === undefined) return this.#cache.get(id) ?? this.#cache.add(id, this.#load(id));
     if (!isInstance(dirty, Uint8Array)) return dirty;
-    const page = decode(dirty);
+    const page = decodePage(dirty);
     this.#setDirty(id, page);
     return page;
   }
@@ -139,9 +70,9 @@ export class Pages {
   *copy(from: number, to: number): Steps<void> {
     const held = this.#dirty.get(from) ?? this.#row(from) ?? EMPTY_PAGE;
     if (held === EMPTY_PAGE) return;
-    const row = isInstance(held, Uint8Array) ? held : this.#encode(held).slice();
+    const row = isInstance(held, Uint8Array) ? held : this.#encoder.encode(held).slice();
     this.#journal.charge(row.length, 0);
-    const page = row[0] === LEAF_TAG ? undefined : decode(row);
+    const page = row[0] === LEAF_TAG ? undefined : decodePage(row);
     if (page === undefined || page.isLeaf) {
       this.#change(to, row);
       yield;
@@ -152,9 +83,10 @@ export class Pages {
     for (const [i, { id }] of items.entries()) yield* this.copy(page.items[i].id, id);
   }
 
+  /** Returns the id of a new, empty page. */
   allocate(): number {
     const id = this.nextNumber();
-    this.#cache(id, EMPTY_PAGE);
+    this.#cache.add(id, EMPTY_PAGE);
     return id;
   }
 
@@ -180,9 +112,11 @@ export class Pages {
     const { id: top, count } = this.#header();
     const stack = this.get(top);
     if (stack.isLeaf) throw new StoreFailure(`The store is corrupt: page ${top} of the garbage stack is missing.`);
+    // The first child links to the page below, and the others are garbage.
     const { id } = stack.items[stack.items.length - 1];
-    this.put(top, stack.items.length > 2 ? branch(stack.items.slice(0, -1)) : EMPTY_PAGE);
-    if (stack.items.length === 2) this.#setHeader(stack.items[0].id, count);
+    const garbageCount = stack.items.length - 1;
+    this.put(top, garbageCount > 1 ? branch(stack.items.slice(0, -1)) : EMPTY_PAGE);
+    if (garbageCount === 1) this.#setHeader(stack.items[0].id, count);
     this.drop(id);
   }
 
@@ -215,8 +149,7 @@ export class Pages {
       this.#dirty = dirty;
     });
     this.#dirty = new Map();
-    this.#recent = new Map();
-    this.#older = new Map();
+    this.#cache.clear();
   }
 
   get isDirty(): boolean {
@@ -226,12 +159,14 @@ export class Pages {
   /** Writes the changed pages to the store. */
   *flush(): Steps<void> {
     for (const [id, page] of this.#dirty) {
-      if (page === EMPTY_PAGE) this.#store.remove(this.#family, withUint48(id));
-      else this.#store.put(this.#family, withUint48(id), isInstance(page, Uint8Array) ? page : this.#encode(page));
       if (isInstance(page, Uint8Array)) {
-        this.#recent.delete(id);
-        this.#older.delete(id);
-      } else this.#cache(id, page);
+        this.#store.put(this.#family, withUint48(id), page);
+        this.#cache.delete(id);
+      } else {
+        if (page === EMPTY_PAGE) this.#store.remove(this.#family, withUint48(id));
+        else this.#store.put(this.#family, withUint48(id), this.#encoder.encode(page));
+        this.#cache.add(id, page);
+      }
       this.#dirty.delete(id);
       yield;
     }
@@ -258,7 +193,7 @@ export class Pages {
     if (undo === null) return;
 
     const charged = this.#journaled.get(id);
-    const size = limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * sizeOf(page);
+    const size = limits === undefined ? 0 : PAGE_BYTES + WRITE_COPIES * rowSizeOf(page);
     if (charged === undefined) {
       const previous = this.#dirty.get(id);
       undo.push(() => previous === undefined ? this.#dirty.delete(id) : this.#setDirty(id, previous));
@@ -268,17 +203,20 @@ export class Pages {
   }
 
   #setDirty(id: number, page: Page | Bytes): void {
-    if (this.#decoded.size >= MAX_DECODED_DIRTY) {
-      for (const other of this.#decoded) {
-        const held = this.#dirty.get(other) ?? EMPTY_PAGE;
-        if (held !== EMPTY_PAGE && !isInstance(held, Uint8Array)) this.#dirty.set(other, this.#encode(held).slice());
-      }
-      this.#decoded.clear();
-    }
+    if (this.#decoded.size >= MAX_DECODED_DIRTY) this.#encodeDirty();
     this.#dirty.set(id, page);
-    if (page !== EMPTY_PAGE && !isInstance(page, Uint8Array)) this.#decoded.add(id);
+    if (isDecoded(page)) this.#decoded.add(id);
   }
 
+  #encodeDirty(): void {
+    for (const id of this.#decoded) {
+      const held = this.#dirty.get(id) ?? EMPTY_PAGE;
+      if (isDecoded(held)) this.#dirty.set(id, this.#encoder.encode(held).slice());
+    }
+    this.#decoded.clear();
+  }
+
+  /** The only child of page 0. Its `id` is the top of the garbage stack, and its `count` the last id that was allocated. */
   #header(): Child {
     const page = this.get(HEADER_ID);
     return page.isLeaf ? { key: NO_BYTES, id: HEADER_ID, count: LAST_RESERVED_ID } : page.items[0];
@@ -288,68 +226,21 @@ export class Pages {
     this.put(HEADER_ID, branch([{ key: NO_BYTES, id: garbage, count: lastId }]));
   }
 
-  #cache(id: number, page: Page): Page {
-    if (this.#recentBytes > MAX_CACHE_BYTES) {
-      this.#older = this.#recent;
-      this.#recent = new Map();
-      this.#recentBytes = 0;
-    }
-    this.#recentBytes += page.payload + BYTES_PER_ITEM * (page.items.length + 1);
-    this.#recent.set(id, page);
-    return page;
-  }
-
   #load(id: number): Page {
     const row = this.#row(id);
-    return row === undefined ? EMPTY_PAGE : decode(row);
+    return row === undefined ? EMPTY_PAGE : decodePage(row);
   }
 
   #row(id: number): Bytes | undefined {
     if (this.#store.keepsCollections !== true) return undefined;
     return O.toUndefined(this.#store.get(this.#family, withUint48(id)));
   }
-
-  /** The result is valid until the next call; stores copy what they keep. */
-  #encode(page: Page): Bytes {
-    const writer = this.#writer;
-    writer.reset();
-    writer.boolean(!page.isLeaf);
-    writer.varint(page.items.length);
-    if (page.isLeaf) {
-      for (const { key, value } of page.items) {
-        writer.bytes(key);
-        writer.bytes(value);
-      }
-    } else {
-      for (const { key, id, count } of page.items) {
-        writer.bytes(key);
-        writer.varint(id);
-        writer.varint(count);
-      }
-    }
-    if (writer.length > 1 << 20) this.#writer = new Writer(4_096);
-    return writer.view();
-  }
 }
 
 function storedSize(page: Page | Bytes): number {
-  return page === EMPTY_PAGE ? 0 : ROW_OVERHEAD + sizeOf(page);
+  return page === EMPTY_PAGE ? 0 : ROW_OVERHEAD + rowSizeOf(page);
 }
 
-function decode(row: Bytes): Page {
-  const reader = new Reader(row);
-  return reader.boolean()
-    ? branch(readList(reader, () => ({ key: reader.bytes(), id: reader.varint(), count: reader.varint() })))
-    : leaf(readList(reader, () => ({ key: reader.bytes(), value: reader.bytes() })));
-}
-
-/** The approximate size of a page's row. */
-function sizeOf(page: Page | Bytes): number {
-  return isInstance(page, Uint8Array) ? page.length : page.payload + 4 * page.items.length;
-}
-
-function payloadOf(items: readonly Pair[], from = 0, to: number = items.length): number {
-  let bytes = 0;
-  for (let i = from; i < to; i++) bytes += items[i].key.length + items[i].value.length;
-  return bytes;
+function isDecoded(page: Page | Bytes): page is Page {
+  return page !== EMPTY_PAGE && !isInstance(page, Uint8Array);
 }

@@ -2,27 +2,27 @@
 // access by key, access by rank and removal of a range all take logarithmic time. Underfull pages are not merged; empty
 // ones are deleted.
 import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { compareBytes, equalBytes } from "../../base/bytes.ts";
+import { equalBytes } from "../../base/bytes.ts";
 import type { Steps } from "../engine/steps.ts";
 import { commonPrefix } from "../engine/words.ts";
 import type { Pair } from "../store/pair.ts";
 import { StoreFailure } from "../store/store.ts";
 import type { Journal } from "./journal.ts";
+import type { Pages } from "./pages.ts";
 import {
   type Branch,
   branch,
   type Child,
+  childFor,
   EMPTY_PAGE,
   type Leaf,
-  leaf,
+  lowerBound,
   type Page,
-  type Pages,
   spliced,
   withChildren,
-} from "./pages.ts";
+} from "./page.ts";
+import { exceedsPageLimits, pageOf, TreeBuilder } from "./tree_builder.ts";
 
-const MAX_ITEMS = 32;
-const MAX_PAYLOAD_BYTES = 2_048;
 /** The memory of an item that was read, with its reply. Its bytes count twice, for the reply's encoding. */
 export const ITEM_BYTES = 250;
 
@@ -67,8 +67,11 @@ export class Tree {
 
   /** The number of items whose key is less than `key`. */
   rank(key: Bytes): number {
-    let { path, at: rank } = this.#seekKey(key);
-    for (const { page, at } of path) for (let i = 0; i < at; i++) rank += page.items[i].count;
+    const position = this.#seekKey(key);
+    let rank = position.at;
+    for (const { page, at } of position.path) {
+      for (let i = 0; i < at; i++) rank += page.items[i].count;
+    }
     return rank;
   }
 
@@ -124,29 +127,12 @@ export class Tree {
 
   /** Fills an empty tree with items in their final order. It writes each page once, and fills it completely. */
   *fill(items: Iterable<Pair>): Steps<void> {
-    /** The page under construction on each level, leaf first. */
-    const levels: { items: (Pair | Child)[]; bytes: number }[] = [];
-    const pageAt = (level: number): Page => pageOf(level === 0, levels[level].items);
-    const close = (level: number): void => {
-      const id = this.#pages.allocate();
-      const page = pageAt(level);
-      this.#pages.put(id, page);
-      levels[level] = { items: [], bytes: 0 };
-      add(level + 1, { key: page.items[0].key, id, count: page.count });
-    };
-    const add = (level: number, item: Pair | Child): void => {
-      const size = item.key.length + ("value" in item ? item.value.length : 0);
-      const { items: { length }, bytes } = levels[level] ??= { items: [], bytes: 0 };
-      if (exceedsPageLimits(level === 0, length + 1, bytes + size)) close(level);
-      levels[level].items.push(item);
-      levels[level].bytes += size;
-    };
+    const builder = new TreeBuilder(this.#pages);
     for (const item of items) {
-      add(0, this.#chargeItem(item));
-      if (levels[0].items.length === 1) yield;
+      const beginsLeaf = builder.add(this.#chargeItem(item));
+      if (beginsLeaf) yield;
     }
-    for (let level = 0; level < levels.length - 1; level++) close(level);
-    if (levels.length > 0) this.#pages.put(this.#root, pageAt(levels.length - 1));
+    builder.finish(this.#root);
   }
 
   /** Removes the items with ranks in [from, to). */
@@ -170,34 +156,33 @@ export class Tree {
     return this.#chargeItem(item);
   }
 
+  /** The position of the first item that is not less than `key`, in the leaf that would hold `key`. */
   #seekKey(key: Bytes): Position {
     const path: Ancestor[] = [];
-    for (let id = this.#root;;) {
-      const page = this.#pages.get(id);
-      // Finds the first item that is not less than `key`, or in a branch, the child after the one that holds `key`.
-      let low = page.isLeaf ? 0 : 1;
-      for (let high = page.items.length; low < high;) {
-        const middle = (low + high) >> 1;
-        const order = compareBytes(page.items[middle].key, key);
-        if (order < 0 || (order === 0 && !page.isLeaf)) low = middle + 1;
-        else high = middle;
-      }
-      if (page.isLeaf) return { path, id, page, at: low };
-      path.push({ id, page, at: low - 1 });
-      id = page.items[low - 1].id;
-    }
-  }
-
-  #seekRank(rank: number): Position {
-    const path: Ancestor[] = [];
-    for (let id = this.#root;;) {
-      const page = this.#pages.get(id);
-      if (page.isLeaf) return { path, id, page, at: rank };
-      let at = 0;
-      while (at < page.items.length - 1 && rank >= page.items[at].count) rank -= page.items[at++].count;
+    let id = this.#root;
+    let page = this.#pages.get(id);
+    while (!page.isLeaf) {
+      const at = childFor(page, key);
       path.push({ id, page, at });
       id = page.items[at].id;
+      page = this.#pages.get(id);
     }
+    return { path, id, page, at: lowerBound(page, key) };
+  }
+
+  /** The position of the item at `rank`. A rank after the last item gives the end of the last leaf. */
+  #seekRank(rank: number): Position {
+    const path: Ancestor[] = [];
+    let id = this.#root;
+    let page = this.#pages.get(id);
+    while (!page.isLeaf) {
+      let at = 0;
+      for (; at < page.items.length - 1 && rank >= page.items[at].count; at++) rank -= page.items[at].count;
+      path.push({ id, page, at });
+      id = page.items[at].id;
+      page = this.#pages.get(id);
+    }
+    return { path, id, page, at: rank };
   }
 
   /** Replaces the items of a leaf, then splits pages and corrects counts up to the root. */
@@ -205,14 +190,14 @@ export class Tree {
     for (let level = path.length - 1; level >= 0; level--) {
       const { page: parent, at } = path[level];
       const parts = this.#storeSplit(id, page, parent.items[at].key);
-      if (parts.length === 1 && parts[0].count === parent.items[at].count) return;
+      const isParentUnchanged = parts.length === 1 && parts[0].count === parent.items[at].count;
+      if (isParentUnchanged) return;
       id = path[level].id;
       page = withChildren(parent, at, parts);
     }
-    this.#pages.put(
-      id,
-      isOverfull(page) ? branch(this.#storeSplit(this.#pages.allocate(), page, NO_BYTES)) : page,
-    );
+    // The root keeps its id, so an overfull one moves its items to new pages below it.
+    const root = isOverfull(page) ? branch(this.#storeSplit(this.#pages.allocate(), page, NO_BYTES)) : page;
+    this.#pages.put(id, root);
     if (!page.isLeaf) this.#collapseRoot();
   }
 
@@ -225,6 +210,7 @@ export class Tree {
     const half = page.items.length >> 1;
     const last = page.items[half - 1].key;
     const first = page.items[half].key;
+    // Between leaves, the shortest key that separates the two halves suffices.
     const separator = page.isLeaf ? first.slice(0, commonPrefix(last, first) + 1) : first;
     return [
       ...this.#storeSplit(id, partOf(page, 0, half), key),
@@ -277,16 +263,6 @@ function isOverfull(page: Page): boolean {
   return exceedsPageLimits(page.isLeaf, page.items.length, page.payload);
 }
 
-/** A large item ends up alone in its leaf, so that changing a neighbor does not rewrite it. */
-function exceedsPageLimits(isLeaf: boolean, itemCount: number, payload: number): boolean {
-  const canSplit = itemCount > (isLeaf ? 1 : 3);
-  return itemCount > MAX_ITEMS || (canSplit && payload > MAX_PAYLOAD_BYTES);
-}
-
 function partOf(page: Page, from: number, to: number): Page {
   return pageOf(page.isLeaf, page.items.slice(from, to));
-}
-
-function pageOf(isLeaf: boolean, items: readonly (Pair | Child)[]): Page {
-  return isLeaf ? leaf(items as Pair[]) : branch(items as Child[]);
 }

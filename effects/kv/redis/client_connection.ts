@@ -41,17 +41,21 @@ export class Connection {
   readonly #unread: UnreadReplies;
   readonly #logger: Logger;
   readonly #handler: RequestHandler;
+  /** Set by `stop`. */
   #stopping = false;
   #closed = false;
   #isFlushScheduled = false;
+  /** Whether `#write` runs. */
   #writing = false;
   /** Whether the client has read none of its many replies for a while. */
   #isStuck = false;
   /** Since when a stuck client has had no room for further replies. */
   #pausedAt: number | undefined;
+  /** Whether the server has closed the connection with `drop`. */
   #wasDropped = false;
   #cancelReadCheck: Cancel | undefined;
   #cancelLinger: Cancel | undefined;
+  /** Resolves the pending `#nextProgress`. */
   #wake: () => void = () => {};
 
   constructor(socket: Socket, context: CommandContext, { commands, flusher, logger, time }: SharedParts) {
@@ -117,6 +121,7 @@ export class Connection {
     this.#wake();
   }
 
+  /** Closes the connection at once, and logs why. */
   drop(reason: string): void {
     if (this.#closed) return;
     this.#logger.log("warn", `Disconnected a client: ${reason}.`, { client: this.client });
@@ -124,11 +129,13 @@ export class Connection {
     this.close();
   }
 
+  /** Starts to write the buffered replies. The `Flusher` calls this after `#requestFlush`. */
   flush(): void {
     this.#isFlushScheduled = false;
     if (!this.#writing && !this.#closed && this.#handler.writer.size > 0) void this.#write();
   }
 
+  /** The read loop. */
   async #serveRequests(): Promise<"closed by the server" | "closed by the client"> {
     const { client, server: { counters, requests } } = this.#context;
     for (;;) {
@@ -137,24 +144,30 @@ export class Connection {
       this.#requestFlush();
       if (wants === "nothing") return "closed by the server";
       if (this.#stopping || this.#closed) return "closed by the client";
-      if (wants === "bytes") {
-        const turn = requests.reserveInput(this, this.#handler.growth);
-        if (turn !== undefined) await turn;
-        const count = await this.#input.read(this.#handler.room());
-        if (count === null) return "closed by the client"; // A half-closed client still gets its replies.
-        counters.bytesReceived += count;
-        client.lastInputAt = this.#time.now();
-        this.#handler.received(count);
-      } else {
-        // A blocked client that has disconnected must not consume an element.
-        if (client.unblock !== undefined) this.#input.watchForEnd((why) => this.#endBlocking(why));
-        else if (this.#isStuck) this.#preventDeadlock();
-        this.#startReadCheck();
+      if (wants === "progress") {
+        this.#watchPausedClient();
         if (!this.#closed) await this.#nextProgress();
+        continue;
       }
+      const memory = requests.reserveInput(this, this.#handler.growth);
+      if (memory !== undefined) await memory;
+      const count = await this.#input.read(this.#handler.room());
+      if (count === null) return "closed by the client"; // A half-closed client still gets its replies.
+      counters.bytesReceived += count;
+      client.lastInputAt = this.#time.now();
+      this.#handler.received(count);
     }
   }
 
+  /** While no further request may start, the client may still disconnect, or send without reading. */
+  #watchPausedClient(): void {
+    // A blocked client that has disconnected must not consume an element.
+    if (this.#context.client.unblock !== undefined) this.#input.watchForEnd((why) => this.#endBlocking(why));
+    else if (this.#isStuck) this.#preventDeadlock();
+    this.#startReadCheck();
+  }
+
+  /** Writes replies until none is left. */
   async #write(): Promise<void> {
     const { writer } = this.#handler;
     this.#writing = true;
@@ -162,10 +175,12 @@ export class Connection {
       while (writer.size > 0) {
         this.#context.server.counters.bytesSent += writer.size;
         for (const segment of writer.take(this.#context.server.requests.bufferBytes)) {
-          for (let at = 0; at < segment.length;) {
+          let at = 0;
+          while (at < segment.length) {
             const count = await this.#socket.write(at === 0 ? segment : segment.subarray(at));
             at += count;
             writer.delivered(count);
+            // The client is reading, so the check starts anew.
             this.#endReadCheck();
             if (at < segment.length) this.#startReadCheck();
           }
@@ -216,7 +231,7 @@ export class Connection {
     if (now - this.#pausedAt >= DEADLOCK_MS) this.drop(DEADLOCKED);
   }
 
-  /** A write in flight may still complete a reply, so this waits for its result. */
+  /** Puts back the elements that were popped for replies that the client will never get. A pending write may deliver one. */
   #putBackUnsent(): void {
     if (this.#closed && !this.#writing) this.#handler.writer.abandon(this.#wasDropped);
   }
@@ -238,6 +253,7 @@ export class Connection {
     this.#socket.closeWrite().catch(() => this.close());
   }
 
+  /** Ends a blocking command, because its client has closed the connection or has filled the input buffer. */
   #endBlocking(why: "closed" | "full"): void {
     const { client, server: { limits: { maxUnansweredBytes } } } = this.#context;
     if (client.unblock === undefined) return;
@@ -258,6 +274,7 @@ export class Connection {
     this.#unread.hold(this, this.#handler.writer.unsent);
   }
 
+  /** Sends a pub/sub message. */
   #push(message: RespReply): void {
     if (this.#closed) return;
     const { client, server: { passwords, requests } } = this.#context;

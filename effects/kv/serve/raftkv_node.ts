@@ -12,16 +12,16 @@ import { hasGrown } from "../../../core/forming/addresses.ts";
 import type { Config } from "../../../core/forming/state.ts";
 import { type Clock, systemClock } from "../../base/clock/clock.ts";
 import { expiryAlarm } from "../../runtime/diagnosis/observation.ts";
-import { allowedHosts, announcedAddresses, withConfiguredHost } from "../../runtime/http/announced_addresses.ts";
+import { announcedAddresses, withConfiguredHost } from "../../runtime/http/announced_addresses.ts";
 import { type ClientSecurity, loadSecurity } from "../../runtime/http/client_security.ts";
 import { createDataDir } from "../../base/input/data_dir.ts";
 import { copyOnWriteSystem } from "../../base/disk/volume.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { countingLogger } from "../../base/logging/recurring.ts";
-import { expiryGauge, NodeHistograms } from "../../runtime/monitor/node_metrics.ts";
+import { NodeHistograms } from "../../runtime/monitor/node_metrics.ts";
 import { whileServingReason } from "../../runtime/monitor/while_waiting.ts";
 import { discover, findPlace } from "../../runtime/node/forming/discovery.ts";
-import { maxHttpConnections, memoryShares } from "../../runtime/node/contract/memory_budget.ts";
+import { memoryShares } from "../../runtime/node/contract/memory_budget.ts";
 import type { ClientAddresses, RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Meters, NodeSettings, Recorder } from "../../runtime/node/contract/settings.ts";
 import { moveAside, startUntilPlaced, suffixOf } from "../../runtime/node/forming/start_over.ts";
@@ -30,28 +30,23 @@ import { volumeSpace } from "../../base/disk/volume.ts";
 import { attempt, orThrow, type Problem } from "../../base/problem.ts";
 import { fileStorage } from "../../runtime/storage/file_storage.ts";
 import type { Address, Storage } from "../../runtime/storage/storage.ts";
-import type { Metric } from "../../runtime/telemetry/metric.ts";
 import type { NodeTracer } from "../../runtime/telemetry/trace.ts";
 import type { Tracer } from "../../runtime/telemetry/tracer.ts";
 import { mayReadVariable } from "../../base/platform/permissions.ts";
 import { isWildcard, parseAddress } from "../../runtime/transport/address.ts";
 import { tcpTransport } from "../../runtime/transport/tcp/tcp_transport.ts";
-import { DEFAULT_LIMITS, type HttpLimits } from "../http/limits.ts";
-import { limitedHttpServer } from "../http/server.ts";
 import type { KvCommand, KvReply } from "../machine/command.ts";
 import { kvStateMachine } from "../machine/kv_state_machine.ts";
 import type { KvAnswer, KvQuery } from "../machine/query.ts";
-import { DEFAULT_RESP_LIMITS, type RespLimits } from "../redis/limits.ts";
-import { respServer } from "../redis/mod.ts";
 import { keepSharingBudget } from "../share_budget.ts";
 import { memoryStore } from "../store/memory_store.ts";
 import { sqliteStore } from "../store/sqlite_store.ts";
 import type { KvStore } from "../store/store.ts";
-import { ClientLimit, openFiles } from "./client_limit.ts";
 import { kvCommandReader } from "./command_reader.ts";
 import { heapWarning, limitGarbage } from "./garbage_limit.ts";
 import { setStoreAside } from "./set_store_aside.ts";
 import type { FixedPlacement, RaftKvSettings } from "./settings.ts";
+import { clientLimitOf, type Closable, type ServerParts, startHttpServer, startRespServer } from "./client_servers.ts";
 
 /** The log may take one eighth of a small volume. */
 const VOLUME_TO_LOG_RATIO = 8;
@@ -78,7 +73,7 @@ export interface NodeContext {
   readonly recorder?: Recorder;
   /** Aborts a start that is waiting for DNS or discovery. */
   readonly signal?: AbortSignal;
-  /** Set after a `StartOver`. */
+  /** Set if an earlier attempt to start has set the data aside, so that the node joins as a new member. */
   readonly isRejoining?: boolean;
   /** Replaces the real machine in a simulation, which uses the memory store and no client servers. */
   readonly host?: Required<Pick<KvNodeSettings, "clock" | "random" | "storage" | "transport">>;
@@ -186,9 +181,9 @@ export function nodeSettings(
     leaseReads: settings.leaseReads,
     fastFailover: settings.fastFailover,
     compaction: {
-      ...(compactEntries === undefined ? {} : { entries: compactEntries }),
-      ...(compactBytes === undefined ? {} : { bytes: compactBytes }),
-      ...(keepEntries === undefined ? {} : { keep: keepEntries }),
+      ...compactEntries !== undefined && { entries: compactEntries },
+      ...compactBytes !== undefined && { bytes: compactBytes },
+      ...keepEntries !== undefined && { keep: keepEntries },
     },
   };
 }
@@ -202,10 +197,6 @@ interface BoundAddresses {
 /** Whether peers can dial `listen`, which excludes port 0 and wildcard hosts. */
 function isDialable(listen: Address): boolean {
   return pipe(parseAddress(listen), E.exists(({ hostname, port }) => port > 0 && !isWildcard(hostname)));
-}
-
-interface Closable {
-  close(): unknown;
 }
 
 const UNKNOWN_SPACE = "The free disk space is unknown, so a full disk would stop this node. " +
@@ -284,84 +275,6 @@ async function open(settings: RaftKvSettings, context: NodeContext, opened: Clos
   };
 }
 
-/** What the client servers are started with. */
-interface ServerParts {
-  readonly settings: RaftKvSettings;
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly meters: NodeHistograms;
-  readonly node: RaftKvNode["node"];
-  readonly security: ClientSecurity;
-  readonly tracer: Tracer | undefined;
-  /** Set once the HTTP server is running, whose idle connections it closes. */
-  clientLimit?: ClientLimit;
-}
-
-function startHttpServer(parts: ServerParts): Promise<ClientServer> {
-  const { clock, logger, meters, node, settings, tracer } = parts;
-  const { adminToken, readToken, tls, token, validity } = parts.security;
-  const { memoryBytes } = settings;
-  const options = {
-    clock,
-    hosts: allowedHosts(settings.http, settings.advertiseHttp, settings.allowHost),
-    dataDir: settings.data,
-    insecure: settings.insecure,
-    limits: clientLimits(memoryBytes).http,
-    logger,
-    metrics: (): readonly Metric[] => [...meters.metrics(), expiryGauge("client", validity()?.to)],
-    node,
-    origins: settings.cors,
-    token,
-    readToken,
-    adminToken,
-    tls,
-    tracer,
-  };
-  const resources = {
-    hasRoom: (): boolean => parts.clientLimit?.hasRoom("watches") ?? true,
-    maxConnections: maxHttpConnections(memoryBytes),
-    maxActiveBodyBytes: memoryBytes === Infinity ? Infinity : memoryShares(memoryBytes).queued / 8,
-  };
-  return serverAt(settings.http, (listen) => limitedHttpServer({ ...options, listen }, resources));
-}
-
-function startRespServer({ clientLimit, logger, node, security, settings }: ServerParts): Promise<ClientServer> {
-  const { memoryBytes } = settings;
-  const options = {
-    password: security.token,
-    readPassword: security.readToken,
-    adminPassword: security.adminToken,
-    insecure: true, // the command has checked its addresses
-    limits: {
-      ...clientLimits(memoryBytes).resp,
-      maxConnections: Math.min(clientLimit?.max ?? Infinity, DEFAULT_RESP_LIMITS.maxConnections),
-    },
-    logger,
-    memoryBytes,
-    node,
-    tls: security.tls,
-    hasRoom: () => clientLimit?.hasRoom() ?? true,
-  };
-  return serverAt(settings.resp, (listen) => respServer({ ...options, listen }));
-}
-
-/** The client servers' shares of a memory budget. */
-function clientLimits(memoryBytes: number): { http: Partial<HttpLimits>; resp: Partial<RespLimits> } {
-  const { queued, unreadReplies } = memoryShares(memoryBytes);
-  return {
-    http: {
-      maxBufferedSize: Math.min(queued, DEFAULT_LIMITS.maxBufferedSize),
-      maxUnreadSize: Math.min(unreadReplies, DEFAULT_LIMITS.maxUnreadSize),
-      // A watch never frees its connection, so a quarter of them is kept for requests and health probes.
-      maxWatchers: Math.min(Math.floor(maxHttpConnections(memoryBytes) * 3 / 4), DEFAULT_LIMITS.maxWatchers),
-    },
-    resp: {
-      maxPendingBytes: Math.min(queued / 4, DEFAULT_RESP_LIMITS.maxPendingBytes),
-      maxUnreadBytes: Math.min(unreadReplies, DEFAULT_RESP_LIMITS.maxUnreadBytes),
-    },
-  };
-}
-
 /** Tracing follows Deno's `OTEL_DENO=true`. The OpenTelemetry package is loaded only then. */
 async function tracerOf({ id }: FixedPlacement): Promise<(Tracer & NodeTracer) | undefined> {
   if (!mayReadVariable("OTEL_DENO") || Deno.env.get("OTEL_DENO") !== "true") return undefined;
@@ -377,39 +290,6 @@ async function openStore({ data, memoryBytes, store }: RaftKvSettings): Promise<
     quarantine: true,
   });
   return orThrow(opened);
-}
-
-/** Limits clients on platforms that report the file descriptor limit. */
-function clientLimitOf(logger: Logger, closeIdle: () => void): ClientLimit | undefined {
-  return pipe(
-    openFiles(),
-    O.map((files) => new ClientLimit(files, { clock: systemClock, logger, closeIdle })),
-    O.toUndefined,
-  );
-}
-
-/** A client server, or a placeholder without an address if it is disabled. */
-interface ClientServer extends Closable {
-  readonly address: Option<Address>;
-  readonly closeIdle?: () => void;
-}
-
-const NO_SERVER: ClientServer = { address: O.none, close: () => {} };
-
-interface StartingServer extends Closable {
-  readonly listening: Promise<Either<Problem, Address>>;
-  closeIdle?(): void;
-}
-
-/** Starts a server unless `listen` is undefined, and waits until its port is bound. */
-async function serverAt(
-  listen: Address | undefined,
-  serve: (listen: Address) => Either<Problem, StartingServer>,
-): Promise<ClientServer> {
-  if (listen === undefined) return NO_SERVER;
-  const server = orThrow(serve(listen));
-  const address = await server.listening;
-  return { address: O.some(orThrow(address)), close: () => server.close(), closeIdle: () => server.closeIdle?.() };
 }
 
 /** The compaction threshold in bytes if `folder` is on a small volume, otherwise undefined. */

@@ -12,11 +12,10 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as E from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { DatabaseSync } from "node:sqlite";
 import type { Bytes } from "../../../core/entry.ts";
 import { type Clock, systemClock, wait } from "../../base/clock/clock.ts";
 import { type Durability, type Restored, StateCorruption, type SystemRecord } from "../../machine/state_machine.ts";
-import { IS_UNLINKED, watchPath } from "../../base/disk/unlinked.ts";
+import { IS_UNLINKED } from "../../base/disk/unlinked.ts";
 import { NO_SPACE } from "../../base/input/no_space.ts";
 import { DISCARD_STATE } from "../../runtime/node/contract/disk_reserve.ts";
 import { BORROWED_BYTES, OBSTACLE, type Obstacle } from "../../runtime/node/contract/obstacle.ts";
@@ -27,9 +26,8 @@ import { type Pairs, STORED_FAMILIES, type StoredFamily } from "./pair.ts";
 import { detachEarly } from "./sqlite/blob.ts";
 import type { Memtable } from "./sqlite/memtable.ts";
 import { Memtables } from "./sqlite/memtables.ts";
-import { PairReader } from "./sqlite/pair_reader.ts";
 import { describeObstacle, storeError } from "./sqlite/row_checksum.ts";
-import { connect, PAGE_BYTES } from "./sqlite/schema.ts";
+import { PAGE_BYTES } from "./sqlite/schema.ts";
 import { Vacuum } from "./sqlite/vacuum.ts";
 import { WorkerClient } from "./sqlite/worker_client.ts";
 import type { DatabaseStatus, Opened } from "./sqlite/worker_messages.ts";
@@ -37,6 +35,8 @@ import { SqliteWriteQueue } from "./sqlite/write_queue.ts";
 import { firstPairs, type KvStore, StoreFailure, type ValueLengths } from "./store.ts";
 import { decodeOrThrow, type OptionTable } from "../../base/options/decode.ts";
 import { BOOLEAN, CLOCK, NON_NEGATIVE, PATH, RANDOM, required } from "../../base/options/types.ts";
+import { ReadingConnection } from "./sqlite/reading_connection.ts";
+import { SnapshotChunks } from "./sqlite/snapshot_chunks.ts";
 
 /** The pause before a flush or a checkpoint that was blocked is tried again. */
 const RETRY_MS = 500;
@@ -111,11 +111,15 @@ class OpenSqliteStore implements SqliteStore {
   readonly #clock: Clock;
   /** Aborts when the store starts to close. */
   readonly #closing = new AbortController();
+  /** The size of a memtable that triggers a flush. */
   readonly #layerBytes: number;
+  /** The size of the WAL that triggers a checkpoint. */
   readonly #logBytes: number;
   readonly #cacheBytes: number;
   #reader: ReadingConnection;
+  /** The worker's latest report. */
   #status: DatabaseStatus;
+  /** Whether the worker and the connection have been given up. */
   #isReleased = false;
   #isRetryingCheckpoint = false;
   /** Whether a flush is waiting for space or for a lock. */
@@ -142,10 +146,7 @@ class OpenSqliteStore implements SqliteStore {
       durable: () => this.#status.durable,
       sync: () => this.#sync(),
       size: () => this.#status.fileBytes,
-      ...{ [DISCARD_STATE]: () => this.#discard(), [IS_UNLINKED]: () => this.#reader.isUnlinked },
-      ...{ [OBSTACLE]: () => this.#obstacle(), [BORROWED_BYTES]: () => this.#borrowedBytes() },
-      // The store's next operation reports a failure.
-      ...{ [ON_START]: (phase: StartPhase) => void worker.call({ type: "Start", phase }).catch(() => {}) },
+      ...this.#hooks(),
     };
     this.#vacuum = new Vacuum({
       clock: this.#clock,
@@ -155,6 +156,18 @@ class OpenSqliteStore implements SqliteStore {
     });
     this.#vacuum.startIfNeeded();
     this.#retryBlockedCheckpoint();
+  }
+
+  /** The node's internal hooks, which the public type `Durability` does not list. */
+  #hooks(): object {
+    return {
+      [DISCARD_STATE]: () => this.#discard(),
+      [IS_UNLINKED]: () => this.#reader.isUnlinked,
+      [OBSTACLE]: () => this.#obstacle(),
+      [BORROWED_BYTES]: () => this.#borrowedBytes(),
+      // The store's next operation reports a failure.
+      [ON_START]: (phase: StartPhase) => void this.#worker.call({ type: "Start", phase }).catch(() => {}),
+    };
   }
 
   get(cf: StoredFamily, key: Bytes): Option<Bytes> {
@@ -216,7 +229,8 @@ class OpenSqliteStore implements SqliteStore {
 
   snapshot(): AsyncIterable<Bytes> {
     this.#failIfInBatch();
-    const snapshot = ++this.#lastSnapshotId;
+    this.#lastSnapshotId++;
+    const snapshot = this.#lastSnapshotId;
     const pinned = this.#queue.now(() => this.#worker.call({ type: "Pin", snapshot }));
     return new SnapshotChunks(this.#worker, snapshot, pinned);
   }
@@ -227,28 +241,31 @@ class OpenSqliteStore implements SqliteStore {
       this.#reader.close();
     }
     this.#failIfInBatch();
-    const isLoaded = await this.#queue.now(async () => {
-      try {
-        for await (const chunk of chunks) if (!await this.#worker.call({ type: "Load", chunk })) return false;
-      } catch (error) {
-        await this.#worker.call({ type: "AbandonLoad" });
-        throw error;
-      }
-      const opened = await this.#worker.call({ type: "EndLoad", at });
-      if (opened === null) return false;
-      const { path, status } = opened;
-      this.#reader.close();
-      this.#reader = new ReadingConnection(path, this.#cacheBytes);
-      this.#memtables.clear();
-      this.#status = status;
-      this.#limitFlushes();
-      // Not awaited: the caller must learn of the new state before a read sees it. The next call reports a failure.
-      this.#worker.call({ type: "RemoveReplaced" }).catch(() => {});
-      return true;
-    });
+    const isLoaded = await this.#queue.now(() => this.#load(chunks, at));
     if (isLoaded) return;
     // Inside the queue, this error would fail the store, which could then load no other snapshot.
     throw Object.assign(new StoreFailure(`Cannot write to the database: ${NO_SPACE.volume}.`), { code: "ENOSPC" });
+  }
+
+  /** Builds a new database from a snapshot, and switches to it. Returns false if the volume has no room for it. */
+  async #load(chunks: AsyncIterable<Bytes> | Iterable<Bytes>, at: Restored): Promise<boolean> {
+    try {
+      for await (const chunk of chunks) if (!await this.#worker.call({ type: "Load", chunk })) return false;
+    } catch (error) {
+      await this.#worker.call({ type: "AbandonLoad" });
+      throw error;
+    }
+    const opened = await this.#worker.call({ type: "EndLoad", at });
+    if (opened === null) return false;
+    const { path, status } = opened;
+    this.#reader.close();
+    this.#reader = new ReadingConnection(path, this.#cacheBytes);
+    this.#memtables.clear();
+    this.#status = status;
+    this.#limitFlushes();
+    // Not awaited: the caller must learn of the new state before a read sees it. The next call reports a failure.
+    this.#worker.call({ type: "RemoveReplaced" }).catch(() => {});
+    return true;
   }
 
   /** Replaces the database with an empty one, which the next start does not mistake for a new store. */
@@ -352,12 +369,14 @@ class OpenSqliteStore implements SqliteStore {
     await wait(RETRY_MS, this.#clock, this.#closing.signal);
   }
 
+  /** Commits a memtable. Returns null if the disk is full, or another program holds the write lock. */
   async #write(memtable: Memtable): Promise<DatabaseStatus | null> {
     await this.#stage(memtable);
     const { cleared, index } = memtable;
     return await this.#worker.call({ type: "Commit", cleared, index, records: memtable.changedRecords() });
   }
 
+  /** Keeps each flush small enough for the free space. */
   #limitFlushes(): void {
     const { fileBytes, scratchBytes } = this.#status;
     // However small its value, each key can add a page to the WAL, up to the size of the whole database.
@@ -392,6 +411,7 @@ class OpenSqliteStore implements SqliteStore {
       .catch(() => this.#isRetryingCheckpoint = false); // The store's next operation reports a failure.
   }
 
+  /** What keeps the store from flushing or checkpointing, for the node's status. */
   #obstacle(): Obstacle | null {
     const { checkpointObstacle, commitObstacle, logBytes: walBytes, neededBytes } = this.#status;
     // A reader that has let the WAL fill the volume is the cause of the lack of space.
@@ -412,96 +432,12 @@ class OpenSqliteStore implements SqliteStore {
     return this.#status.checkpointObstacle === "snapshot" ? this.#status.logBytes : 0;
   }
 
+  /** Returns false if vacuuming must wait. */
   async #vacuumStep(): Promise<boolean> {
     if (!await this.#worker.call({ type: "Vacuum" })) return false;
     this.#reader.refresh();
     await this.#checkpoint();
     if (this.#status.freeBytes === 0) await this.#truncateWal();
     return true;
-  }
-}
-
-/**
- * The main thread's read-only connection. It keeps a read transaction open, because starting one costs more than
- * reading a value. Call `refresh` to see later commits.
- */
-export class ReadingConnection {
-  readonly #database: DatabaseSync;
-  readonly #readers: PairReader[] = [];
-  #inTransaction = false;
-  #isClosed = false;
-  readonly #isGone: () => boolean;
-  readonly path: string;
-
-  constructor(path: string, cacheBytes: number) {
-    this.path = path;
-    this.#database = connect(path, cacheBytes >> 10, (database) => database.exec("PRAGMA query_only = ON"));
-    this.#isGone = watchPath(path);
-  }
-
-  /** Whether the file was deleted or replaced by someone else. The store closes its reader before it removes a database. */
-  get isUnlinked(): boolean {
-    return !this.#isClosed && this.#isGone();
-  }
-
-  /** Returns the reader for a family, starting a transaction if none is open. */
-  table(family: number): PairReader {
-    if (!this.#inTransaction) this.#database.exec("BEGIN");
-    this.#inTransaction = true;
-    return this.#readers[family] ??= new PairReader(this.#database, family);
-  }
-
-  /** Ends the read transaction, which also allows SQLite to reset its WAL. */
-  refresh(): void {
-    this.#readers.forEach((reader) => reader.invalidate());
-    if (this.#inTransaction) this.#database.exec("ROLLBACK");
-    this.#inTransaction = false;
-  }
-
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#inTransaction = false;
-    this.#database.close();
-  }
-}
-
-/** Iterates over a snapshot's chunks, prefetching one chunk ahead. */
-class SnapshotChunks implements AsyncIterableIterator<Bytes> {
-  readonly #worker: WorkerClient;
-  readonly #snapshot: number;
-  #prefetched: Promise<Bytes | null>;
-  #ended = false;
-
-  /** Starts reading the snapshot with the given id once `pinned` resolves. */
-  constructor(worker: WorkerClient, snapshot: number, pinned: Promise<unknown>) {
-    this.#worker = worker;
-    this.#snapshot = snapshot;
-    this.#prefetched = pinned.then(() => worker.call({ type: "NextChunk", snapshot }));
-    this.#prefetched.catch(() => {}); // `next` reports the failure.
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
-  }
-
-  async next(): Promise<IteratorResult<Bytes, undefined>> {
-    if (this.#ended) return { done: true, value: undefined };
-    const chunk = await this.#prefetched;
-    if (chunk === null) return await this.return();
-    this.#prefetched = this.#worker.call({ type: "NextChunk", snapshot: this.#snapshot });
-    this.#prefetched.catch(() => {});
-    return { done: false, value: chunk };
-  }
-
-  /** Releases the snapshot's read transaction. */
-  async return(): Promise<IteratorReturnResult<undefined>> {
-    const wasEnded = this.#ended;
-    this.#ended = true;
-    if (!wasEnded) {
-      await this.#prefetched;
-      await this.#worker.call({ type: "Unpin", snapshot: this.#snapshot });
-    }
-    return { done: true, value: undefined };
   }
 }

@@ -2,7 +2,7 @@
 // exist, and an empty buffer is bound as NULL.
 import { DatabaseSync, type SQLInputValue, StatementSync } from "node:sqlite";
 import { assertEquals, assertThrows } from "@std/assert";
-import { ReadingConnection } from "../../../effects/kv/store/sqlite_store.ts";
+import { ReadingConnection } from "../../../effects/kv/store/sqlite/reading_connection.ts";
 import { WritingConnection } from "../../../effects/kv/store/sqlite/writing_connection.ts";
 import { bytes } from "../../support/bytes.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

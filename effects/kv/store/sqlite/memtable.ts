@@ -28,10 +28,12 @@ const MAX_BLOCKS = 1 << 20;
 
 const MIN_SLOTS = 1024;
 
-/** Integers per hash table slot: key hash, block number (from 1; 0 is an empty slot) and offset in the block. */
+/** A slot of the hash table has three integers: the key's hash, the number of its block, and its offset in the block. */
 const SLOT_STRIDE = 3;
 const SLOT_BLOCK = 1;
 const SLOT_OFFSET = 2;
+/** The block number of an empty slot. Blocks are therefore numbered from 1. */
+const EMPTY_SLOT = 0;
 
 /** Backs the copies that `get` returns. Records can be overwritten in place, so views would be unsafe. */
 const VALUE_SLAB = new Slab();
@@ -44,7 +46,9 @@ interface Block {
 
 /** The key order of one family. It is built by the first scan, so that writes pay for it only when it is used. */
 interface KeyOrder {
+  /** Iterates over the keys that the family had at the first scan. */
   readonly initial: (start: Bytes) => Iterator<Bytes, void>;
+  /** The keys that were added since. */
   readonly added: OrderedMap<true>;
 }
 
@@ -57,8 +61,11 @@ export class Memtable {
   /** Families that were cleared. Older memtables and the database must not be consulted for them. */
   #cleared: readonly number[] = [];
   readonly #blocks: Block[] = [];
+  /** By family. */
   readonly #orders: (KeyOrder | undefined)[] = [];
+  /** The slots, with linear probing. */
   #table: Int32Array<ArrayBuffer>;
+  /** The number of slots, which is a power of two, minus 1. */
   #mask: number;
   #keyCount = 0;
   #recordBytes = 0;
@@ -90,7 +97,7 @@ export class Memtable {
     const entry = this.#find(family, key, hash);
     const table = this.#table;
     const block = table[entry + SLOT_BLOCK];
-    if (block === 0) return this.#cleared.includes(family) ? null : undefined;
+    if (block === EMPTY_SLOT) return this.#cleared.includes(family) ? null : undefined;
     const { bytes, view } = this.#blocks[block - 1];
     const at = table[entry + SLOT_OFFSET];
     const length = view.getUint32(at + VALUE_LENGTH, true);
@@ -103,7 +110,7 @@ export class Memtable {
   lengthOf(family: number, key: Bytes, hash: number): number | null | undefined {
     const entry = this.#find(family, key, hash);
     const block = this.#table[entry + SLOT_BLOCK];
-    if (block === 0) return this.#cleared.includes(family) ? null : undefined;
+    if (block === EMPTY_SLOT) return this.#cleared.includes(family) ? null : undefined;
     const length = this.#blocks[block - 1].view.getUint32(this.#table[entry + SLOT_OFFSET] + VALUE_LENGTH, true);
     return length === REMOVED ? null : length;
   }
@@ -113,15 +120,18 @@ export class Memtable {
     const entry = this.#find(family, key, hash);
     const table = this.#table;
     const blockNumber = table[entry + SLOT_BLOCK];
-    if (
-      blockNumber !== 0 && this.#overwrite(this.#blocks[blockNumber - 1], table[entry + SLOT_OFFSET], key.length, value)
-    ) return;
+    const isNewKey = blockNumber === EMPTY_SLOT;
+    if (!isNewKey) {
+      const block = this.#blocks[blockNumber - 1];
+      if (this.#overwrite(block, table[entry + SLOT_OFFSET], key.length, value)) return;
+    }
     const at = this.#append(family, key, value);
     table[entry] = hash;
     table[entry + SLOT_BLOCK] = this.#blocks.length;
     table[entry + SLOT_OFFSET] = at;
-    if (blockNumber !== 0) return;
-    if (++this.#keyCount > this.#mask >> 1) this.#grow();
+    if (!isNewKey) return;
+    this.#keyCount++;
+    if (this.#keyCount > this.#mask >> 1) this.#grow(); // the table stays at most half full
     const { bytes } = this.#blocks[this.#blocks.length - 1];
     this.#orders[family]?.added.set(bytes.subarray(at + RECORD_HEADER, at + RECORD_HEADER + key.length), true);
   }
@@ -148,13 +158,14 @@ export class Memtable {
     rest.#cleared = [...this.#cleared.filter((other) => other !== family), family];
     const table = this.#table;
     for (let entry = 0; entry < table.length; entry += SLOT_STRIDE) {
-      if (table[entry + SLOT_BLOCK] !== 0) {
+      if (table[entry + SLOT_BLOCK] !== EMPTY_SLOT) {
         rest.#copyRecord(this.#blocks[table[entry + SLOT_BLOCK] - 1], table[entry + SLOT_OFFSET], table[entry]);
       }
     }
     return rest;
   }
 
+  /** Copies a record of another memtable, unless it belongs to the family that was cleared last. */
   #copyRecord({ bytes, view }: Block, at: number, hash: number): void {
     const family = bytes[at];
     if (this.#cleared.at(-1) === family) return;
@@ -193,6 +204,7 @@ export class Memtable {
     return true;
   }
 
+  /** Adds a record to the last block, and returns its offset there. */
   #append(family: number, key: Bytes, value: Bytes | null): number {
     const room = value === null ? 0 : value.length;
     const length = RECORD_HEADER + key.length + room;
@@ -209,6 +221,7 @@ export class Memtable {
     return used;
   }
 
+  /** A block with room for `length` bytes. The first block is small, because many memtables hold only a few records. */
   #blockFor(length: number): Block {
     const last = this.#blocks.at(-1);
     if (last !== undefined && last.used + length <= last.bytes.length) return last;
@@ -227,11 +240,12 @@ export class Memtable {
     for (let slot = hash & mask;; slot = (slot + 1) & mask) {
       const entry = SLOT_STRIDE * slot;
       const block = table[entry + SLOT_BLOCK];
-      if (block === 0) return entry;
+      if (block === EMPTY_SLOT) return entry;
       if (table[entry] === hash && hasKey(blocks[block - 1], table[entry + SLOT_OFFSET], family, key)) return entry;
     }
   }
 
+  /** Doubles the number of slots. */
   #grow(): void {
     const table = this.#table;
     const mask = 2 * this.#mask + 1;
@@ -239,9 +253,9 @@ export class Memtable {
     const grown = new Int32Array(SLOT_STRIDE * (mask + 1));
     this.#table = grown;
     for (let from = 0; from < table.length; from += SLOT_STRIDE) {
-      if (table[from + SLOT_BLOCK] === 0) continue;
+      if (table[from + SLOT_BLOCK] === EMPTY_SLOT) continue;
       let slot = table[from] & mask;
-      while (grown[SLOT_STRIDE * slot + SLOT_BLOCK] !== 0) slot = (slot + 1) & mask;
+      while (grown[SLOT_STRIDE * slot + SLOT_BLOCK] !== EMPTY_SLOT) slot = (slot + 1) & mask;
       grown[SLOT_STRIDE * slot] = table[from];
       grown[SLOT_STRIDE * slot + SLOT_BLOCK] = table[from + SLOT_BLOCK];
       grown[SLOT_STRIDE * slot + SLOT_OFFSET] = table[from + SLOT_OFFSET];

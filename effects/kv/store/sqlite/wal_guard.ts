@@ -4,7 +4,8 @@ import fs from "node:fs";
 import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { fsyncFile } from "../../../base/platform/fsync.ts";
 import { spaceLimitOf } from "../../../base/input/no_space.ts";
-import { type Mark, recoverFiles, resultOf, writeMark } from "./checkpoint_mark.ts";
+import { type Mark, resultOf, writeMark } from "./checkpoint_mark.ts";
+import { recoverFiles } from "./recover_files.ts";
 import { WAL_HEADER_BYTES, WalContents } from "./wal_file.ts";
 
 /** Follows the WAL of an open database, and keeps its mark (`checkpoint_mark.ts`) up to date. */

@@ -1,11 +1,9 @@
 // The only connection that writes to a store's database.
 //
-// Each flush is one transaction, unless the disk is nearly full (`pending_rows.ts`). In WAL mode with
+// Each flush is one transaction, unless the disk is nearly full (`stepwise_commit.ts`). In WAL mode with
 // `synchronous = NORMAL`, a transaction is atomic at once but durable only after a checkpoint.
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
-import { roomToFlush, roomToRewrite } from "../../../../core/disk/flush.ts";
-import type { Bytes } from "../../../../core/entry.ts";
 import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
 import { volumeSpace } from "../../../base/disk/volume.ts";
 import { spaceLimitOf } from "../../../base/input/no_space.ts";
@@ -16,7 +14,7 @@ import { StoreFailure } from "../store.ts";
 import { CheckpointRoom } from "./checkpoint_room.ts";
 import { type Page, pagesOf } from "./page_reader.ts";
 import { PairReader } from "./pair_reader.ts";
-import { countParts, keepParts, type PendingRow, readPending, storeParts, toParts } from "./pending_rows.ts";
+import { countParts, keepParts } from "./pending_rows.ts";
 import { describeObstacle } from "./row_checksum.ts";
 import {
   BUSY_TIMEOUT_MS,
@@ -31,6 +29,7 @@ import {
 import { forEachSorted } from "./sorted_records.ts";
 import { WalGuard } from "./wal_guard.ts";
 import type { Commit, DatabaseStatus } from "./worker_messages.ts";
+import { StepwiseCommit } from "./stepwise_commit.ts";
 
 /** The size to which the WAL file is truncated when SQLite resets it. */
 const MAX_IDLE_WAL_BYTES = 64 << 20;
@@ -45,15 +44,6 @@ const VACUUM_PAGES = 2048;
 const SCRATCH_SHARE = 1 / 8;
 const MIN_SCRATCH_BYTES = 1 << 18;
 
-/** The compressed copy of a commit's rows, while it is being stored. */
-interface RowCopy {
-  readonly commit: Omit<Commit, "type">;
-  readonly parts: readonly Bytes[];
-  readonly storedParts: number;
-  /** The room that the rest of the commit needs. */
-  readonly roomBytes: number;
-}
-
 export class WritingConnection {
   /** False for a version 1 database, which must be converted before it is written to. */
   readonly hasChecksums: boolean;
@@ -61,13 +51,15 @@ export class WritingConnection {
   readonly #wal: WalGuard;
   readonly #database: DatabaseSync;
   readonly #room: CheckpointRoom;
+  readonly #stepwise: StepwiseCommit;
   #tables: Tables;
+  /** The log index of the last commit. */
   #applied: number;
-  #copy: RowCopy | null = null;
-  /** The rows of the last commit that remain to be written. */
-  #pending: PendingRow[] | null = null;
+  /** The free space in bytes that a commit waits for, or 0. */
   #neededBytes = 0;
+  /** What has made the last transaction fail, if it did. */
   #commitObstacle: ObstacleCause | null = null;
+  /** What has kept the last checkpoint from completing, if anything. */
   #checkpointObstacle: ObstacleCause | null = null;
 
   /** Opens or creates the database at `path`. Throws if it is corrupt or not a RaftKV database. */
@@ -80,6 +72,16 @@ export class WritingConnection {
     if (isFull) wal.trimAsScanned();
     this.#database = connect(path, cacheBytes >> 10, (database) => prepareToWrite(database, wal.durable));
     this.#room = new CheckpointRoom(path, this.#database, cacheBytes);
+    this.#stepwise = new StepwiseCommit(this.#database, {
+      commit: (commit, writeRows) => this.#commitWith(commit, writeRows),
+      write: (write) => this.#writeWith(write),
+      setRow: ({ family, key, value }) => this.#tables.families[family].set(key, value),
+      isLockedOut: () => this.#commitObstacle === "connection",
+      waitForSpace: (bytes) => this.#waitForSpace(bytes),
+      freeBytes: () => this.#freeBytes(),
+      unusedBytes: () => this.#unusedBytes(),
+      scratchBytes: () => this.#scratchBytes(),
+    });
     try {
       ({ applied: this.#applied, hasChecksums: this.hasChecksums } = readFacts(this.#database));
       this.#tables = new Tables(this.#database);
@@ -110,7 +112,7 @@ export class WritingConnection {
       fileBytes: this.#pragma("page_count") * PAGE_BYTES,
       freeBytes: this.#unusedBytes(),
       scratchBytes: this.#scratchBytes(),
-      hasPending: this.#copy !== null || this.#pending !== null,
+      hasPending: this.#stepwise.isUnfinished,
       neededBytes: this.#neededBytes,
       commitObstacle: this.#commitObstacle,
       checkpointObstacle: this.#checkpointObstacle,
@@ -151,35 +153,12 @@ export class WritingConnection {
     const writeRows = (): void => forEachSorted(blocks, (family, key, value) => families[family].set(key, value));
     if (this.#commitWith(commit, writeRows)) return true;
     if (this.#commitObstacle === "connection") return false;
-    return this.#commitInSteps(blocks, commit);
-  }
-
-  /** Starts a commit that does not fit on the disk as one transaction (`pending_rows.ts`). */
-  #commitInSteps(blocks: Uint8Array<ArrayBuffer>, commit: Omit<Commit, "type">): boolean {
-    const parts = toParts(blocks);
-    const copyBytes = sizeOf(parts);
-    const { growthBytes, stepBytes } = this.#measure(blocks, commit.cleared);
-    const copy = { commit, parts, storedParts: 0, roomBytes: roomToFlush({ copyBytes, growthBytes, stepBytes }) };
-    // Free pages of the database can hold the copy and the growth, but not the WAL of a step.
-    const neededBytes = Math.max(
-      copy.roomBytes - this.#unusedBytes(),
-      roomToFlush({ copyBytes: 0, growthBytes: 0, stepBytes }),
-    );
-    if (neededBytes <= this.#freeBytes()) return this.#storeNextParts(copy);
-    // An unfinished copy would only take the last space from the log, but one transaction can do no harm.
-    if (copyBytes <= 2 * this.#scratchBytes() && this.#storeParts(copy, parts.length)) return true;
-    return this.#waitForSpace(neededBytes);
+    return this.#stepwise.begin(blocks, commit);
   }
 
   /** Takes the next step of the last commit. Returns false if not even the smallest one fits. */
   writePending(): boolean {
-    if (this.#copy !== null) return this.#storeNextParts(this.#copy);
-    const pending = this.#pending ?? [];
-    const maxRows = Math.min(pending.length + 1, Math.ceil(2 * this.#scratchBytes() / PAGE_BYTES));
-    return this.#tryHalving(maxRows, (count) => this.#writeRows(pending, count)) ||
-      this.#waitForSpace(
-        roomToRewrite(sizeOf(pending.flatMap(({ key, value }) => value === null ? [] : [key, value]))),
-      );
+    return this.#stepwise.continue();
   }
 
   /**
@@ -210,7 +189,9 @@ export class WritingConnection {
     if (!this.#wal.isCheckpointed) return;
     const row = this.#withBusyTimeout(0, () => this.#database.prepare("PRAGMA wal_checkpoint(TRUNCATE)").get());
     this.#wal.changed();
-    this.#checkpointObstacle = row?.busy === 0 || this.#wal.bytes === 0 ? null : isPinned ? "snapshot" : "connection";
+    const isEmptied = row?.busy === 0 || this.#wal.bytes === 0;
+    const reader = isPinned ? "snapshot" : "connection";
+    this.#checkpointObstacle = isEmptied ? null : reader;
   }
 
   close(): void {
@@ -220,14 +201,15 @@ export class WritingConnection {
 
   /** Writes the rows that a crash has left pending. Throws if the disk has no room for them. */
   #finishPendingRows(): void {
-    this.#pending = readPending(this.#database);
-    while (this.#pending !== null) {
+    this.#stepwise.resume();
+    while (this.#stepwise.isUnfinished) {
       if (!this.writePending()) throw new StoreFailure(`${describeObstacle(this.#commitObstacle, this.#neededBytes)}.`);
       this.sync();
       this.truncateWal();
     }
   }
 
+  /** Commits the rows that `writeRows` writes, together with the commit's index and records. */
   #commitWith({ cleared, index, records }: Omit<Commit, "type">, writeRows: () => void): boolean {
     const isCommitted = this.#transact(() => {
       for (const family of cleared) this.#tables.families[family].clear();
@@ -237,56 +219,6 @@ export class WritingConnection {
     });
     if (isCommitted) this.#applied = index;
     return isCommitted;
-  }
-
-  /** Returns the size of the largest row in `blocks`, and by how much they enlarge the tables. */
-  #measure(blocks: Uint8Array<ArrayBuffer>, cleared: readonly number[]): { stepBytes: number; growthBytes: number } {
-    const readers: PairReader[] = [];
-    let stepBytes = 0;
-    let growthBytes = 0;
-    forEachSorted(blocks, (family, key, value) => {
-      const reader = readers[family] ??= new PairReader(this.#database, family);
-      const storedLength = cleared.includes(family) ? null : reader.lengthOf(key);
-      const bytes = value === null ? 0 : key.length + value.length;
-      stepBytes = Math.max(stepBytes, bytes);
-      growthBytes += bytes - (storedLength === null ? 0 : key.length + storedLength);
-    });
-    return { stepBytes, growthBytes };
-  }
-
-  #storeNextParts(copy: RowCopy): boolean {
-    const rest = copy.parts.slice(copy.storedParts);
-    const scratchBytes = this.#scratchBytes();
-    let bytes = 0;
-    const maxCount = rest.filter(({ length }, i) => {
-      bytes += length;
-      return bytes <= scratchBytes || i === 0;
-    }).length;
-    return this.#tryHalving(maxCount, (count) => this.#storeParts(copy, count)) || this.#waitForSpace(copy.roomBytes);
-  }
-
-  #storeParts(copy: RowCopy, count: number): boolean {
-    const { commit, parts, storedParts: from } = copy;
-    const store = (): void => storeParts(this.#database, parts, from, from + count);
-    if (from + count === parts.length) {
-      if (!this.#commitWith(commit, store)) return false;
-      this.#copy = null;
-      this.#pending = readPending(this.#database);
-      return true;
-    }
-    if (!this.#writeWith(store)) return false;
-    const roomBytes = copy.roomBytes - sizeOf(parts.slice(from, from + count));
-    this.#copy = { ...copy, storedParts: from + count, roomBytes };
-    return true;
-  }
-
-  #writeRows(pending: readonly PendingRow[], count: number): boolean {
-    const isWritten = this.#writeWith(() => {
-      keepParts(this.#database, pending.at(count)?.part ?? 0); // This comes first, so that the rows can reuse the pages.
-      for (const { family, key, value } of pending.slice(0, count)) this.#tables.families[family].set(key, value);
-    });
-    if (isWritten) this.#pending = count >= pending.length ? null : pending.slice(count);
-    return isWritten;
   }
 
   /** If there is no room even for this, the next copy replaces the unfinished one. */
@@ -301,15 +233,6 @@ export class WritingConnection {
     return this.#commitWith({ cleared: [], index: this.#applied, records: [] }, write);
   }
 
-  /** Tries ever smaller steps until one succeeds. */
-  #tryHalving(maxCount: number, step: (count: number) => boolean): boolean {
-    for (let count = maxCount; count > 0; count = Math.floor(count / 2)) {
-      if (step(count)) return true;
-      if (this.#commitObstacle === "connection") break;
-    }
-    return false;
-  }
-
   /** Records how much free space a commit is waiting for, and returns false. It must be more than there is now. */
   #waitForSpace(bytes: number): false {
     const isVolumeFull = this.#commitObstacle === "volume" && this.#freeBytes() < Infinity;
@@ -322,6 +245,7 @@ export class WritingConnection {
     try {
       this.#withBusyTimeout(WRITE_LOCK_TIMEOUT_MS, () => this.#database.exec("BEGIN IMMEDIATE"));
       this.#room.begin();
+      // Each commit advances the database's generation.
       this.#database.exec(`PRAGMA user_version = ${(this.#pragma("user_version") + 1) | 0}`);
       write();
       this.#wal.changed();
@@ -396,13 +320,10 @@ export class WritingConnection {
     return volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity;
   }
 
+  /** The temporary space that one operation may take. */
   #scratchBytes(): number {
     return Math.max(MIN_SCRATCH_BYTES, Math.floor(this.#freeBytes() * SCRATCH_SHARE));
   }
-}
-
-function sizeOf(arrays: readonly Bytes[]): number {
-  return arrays.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** Rejects an unusable database before changing it. Its state must have reached the index `durable`. */
