@@ -8,16 +8,12 @@
 // An empty ConfChangeV2 encodes to zero bytes, so a size limit never rejects it.
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Change, ChangeType, ConfChange, Transition } from "./conf_change.ts";
-import { type Bytes, isConfChange, isWhole, NO_BYTES, type Proposal, proposal } from "./entry.ts";
+import { isConfChange, isWhole, NO_BYTES, type Proposal, proposal } from "./entry.ts";
 import { E, pipe } from "./fp_ts.ts";
+import { bytesIn, decodeFields, type Field, varintIn, writeBytesField, writeVarintField } from "./protobuf.ts";
 
 const TYPES: readonly ChangeType[] = ["addNode", "removeNode", "updateNode", "addLearnerNode"];
 const TRANSITIONS: readonly Transition[] = ["auto", "jointImplicit", "jointExplicit"];
-
-const VARINT = 0;
-const FIXED64 = 1;
-const LENGTH_DELIMITED = 2;
-const FIXED32 = 5;
 
 /** Why a configuration change could not be decoded. */
 export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValue" | "NotAConfChange";
@@ -38,15 +34,15 @@ export type UnreadableConfChange = "CutShort" | "UnknownWireType" | "UnknownValu
  */
 export function proposeConfChange(change: ConfChange): Proposal {
   const bytes: number[] = [];
-  if (change.transition !== "auto") field(bytes, 1, codeOf("transition", change.transition, TRANSITIONS));
+  if (change.transition !== "auto") writeVarintField(bytes, 1, codeOf("transition", change.transition, TRANSITIONS));
   for (const { type, id } of change.changes) {
     if (!isWhole(id)) throw new RangeError(`The id of a change must be a non-negative integer, got ${id}.`);
     const single: number[] = [];
-    if (type !== "addNode") field(single, 1, codeOf("type", type, TYPES));
-    if (id !== 0) field(single, 2, id);
-    block(bytes, 2, single);
+    if (type !== "addNode") writeVarintField(single, 1, codeOf("type", type, TYPES));
+    if (id !== 0) writeVarintField(single, 2, id);
+    writeBytesField(bytes, 2, single);
   }
-  if (change.context.length > 0) block(bytes, 3, change.context);
+  if (change.context.length > 0) writeBytesField(bytes, 3, change.context);
   return proposal(bytes.length === 0 ? NO_BYTES : Uint8Array.from(bytes), "confChangeV2");
 }
 
@@ -66,106 +62,25 @@ export function decodeConfChange(entry: Proposal): Either<UnreadableConfChange, 
 }
 
 function decodeSingle(fields: readonly Field[]): Either<UnreadableConfChange, ConfChange> {
-  let type = 0;
-  let id = 0;
-  let context = NO_BYTES;
-  for (const { number, value, bytes } of fields) {
-    if (number === 2) type = value;
-    if (number === 3) id = value;
-    if (number === 4) context = bytes;
-  }
+  const type = varintIn(fields, 2);
   if (type >= TYPES.length) return E.left("UnknownValue");
-  return E.right({ transition: "auto", changes: [{ type: TYPES[type], id }], context });
+  const changes = [{ type: TYPES[type], id: varintIn(fields, 3) }];
+  return E.right({ transition: "auto", changes, context: bytesIn(fields, 4) });
 }
 
 function decodeV2(fields: readonly Field[]): Either<UnreadableConfChange, ConfChange> {
-  let transition = 0;
-  let context = NO_BYTES;
   const changes: Change[] = [];
-  for (const { number, value, bytes } of fields) {
-    if (number === 1) transition = value;
-    if (number === 3) context = bytes;
-    if (number !== 2) continue;
-    const single = decodeFields(bytes);
-    if (E.isLeft(single)) return single;
-    let type = 0;
-    let id = 0;
-    for (const part of single.right) {
-      if (part.number === 1) type = part.value;
-      if (part.number === 2) id = part.value;
-    }
-    if (type >= TYPES.length) return E.left("UnknownValue");
-    changes.push({ type: TYPES[type], id });
+  for (const { bytes } of fields.filter(({ number }) => number === 2)) {
+    const change = pipe(decodeFields(bytes), E.flatMap(decodeChange));
+    if (E.isLeft(change)) return change;
+    changes.push(change.right);
   }
+  const transition = varintIn(fields, 1);
   if (transition >= TRANSITIONS.length) return E.left("UnknownValue");
-  return E.right({ transition: TRANSITIONS[transition], changes, context });
+  return E.right({ transition: TRANSITIONS[transition], changes, context: bytesIn(fields, 3) });
 }
 
-interface Field {
-  readonly number: number;
-  /** The value of a varint field, otherwise 0. */
-  readonly value: number;
-  /** The content of a length-delimited field, otherwise empty. */
-  readonly bytes: Bytes;
-}
-
-function decodeFields(data: Bytes): Either<UnreadableConfChange, readonly Field[]> {
-  const fields: Field[] = [];
-  let at = 0;
-  const varint = (): number => {
-    let value = 0;
-    for (let scale = 1; at < data.length; scale *= 128) {
-      const byte = data[at++];
-      value += (byte & 127) * scale;
-      if (byte < 128) return value;
-    }
-    return NaN;
-  };
-  while (at < data.length) {
-    const key = varint();
-    const number = Math.floor(key / 8);
-    if (number === 0) return E.left("UnknownWireType");
-    let value = 0;
-    let bytes = NO_BYTES;
-    switch (key % 8) {
-      case VARINT:
-        value = varint();
-        break;
-      case LENGTH_DELIMITED: {
-        const length = varint();
-        if (!(at + length <= data.length)) return E.left("CutShort");
-        bytes = data.subarray(at, at + length);
-        at += length;
-        break;
-      }
-      case FIXED64:
-        at += 8;
-        break;
-      case FIXED32:
-        at += 4;
-        break;
-      default:
-        return E.left(Number.isNaN(key) ? "CutShort" : "UnknownWireType");
-    }
-    if (Number.isNaN(value) || at > data.length) return E.left("CutShort");
-    fields.push({ number, value, bytes });
-  }
-  return E.right(fields);
-}
-
-function field(bytes: number[], number: number, value: number): void {
-  bytes.push(number * 8 + VARINT);
-  pushVarint(bytes, value);
-}
-
-function block(bytes: number[], number: number, content: ArrayLike<number>): void {
-  bytes.push(number * 8 + LENGTH_DELIMITED);
-  pushVarint(bytes, content.length);
-  for (let i = 0; i < content.length; i++) bytes.push(content[i]);
-}
-
-function pushVarint(bytes: number[], value: number): void {
-  let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) bytes.push((rest % 128) + 128);
-  bytes.push(rest);
+function decodeChange(fields: readonly Field[]): Either<UnreadableConfChange, Change> {
+  const type = varintIn(fields, 1);
+  return type >= TYPES.length ? E.left("UnknownValue") : E.right({ type: TYPES[type], id: varintIn(fields, 2) });
 }
