@@ -19,45 +19,25 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
-import * as O from "fp-ts/lib/Option.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
-import { type Bytes, NO_BYTES } from "../../../core/entry.ts";
-import { type Clock, dateOf } from "../../base/clock/clock.ts";
-import { Slab } from "../../wire/slab.ts";
+import { dateOf } from "../../base/clock/clock.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
-import type { Endpoint, HttpCall, HttpService } from "../http/front_end.ts";
+import type { Endpoint } from "../http/front_end.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
 import { badRequest, type HttpProblem, problem, quote } from "../http/http_problem.ts";
-import { nodeProblem, type RequestKind } from "../http/node_problem.ts";
+import { nodeProblem } from "../http/node_problem.ts";
 import { both, enumParameter, type Parameters, parseQuery, positiveIntParameter } from "../http/query_string.ts";
-import type { ProposeError, RaftNode, RequestOptions } from "../node/contract/raft_node.ts";
-import type { Codec } from "../../machine/state_machine.ts";
+import type { ProposeError, RequestOptions } from "../node/contract/raft_node.ts";
 import { IN_SESSION, type SessionRequestOptions } from "../node/requests/write_queue.ts";
-import { reasonOf } from "../../base/problem.ts";
-import { type BatchItem, decodeBatch, DEFERRED, encodeBatch, MAX_BATCH_ITEMS } from "./batch_format.ts";
-import { type ClientCodec, decodeWith } from "./client_codec.ts";
+import { MAX_BATCH_ITEMS } from "./batch_format.ts";
 import { FIRST_SENT_PARAMETER, isTimely } from "./first_attempt.ts";
-import { SESSION_HEADER } from "./routing_hints.ts";
-import { accepts, codecFor, mediaTypeOf, SNAPSHOT_TYPE } from "./value_encoding.ts";
+import { accepts, codecFor, SNAPSHOT_TYPE } from "./value_encoding.ts";
 import { encodeWatchEvents } from "./watch_events.ts";
+import { type Call, callNode, callNodeWithBatch, type Service } from "./call_node.ts";
+import { openSession, sessionOf, sessionProblem } from "./served_sessions.ts";
 
-/** The methods of a node that `clientHandler` uses. */
-export type ServedNode<Command, Reply, Query, Answer> =
-  & Pick<
-    RaftNode<Command, Reply, Query, Answer>,
-    "id" | "propose" | "read" | "status" | "stopped" | "watch"
-  >
-  & Partial<Pick<RaftNode<Command, Reply, Query, Answer>, "barrier" | "openSession">>;
-
-interface Service<Command, Reply, Query, Answer> extends HttpService {
-  readonly node: ServedNode<Command, Reply, Query, Answer>;
-  readonly codec: ClientCodec<Command, Reply, Query, Answer>;
-  readonly batches: boolean;
-  readonly clock: Clock;
-}
-
-type Call<Command, Reply, Query, Answer> = HttpCall<Service<Command, Reply, Query, Answer>>;
+export type { ServedNode } from "./call_node.ts";
 
 export function clientEndpoints<Command, Reply, Query, Answer>(): readonly Endpoint<
   Service<Command, Reply, Query, Answer>
@@ -186,74 +166,12 @@ function resumePosition(request: Request, parameters: Parameters): Either<HttpPr
   return E.right(header !== null ? { ...id, epoch: id.epoch ?? 0 } : id);
 }
 
-interface Codecs<Input, Output> {
-  readonly kind: RequestKind;
-  readonly problemOf: typeof nodeProblem;
-  readonly requestCodec: Codec<Input>;
-  readonly responseCodec: Codec<Output>;
-  /** Called once the body has arrived, because a proxy can also delay that. */
-  readonly isUntimely?: () => boolean;
-}
-
-const UNTIMELY = problem(
-  409,
-  "Untimely",
-  "The request has arrived too late to be recognized as a retry, or the clocks of the client and the node differ.",
-);
-
 function timeParameter(parameters: Parameters, name: string): Either<HttpProblem, number | undefined> {
   const given = parameters.get(name);
   if (given === undefined) return E.right(undefined);
   if (/^-?\d{1,16}$/.test(given)) return E.right(Number(given));
   return E.left(badRequest(`${name} must be a time in Unix milliseconds, got ${quote(given)}.`));
 }
-
-/**
- * Decodes the body, calls the node and encodes the result. `open` returns the name of a new session. Avoids `flatMap`,
- * which adds 10 % to a small request.
- */
-function callNode<Command, Reply, Query, Answer, Input, Output>(
-  { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, isUntimely, kind, problemOf, responseCodec }: Codecs<Input, Output>,
-  node: (input: Input) => Promise<Either<ProposeError, Output>>,
-  open?: () => Promise<string | null>,
-): TaskEither<HttpProblem, Response> {
-  return admission.withBody(request, limits.maxBodySize, (body) => {
-    if (isUntimely?.()) return TE.left(UNTIMELY);
-    const input = decodeWith(requestCodec, body);
-    if (E.isLeft(input)) return TE.left(badRequest(`Cannot read the body: ${input.left}`));
-    return admission.admit(async () => {
-      const [result, session] = await Promise.all([node(input.right), open?.() ?? null]);
-      if (E.isLeft(result)) return E.left(problemOf(result.left, kind));
-      const executed = kind === "write" ? "perhaps" : "no";
-      const response = pipe(
-        encoded(codecFor(request, responseCodec), result.right),
-        E.match(E.left, (bytes) => replies.bytes(request, new Uint8Array(bytes), mediaTypeOf(responseCodec, bytes))),
-        E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
-      );
-      if (session !== null && E.isRight(response)) response.right.headers.set(SESSION_HEADER, session);
-      return response;
-    });
-  });
-}
-
-function encoded<A>(codec: Codec<A>, value: A): Either<HttpProblem, Bytes> {
-  return E.tryCatch(
-    () => codec.encode(value),
-    (error): HttpProblem => ({
-      status: 500,
-      error: { type: "Unknown", message: `Cannot encode the response: ${reasonOf(error)}`, executed: "perhaps" },
-    }),
-  );
-}
-
-// ---- Batches ----
-
-/** Beyond this size, the remaining results of a batch are deferred. */
-const MAX_BATCH_RESPONSE_BYTES = 4 * 1024 * 1024;
-
-const ENCODER = new TextEncoder();
-const REPLIES = new Slab();
 
 /** Without the option, a batch is refused, because it would carry commands past middleware that checks the body. */
 function isBatch({ batches }: { readonly batches: boolean }, parameters: Parameters): Either<HttpProblem, boolean> {
@@ -264,107 +182,4 @@ function isBatch({ batches }: { readonly batches: boolean }, parameters: Paramet
       badRequest("This node does not accept batches. Send single requests, or set `batches` in `clientHandler`."),
     )
     : E.right(batch.right === "true");
-}
-
-/** Like {@linkcode callNode} for each item of the body. */
-function callNodeWithBatch<Command, Reply, Query, Answer, Input, Output>(
-  { request, service: { admission, limits, replies } }: Call<Command, Reply, Query, Answer>,
-  { requestCodec, isUntimely, kind, problemOf, responseCodec }: Codecs<Input, Output>,
-  node: (input: Input, number: number) => Promise<Either<ProposeError, Output>>,
-  open?: () => Promise<string | null>,
-): TaskEither<HttpProblem, Response> {
-  return admission.withBody(request, limits.maxBodySize, (body) => {
-    if (isUntimely?.()) return TE.left(UNTIMELY);
-    const items = decodeBatch(body, MAX_BATCH_ITEMS) ?? [];
-    const isInOrder = items.every(({ tag }, i) => tag > (i === 0 ? 0 : items[i - 1].tag) && tag <= MAX_BATCH_ITEMS);
-    if (items.length === 0 || !isInOrder) {
-      return TE.left(badRequest(`A batch must have 1 to ${MAX_BATCH_ITEMS} complete items with increasing numbers.`));
-    }
-    const call = async ({ bytes, tag }: BatchItem): Promise<Either<HttpProblem, Output>> => {
-      const input = decodeWith(requestCodec, bytes.slice()); // a copy, because a codec may keep its input
-      if (E.isLeft(input)) return E.left(badRequest(`Cannot read the body: ${input.left}`));
-      const result = await node(input.right, tag);
-      return E.isLeft(result) ? E.left(problemOf(result.left, kind)) : result;
-    };
-    return admission.admit(async () => {
-      const [results, session] = await Promise.all([Promise.all(items.map(call)), open?.() ?? null]);
-      // If nothing is final, one error lets the client back off, try another node or replace its session.
-      const problems = results.filter(E.isLeft).map(({ left }) => left).filter(isTransient);
-      if (problems.length === results.length) {
-        return E.left(problems.find(({ error }) => error.executed === "perhaps") ?? problems[0]);
-      }
-      const answers = encodeResults(results, codecFor(request, responseCodec));
-      if (session !== null) answers.push({ tag: 200, bytes: ENCODER.encode(session) });
-      const executed = kind === "write" ? "perhaps" : "no";
-      return pipe(
-        replies.bytes(request, encodeBatch(answers)),
-        E.mapLeft((problem): HttpProblem => ({ ...problem, error: { ...problem.error, executed } })),
-      );
-    });
-  });
-}
-
-function encodeResults<Output>(results: readonly Either<HttpProblem, Output>[], codec: Codec<Output>): BatchItem[] {
-  let size = 0;
-  return results.map((result) => {
-    if (E.isRight(result) && size > MAX_BATCH_RESPONSE_BYTES) return { tag: DEFERRED, bytes: NO_BYTES };
-    const bytes = E.isLeft(result) ? result : encoded(codec, result.right);
-    if (E.isLeft(bytes)) {
-      return { tag: bytes.left.status, bytes: ENCODER.encode(JSON.stringify({ error: bytes.left.error })) };
-    }
-    size += bytes.right.length;
-    return { tag: 200, bytes: REPLIES.copy(bytes.right) }; // a copy, because a codec may reuse its buffer
-  });
-}
-
-/** An expired session refuses this attempt. Only the client knows whether there was an earlier one. */
-function sessionProblem(error: ProposeError, kind: RequestKind): HttpProblem {
-  const problem = nodeProblem(error, kind);
-  return problem.error.reason === "SessionExpired"
-    ? { ...problem, error: { ...problem.error, executed: "no" } }
-    : problem;
-}
-
-function isTransient({ error, status }: HttpProblem): boolean {
-  return status === 421 || status === 429 || status > 500 || error.reason === "SessionExpired";
-}
-
-/**
- * A session's id is a log index, which a restored or recreated cluster gives out again. The name therefore includes the
- * cluster's history, or two clients could share a session and receive each other's replies.
- */
-function historyOf(node: Pick<RaftNode<never, never, never, never>, "status">): string | null {
-  const { clusterId, epoch = 0 } = node.status();
-  return clusterId === undefined ? null : `${clusterId}-${epoch}`;
-}
-
-/** Returns null if the session cannot be opened now. The client then keeps using idempotency keys. */
-async function openSession<Command, Reply, Query, Answer>(
-  node: ServedNode<Command, Reply, Query, Answer>,
-  { timeoutMs }: RequestOptions,
-): Promise<string | null> {
-  const history = historyOf(node);
-  const session = history === null ? undefined : await node.openSession?.({ timeoutMs });
-  return session === undefined || E.isLeft(session) ? null : `${session.right.id}.${history}`;
-}
-
-/** The session of the request's commands, or undefined if they use idempotency keys. */
-function sessionOf<Command, Reply, Query, Answer>(
-  node: ServedNode<Command, Reply, Query, Answer>,
-  parameters: Parameters,
-): Either<HttpProblem, { readonly id: number; readonly acknowledged: number } | undefined> {
-  const name = parameters.get("session") ?? "new";
-  if (name === "new" && !parameters.has("acknowledged")) return E.right(undefined);
-  const [, id, history] = /^(\d{1,15})\.(.+)$/.exec(name) ?? [];
-  const count = parameters.get("acknowledged") ?? "";
-  if (id === undefined || !/^\d{1,15}$/.test(count)) {
-    return E.left(badRequest("session must be a name that a node returned, and acknowledged a non-negative integer."));
-  }
-  const ownHistory = historyOf(node);
-  // A node that has not yet applied the cluster's first entries cannot tell, so the client should try another.
-  if (history !== ownHistory) {
-    const reason = ownHistory === null ? "NoLeader" : "SessionExpired";
-    return E.left(sessionProblem({ type: "Rejected", reason, leader: O.none }, "write"));
-  }
-  return E.right({ id: Number(id), acknowledged: Number(count) });
 }

@@ -1,8 +1,8 @@
 // Formats the findings of a diagnosis as English sentences, for `doctor`, `status`, `explain` and a node's log.
-import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
-import type { Cause, Consequence, Finding, Ways } from "./finding.ts";
+import type { Cause, Consequence, Finding } from "./finding.ts";
 import { describeMove, quoteReason } from "./move_reasons.ts";
+import { describeCause, inPresentPerfect } from "./describe_cause.ts";
 
 /** Larger times are Unix times; smaller ones count from the first step. */
 const MIN_UNIX_TIME_MS = 1e11;
@@ -73,8 +73,8 @@ function describeInstant({ at, isTimeUnknown }: { readonly at: number; readonly 
 
 /** Formats a time of day (`00:46:16.1`) or the seconds since the first step (`12.3 s`). */
 export function timeInWords(at: number): string {
-  const tenths = Math.round(at / 100) * 100;
-  return at > MIN_UNIX_TIME_MS ? new Date(tenths).toISOString().slice(11, 21) : `${(tenths / 1000).toFixed(1)} s`;
+  const roundedMs = Math.round(at / 100) * 100;
+  return at > MIN_UNIX_TIME_MS ? new Date(roundedMs).toISOString().slice(11, 21) : `${(roundedMs / 1000).toFixed(1)} s`;
 }
 
 /** Formats a duration: `350 ms`, `4.0 s`, `12 min`. */
@@ -82,106 +82,6 @@ export function durationInWords(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
   if (ms < 120_000) return `${(ms / 1000).toFixed(1)} s`;
   return `${(ms / 60_000).toFixed(ms < 600_000 ? 1 : 0)} min`;
-}
-
-function describeCause(cause: Cause): string {
-  switch (cause.type) {
-    case "StoodStill":
-      return `${nodeOrLeader(cause)} stalled${repeatCountSuffix(cause)}`;
-    case "SlowDisk":
-      return `The disk of ${cause.leader ? "leader" : "node"} ${cause.node} was slow`;
-    case "Cut":
-      // Outages in quick succession look like one, and journals are bounded.
-      if (cause.times !== undefined) {
-        return `Connectivity ${describeLinks(cause)} was lost at least ${cause.times} times`;
-      }
-      return cause.bothWays
-        ? `Connectivity ${describeLinks(cause)} was lost`
-        : `No message from ${nodesInWords(cause.senders)} reached ${nodesInWords(cause.receivers)}`;
-    case "LostMessages":
-      return `${cause.lost} of ${cause.of} messages ${describeLinks(cause)} were lost`;
-    case "SlowMessages":
-      return `Messages ${describeLinks(cause)} were slow`;
-    case "Unheard": {
-      const silent = `${cause.leader ? "leader" : "node"} ${cause.node}`;
-      return `${capital(nodesInWords(cause.by))} heard nothing from ${silent}${repeatCountSuffix(cause)}`;
-    }
-    case "LostData":
-      return `Node ${cause.node} ran on old data`;
-    case "Empty":
-      return `An empty node ran in place of node ${cause.node}`;
-    case "Removed":
-      return `Node ${cause.node} ran as a removed member`;
-    case "Crashed":
-      if (cause.others !== undefined) {
-        const nodes = nodesInWords([cause.node, ...cause.others].sort((a, b) => a - b));
-        return `${capital(nodes)} crashed ${cause.times === 1 ? "and were down" : `up to ${cause.times} times each`}`;
-      }
-      return cause.times === 1
-        ? `${nodeOrLeader(cause)} crashed and was down`
-        : `Node ${cause.node} crashed ${cause.times} times`;
-    case "Restarted": {
-      const verb = cause.nodes.length === 1 ? "was" : "were";
-      const upTo = cause.times !== undefined && cause.nodes.length > 1 ? " up to" : "";
-      return `${capital(nodesInWords(cause.nodes))} ${verb} shut down gracefully and started again${upTo}` +
-        repeatCountSuffix(cause);
-    }
-    case "Down":
-      return `${nodeOrLeader(cause)} was ${cause.recordingEnd === undefined ? "down" : "absent"}`;
-    case "HandedOver":
-      if (cause.mayBeNomination) return `Leader ${cause.from} asked node ${cause.to} to take over`;
-      return `Leader ${cause.from} transferred leadership to node ${cause.to}`;
-    case "Overload":
-      return `Node ${cause.node} was overloaded`;
-    case "FailedRequests":
-      return `Requests to node ${cause.node} failed`;
-    case "WritesWaited":
-      return `Writes through node ${cause.node} were slow`;
-    case "NoLeader":
-      return "The cluster had no leader";
-    case "LeaderChanged":
-      return `Node ${cause.node} became leader of term ${cause.term}`;
-    case "LockedOut":
-      return cause.senders.length < cause.receivers.length
-        ? `${capital(nodesInWords(cause.receivers))} locked out ${nodesInWords(cause.senders)}`
-        : `Connections ${describeLinks(cause)} were refused`;
-    case "SlowApply":
-      return `The state machine of node ${cause.node} was busy or hung`;
-    case "Alert":
-      return `Node ${cause.node} had a problem`;
-    case "Behind":
-      return `Node ${cause.node} was behind the leader`;
-    case "ClockDiffers":
-      return cause.from === undefined
-        ? `The clock of node ${cause.node} was wrong`
-        : `The clocks of nodes ${cause.from} and ${cause.node} differed`;
-    case "Refused":
-      return cause.stopped ? `Node ${cause.node} stopped` : `Node ${cause.node} refused an input`;
-  }
-}
-
-const PRESENT_PERFECT: Readonly<Record<string, string>> = {
-  "was": "has been",
-  "were": "have been",
-  "had": "has had",
-  "ran": "has run",
-  "stalled": "has stalled",
-  "stopped": "has been stopped",
-  "failed": "have failed",
-  "reached": "has reached",
-  "locked": "have locked",
-};
-
-/** "Since" needs the present perfect. */
-function inPresentPerfect(statement: string): string {
-  return statement.replace(
-    new RegExp(`\\b(${Object.keys(PRESENT_PERFECT).join("|")})\\b`),
-    (verb) => PRESENT_PERFECT[verb],
-  );
-}
-
-function repeatCountSuffix({ times }: { readonly times?: number }): string {
-  return times === undefined ? "" : ` ${times} times`;
 }
 
 /** The details that follow the times. */
@@ -267,16 +167,4 @@ function describeConsequence(effect: Consequence): string {
     case "WritesReplaced":
       return `${effect.count} writes were overwritten by a new leader`;
   }
-}
-
-function nodeOrLeader({ leader, node }: { readonly leader: boolean; readonly node: NodeId }): string {
-  return `${leader ? "Leader" : "Node"} ${node}`;
-}
-
-/** Formats links: `between node 1 and nodes 2 and 3`, `from node 1 to node 2`. */
-function describeLinks({ bothWays, receivers, senders }: Ways): string {
-  if (receivers.length === 0) return `between ${nodesInWords(senders)}`;
-  return bothWays
-    ? `between ${nodesInWords(senders)} and ${nodesInWords(receivers)}`
-    : `from ${nodesInWords(senders)} to ${nodesInWords(receivers)}`;
 }

@@ -9,10 +9,7 @@ import type { Meters } from "../node/contract/settings.ts";
 import { Histogram, type Metric, type Sample } from "../telemetry/metric.ts";
 
 export function nodeMetrics(status: Status, running: boolean, observed: readonly Observation[]): readonly Metric[] {
-  const { cluster, id, incarnation, role, members } = status;
-  const alarm = (code: AlertCode): readonly Sample[] => [
-    { value: Number(observed.some((alert) => alert.type === "Alert" && alert.code === code && alert.to === null)) },
-  ];
+  const { cluster, id, incarnation, role } = status;
   return [
     gauge("raftfold_info", "Always 1. The labels identify the node.", [
       { labels: { cluster, node: String(id), incarnation }, value: 1 },
@@ -30,6 +27,42 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
       })),
     ),
     ...positionGauges(status),
+    ...memberGauges(status),
+    ...diskGauges(status),
+    ...jobGauges(status),
+    ...machineGauges(status),
+    gauge(
+      "raftfold_integrity_problem",
+      "1 while the node has this problem with its data.",
+      INTEGRITY_PROBLEMS.map((problem) => ({
+        labels: { problem },
+        value: Number(status.integrity?.problem === problem),
+      })),
+    ),
+    ...alarmGauges(observed),
+    expiryGauge("peer", status.certificateExpiresAt),
+    gauge("raftfold_requests_waiting", "Proposals and reads in flight.", [{ value: status.waiting }]),
+    ...Object.entries(status.counters).map(([name, value]) => counter(name, value)),
+  ];
+}
+
+/** `at` is in Unix milliseconds, or undefined without TLS. */
+export function expiryGauge(use: "peer" | "client", at: number | undefined): Metric {
+  const samples = at === undefined ? [] : [{ value: at / 1_000 }];
+  return gauge(
+    `raftfold_${use}_cert_expiry_seconds`,
+    `The Unix time at which the ${use} certificate expires.`,
+    samples,
+  );
+}
+
+const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
+const MEMBER_KINDS: readonly MemberStatus["part"][] = ["voter", "learner", "outgoing"];
+
+const INTEGRITY_PROBLEMS: readonly IntegrityStatus["problem"][] = ["logLost", "stateCorrupt", "replicasDiffer"];
+
+function memberGauges({ members }: Status): readonly Metric[] {
+  return [
     gauge(
       "raftfold_members",
       "Members of the applied configuration.",
@@ -58,17 +91,15 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
         clockAheadMs === undefined ? [] : [{ labels: { member: String(id) }, value: clockAheadMs / 1_000 }]
       ),
     ),
-    ...diskGauges(status),
-    ...jobGauges(status),
-    ...machineGauges(status),
-    gauge(
-      "raftfold_integrity_problem",
-      "1 while the node has this problem with its data.",
-      INTEGRITY_PROBLEMS.map((problem) => ({
-        labels: { problem },
-        value: Number(status.integrity?.problem === problem),
-      })),
-    ),
+  ];
+}
+
+/** One gauge for each kind of alert, which is 1 while such an alert is ongoing. */
+function alarmGauges(observed: readonly Observation[]): readonly Metric[] {
+  const alarm = (code: AlertCode): readonly Sample[] => [
+    { value: Number(observed.some((alert) => alert.type === "Alert" && alert.code === code && alert.to === null)) },
+  ];
+  return [
     gauge(
       "raftfold_other_cluster",
       "1 while a second cluster answers at this cluster's addresses.",
@@ -87,26 +118,8 @@ export function nodeMetrics(status: Status, running: boolean, observed: readonly
       "1 if a certificate expires soon or has expired.",
       alarm("CertificateExpiry"),
     ),
-    expiryGauge("peer", status.certificateExpiresAt),
-    gauge("raftfold_requests_waiting", "Proposals and reads in flight.", [{ value: status.waiting }]),
-    ...Object.entries(status.counters).map(([name, value]) => counter(name, value)),
   ];
 }
-
-/** `at` is in Unix milliseconds, or undefined without TLS. */
-export function expiryGauge(use: "peer" | "client", at: number | undefined): Metric {
-  const samples = at === undefined ? [] : [{ value: at / 1_000 }];
-  return gauge(
-    `raftfold_${use}_cert_expiry_seconds`,
-    `The Unix time at which the ${use} certificate expires.`,
-    samples,
-  );
-}
-
-const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
-const MEMBER_KINDS: readonly MemberStatus["part"][] = ["voter", "learner", "outgoing"];
-
-const INTEGRITY_PROBLEMS: readonly IntegrityStatus["problem"][] = ["logLost", "stateCorrupt", "replicasDiffer"];
 
 function diskGauges({ disk, diskFull }: Status): readonly Metric[] {
   const known = (value: number | undefined): readonly Sample[] => value === undefined ? [] : [{ value }];

@@ -1,7 +1,7 @@
 /** Diagnoses faults in a simulated cluster from its nodes' reports. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { adviseCollected, diagnoseCollected } from "../../../effects/runtime/diagnosis/fetch_reports.ts";
-import type { NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
+import type { NoReportReason } from "../../../effects/runtime/diagnosis/node_observations.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
 import { Observer } from "../../../effects/testing/sim/observe/observer.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";

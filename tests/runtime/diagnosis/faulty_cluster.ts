@@ -2,7 +2,8 @@
 import { assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
 import { wait } from "../../../effects/base/clock/clock.ts";
-import { diagnoseReports, type NoReportReason } from "../../../effects/runtime/diagnosis/report_evidence.ts";
+import { diagnoseReports } from "../../../effects/runtime/diagnosis/report_evidence.ts";
+import type { NoReportReason } from "../../../effects/runtime/diagnosis/node_observations.ts";
 import { decodeReport, type NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
 import { describeFinding } from "../../../effects/runtime/findings/describe_finding.ts";
 import type { MonitoredNode } from "../../../effects/runtime/monitor/service.ts";

@@ -157,7 +157,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "transaction-without-conditions",
     area: "shell",
-    file: "effects/kv/machine/execute.ts",
+    file: "effects/kv/machine/transact.ts",
     find: "if (!preconditionHolds(space, expectation)) return",
     replace: "if (unexpected < 0) return",
     description: "A transaction is executed although a watched key has changed.",
@@ -207,7 +207,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "uncertain-batch-restarts",
     area: "shell",
-    file: "effects/runtime/client/batcher.ts",
+    file: "effects/runtime/client/delivery.ts",
     find: "isExpired && history.uncertainSince === Infinity",
     replace: "isExpired",
     description: "`connect` repeats a batch in a new session, although it may have been applied in the expired one.",
@@ -217,7 +217,7 @@ export const CLIENTS: readonly Mutant[] = [
   {
     name: "uncertain-command-restarts",
     area: "shell",
-    file: "effects/runtime/client/batcher.ts",
+    file: "effects/runtime/client/delivery.ts",
     find: "if (history.uncertainSince === Infinity) return",
     replace: "return",
     description: "`connect` repeats a command with a key, although it may have been applied in its expired session.",
