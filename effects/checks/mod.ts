@@ -2,12 +2,11 @@
 // mistakes in a deployment. `invariants/` checks runs whose states are known, and `cluster/` produces such runs.
 export { type BugId, BUGS, type Suspect, suspect } from "./causes/bugs.ts";
 export { suspectsOf } from "./causes/diagnose_violation.ts";
+export { highest, History, until } from "./causes/history.ts";
 export {
   acknowledgedBy,
   endOf,
   hasArrived,
-  highest,
-  History,
   isCampaign,
   isFromLeader,
   isRefusal,
@@ -18,8 +17,7 @@ export {
   ofType,
   summaryOf,
   type Transit,
-  until,
-} from "./causes/history.ts";
+} from "./causes/transit.ts";
 export { adviseOnEmptyNode, adviseUserOf } from "./deployment/advice.ts";
 export {
   type DatedProcess,
@@ -72,7 +70,9 @@ export {
   type SafetyAssumptions,
   type VoterSet,
 } from "./safety/evidence.ts";
-export { type Deviation, type DeviationKind, lastEntry, requestOfOldTerm, StepChecker } from "./safety/figure_2.ts";
+export { requestOfOldTerm, StepChecker } from "./safety/figure_2.ts";
+export { lastEntry } from "./safety/steps/queries.ts";
+export type { Deviation, DeviationKind } from "./safety/steps/findings.ts";
 export type { Gap, GapKind, SkippedRules } from "./safety/gaps.ts";
 export { describePosition, isNewer } from "./safety/leader_logs.ts";
 export { termsOfLostMessages } from "./safety/lost_lines.ts";

@@ -103,14 +103,18 @@ export function withEnvironment<P extends Parameters>(
     const text = environment(variable)?.trim() ?? "";
     if (text === "" && type === "requiredOption") return E.left(`--${kebabCase(name)} or ${variable} is required.`);
     if (text === "") continue;
-    if (isFlag && !/^(true|false|1|0)$/i.test(text)) {
-      return E.left(`${variable} must be true, false, 1 or 0, got "${text}".`);
-    }
-    values[name] = isFlag ? /^(true|1)$/i.test(text) : text;
-    const parsed = parse(values[name]);
+    const value = isFlag ? flagValueOf(text) : text;
+    if (value === null) return E.left(`${variable} must be true, false, 1 or 0, got "${text}".`);
+    const parsed = parse(value);
     if (E.isLeft(parsed)) return E.left(`Cannot use ${variable}: ${parsed.left}.`);
+    values[name] = value;
   }
   return E.right({ ...given, ...values });
+}
+
+function flagValueOf(text: string): boolean | null {
+  if (/^(true|1)$/i.test(text)) return true;
+  return /^(false|0)$/i.test(text) ? false : null;
 }
 
 /** Parses all parameters of a command, or returns the first error. */

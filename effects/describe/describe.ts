@@ -51,10 +51,10 @@ export function describeMessage(message: Message): string {
 /** Describes a message's fields other than type, sender and term. Empty if it has none. */
 export function detailsOf(message: Message): string {
   switch (message.type) {
-    case "Append":
-      return message.entries.length === 0
-        ? `no entries after ${position(message.prev)}, commit ${message.commit}`
-        : `[${positions(message.entries)}] after ${position(message.prev)}, commit ${message.commit}`;
+    case "Append": {
+      const entries = message.entries.length === 0 ? "no entries" : `[${positions(message.entries)}]`;
+      return `${entries} after ${position(message.prev)}, commit ${message.commit}`;
+    }
     case "AppendResponse":
       return O.isSome(message.hint)
         ? `no match at ${message.index}, hint ${position(message.hint.value)}`
@@ -147,11 +147,18 @@ export function whyIgnored({ moveReason, reason }: Pick<MessageIgnored, "moveRea
 
 /** Describes a host's condition: `stalled, priority 2`. */
 export function describeOwnStatus(status: Omit<OwnStatus, "type">): string {
-  const { corrupt, needsLease, priority, stalled, waivesLease } = status;
-  const kind = status.leaseEndsOnDisconnect ? " that ends on disconnect" : "";
-  const lease = needsLease ? `, needs a lease${kind}` : waivesLease ? ", uses no lease" : "";
-  const problems = [...corrupt ? ["corrupt"] : [], ...stalled ? ["stalled"] : []];
-  return `${describeConnection(status)}${problems.join(" and ") || "healthy"}, priority ${priority}${lease}`;
+  const condition = describeConnection(status) + describeHealth(status);
+  return `${condition}, priority ${status.priority}${describeLeaseUse(status)}`;
+}
+
+function describeHealth({ corrupt, stalled }: Pick<OwnStatus, "corrupt" | "stalled">): string {
+  if (corrupt) return stalled ? "corrupt and stalled" : "corrupt";
+  return stalled ? "stalled" : "healthy";
+}
+
+function describeLeaseUse({ leaseEndsOnDisconnect, needsLease, waivesLease }: Omit<OwnStatus, "type">): string {
+  if (needsLease) return leaseEndsOnDisconnect ? ", needs a lease that ends on disconnect" : ", needs a lease";
+  return waivesLease ? ", uses no lease" : "";
 }
 
 function describeConnection({ connected }: { readonly connected?: boolean }): string {
@@ -273,10 +280,10 @@ export function describeRejection(reason: RejectReason): string {
 
 /** Describes the reason of a `Refused` or `Fault` effect: its type in words, followed by its fields. */
 export function describeObjection(reason: { readonly type: string }): string {
-  const members = Object.entries(reason)
+  const fields = Object.entries(reason)
     .filter(([name]) => name !== "type")
     .map(([name, value]) => `${name} ${typeof value === "object" ? JSON.stringify(value) : value}`);
-  return members.length === 0 ? inWords(reason.type) : `${inWords(reason.type)} (${members.join(", ")})`;
+  return fields.length === 0 ? inWords(reason.type) : `${inWords(reason.type)} (${fields.join(", ")})`;
 }
 
 /** Converts a type name to words: "ElectionTimeout" becomes "election timeout". */
@@ -318,8 +325,8 @@ function describePersist({ hardState, entries, snapshot, sync, then }: Persist):
   }
   if (entries.length > 0) parts.push(`[${positions(entries)}]`);
   const write = parts.length === 0 ? "wait for the disk" : `write ${parts.join(", ")}`;
-  const said = then.map((message) => message.type === "Persisted" ? "send Persisted" : addressed(message));
-  return said.length === 0 ? write : `${write}; when that is durable: ${said.join("; ")}`;
+  const responses = then.map((message) => message.type === "Persisted" ? "send Persisted" : addressed(message));
+  return responses.length === 0 ? write : `${write}; when that is durable: ${responses.join("; ")}`;
 }
 
 function article(word: string): string {

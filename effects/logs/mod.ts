@@ -27,7 +27,8 @@ export { evidenceOf, isOmission, type Omission, type Quote } from "./events/note
 export { type HostHint, isHostHint, lineOf } from "./fold/host_contract/host_check.ts";
 export { hasSameMembers } from "./fold/host_contract/membership.ts";
 export type { Mistake, Observation } from "./fold/host_contract/mistake_facts.ts";
-export { breachOf, describeMistake, diagnoseMistake } from "./fold/host_contract/mistakes.ts";
+export { breachOf, diagnoseMistake } from "./fold/host_contract/mistakes.ts";
+export { describeMistake } from "./fold/host_contract/observations.ts";
 export { isEqual, RecentSteps } from "./fold/host_contract/recent_steps.ts";
 export { Restarts } from "./fold/host_contract/restarts.ts";
 export { ERROR_TYPES, hintKindOf } from "./fold/host_contract/rules.ts";
@@ -55,7 +56,7 @@ export {
 } from "./lines/saved_log.ts";
 export { decodeAnyMessage } from "./native/any_message.ts";
 export { type DiskMode, isHeaderLine, RECORDED_HEADER, recordedHeaderStart } from "./native/log_line.ts";
-export { MAX_TICKS } from "./native/log_reader.ts";
+export { MAX_TICKS } from "./native/complete_message.ts";
 export { PATIENT_TICK } from "./native/patient_tick.ts";
 export { isCopy } from "./native/stated_logs.ts";
 export { hasMarker } from "./parse/numbered/numbered_files.ts";
@@ -65,7 +66,8 @@ export type { HooksFor, ReplayedLog } from "./replay_files.ts";
 export { withCauses } from "./report/causes.ts";
 export { describeGap } from "./report/describe_gap.ts";
 export type { Findings, ReportedViolation } from "./report/findings.ts";
-export { type EventSample, foldLine, LogSummary, MAX_FOLDED_LINES, type NotableEvent } from "./report/log_summary.ts";
+export { type EventSample, LogSummary, MAX_FOLDED_LINES, type NotableEvent } from "./report/log_summary.ts";
+export { foldLine } from "./report/explain_step.ts";
 export { isFaultOfMachine } from "./report/machine_faults.ts";
 export { type LogReport, type LogViolation, type VerdictCause } from "./report/report.ts";
 export { describeFindings, describeJoining, describeReport, describeSkippedRules } from "./report/describe_report.ts";

@@ -10,7 +10,7 @@ import { noMessagesError } from "./classify/choose_reader.ts";
 import type { Note } from "./events/notes.ts";
 import { LogReader } from "./native/log_reader.ts";
 import type { Node } from "../recorder/mod.ts";
-import type { LoggedTest } from "./foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "./foreign/test_output/test_list.ts";
 import type { Passes, SavedLog } from "./lines/saved_log.ts";
 import type { PreparedLog } from "./prepare/prepared_log.ts";
 import { withCauses } from "./report/causes.ts";

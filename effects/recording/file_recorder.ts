@@ -2,7 +2,10 @@
 //
 // Each step is encoded into a buffer, which is flushed later, outside the step. A slow disk is written less often. If
 // the buffer fills up, steps are dropped, and the recording resumes with a gap record and a keyframe. The node
-// therefore never waits for its recorder.
+// therefore never hasWork for its recorder.
+//
+// A run lasts from a start of the node to its stop, and is written to one or more segment files. A frame holds a batch
+// of steps. A keyframe holds the node's whole state, from which a replay can begin.
 import * as O from "fp-ts/lib/Option.js";
 import { payloadSize } from "../../core/entry.ts";
 import type { Message } from "../../core/message.ts";
@@ -15,13 +18,12 @@ import { isLongerThan, KeyframeWriter } from "./keyframe_writer.ts";
 import { PayloadStripper } from "../wire/payload.ts";
 import { VERSION } from "../base/version.ts";
 import type { KeyframeCause } from "./record.ts";
-import { beginSteps, endSteps, writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";
+import { writeEnd, writeFramed, writeGap, writeSegment } from "./record_codec.ts";
 import { SegmentFiles } from "./segment_files.ts";
 import { StepChecks } from "./step_checks.ts";
 import { type FileRecorderOptions, type RecorderSettings, recorderSettings } from "./recorder_options.ts";
-import { beginFrame, endFrame } from "../wire/frame.ts";
-import { writeMessage } from "../wire/message.ts";
-import type { Cancel, Clock } from "../base/clock/clock.ts";
+import { StepsWriter } from "./steps_writer.ts";
+import { WriteSchedule } from "./write_schedule.ts";
 
 /** At this size, a frame is closed and a flush is scheduled. */
 const FLUSH_THRESHOLD_BYTES = 1 << 16;
@@ -64,18 +66,23 @@ class FileRecorder implements Recorder {
   readonly #frame: StepsWriter;
   readonly #keyframe: KeyframeWriter;
   readonly #schedule: WriteSchedule;
+  /** The state after the latest step. Null outside of a run. */
   #node: Node | null = null;
+  /** The clock's time at the start of the run. */
   #began = 0;
   /** The wall-clock start time of the run. */
   #date: string | undefined;
   /** When the segment was created, until its first frame has stated that. This dates the run if older files are deleted. */
   #segmentMs = Infinity;
+  /** The number of the run's first segment, which identifies the run. 0 until that segment exists. */
   #run = 0;
   /** The number of steps taken in this run. */
   #steps = 0;
+  /** The number of steps that have reached the file. After a write error, the gap begins here. */
   #writtenSteps = 0;
   /** The number of steps before the current gap. */
   #gap = NO_GAP;
+  /** Whether a write has failed, so that the next flush must open a new segment. */
   #failed = false;
   #closed = false;
 
@@ -84,9 +91,9 @@ class FileRecorder implements Recorder {
     this.#schedule = new WriteSchedule(settings.clock, () => this.#onFlushDue());
     this.#files = new SegmentFiles(settings.disk, settings.folder, settings.logger);
     this.#checks = new StepChecks(settings.payloads);
-    const notes = new PayloadStripper(settings.payloads);
-    this.#frame = new StepsWriter(this.#out, this.#checks, notes);
-    this.#keyframe = new KeyframeWriter(this.#out, notes, settings.keyframeEvery);
+    const stripper = new PayloadStripper(settings.payloads);
+    this.#frame = new StepsWriter(this.#out, this.#checks, stripper);
+    this.#keyframe = new KeyframeWriter(this.#out, stripper, settings.keyframeEvery);
     this.#files.open();
   }
 
@@ -158,8 +165,8 @@ class FileRecorder implements Recorder {
 
   /** Whether anything besides the end record remains to be written. */
   #unfinished(): boolean {
-    const waits = this.#frame.isOpen || this.#gap !== NO_GAP || this.#keyframe.isUnfinished;
-    return this.#node !== null && !this.#failed && waits;
+    const hasWork = this.#frame.isOpen || this.#gap !== NO_GAP || this.#keyframe.isUnfinished;
+    return this.#node !== null && !this.#failed && hasWork;
   }
 
   /** Flushes the buffer and does one slice of keyframe or hashing work. */
@@ -170,20 +177,26 @@ class FileRecorder implements Recorder {
     const now = clock.now();
     if (this.#schedule.isPaused(now)) return;
     if (this.#failed && this.#isTooLong(node)) return this.#schedule.pause(RETRY_MS);
-    this.#attempt(() => {
-      if (this.#failed) return this.#reopen(node);
-      this.#frame.end(node);
-      this.#write();
-      if (this.#gap !== NO_GAP) this.#resume(node);
-      if (!this.#checks.complete) this.#checks.advance(HASH_SLICE_ENTRIES, HASH_SLICE_BYTES);
-      else if (this.#keyframe.isUnfinished) this.#advanceKeyframe();
-      else if (this.#files.length >= this.#largestSegment()) this.#rotate(node);
-      else if (this.#keyframe.isDue(this.#steps)) this.#beginKeyframe(node, "interval", 0);
-      this.#write();
-      this.#makeRoom();
-    });
+    this.#attempt(() => this.#failed ? this.#reopen(node) : this.#writeAndAdvance(node));
     const took = clock.now() - now;
     if (took > SLOW_WRITE_MS) this.#schedule.pause(BACKOFF_FACTOR * took);
+  }
+
+  #writeAndAdvance(node: Node): void {
+    this.#frame.end(node);
+    this.#write();
+    if (this.#gap !== NO_GAP) this.#resume(node);
+    this.#doBackgroundWork(node);
+    this.#write();
+    this.#makeRoom();
+  }
+
+  /** Does one slice of the most urgent long task, so that none of them blocks the event loop. */
+  #doBackgroundWork(node: Node): void {
+    if (!this.#checks.complete) this.#checks.advance(HASH_SLICE_ENTRIES, HASH_SLICE_BYTES);
+    else if (this.#keyframe.isUnfinished) this.#advanceKeyframe();
+    else if (this.#files.length >= this.#largestSegment()) this.#rotate(node);
+    else if (this.#keyframe.isDue(this.#steps)) this.#beginKeyframe(node, "interval");
   }
 
   /** The payload bytes that a message adds to the buffer. Its other fields are negligible. */
@@ -231,7 +244,7 @@ class FileRecorder implements Recorder {
     this.#gap = NO_GAP;
     writeFramed(this.#out, () => writeGap(this.#out, { before, steps: this.#steps - before }));
     this.#checks.begin(node);
-    this.#beginKeyframe(node, "gap", 0);
+    this.#beginKeyframe(node, "gap");
   }
 
   /** A segment begins with a keyframe, which must not take more than half of it. */
@@ -251,22 +264,22 @@ class FileRecorder implements Recorder {
     this.#write();
     this.#files.end();
     this.#makeRoom();
-    this.#beginSegment(node, "segment", 0);
+    this.#beginSegment(node, "segment");
   }
 
   /** Recovers from a write error with a new segment that starts with a gap record. */
   #reopen(node: Node): void {
     this.#files.open();
     this.#out.reset();
-    this.#segment(node, this.#gap);
+    this.#openSegment(node, this.#gap);
     this.#failed = false;
     this.#resume(node);
     this.#write();
     this.#settings.logger.log("info", "The recorder resumed");
   }
 
-  #beginSegment(node: Node, cause: KeyframeCause, applies: number): void {
-    this.#segment(node, this.#steps);
+  #beginSegment(node: Node, cause: KeyframeCause, applies: number = 0): void {
+    this.#openSegment(node, this.#steps);
     if (cause === "start") {
       this.#checks.begin(node);
       while (this.#makeRoom()); // blocking is harmless before the node serves requests
@@ -276,13 +289,15 @@ class FileRecorder implements Recorder {
     this.#write();
   }
 
-  #segment(node: Node, before: number): void {
+  /** Creates the next file, and writes its header. `before` is the number of steps that precede it. */
+  #openSegment(node: Node, before: number): void {
     const { cluster, payloads, wall } = this.#settings;
-    const found = this.#run === 0 ? O.toUndefined(this.#files.found()) : undefined;
-    const began = this.#run === 0 ? this.#date : wall?.();
-    this.#segmentMs = this.#run === 0 ? Infinity : Math.round(this.#settings.clock.now() - this.#began);
+    const isFirstOfRun = this.#run === 0;
+    const found = isFirstOfRun ? O.toUndefined(this.#files.found()) : undefined;
+    const began = isFirstOfRun ? this.#date : wall?.();
+    this.#segmentMs = isFirstOfRun ? Infinity : Math.round(this.#settings.clock.now() - this.#began);
     const sequence = this.#files.begin();
-    if (this.#run === 0) this.#run = sequence;
+    if (isFirstOfRun) this.#run = sequence;
     writeFormat(this.#out, "recording");
     writeFramed(this.#out, () =>
       writeSegment(this.#out, {
@@ -298,7 +313,8 @@ class FileRecorder implements Recorder {
       }));
   }
 
-  #beginKeyframe(node: Node, cause: KeyframeCause, applies: number): void {
+  /** `applies` is the index up to which a starting node applies its log again. */
+  #beginKeyframe(node: Node, cause: KeyframeCause, applies: number = 0): void {
     if (this.#isTooLong(node)) throw new Error("The Raft log exceeds the recording's size limit");
     this.#keyframe.begin({ cause, before: this.#steps, node, applies });
     this.#checks.restart();
@@ -351,8 +367,8 @@ class FileRecorder implements Recorder {
 
   #onFlushDue(): void {
     this.#flush();
-    const waits = this.#failed || this.#frame.isOpen || this.#out.length > 0 || this.#gap !== NO_GAP;
-    if (waits || this.#keyframe.isUnfinished || !this.#checks.complete) this.#flushSoon();
+    const hasWork = this.#failed || this.#frame.isOpen || this.#out.length > 0 || this.#gap !== NO_GAP;
+    if (hasWork || this.#keyframe.isUnfinished || !this.#checks.complete) this.#flushSoon();
   }
 }
 
@@ -360,130 +376,4 @@ class FileRecorder implements Recorder {
 function startupAppliedIndex(outbox: Outbox): number {
   for (const effect of outbox) if (effect.type === "Apply") return effect.entries[effect.entries.length - 1].index;
   return 0;
-}
-
-/** Marks that no frame is open. */
-const NO_FRAME = -1;
-
-/** Appends steps to an open frame at the end of the buffer. */
-class StepsWriter {
-  readonly #out: Writer;
-  readonly #checks: StepChecks;
-  readonly #notes: PayloadStripper;
-  #frame = NO_FRAME;
-  #countAt = 0; // the offset of the step count
-  /** The milliseconds between each step and the previous one. */
-  #waits: number[] = [];
-  /** The time of the last step. */
-  #ms = 0;
-
-  constructor(out: Writer, checks: StepChecks, notes: PayloadStripper) {
-    this.#out = out;
-    this.#checks = checks;
-    this.#notes = notes;
-  }
-
-  get isOpen(): boolean {
-    return this.#frame !== NO_FRAME;
-  }
-
-  get count(): number {
-    return this.#waits.length;
-  }
-
-  /** The size of the frame. */
-  get bytes(): number {
-    return this.#out.length - this.#frame;
-  }
-
-  /** Opens a frame after `before` steps, `ms` milliseconds into the run. */
-  open(before: number, ms: number): void {
-    this.#frame = beginFrame(this.#out);
-    this.#countAt = beginSteps(this.#out, before, ms);
-    this.#waits = [];
-    this.#ms = ms;
-  }
-
-  /**
-   * Adds a step taken `ms` milliseconds into the run. Throws if the message cannot be encoded; the frame must then be
-   * dropped.
-   */
-  add(message: Message, after: Node, outbox: Outbox, ms: number): void {
-    writeMessage(this.#out, this.#notes.message(message));
-    this.#out.u32(this.#checks.step(after, outbox));
-    this.#waits.push(Math.max(0, ms - this.#ms));
-    this.#ms = Math.max(ms, this.#ms);
-  }
-
-  /** Closes the open frame, if any. `node` is the state after its last step. */
-  end(node: Node): void {
-    if (!this.isOpen) return;
-    const at = this.#frame;
-    this.#frame = NO_FRAME;
-    if (this.#waits.length === 0) return this.#out.reset(at);
-    endSteps(this.#out, this.#countAt, this.#checks.hashes(node), this.#waits);
-    endFrame(this.#out, at);
-  }
-
-  /** Discards the open frame and its steps. */
-  drop(): void {
-    if (this.isOpen) this.#out.reset(this.#frame);
-    this.#frame = NO_FRAME;
-  }
-}
-
-/** Calls a recorder when it is time to write. */
-class WriteSchedule {
-  readonly #clock: Clock;
-  readonly #write: () => void;
-  #notBefore = 0;
-  #timer: Cancel | null = null;
-  #soon = false;
-
-  /** `write` is always called in a later event loop iteration. */
-  constructor(clock: Clock, write: () => void) {
-    this.#clock = clock;
-    this.#write = write;
-  }
-
-  /** Whether flushing is paused at time `now`. */
-  isPaused(now: number): boolean {
-    return now < this.#notBefore;
-  }
-
-  /** Pauses flushing for `ms` milliseconds. */
-  pause(ms: number): void {
-    this.#notBefore = Math.max(this.#notBefore, this.#clock.now() + ms);
-  }
-
-  /** Ends the pause. */
-  resume(): void {
-    this.#notBefore = 0;
-  }
-
-  /** Flushes in the next event loop iteration, or when the pause ends. */
-  soon(): void {
-    if (this.#soon) return;
-    const wait = this.#notBefore - this.#clock.now();
-    if (wait > 0) return this.after(wait);
-    this.#soon = true;
-    this.#clock.soon(() => {
-      this.#soon = false;
-      this.#write();
-    });
-  }
-
-  /** Flushes after `ms` milliseconds, unless a timer is already set. */
-  after(ms: number): void {
-    this.#timer ??= this.#clock.after(ms, () => {
-      this.#timer = null;
-      this.#write();
-    });
-  }
-
-  /** Cancels the timer set by {@linkcode WriteSchedule.after}. */
-  cancel(): void {
-    this.#timer?.();
-    this.#timer = null;
-  }
 }

@@ -158,12 +158,7 @@ export class SegmentFiles {
       if (stated === sequence) own.add(sequence);
       else if (stated === undefined && beginsLikeSegment(head)) unfinished.add(sequence);
     }
-    // A crash can leave a segment without its first record. Only its place in the numbering shows that it is ours.
-    if (unfinished.has(1)) own.add(1);
-    for (const sequence of own) {
-      for (const neighbor of [sequence - 1, sequence + 1]) if (unfinished.has(neighbor)) own.add(neighbor);
-    }
-    return [...own].sort((a, b) => a - b);
+    return withAdjacent(own, unfinished).sort((a, b) => a - b);
   }
 
   #sizeOf(name: string): number {
@@ -178,6 +173,21 @@ export class SegmentFiles {
   #path(name: string): string {
     return this.#folder === "" ? name : `${this.#folder}/${name}`;
   }
+}
+
+/**
+ * Adds the `unfinished` segments that continue the numbering of the `own` ones, or that begin it. A crash can leave a
+ * segment without its first record, and only its number then shows that it belongs to this recording.
+ */
+function withAdjacent(own: ReadonlySet<number>, unfinished: ReadonlySet<number>): number[] {
+  const all = new Set(own);
+  if (unfinished.has(1)) all.add(1);
+  // The loop also visits the numbers that it adds.
+  for (const sequence of all) {
+    if (unfinished.has(sequence - 1)) all.add(sequence - 1);
+    if (unfinished.has(sequence + 1)) all.add(sequence + 1);
+  }
+  return [...all];
 }
 
 /** The number in the first record, if that can be read. */

@@ -18,6 +18,7 @@ export function* recordsOf(runs: readonly Run[], reducer: Reducer = coreStep): G
     const run = runs[i];
     const next = runs[i + 1];
     const { before, segment } = run;
+    // A gap in a recorded run divides it into several `Run`s with the same `segment.run`.
     const continuesRun = previous !== undefined && previous.segment.run === segment.run;
     if (continuesRun) {
       const steps = previous.before + previous.inputs.length;
@@ -60,20 +61,34 @@ function* stepRecords({ segment, node, before, inputs }: Run, reducer: Reducer):
   checks.begin(node);
   checks.advance();
   let state = node;
-  // A batch has one time for all its steps, so it ends where the time changes.
-  for (let from = 0; from < inputs.length;) {
-    const { ms } = inputs[from];
-    let to = from;
+  let taken = 0;
+  while (taken < inputs.length) {
+    const batch = nextBatch(inputs, taken);
+    const messages = batch.map(({ message }) => message);
     const stepChecks: number[] = [];
-    for (; to < inputs.length && to - from < HASH_INTERVAL_STEPS && inputs[to].ms === ms; to++) {
-      const [after, outbox] = reducer(state, inputs[to].message);
+    for (const message of messages) {
+      const [after, outbox] = reducer(state, message);
       stepChecks.push(checks.step(after, outbox));
       state = after;
     }
-    const messages = inputs.slice(from, to).map(({ message }) => message);
-    yield { type: "Steps", before: before + from, ms, messages, checks: stepChecks, hashes: checks.hashes(state) };
-    from = to;
+    yield {
+      type: "Steps",
+      before: before + taken,
+      ms: batch[0].ms,
+      messages,
+      checks: stepChecks,
+      hashes: checks.hashes(state),
+    };
+    taken += batch.length;
   }
+}
+
+/** The inputs from position `from` on that share a record. A record has one time, so it ends where the time changes. */
+function nextBatch(inputs: Run["inputs"], from: number): Run["inputs"] {
+  const limit = Math.min(inputs.length, from + HASH_INTERVAL_STEPS);
+  let end = from + 1;
+  while (end < limit && inputs[end].ms === inputs[from].ms) end++;
+  return inputs.slice(from, end);
 }
 
 function endRecord({ before, inputs, ended }: Run): RecordingRecord {

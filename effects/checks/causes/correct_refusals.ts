@@ -4,17 +4,8 @@
 // refusal counts only if that check is the sole possible reason for it.
 import type { NodeId } from "../../../core/entry.ts";
 import { isNewer } from "../safety/leader_logs.ts";
-import {
-  endOf,
-  hasRealTerm,
-  type History,
-  isFromLeader,
-  isResponse,
-  type MessageOf,
-  ofType,
-  type Transit,
-  until,
-} from "./history.ts";
+import { type History, until } from "./history.ts";
+import { endOf, hasRealTerm, isFromLeader, isResponse, type MessageOf, ofType, type Transit } from "./transit.ts";
 
 /** The refusals that are searched for a counterexample, counted from the latest. */
 const MAX_REFUSALS = 50;

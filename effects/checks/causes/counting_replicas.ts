@@ -6,7 +6,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { type BugId, type Suspect, suspect, unless } from "./bugs.ts";
-import { highest, type History, isRefusal, type MessageOf, ofType, sendersOf, type Transit } from "./history.ts";
+import { highest, type History } from "./history.ts";
+import { isRefusal, type MessageOf, ofType, sendersOf, type Transit } from "./transit.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { indexOfEnd, isPipelined, matchOffsetOf, type Moment, momentsOf, type Progress } from "./leader_habits.ts";
 

@@ -5,17 +5,8 @@
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import { orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
 import { causesOfCommit, commitOf } from "./counting_replicas.ts";
-import {
-  endOf,
-  hasRealTerm,
-  highest,
-  type History,
-  isFromLeader,
-  isRefusal,
-  ofType,
-  type Transit,
-  until,
-} from "./history.ts";
+import { highest, type History, until } from "./history.ts";
+import { endOf, hasRealTerm, isFromLeader, isRefusal, ofType, type Transit } from "./transit.ts";
 import { type Inquiry, restartSuspects } from "./inquiry.ts";
 import { causesOfKeptEntry, offsetSuspect } from "./lost_entries.ts";
 

@@ -4,7 +4,8 @@
 import type { Entry, NodeId } from "../../../core/entry.ts";
 import { digestOf } from "../safety/evidence.ts";
 import { orElse, type Suspect, suspect, suspectAt, unless } from "./bugs.ts";
-import { endOf, type History, ofType, type Transit, until } from "./history.ts";
+import { type History, until } from "./history.ts";
+import { endOf, ofType, type Transit } from "./transit.ts";
 import { type Inquiry, restartSuspects } from "./inquiry.ts";
 import { causesOfKeptEntry, offsetSuspect } from "./lost_entries.ts";
 

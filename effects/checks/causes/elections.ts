@@ -3,17 +3,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import type { BugId } from "./bugs.ts";
-import {
-  hasRealTerm,
-  type History,
-  isFromLeader,
-  type MessageOf,
-  ofType,
-  sendersOf,
-  type Span,
-  type Transit,
-  until,
-} from "./history.ts";
+import { type History, type Span, until } from "./history.ts";
+import { hasRealTerm, isFromLeader, type MessageOf, ofType, sendersOf, type Transit } from "./transit.ts";
 
 export type VoteResponse = Transit<MessageOf<"RequestVoteResponse" | "RequestPreVoteResponse">>;
 
@@ -71,10 +62,38 @@ export function electionOf(history: History, node: NodeId, term: number): Electi
     ? undefined
     : received.find(({ message }) => message.term >= term && hasRealTerm(message));
 
+  const tallied = { current, grants, oldGrants, preVotes, trigger, termSource };
+  const oldCampaigns = [...groupBy(oldGrants, ({ message }) => message.term).values()].slice(-MAX_ELECTIONS);
+  return {
+    votes: tallyOf(grants),
+    trigger,
+    isFirstResponse: current.at(0) === trigger,
+    termSource,
+    showsCampaign,
+    earlierRole,
+    miscounts: miscountsOf(history, node, term, tallied),
+    unusedVotes: oldCampaigns.filter(([{ message }]) => history.firstAsLeader(node, message.term) === undefined),
+  };
+}
+
+/** The responses that a node had received when it began to lead. `trigger` and `termSource` are as in `Election`. */
+interface Received extends Pick<Election, "termSource" | "trigger"> {
+  /** The responses to vote requests that have its term or a later one, and the grants among them. */
+  readonly current: readonly VoteResponse[];
+  readonly grants: readonly VoteResponse[];
+  /** The grants of earlier terms. */
+  readonly oldGrants: readonly VoteResponse[];
+  readonly preVotes: readonly VoteResponse[];
+}
+
+/** Each way to count wrongly, with the responses that it would have added to the tally of `node` in `term`. */
+function miscountsOf(history: History, node: NodeId, term: number, received: Received): readonly Miscount[] {
+  const { current, grants, oldGrants, preVotes, termSource, trigger } = received;
+  const campaign = history.campaignOf(node, term);
   const termBeganAfter = termSource?.at ?? campaign.after;
   const lateGrants = oldGrants.filter(({ at }) => at > termBeganAfter || !history.knows.hasExactArrivals);
   const voters = sendersOf(grants);
-  const miscounts: readonly Miscount[] = [{
+  return [{
     id: "old-vote-counted",
     responses: lateGrants,
     note: describeVote,
@@ -98,18 +117,6 @@ export function electionOf(history: History, node: NodeId, term: number): Electi
     responses: termSource === undefined ? oldGrants.filter(({ at }) => at <= campaign.by) : [],
     note: describeVote,
   }];
-
-  const oldCampaigns = [...groupBy(oldGrants, ({ message }) => message.term).values()].slice(-MAX_ELECTIONS);
-  return {
-    votes: tallyOf(grants),
-    trigger,
-    isFirstResponse: current.at(0) === trigger,
-    termSource,
-    showsCampaign,
-    earlierRole,
-    miscounts,
-    unusedVotes: oldCampaigns.filter(([{ message }]) => history.firstAsLeader(node, message.term) === undefined),
-  };
 }
 
 /** The responses whose sender also has an earlier one in the list. */

@@ -8,7 +8,8 @@
 // vote was cast later than `after`, and no later than `by`.
 import type { NodeId } from "../../../core/entry.ts";
 import { isSupported, type Suspect, suspect, suspectAt, unless } from "./bugs.ts";
-import { hasRealTerm, type History, isFromLeader, isResponse, ofType, type Span, type Transit } from "./history.ts";
+import type { History, Span } from "./history.ts";
+import { hasRealTerm, isFromLeader, isResponse, ofType, type Transit } from "./transit.ts";
 import { describeCrash, type Inquiry, restartSuspects } from "./inquiry.ts";
 import { answerInLowerTerm, answerInOldTerm } from "./terms.ts";
 import { refusesSecondVote } from "./correct_refusals.ts";

@@ -4,7 +4,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { FoundViolation, ViolationFacts, ViolationKind } from "../safety/violation.ts";
 import { type BugId, type Suspect, suspect, suspectAt } from "./bugs.ts";
-import type { History, NodeEvent, Span } from "./history.ts";
+import type { History, Span } from "./history.ts";
+import type { NodeEvent } from "./transit.ts";
 
 /** What is known about a run, apart from the violation that is being explained. */
 export interface Circumstances {

@@ -3,7 +3,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
-import { endOf, type History, isRefusal, type MessageOf, ofType, type Transit } from "./history.ts";
+import type { History } from "./history.ts";
+import { endOf, isRefusal, type MessageOf, ofType, type Transit } from "./transit.ts";
 
 /** The terms that are searched for a counterexample, counted from the latest. */
 const MAX_TERMS = 20;
@@ -62,25 +63,50 @@ export function indexOfEnd({ message }: Transit<MessageOf<"Append">>): number {
 /** What each of the latest leaders knew whenever it announced its commit index. */
 export function momentsOf(history: History): readonly Moment[] {
   const terms = groupBy(ofType(history.all, "Append"), ({ message }) => `${message.from} ${message.term}`);
-  return [...terms.values()].slice(-MAX_TERMS).flatMap((appends) => {
-    const { from: leader, term } = appends[0].message;
-    const acks = ofType(history.receivedBy(leader), "AppendResponse")
-      .filter(({ message }) => message.term === term && !isRefusal(message));
-    const followers = new Map<NodeId, Progress["followers"][number]>();
-    let last = 0;
-    let firstOwn = Infinity;
-    let nextAck = 0;
-    return appends.toSorted((a, b) => a.sentBy - b.sentBy).flatMap((append) => {
-      for (; nextAck < acks.length && acks[nextAck].at <= append.sentBy; nextAck++) {
-        const { from, index } = acks[nextAck].message;
-        followers.set(from, { acked: Math.max(index, followers.get(from)?.acked ?? 0), lastAtAck: last });
-      }
-      const { commit: announced, entries } = append.message;
-      const moment = { progress: { last, followers: [...followers.values()] }, announced, firstOwn };
-      last = Math.max(last, indexOfEnd(append));
-      firstOwn = Math.min(firstOwn, entries.find((entry) => entry.term === term)?.index ?? Infinity);
-      // A leader may limit the commit index in an append to its last entry, or send it before it counts a response.
-      return announced < indexOfEnd(append) && append.trigger === undefined ? [moment] : [];
-    });
-  });
+  return [...terms.values()].slice(-MAX_TERMS).flatMap((appends) => momentsOfLeader(history, appends));
+}
+
+/** Replays the `appends` of one leader in the order of their sending, with the acknowledgements that precede each. */
+function momentsOfLeader(history: History, appends: readonly Transit<MessageOf<"Append">>[]): readonly Moment[] {
+  const { from: leader, term } = appends[0].message;
+  const acks = ofType(history.receivedBy(leader), "AppendResponse")
+    .filter(({ message }) => message.term === term && !isRefusal(message));
+  const knowledge = new LeaderKnowledge();
+  const moments: Moment[] = [];
+  let nextAck = 0;
+  for (const append of appends.toSorted((a, b) => a.sentBy - b.sentBy)) {
+    for (; nextAck < acks.length && acks[nextAck].at <= append.sentBy; nextAck++) {
+      knowledge.addAck(acks[nextAck].message);
+    }
+    const { commit } = append.message;
+    // A leader may limit the commit index in an append to its last entry, or send it before it counts a response.
+    const showsCommitIndex = commit < indexOfEnd(append) && append.trigger === undefined;
+    if (showsCommitIndex) moments.push(knowledge.momentAt(commit));
+    knowledge.addAppend(append.message);
+  }
+  return moments;
+}
+
+class LeaderKnowledge {
+  readonly #followers = new Map<NodeId, Progress["followers"][number]>();
+  #last = 0;
+  #firstOwn = Infinity;
+
+  addAck({ from, index }: MessageOf<"AppendResponse">): void {
+    this.#followers.set(from, { acked: Math.max(index, this.#followers.get(from)?.acked ?? 0), lastAtAck: this.#last });
+  }
+
+  addAppend(append: MessageOf<"Append">): void {
+    const own = append.entries.find(({ term }) => term === append.term);
+    this.#last = Math.max(this.#last, endOf(append).index);
+    this.#firstOwn = Math.min(this.#firstOwn, own?.index ?? Infinity);
+  }
+
+  momentAt(announced: number): Moment {
+    return {
+      progress: { last: this.#last, followers: [...this.#followers.values()] },
+      announced,
+      firstOwn: this.#firstOwn,
+    };
+  }
 }

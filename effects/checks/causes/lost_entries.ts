@@ -7,7 +7,8 @@
 import type { EntryId, NodeId } from "../../../core/entry.ts";
 import { isNewer } from "../safety/leader_logs.ts";
 import { orElse, type Suspect, suspect, suspectAt, unless } from "./bugs.ts";
-import { endOf, highest, type History, isRefusal, ofType, type Span, type Transit, until } from "./history.ts";
+import { highest, type History, type Span, until } from "./history.ts";
+import { endOf, isRefusal, ofType, type Transit } from "./transit.ts";
 import { type Inquiry, restartSuspects } from "./inquiry.ts";
 
 /** The causes of a loss whose trigger the log shows, and those that it merely allows. */

@@ -4,16 +4,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { MachineEvent } from "../safety/violation.ts";
 import { type BugId, orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
-import {
-  acknowledgedBy,
-  hasRealTerm,
-  type History,
-  type MessageOf,
-  ofType,
-  type Span,
-  type Transit,
-  until,
-} from "./history.ts";
+import { type History, type Span, until } from "./history.ts";
+import { acknowledgedBy, hasRealTerm, type MessageOf, ofType, type Transit } from "./transit.ts";
 import type { Inquiry } from "./inquiry.ts";
 import { causesOfKeptEntry, offsetSuspect } from "./lost_entries.ts";
 

@@ -6,7 +6,8 @@
 // vote or accept an append.
 import type { NodeId } from "../../../core/entry.ts";
 import { orElse, type Suspect, suspect, suspectAt } from "./bugs.ts";
-import { hasRealTerm, type History, isResponse, type Span, type Transit, until } from "./history.ts";
+import { type History, type Span, until } from "./history.ts";
+import { hasRealTerm, isResponse, type Transit } from "./transit.ts";
 import { type Inquiry, restartSuspects } from "./inquiry.ts";
 
 /** The request, if its receiver consents with an earlier term than the request's. */

@@ -3,7 +3,7 @@
 //
 // The result lists bugs from the catalog in `bugs.ts`, the most likely first. The second argument of `suspect` says
 // what the step shows: that the bug is `"proven"`, possible (true) or refuted (false).
-import { lastEntry } from "../safety/figure_2.ts";
+import { lastEntry } from "../safety/steps/queries.ts";
 import type { TracedStep, UnsafeKind } from "../safety/traced_step.ts";
 import { type Suspect, suspect } from "./bugs.ts";
 

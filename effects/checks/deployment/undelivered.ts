@@ -5,7 +5,7 @@
 // meanwhile.
 import { type NodeId, payloadSize } from "../../../core/entry.ts";
 import { MIN_MESSAGE_BYTES } from "../../../core/host/parts/protocol.ts";
-import type { Append, InstallSnapshot, Message } from "../../../core/message.ts";
+import type { Message } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import type { Shell } from "../../json/shell_marks.ts";
@@ -63,13 +63,7 @@ export class UndeliveredData {
   /** `at` is the step's line or number. */
   stepped(message: Message, after: Node, outbox: Outbox, at: number): void {
     this.#seen.add(after.id);
-    const arrived = message.type === "MessageIgnored" ? message.message : message;
-    if (arrived.type === "Append" || arrived.type === "InstallSnapshot") this.#arrived(arrived);
-    if (arrived.type === "Append" && arrived.entries.length > 0) {
-      if (message.type === "MessageIgnored") this.#ignoring.add(after.id);
-      else this.#ignoring.delete(after.id);
-    }
-
+    this.#takeArrival(after.id, message);
     if (after.role !== "leader") {
       this.#leaders.delete(after.id);
       return;
@@ -77,12 +71,7 @@ export class UndeliveredData {
     const leadership = entryOf(this.#leaders, after.id, () => ({ node: after, ticks: 0, pending: new Map() }));
     leadership.node = after;
     if (message.type === "Tick") leadership.ticks++;
-    const pending = "from" in message ? leadership.pending.get(message.from) : undefined;
-    if (pending !== undefined && message.type === "HeartbeatResponse" && pending.lastTick < leadership.ticks) {
-      pending.answeredAt = at;
-      pending.answeredTicks++;
-      pending.lastTick = leadership.ticks;
-    }
+    if (message.type === "HeartbeatResponse") countAnswer(leadership, message.from, at);
     for (const effect of outbox) if (effect.type === "Send") this.#sent(leadership, effect.message, at);
   }
 
@@ -112,34 +101,49 @@ export class UndeliveredData {
   }
 
   #sent({ pending, ticks }: Leadership, message: Message, at: number): void {
-    // `startNode` transfers its snapshots outside the reducer, and reports their problems itself.
-    const isSnapshot = message.type === "InstallSnapshot" && this.#shell === "startHost";
-    if (!isSnapshot && (message.type !== "Append" || message.entries.length === 0)) return;
-    const index = message.type === "Append" ? message.prev.index + 1 : message.snapshot.index;
-    const bytes = message.type === "Append" ? payloadSize(message.entries) : message.snapshot.data.length;
-    const known = pending.get(message.to);
+    const data = this.#dataIn(message);
+    if (data === null) return;
+    const { bytes, index, isSnapshot, to } = data;
+    const known = pending.get(to);
     if (known === undefined || index < known.index || isSnapshot !== known.isSnapshot) {
-      pending.set(message.to, {
-        index,
-        isSnapshot,
-        bytes,
-        sentAt: at,
-        answeredAt: 0,
-        answeredTicks: 0,
-        lastTick: ticks,
-      });
-    } else if (index === known.index) known.bytes = Math.min(known.bytes, bytes);
-  }
-
-  #arrived(message: Append | InstallSnapshot): void {
-    const all = this.#leaders.get(message.from)?.pending;
-    const pending = all?.get(message.to);
-    if (pending === undefined) return;
-    // A later append may overtake the missing one, and is rejected.
-    if (message.type === "InstallSnapshot" || (message.entries.length > 0 && message.prev.index < pending.index)) {
-      all?.delete(message.to);
+      pending.set(to, { index, isSnapshot, bytes, sentAt: at, answeredAt: 0, answeredTicks: 0, lastTick: ticks });
+    } else if (index === known.index) {
+      known.bytes = Math.min(known.bytes, bytes);
     }
   }
+
+  /** The entries or the snapshot that a message carries, or null. */
+  #dataIn(message: Message): (Pick<Pending, "bytes" | "index" | "isSnapshot"> & { readonly to: NodeId }) | null {
+    if (message.type === "Append" && message.entries.length > 0) {
+      return { to: message.to, index: message.prev.index + 1, bytes: payloadSize(message.entries), isSnapshot: false };
+    }
+    // `startNode` transfers its snapshots outside the reducer, and reports their problems itself.
+    if (message.type !== "InstallSnapshot" || this.#shell !== "startHost") return null;
+    return { to: message.to, index: message.snapshot.index, bytes: message.snapshot.data.length, isSnapshot: true };
+  }
+
+  /** A message that its receiver ignores has still arrived. */
+  #takeArrival(receiver: NodeId, input: Message): void {
+    const message = input.type === "MessageIgnored" ? input.message : input;
+    if (message.type === "InstallSnapshot") this.#leaders.get(message.from)?.pending.delete(message.to);
+    if (message.type !== "Append" || message.entries.length === 0) return;
+    if (input.type === "MessageIgnored") this.#ignoring.add(receiver);
+    else this.#ignoring.delete(receiver);
+
+    const pending = this.#leaders.get(message.from)?.pending;
+    const missing = pending?.get(message.to);
+    // A later append may overtake the missing one, and is rejected.
+    if (missing !== undefined && message.prev.index < missing.index) pending?.delete(message.to);
+  }
+}
+
+/** Counts a response to a heartbeat, at most once per tick. */
+function countAnswer({ pending, ticks }: Leadership, peer: NodeId, at: number): void {
+  const missing = pending.get(peer);
+  if (missing === undefined || missing.lastTick >= ticks) return;
+  missing.answeredAt = at;
+  missing.answeredTicks++;
+  missing.lastTick = ticks;
 }
 
 /** Infinity if `peer` is no longer a member. */

@@ -3,7 +3,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import { type Entry, type EntryId, type NodeId, sameId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
+import type { AppendResponse, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Persist } from "../../../core/outbox.ts";
 import { violated } from "./check.ts";
@@ -28,17 +28,25 @@ export const DISK_INVARIANTS = {
 } as const;
 
 /** Asserts that a granted vote or an acknowledged log prefix is on the sender's disk. */
-export function assertDurablePromise(message: PeerMessage, { hardState, log }: DurableState): void {
-  const { from, to, term } = message;
-  if (message.type === "RequestVoteResponse" && message.granted) {
-    if (hardState !== null && hardState.term > term) return; // it can no longer vote in that term
-    const vote = hardState !== null && hardState.term === term ? hardState.vote : O.none;
-    if (O.isSome(vote) && vote.value === to) return;
-    const what = O.isSome(vote) ? `a vote for node ${vote.value}` : "no vote";
-    violated(DISK_INVARIANTS.promises, `node ${from} voted for node ${to} in term ${term}, but its disk has ${what}`);
-  }
-  if (message.type !== "AppendResponse" || O.isSome(message.hint) || message.index <= log.snapshot.index) return;
-  const { index } = message;
+export function assertDurablePromise(message: PeerMessage, disk: DurableState): void {
+  if (message.type === "RequestVoteResponse" && message.granted) assertDurableVote(message, disk);
+  if (message.type === "AppendResponse" && O.isNone(message.hint)) assertDurableAck(message, disk);
+}
+
+function assertDurableVote({ from, term, to }: PeerMessage, { hardState }: DurableState): void {
+  if (hardState !== null && hardState.term > term) return; // it can no longer vote in that term
+  const vote = hardState?.term === term ? hardState.vote : O.none;
+  if (O.isSome(vote) && vote.value === to) return;
+  const found = describeVote(vote);
+  violated(DISK_INVARIANTS.promises, `node ${from} voted for node ${to} in term ${term}, but its disk has ${found}`);
+}
+
+function describeVote(vote: Node["vote"]): string {
+  return O.isSome(vote) ? `a vote for node ${vote.value}` : "no vote";
+}
+
+function assertDurableAck({ from, index, term }: AppendResponse, { hardState, log }: DurableState): void {
+  if (index <= log.snapshot.index) return;
   if (log.last.index < index) {
     violated(
       DISK_INVARIANTS.promises,
@@ -79,7 +87,7 @@ export function assertValidWrite(id: NodeId, { hardState: before, log }: Durable
   const { term, vote } = hardState.value;
   if (term < before.term) violated(NOTHING_GOES_BACK, `node ${id} overwrote term ${before.term} with term ${term}`);
   if (term > before.term || O.isNone(before.vote) || sameId(vote, before.vote)) return;
-  const now = O.isSome(vote) ? `a vote for node ${vote.value}` : "no vote";
+  const now = describeVote(vote);
   violated(ONE_VOTE, `in term ${term}, node ${id} overwrote its vote for node ${before.vote.value} with ${now}`);
 }
 

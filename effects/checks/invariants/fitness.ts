@@ -46,8 +46,9 @@ export function unfitNodesNeverLead(): Check {
       const corrupt = isReport ? message.corrupt : before.election.status.corrupt;
       if (after.election.status.corrupt !== corrupt) violated(name, `node ${host.id} ignores its host's last report`);
       if (after.role !== "leader" || before.role === "leader") return;
-      const problem = corrupt ? "its state is corrupt" : O.isSome(before.election.lost) ? "it lost entries" : null;
-      if (problem !== null) violated(name, `node ${host.id} was elected in term ${after.term}, although ${problem}`);
+      if (!corrupt && O.isNone(before.election.lost)) return;
+      const problem = corrupt ? "its state is corrupt" : "it lost entries";
+      violated(name, `node ${host.id} was elected in term ${after.term}, although ${problem}`);
     },
   };
 }

@@ -5,42 +5,30 @@
 // The proof needs no reducer, so it still applies after a log has differed from one. It relies on the meaning that the
 // fields have in the native format, which other implementations need not share.
 import * as O from "fp-ts/lib/Option.js";
-import { type Entry, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
-import type { Log } from "../../../core/log.ts";
-import type { Append, Heartbeat, PeerMessage } from "../../../core/message.ts";
+import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
+import type { Append, AppendResponse, Heartbeat, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import { changesMembership } from "./check_message.ts";
-import { entryFacts } from "./entry_table.ts";
-import { digestOf, type Evidence, majorityIndex, type Observed, termFacts } from "./evidence.ts";
+import type { Evidence, Observed } from "./evidence.ts";
 import { describePosition } from "./leader_logs.ts";
-import { differ } from "./replication.ts";
 import type { ProofLine } from "./rules.ts";
 import { type FoundViolation, violation, type ViolationFacts } from "./violation.ts";
 import { TermStarts } from "./term_starts.ts";
+import { StatedLogs } from "./stated_logs.ts";
+import { findCommitOfOlderTerm, type Leader } from "./older_commit.ts";
 
 /** Only the latest terms are compared. Later commits imply the earlier ones, so this hides only very late messages. */
 const MAX_TERMS_KEPT = 16;
-
-/** What the messages of one term show about its leader. */
-interface Leader {
-  readonly node: NodeId;
-  readonly term: number;
-  /** The highest entry that it has shown, and the highest one of an earlier term. */
-  last: Observed<EntryId> | null;
-  inherited: Observed<EntryId> | null;
-  /** The lowest commit index that it had as leader. A heartbeat does not count, because it may announce less. */
-  firstCommit: Observed<{ readonly index: number }> | null;
-  /** The highest commit index that it has announced. */
-  commit: number;
-  readonly acks: Map<NodeId, Observed<{ readonly index: number }>>;
-}
 
 /** An entry that `node` knows to be committed, together with all entries before it. */
 interface Commit extends Observed<EntryId> {
   readonly node: NodeId;
 }
 
-/** Collects what is committed and what each leader holds, and reports the first conflict between the two. */
+/**
+ * Collects what is committed and what each leader holds, and reports the first conflict between the two. A rival is a
+ * second leader of one term. Another rule reports it, so its messages are only kept for `review`.
+ */
 export class CommitProof {
   /** Whether to look for violations. The facts are collected either way. */
   isActive = false;
@@ -53,19 +41,18 @@ export class CommitProof {
   readonly #rivalEntries = new Map<number, Observed<EntryId> & { readonly node: NodeId }>();
   /** By term, the highest entry that a second leader has shown as committed. */
   readonly #rivalCommits = new Map<number, Commit>();
-  /** The latest stated log of each node. */
-  readonly #stated = new Map<NodeId, { readonly log: Log; readonly line: number }>();
+  readonly #statedLogs: StatedLogs;
   /** The highest commit index in any state or message. */
   #highestCommit = 0;
   /** The voters in the first state. */
   #voters: readonly NodeId[] | null = null;
   #mayChangeVoters = false;
-  /** Whether a conflict of terms, or a difference in an entry's data, has been reported. Each is reported once. */
+  /** Whether a conflict has been reported. The later ones follow from the first. */
   #hasConflict = false;
-  #hasOtherData = false;
 
   constructor(report: (violation: FoundViolation) => void) {
     this.#report = report;
+    this.#statedLogs = new StatedLogs(report);
   }
 
   /** Whether nothing so far suggests other voters than those of the first state. */
@@ -78,11 +65,12 @@ export class CommitProof {
     const { voters, votersOutgoing } = configuration;
     this.#voters ??= voters;
     const entries = log.slice(log.first, log.lastIndex);
-    this.#mayChangeVoters ||= voters.join() !== this.#voters.join() || votersOutgoing.length > 0 ||
-      entries.some((entry) => entry.index > applied && isConfChange(entry));
+    const hasPendingChange = entries.some((entry) => entry.index > applied && isConfChange(entry));
+    const hasOtherVoters = voters.join() !== this.#voters.join() || votersOutgoing.length > 0;
+    if (hasOtherVoters || hasPendingChange) this.#mayChangeVoters = true;
     this.#starts.add(log.snapshot, entries);
-    this.#compareWithStated(id, entries, line);
-    this.#stated.set(id, { log, line });
+    if (this.isActive) this.#statedLogs.compare(id, entries, line);
+    this.#statedLogs.set(id, log, line);
     this.#highestCommit = Math.max(this.#highestCommit, commit);
     if (log.knows(commit)) this.#addCommit(term, id, log.idAt(commit), line);
     const leader = role === "leader" ? this.#leaderOf(id, term) : null;
@@ -93,24 +81,34 @@ export class CommitProof {
 
   /** `isUnsent` means that the sender's reducer has not produced the message. */
   delivered(message: PeerMessage, line: number, isUnsent: boolean): void {
-    const { from, term, to } = message;
+    const { from, term } = message;
+    if (this.#suggestsOtherVoters(message)) this.#mayChangeVoters = true;
+    switch (message.type) {
+      case "InstallSnapshot":
+        this.#highestCommit = Math.max(this.#highestCommit, message.snapshot.index);
+        return this.#addCommit(term, from, message.snapshot, line);
+      case "AppendResponse":
+        return this.#addAck(message, line);
+      case "Append":
+      case "Heartbeat": {
+        const leader = this.#leaderOf(from, term);
+        if (leader !== null) this.#addRequest(leader, message, line, isUnsent);
+        else if (message.type === "Append") this.#addRivalAppend(message, line);
+      }
+    }
+  }
+
+  #suggestsOtherVoters(message: PeerMessage): boolean {
     if (message.type === "InstallSnapshot") {
-      const { configuration, index } = message.snapshot;
-      this.#mayChangeVoters ||= configuration.voters.join() !== this.#voters?.join();
-      this.#highestCommit = Math.max(this.#highestCommit, index);
-      return this.#addCommit(term, from, message.snapshot, line);
+      return message.snapshot.configuration.voters.join() !== this.#voters?.join();
     }
-    this.#mayChangeVoters ||= !this.#voters?.includes(from) ||
-      (message.type === "Append" && changesMembership(message));
-    if (message.type === "AppendResponse" && O.isNone(message.hint)) {
-      const leader = this.#leaders.get(term);
-      if (leader?.node !== to || message.index <= (leader.acks.get(from)?.index ?? 0)) return;
-      leader.acks.set(from, { index: message.index, line });
-    } else if (message.type === "Append" || message.type === "Heartbeat") {
-      const leader = this.#leaderOf(from, term);
-      if (leader !== null) this.#addRequest(leader, message, line, isUnsent);
-      else if (message.type === "Append") this.#addRivalAppend(message, line);
-    }
+    return !this.#voters?.includes(message.from) || (message.type === "Append" && changesMembership(message));
+  }
+
+  #addAck({ from, hint, index, term, to }: AppendResponse, line: number): void {
+    const leader = this.#leaders.get(term);
+    if (O.isSome(hint) || leader?.node !== to) return;
+    if (index > (leader.acks.get(from)?.index ?? 0)) leader.acks.set(from, { index, line });
   }
 
   /**
@@ -131,7 +129,7 @@ export class CommitProof {
   review(evidence: Evidence): void {
     if (!this.isActive) return;
     this.#reviewRivals();
-    this.#reviewStatedData(evidence);
+    this.#statedLogs.compareWithSent(evidence);
   }
 
   #reviewRivals(): void {
@@ -142,19 +140,6 @@ export class CommitProof {
       this.#reportConflict(line, { kind: "leader-lacks-commit", node, term, index, other: commit.node }, [
         commitLine(commit),
       ]);
-    }
-  }
-
-  #reviewStatedData(evidence: Evidence): void {
-    for (const [node, { line, log }] of this.#stated) {
-      for (const { data, index, term } of log.slice(log.first, log.lastIndex)) {
-        const sent = entryFacts(termFacts(evidence, term).entries, index);
-        const digest = digestOf(data);
-        if (this.#hasOtherData || data.length === 0 || sent === undefined || !differ(sent.digest, digest)) continue;
-        this.#hasOtherData = true;
-        const facts = { kind: "entries-differ", node, entry: { index, term }, previousTerms: null } as const;
-        this.#report(violation(line, facts, [{ line: sent.line, note: "the entry is first sent" }]));
-      }
     }
   }
 
@@ -183,11 +168,12 @@ export class CommitProof {
     if (message.type === "Append") {
       const { entries, prev } = message;
       this.#starts.add(prev, entries);
-      this.#compareWithStated(leader.node, entries, line);
+      if (this.isActive) this.#statedLogs.compare(leader.node, entries, line);
       this.#addShown(leader, prev, entries, line);
       if (commit < (leader.firstCommit?.index ?? Infinity)) leader.firstCommit = { index: commit, line };
       this.#addAnnounced(leader, entries.at(-1) ?? prev, commit, line);
     }
+    // The reducer never breaks this rule, and an index that some node has already committed may have been learned.
     if (isUnsent && commit > this.#highestCommit) this.#checkOlderCommit(leader, commit, line);
     this.#highestCommit = Math.max(this.#highestCommit, commit);
     leader.commit = Math.max(leader.commit, commit);
@@ -201,23 +187,10 @@ export class CommitProof {
     if (entry !== null) this.#addCommit(term, node, entry, line);
   }
 
-  /** While a node leads, only acknowledgements raise its commit index, and only to an entry of its own term. */
   #checkOlderCommit(leader: Leader, commit: number, line: number): void {
-    const { acks, firstCommit, inherited, node, term } = leader;
-    if (this.#voters === null || this.#mayChangeVoters || inherited === null || firstCommit === null) return;
-    if (commit <= firstCommit.index) return;
-    const held = [...acks].map(([id, { index }]) => [id, index] as const);
-    const replicated = majorityIndex({ voters: this.#voters }, [[node, Infinity], ...held]);
-    if (replicated < commit || replicated > inherited.index) return;
-
-    const proof = [{ line: firstCommit.line, note: `the leader's commit index is ${firstCommit.index}` }];
-    if (inherited.line !== firstCommit.line) {
-      proof.push({ line: inherited.line, note: `its log has ${describePosition(inherited)}` });
-    }
-    for (const [id, ack] of acks) {
-      proof.push({ line: ack.line, note: `node ${id} acknowledges up to index ${ack.index}` });
-    }
-    this.#report(violation(line, { kind: "commit-of-older-term", node, term, commit }, proof));
+    if (this.#voters === null || this.#mayChangeVoters) return;
+    const found = findCommitOfOlderTerm(leader, commit, this.#voters, line);
+    if (found !== null) this.#report(found);
   }
 
   /** Records entries that the leader holds, and compares them with the known commits. */
@@ -249,19 +222,6 @@ export class CommitProof {
     if (index > (this.#commits.get(knownIn)?.index ?? 0)) setBounded(this.#commits, knownIn, commit);
   }
 
-  /** The rule for messages compares only appends with each other, so this compares entries with the stated logs. */
-  #compareWithStated(holder: NodeId, entries: readonly Entry[], line: number): void {
-    if (!this.isActive || this.#hasOtherData) return;
-    for (const [node, { line: statedLine, log }] of this.#stated) {
-      const other = entries.find((entry) => hasOtherData(log, entry));
-      if (other === undefined) continue;
-      this.#hasOtherData = true;
-      const entry = { index: other.index, term: other.term };
-      const proof = [{ line: statedLine, note: `the log of node ${node}` }];
-      return this.#report(violation(line, { kind: "entries-differ", node: holder, entry, previousTerms: null }, proof));
-    }
-  }
-
   #compareCommits(first: Commit, second: Commit): void {
     const index = this.#starts.conflictOf(first, second);
     if (index === null) return;
@@ -279,22 +239,11 @@ export class CommitProof {
     ]);
   }
 
-  /** The later conflicts follow from the first. */
   #reportConflict(line: number, facts: ViolationFacts, proof: readonly ProofLine[]): void {
     if (this.#hasConflict) return;
     this.#hasConflict = true;
     this.#report(violation(line, facts, proof));
   }
-}
-
-/** Whether the log has this entry's index and term with other data. An entry without data may have left it out. */
-function hasOtherData(log: Log, { data, index, term }: Entry): boolean {
-  if (index < log.first || !log.matches(index, term)) return false;
-  const held = log.at(index).data;
-  if (data.length === 0 || held.length === 0) return false;
-  const digest = digestOf(data);
-  const heldDigest = digestOf(held);
-  return digest !== null && heldDigest !== null && digest !== heldDigest;
 }
 
 function commitLine(commit: Commit): ProofLine {

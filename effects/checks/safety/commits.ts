@@ -42,31 +42,45 @@ export function checkCommit(before: Evidence, message: Announcement): CheckResul
   if (sets.length === 0) return [before, []];
 
   const evidence = updateTerm(before, term, { commit });
-  let older: OlderEntries | null = null;
-  for (const [earlier, facts] of descending(before.terms, term)) {
-    const wasCheckedBefore = facts.commit >= commit;
-    if (wasCheckedBefore) return [evidence, []];
+  const support = findSupport(before, message, sets);
+  if (support === "justified") return [evidence, []];
+  const found = support === "none"
+    ? commitWithoutMajority(evidence.line, message, current, sets[0])
+    : commitOfOlderTerm(evidence.line, message, support);
+  return [evidence, [found]];
+}
 
-    // A leader is assumed to hold every entry, except those that a later leader created.
+/** What the acknowledgements say about a commit index. `sets` are the possible voters of the announcing leader. */
+function findSupport(
+  evidence: Evidence,
+  { commit, term }: Announcement,
+  sets: readonly VoterSet[],
+): "justified" | "none" | OlderEntries {
+  let older: OlderEntries | null = null;
+  for (const [earlier, facts] of descending(evidence.terms, term)) {
+    const wasCheckedBefore = facts.commit >= commit;
+    if (wasCheckedBefore) return "justified";
     const leader = facts.leader?.node ?? 0;
-    const isCurrent = earlier === term;
-    const leaderIndex = isCurrent ? Infinity : Math.max(facts.lastIndex, current.base?.index ?? Infinity);
-    const setsThen = isCurrent
-      ? sets
-      : voterSets(before, { kind: "commit", leader, term: earlier, lastIndex: facts.lastIndex });
-    const replicated = replicatedIndex(setsThen, facts, leader, leaderIndex);
+    const replicated = earlier === term
+      ? replicatedIndex(sets, facts, leader, Infinity)
+      : replicatedInEarlierTerm(evidence, earlier, term);
     if (replicated < commit) continue;
 
-    const base = facts.base ?? nodeFacts(before, leader, earlier).shortestLog;
+    const base = facts.base ?? nodeFacts(evidence, leader, earlier).shortestLog;
     const mayReachOwnEntry = base === null || facts.hasTwoLeaders || replicated > base.index;
-    if (mayReachOwnEntry) return [evidence, []];
+    if (mayReachOwnEntry) return "justified";
     older ??= { facts, base };
   }
+  return older ?? "none";
+}
 
-  const found = older === null
-    ? commitWithoutMajority(evidence.line, message, current, sets[0])
-    : commitOfOlderTerm(evidence.line, message, older);
-  return [evidence, [found]];
+/** The leader of the `earlier` term is assumed to hold every entry, except those that the `current` leader created. */
+function replicatedInEarlierTerm(evidence: Evidence, earlier: number, current: number): number {
+  const facts = termFacts(evidence, earlier);
+  const leader = facts.leader?.node ?? 0;
+  const leaderIndex = Math.max(facts.lastIndex, termFacts(evidence, current).base?.index ?? Infinity);
+  const sets = voterSets(evidence, { kind: "commit", leader, term: earlier, lastIndex: facts.lastIndex });
+  return replicatedIndex(sets, facts, leader, leaderIndex);
 }
 
 /** The highest index that a majority of any of the sets holds, according to one term's acknowledgements. */

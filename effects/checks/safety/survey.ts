@@ -2,61 +2,26 @@
 //
 // Only a log of `fuzz` says that it is complete. Any other counts as complete if it starts with an election and every
 // response has a request. Entries older than that election may be on any node, and may be committed. Unless the log
-// states its start, the first lines may be missing even then. Before a violation is reported, the nodes are therefore
-// credited with every vote and acknowledgement that those lines could have held.
-import * as O from "fp-ts/lib/Option.js";
-import { type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
-import type {
-  Append,
-  AppendResponse,
-  Heartbeat,
-  InstallSnapshot,
-  Message,
-  PeerMessage,
-  RequestVote,
-} from "../../../core/message.ts";
+// states its start, the first lines may be missing even then. Before a violation is reported, `credits.ts` therefore
+// credits the nodes with every vote and acknowledgement that those lines could have held.
+import { type Bytes, type EntryId, isConfChange, type NodeId } from "../../../core/entry.ts";
+import type { Append, Heartbeat, InstallSnapshot, Message, PeerMessage, RequestVote } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { countUpTo } from "../../base/collections/binary_search.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { changesMembership } from "./check_message.ts";
-import { creditVote } from "./elections.ts";
 import { digestOf, type Evidence, initialEvidence, type Overwrites, updateNode, updateTerm } from "./evidence.ts";
 import type { Gap, GapKind } from "./gaps.ts";
 import { creditEntries } from "./replication.ts";
-import { creditAck } from "./acknowledgements.ts";
+import { LoggedRequests } from "./logged_requests.ts";
+import { creditLostMessages, creditMissingStart, type OrderedTerm, orderTerms, type TermSurvey } from "./credits.ts";
 
 /** Proposals only date the entries near the start of a log, so later ones need not be kept. */
 const MAX_PROPOSALS = 1_000;
 
+const NO_OVERWRITES: Overwrites = { minPrevIndex: Infinity, gotSnapshot: false };
+
 /** TinyKV's store starts every region with a snapshot at this index and term. */
 export const TINYKV_BOOTSTRAP = 5;
-
-/** The traffic from one node to another. */
-interface LinkTraffic {
-  maxVoteTerm: number;
-  maxIndexSent: number;
-  /** The number of leader messages, minus the acknowledgements that reported progress. */
-  unanswered: number;
-  lastAck: EntryId;
-}
-
-interface TermSurvey {
-  /** For each candidate, the nodes that its vote request reached. */
-  readonly requests: Map<NodeId, Set<NodeId>>;
-  leader: NodeId | null;
-  /** For each node, what the leader's messages may have overwritten. */
-  readonly overwrites: Map<NodeId, Overwrites>;
-  /** The highest index that any message associates with this term. */
-  lastIndex: number;
-  /** The first entry whose proposal is in the log, and which is therefore younger than the log's first line. */
-  firstProposed: number;
-}
-
-interface OrderedTerm extends Pick<TermSurvey, "leader"> {
-  readonly term: number;
-  /** The highest index of this term and all earlier ones. */
-  readonly index: number;
-}
 
 /** Collects the properties of one cluster's log. */
 export class Survey {
@@ -84,14 +49,13 @@ export class Survey {
   #gapLine = 0;
   /** Whether some vote request has arrived twice. */
   #hasDuplicates = false;
-  #hasAcks = false;
   #hasCommits = false;
   #highestCommit = 0;
   /** Whether the log gives states, and whether the lines before each state account for it. */
   #hasStates = false;
   #areStatesExplained = true;
 
-  readonly #links = new Map<NodeId, Map<NodeId, LinkTraffic>>();
+  readonly #requests = new LoggedRequests();
   readonly #terms = new Map<number, TermSurvey>();
   /** Set on first use, when the survey has ended. */
   #orderedTerms: readonly OrderedTerm[] | undefined;
@@ -117,8 +81,9 @@ export class Survey {
     const known = this.#terms.get(last.term);
     const hasGotEntries = last.index <= (known?.lastIndex ?? 0) || known?.requests.has(id) === true;
     this.#hasStates = true;
-    this.#areStatesExplained &&= role === "follower" && hasGotEntries && commit <= this.#highestCommit &&
-      (term === 0 || this.#terms.size > 0);
+    const isTermExplained = term === 0 || this.#terms.size > 0;
+    const isExplained = role === "follower" && hasGotEntries && commit <= this.#highestCommit && isTermExplained;
+    if (!isExplained) this.#areStatesExplained = false;
   }
 
   /** Notes that any node may start with the entries up to `last`. */
@@ -151,10 +116,7 @@ export class Survey {
     this.nodes.add(node);
     this.receivers.add(node);
     if (this.#changesMembership(message)) this.membershipChangeLine ??= line;
-    if ((message.type === "Propose" || message.type === "ForwardedPropose") && this.#proposals.size < MAX_PROPOSALS) {
-      for (const { data } of message.entries) if (data.length > 0) this.#proposals.add(digestOf(data));
-      this.#proposals.delete(null);
-    }
+    if (message.type === "Propose" || message.type === "ForwardedPropose") this.#addProposals(message.entries);
     if (!isFromPeer(message)) return;
     this.nodes.add(message.from);
     if (message.type === "RequestVote" || message.type === "Append") this.opening ??= message;
@@ -171,14 +133,15 @@ export class Survey {
     if (this.#gap !== null) return this.#gap;
     for (const [term, { leader, requests }] of this.#terms) {
       if (leader === null || this.isKnownComplete) continue;
-      if (!(author === "recorder" ? this.receivers : this.#links).has(leader)) {
-        return { kind: "noMessageToLeader", nodes: [leader] };
-      }
+      // A recorder logs the local inputs of a sole voter, which gets no message from a peer.
+      const hasInputs = author === "recorder" ? this.receivers.has(leader) : this.#requests.hasReceived(leader);
+      if (!hasInputs) return { kind: "noMessageToLeader", nodes: [leader] };
       if (author === "person" && !requests.has(leader) && term !== this.appointedTerm) {
         return { kind: "omittedElection", term };
       }
     }
-    return this.#hasCommits && !this.#hasAcks && author !== "recorder" ? { kind: "noAcks" } : null;
+    const commitsWithoutAcks = this.#hasCommits && !this.#requests.hasAcks;
+    return commitsWithoutAcks && author !== "recorder" ? { kind: "noAcks" } : null;
   }
 
   /** The checker's initial state for this log. */
@@ -196,33 +159,10 @@ export class Survey {
     return updateTerm(held, 0, { commit: index });
   }
 
-  /**
-   * Credits the nodes with whatever lost messages of the terms after `after`, up to `upTo`, could have held. If only one
-   * `receiver` has lost messages, the logs of the others are still known.
-   */
+  /** See {@linkcode creditLostMessages}. Call it only after the last message. */
   creditLostMessages(evidence: Evidence, after: number, upTo: number, receiver?: NodeId): Evidence {
-    const terms = this.#orderedTerms ??= this.#orderTerms();
-    const countTo = (limit: number): number => countUpTo(terms.length, (i) => terms[i].term, limit);
-    for (const { index, leader, term } of terms.slice(countTo(after - 1), countTo(upTo))) {
-      evidence = updateTerm(evidence, term, { commit: index });
-      for (const node of this.nodes) {
-        if (leader !== null && node !== leader) evidence = creditVote(evidence, { from: node, to: leader, term });
-        if (receiver !== undefined && node !== receiver) continue;
-        // Only a later leader can have replaced the entries of a term.
-        evidence = updateNode(evidence, node, term, { minPrevIndex: 0, ...term < upTo && { gotSnapshot: true } });
-        evidence = creditEntries(evidence, node, index);
-      }
-    }
-    return evidence;
-  }
-
-  #orderTerms(): readonly OrderedTerm[] {
-    let index = 0;
-    return [...this.#terms].sort(([a], [b]) => a - b)
-      .map(([term, { lastIndex, leader }]) => {
-        index = Math.max(index, lastIndex);
-        return { term, leader, index };
-      });
+    this.#orderedTerms ??= orderTerms(this.#terms);
+    return creditLostMessages(evidence, this.#orderedTerms, this.nodes, { after, upTo, receiver });
   }
 
   /** The configuration entries that a cluster starts with change nothing. */
@@ -232,41 +172,34 @@ export class Survey {
   }
 
   /** Credits the nodes with whatever the lines before the first could have held. */
-  creditMissingStart(before: Evidence): Evidence {
-    // No line shows these facts.
-    let evidence = { ...before, line: 0 };
-    const initialTerms = new Map(this.#initialTerms);
-    // Old entries may have changed the membership, so any number of votes may have won an earlier election.
-    const voterCount = this.isBootstrapped ? evidence.assumptions.voters.length : 0;
-    for (const [term, { firstProposed, lastIndex, leader, requests }] of [...this.#terms].sort(([a], [b]) => a - b)) {
-      // The nodes that may already have been in this term at the first line.
-      const early = [...this.nodes].filter((id) => (initialTerms.get(id) ?? Infinity) >= term);
-      const candidates = early.filter((id) => leader === null ? requests.has(id) : id === leader);
-      for (const candidate of candidates) {
-        const peers = early.filter((id) => id !== candidate);
-        // A peer that gets the request within the log has not voted before it, unless requests are duplicated.
-        const voters = peers.filter((id) => this.#hasDuplicates || !requests.get(candidate)?.has(id));
-        for (const from of voters) evidence = creditVote(evidence, { from, to: candidate, term });
+  creditMissingStart(evidence: Evidence): Evidence {
+    return creditMissingStart(evidence, {
+      nodes: this.nodes,
+      terms: this.#terms,
+      initialTerms: this.#initialTerms,
+      hasDuplicates: this.#hasDuplicates,
+      // Old entries may have changed the membership, so any number of votes may have won an earlier election.
+      voterCount: this.isBootstrapped ? evidence.assumptions.voters.length : 0,
+    });
+  }
 
-        const mayHaveWon = 2 * (voters.length + 1) > voterCount;
-        if (mayHaveWon) evidence = creditReplication(evidence, peers, term, Math.min(lastIndex, firstProposed - 1));
-        // Otherwise the election was still open at the first line, so no entries of this term existed yet.
-        else if (leader !== null) initialTerms.set(leader, term);
-      }
+  #addProposals(entries: readonly { readonly data: Bytes }[]): void {
+    if (this.#proposals.size >= MAX_PROPOSALS) return;
+    for (const { data } of entries) {
+      const digest = data.length > 0 ? digestOf(data) : null;
+      if (digest !== null) this.#proposals.add(digest);
     }
-    return { ...evidence, line: before.line };
   }
 
   #addPeerMessage(message: PeerMessage, line: number): void {
-    const link = this.#link(message);
+    this.#requests.add(message);
     switch (message.type) {
       case "RequestVote":
-        link.maxVoteTerm = Math.max(link.maxVoteTerm, message.term);
         return this.#addVoteRequest(message, line);
       case "Append":
       case "Heartbeat":
       case "InstallSnapshot":
-        return this.#addLeaderMessage(message, link, line);
+        return this.#addLeaderMessage(message, line);
       case "RequestVoteResponse":
       case "RequestPreVoteResponse":
       case "AppendResponse":
@@ -288,40 +221,38 @@ export class Survey {
     requests.set(from, reached.add(to));
   }
 
-  #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, link: LinkTraffic, line: number): void {
+  #addLeaderMessage(message: Append | Heartbeat | InstallSnapshot, line: number): void {
     if (this.#terms.size === 0) {
       return this.#markPartialAt(line, this.hasStart ? "firstMessagesMissing" : "leaderBeforeElection");
     }
     const term = this.#term(message.term);
     term.leader ??= message.from;
-    link.unanswered++;
-    if (message.type !== "InstallSnapshot") {
-      this.#hasCommits ||= message.commit > (this.appointedTerm > 0 ? this.#inherited.index : 0);
-      this.#highestCommit = Math.max(this.#highestCommit, message.commit);
-      term.lastIndex = Math.max(term.lastIndex, message.commit);
-    }
-    if (message.type !== "Heartbeat") this.#addEntries(message, term, link, line);
+    if (message.type === "InstallSnapshot") return this.#addSnapshot(message, term, line);
+    // An appointed leader starts with entries that count as committed.
+    const initialCommit = this.appointedTerm > 0 ? this.#inherited.index : 0;
+    if (message.commit > initialCommit) this.#hasCommits = true;
+    this.#highestCommit = Math.max(this.#highestCommit, message.commit);
+    term.lastIndex = Math.max(term.lastIndex, message.commit);
+    if (message.type === "Append") this.#addAppend(message, term, line);
   }
 
-  #addEntries(message: Append | InstallSnapshot, term: TermSurvey, link: LinkTraffic, line: number): void {
-    if (message.type === "Append" && !hasWholeEntries(message)) {
-      this.#markPartialAt(line, "brokenEntries");
-    }
-    const known = term.overwrites.get(message.to) ?? { minPrevIndex: Infinity, gotSnapshot: false };
-    term.overwrites.set(
-      message.to,
-      message.type === "Append"
-        ? { ...known, minPrevIndex: Math.min(known.minPrevIndex, message.prev.index) }
-        : { ...known, gotSnapshot: true },
-    );
-    for (const position of message.type === "Append" ? [message.prev, ...message.entries] : [message.snapshot]) {
+  #addAppend(append: Append, term: TermSurvey, line: number): void {
+    const { entries, prev, to } = append;
+    if (!hasWholeEntries(append)) this.#markPartialAt(line, "brokenEntries");
+    const known = term.overwrites.get(to) ?? NO_OVERWRITES;
+    term.overwrites.set(to, { ...known, minPrevIndex: Math.min(known.minPrevIndex, prev.index) });
+    for (const position of [prev, ...entries]) {
       if (position.term > 0) this.#addPosition(position, line);
-      link.maxIndexSent = Math.max(link.maxIndexSent, position.index);
     }
-    for (const entry of message.type === "Append" ? message.entries : []) {
-      const isEarlier = entry.term === message.term && entry.index < term.firstProposed;
+    for (const entry of entries) {
+      const isEarlier = entry.term === append.term && entry.index < term.firstProposed;
       if (isEarlier && this.#proposals.has(digestOf(entry.data))) term.firstProposed = entry.index;
     }
+  }
+
+  #addSnapshot({ snapshot, to }: InstallSnapshot, term: TermSurvey, line: number): void {
+    term.overwrites.set(to, { ...term.overwrites.get(to) ?? NO_OVERWRITES, gotSnapshot: true });
+    if (snapshot.term > 0) this.#addPosition(snapshot, line);
   }
 
   /** An entry of a term without an election in the log is either older than the log, or shows that lines are missing. */
@@ -335,19 +266,11 @@ export class Survey {
   }
 
   #addResponse(message: PeerMessage, line: number): void {
-    const { from, term, to } = message;
-    if (!this.#matchRequest(message, this.#links.get(from)?.get(to)) || this.#precedesLog(message)) {
+    const { from, term } = message;
+    if (!this.#requests.accountFor(message, this) || this.#precedesLog(message)) {
       this.#markPartialAt(line, "missingRequest");
     }
     if (term > 0) this.#initialTerms.set(from, Math.min(term, this.#initialTerms.get(from) ?? term));
-  }
-
-  /** Returns whether one of the logged `requests` can account for the response. */
-  #matchRequest(response: PeerMessage, requests: LinkTraffic | undefined): boolean {
-    if (requests === undefined) return false;
-    if (response.type === "AppendResponse") return this.#matchAck(response, requests);
-    const isVote = response.type === "RequestVoteResponse" && response.granted;
-    return !isVote || this.isKnownComplete || requests.maxVoteTerm >= Math.max(1, response.term);
   }
 
   /** In a log that starts with old entries, a response from an old term belongs to a request before the first line. */
@@ -358,17 +281,6 @@ export class Survey {
     return term > 0 && term < this.#firstTerm;
   }
 
-  /** Returns whether a logged request can account for an append response. */
-  #matchAck({ hint, index, term }: AppendResponse, link: LinkTraffic): boolean {
-    // A response that reports no progress may be a duplicate.
-    if (O.isSome(hint) || index === 0 || (term <= link.lastAck.term && index <= link.lastAck.index)) return true;
-    // If the very first one is too high, lines are missing or the implementation means something else by the index.
-    if (!this.#hasAcks && index > link.maxIndexSent) return false;
-    this.#hasAcks = true;
-    link.lastAck = { index: Math.max(index, link.lastAck.index), term: Math.max(term, link.lastAck.term) };
-    return --link.unanswered >= 0 || this.hasEarlyResponses || this.isKnownComplete;
-  }
-
   #suspectMissingLines(gap: Gap): void {
     if (!this.isKnownComplete && this.#gap === null) this.markPartial(gap, gap.line);
   }
@@ -377,32 +289,12 @@ export class Survey {
     if (this.#gap === null) this.markPartial({ kind, line }, line);
   }
 
-  /** Links are stored by receiver, then by sender. */
-  #link({ from, to }: PeerMessage): LinkTraffic {
-    const senders = this.#links.get(to) ?? new Map<NodeId, LinkTraffic>();
-    const link = senders.get(from) ??
-      { maxVoteTerm: 0, maxIndexSent: 0, unanswered: 0, lastAck: { index: 0, term: 0 } };
-    this.#links.set(to, senders.set(from, link));
-    return link;
-  }
-
   #term(term: number): TermSurvey {
     const known = this.#terms.get(term) ??
       { requests: new Map(), overwrites: new Map(), leader: null, lastIndex: 0, firstProposed: Infinity };
     this.#terms.set(term, known);
     return known;
   }
-}
-
-/** Credits the followers with holding and acknowledging the entries up to `index` in `term`. */
-function creditReplication(before: Evidence, followers: readonly NodeId[], term: number, index: number): Evidence {
-  if (index === 0) return before;
-  let evidence = before;
-  for (const follower of followers) {
-    evidence = creditEntries(creditAck(evidence, follower, term, index), follower, index);
-    evidence = updateNode(evidence, follower, term, { minPrevIndex: 0 });
-  }
-  return evidence;
 }
 
 /** Whether an append's entries are consecutive. Some implementations repeat the previous entry, or index 0. */

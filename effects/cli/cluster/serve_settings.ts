@@ -11,29 +11,23 @@ import { isLoopback, parseAddress } from "../../runtime/transport/address.ts";
 import type { ServeOptions } from "./options.ts";
 
 export const MIB = 2 ** 20;
-/** Converts the options to node settings, or returns the conflict on the left. */
+
+/**
+ * Converts the options to node settings, or returns the conflict on the left. `token` is the client token, if it is
+ * given as a value.
+ */
 export function settingsOf(options: ServeOptions, token?: string): Either<Problem, RaftKvSettings> {
-  const { electionMs, heartbeatMs, tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
   const placement = placementOf(options);
   if (E.isLeft(placement)) return placement;
-  if (electionMs < 4 * heartbeatMs) {
+  if (options.electionMs < 4 * options.heartbeatMs) {
     return refused("Cannot use --election-ms: it must be at least four times --heartbeat-ms.");
   }
-  const tls = ca !== undefined && cert !== undefined && key !== undefined ? { ca, cert, key } : undefined;
-  if (tls === undefined && [ca, cert, key].some((file) => file !== undefined)) {
-    return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
-  }
+  const tls = peerTlsOf(options);
+  if (E.isLeft(tls)) return tls;
   const clientTls = clientTlsOf(options);
   if (E.isLeft(clientTls)) return clientTls;
-  if (options.readTokenFile !== undefined && options.tokenFile === undefined && token === undefined) {
-    return refused("--read-token-file requires --token-file, or clients without a token could still write.");
-  }
-  for (const [flag, address] of [["--resp", options.resp], ["--http", options.http]] as const) {
-    if (address === undefined || token !== undefined || !isExposed(address, options)) continue;
-    return refused(
-      `Cannot listen on ${address} (${flag}): anyone could read and write. Use --token-file, a loopback address, or --insecure.`,
-    );
-  }
+  const exposure = token === undefined ? whyUnprotected(options) : null;
+  if (exposure !== null) return refused(exposure);
   const memoryBytes = options.memoryMib === undefined ? containerMemory() : options.memoryMib * MIB;
   if (memoryBytes < MIN_MEMORY_BYTES) return refused(`--memory-mib must be at least 256, got ${options.memoryMib}.`);
   return E.right({
@@ -41,10 +35,17 @@ export function settingsOf(options: ServeOptions, token?: string): Either<Proble
     memoryBytes,
     ...placement.right,
     compactBytes: compactBytes(options, memoryBytes),
-    tls,
+    tls: tls.right,
     clientTls: clientTls.right,
     token,
   });
+}
+
+function peerTlsOf({ tlsCa: ca, tlsCert: cert, tlsKey: key }: ServeOptions): Either<Problem, RaftKvSettings["tls"]> {
+  if (ca !== undefined && cert !== undefined && key !== undefined) return E.right({ ca, cert, key });
+  return [ca, cert, key].every((file) => file === undefined)
+    ? E.right(undefined)
+    : refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
 }
 
 function clientTlsOf(
@@ -91,6 +92,18 @@ function compactBytes({ compactMib, record, recordMib }: ServeOptions, memoryByt
     return compactMib === undefined ? undefined : compactMib * MIB;
   }
   return Math.min(compactMib ?? memoryShares(memoryBytes).log / MIB, recordMib / 8) * MIB;
+}
+
+/** How clients without a token could get more access than the options intend. Null if they cannot. */
+function whyUnprotected(options: ServeOptions): string | null {
+  if (options.readTokenFile !== undefined && options.tokenFile === undefined) {
+    return "--read-token-file requires --token-file, or clients without a token could still write.";
+  }
+  for (const [flag, address] of [["--resp", options.resp], ["--http", options.http]] as const) {
+    if (address === undefined || !isExposed(address, options)) continue;
+    return `Cannot listen on ${address} (${flag}): anyone could read and write. Use --token-file, a loopback address, or --insecure.`;
+  }
+  return null;
 }
 
 /** Whether remote clients could connect without a token. */

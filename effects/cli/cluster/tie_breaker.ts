@@ -70,7 +70,7 @@ function memberOptionsOf(
   const { acceptJoins, address, cluster, data, electionMs, expect, heartbeatMs, id, insecure, join, listen } = options;
   const { fastFailover, tlsCa: ca, tlsCert: cert, tlsKey: key } = options;
   const tls = ca !== undefined && cert !== undefined && key !== undefined ? { ca, cert, key } : undefined;
-  if (tls === undefined && (ca ?? cert ?? key) !== undefined) {
+  if (tls === undefined && [ca, cert, key].some(isGiven)) {
     return refused("Cannot use TLS: --tls-ca, --tls-cert and --tls-key must be given together.");
   }
   if (id === undefined && (address ?? listen) === undefined) {
@@ -94,13 +94,13 @@ function monitorOf(options: TieBreakerOptions, environmentToken?: string): Eithe
   const { insecure, monitor: listen, monitorAdvertise: advertise, readTokenFile, tlsCa, tokenFile } = options;
   const { monitorTlsCa: ca, monitorTlsCert: cert, monitorTlsKey: key } = options;
   if (listen === undefined) {
-    const hasMonitorOptions = (advertise ?? tokenFile ?? readTokenFile ?? ca ?? cert ?? key) !== undefined;
-    return hasMonitorOptions
+    const dependents = [advertise, tokenFile, readTokenFile, ca, cert, key];
+    return dependents.some(isGiven)
       ? refused("The token files and the --monitor-* options require --monitor.")
       : E.right(undefined);
   }
   const tls = cert !== undefined && key !== undefined ? { ca: ca ?? tlsCa ?? cert, cert, key } : undefined;
-  if (tls === undefined && (ca ?? cert ?? key) !== undefined) {
+  if (tls === undefined && [ca, cert, key].some(isGiven)) {
     return refused("Cannot use TLS for --monitor: --monitor-tls-cert and --monitor-tls-key must both be given.");
   }
   const token = tokenFile === undefined ? environmentToken : { file: tokenFile };
@@ -112,4 +112,8 @@ function monitorOf(options: TieBreakerOptions, environmentToken?: string): Eithe
   }
   const readToken = readTokenFile === undefined ? undefined : { file: readTokenFile };
   return E.right({ listen, advertise, insecure, readToken, tls, token });
+}
+
+function isGiven(value: unknown): boolean {
+  return value !== undefined;
 }

@@ -83,14 +83,7 @@ async function forkCluster(
   const { at, json, out, to } = options;
   const { recordings } = input;
   const isLog = to === "log";
-  if (segment !== undefined) {
-    throw new BadInput(
-      isLog ? "--to log forks all runs, so omit --run." : "--run requires a single recording, but several were given.",
-    );
-  }
-  if (out === undefined && !isLog) {
-    throw new BadInput("Forking several recordings requires an output directory. Pass one with --out.");
-  }
+  checkClusterOptions(options, segment);
   await input.requireOnlyMessages();
   const timeline = await input.timeline();
   const onlyNode = recordings.length === 1 ? timeline.nodes[0] : undefined;
@@ -103,12 +96,28 @@ async function forkCluster(
     if (forked.steps.length >= maxSteps) {
       output.err(`warning: the fork ends early, after ${many(maxSteps, "step")}, because its nodes keep sending.`);
     }
-    const log = () => [...logOf(() => eventsOfFork(timeline, forked), timeline, recordings, forked.disruptions)];
+    const log = (): string[] => [...logOf(
+      () => eventsOfFork(timeline, forked),
+      timeline,
+      recordings,
+      forked.disruptions,
+    )];
     if (out === undefined) return log();
     if (isLog) await writeFile(out, log(), recordings);
     const files = isLog ? [out] : await writeRecordings(runsOfFork(timeline, forked), out, input, step);
     return json ? [JSON.stringify(toJson(forked, files, at))] : describeFork(timeline, forked, files, options);
   });
+}
+
+function checkClusterOptions({ out, to }: ForkOptions, segment: number | undefined): void {
+  if (to === "log") {
+    if (segment !== undefined) throw new BadInput("--to log forks all runs, so omit --run.");
+    return;
+  }
+  if (segment !== undefined) throw new BadInput("--run requires a single recording, but several were given.");
+  if (out === undefined) {
+    throw new BadInput("Forking several recordings requires an output directory. Pass one with --out.");
+  }
 }
 
 async function writeRecordings(
@@ -150,18 +159,20 @@ function describeFork(
   { at, to }: ForkOptions,
 ): readonly string[] {
   const stopped = stoppedBy(disruptions);
-  const changed = capital(nodesInWords([...diverged.keys()].sort((a, b) => a - b)));
   return [
     `${many(steps.length, "step")} after step ${at}; ${many(vanished.length, "recorded step")} did not happen.`,
-    diverged.size === 0
-      ? "Every node received the same inputs as in the recording."
-      : `${changed} received inputs that differ from the recording.`,
-    ...diverged.size === 0 ? [] : describeUnrecorded(timeline),
+    ...describeDivergence(timeline, [...diverged.keys()]),
     ...[...nodes.values()].map((node) =>
       `At the end node ${node.id} is ${stopped.has(node.id) ? "stopped" : describeNode(node)}.`
     ),
     `${to === "log" ? "Log" : "Recordings"}: ${files.join(", ")}`,
   ];
+}
+
+function describeDivergence(timeline: Timeline, diverged: readonly NodeId[]): readonly string[] {
+  if (diverged.length === 0) return ["Every node received the same inputs as in the recording."];
+  const nodes = capital(nodesInWords(diverged.toSorted((a, b) => a - b)));
+  return [`${nodes} received inputs that differ from the recording.`, ...describeUnrecorded(timeline)];
 }
 
 /** An edit that does not fit the recording is a mistake in the command line. */

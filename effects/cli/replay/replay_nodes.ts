@@ -65,11 +65,7 @@ function outcomeOfRecordings(
       clause: `the end record is missing in ${many(unfinished.length, "run")}`,
     });
   }
-  const omissions = replayed.flatMap(({ missing, name, summary: { leftOut, unreachable } }) => [
-    ...missing > 0 ? [`${name}: ${describeMissingFiles(missing)}.`] : [],
-    ...leftOut > 0 ? [`${name}: the recorder left out ${many(leftOut, "step")}.`] : [],
-    ...unreachable > 0 ? [`${name}: no keyframe precedes ${many(unreachable, "step")}.`] : [],
-  ]);
+  const omissions = replayed.flatMap(omissionsOf);
   return {
     failures,
     omissions,
@@ -77,6 +73,15 @@ function outcomeOfRecordings(
     success: `Replayed ${many(total.steps, "step")} without a difference.`,
     scope: ONLY_STEPS_COMPARED,
   };
+}
+
+/** One sentence for each reason why steps of the recording were not replayed. */
+function omissionsOf({ missing, name, summary: { leftOut, unreachable } }: DetailedReplayResult): readonly string[] {
+  const omissions: string[] = [];
+  if (missing > 0) omissions.push(`${name}: ${describeMissingFiles(missing)}.`);
+  if (leftOut > 0) omissions.push(`${name}: the recorder left out ${many(leftOut, "step")}.`);
+  if (unreachable > 0) omissions.push(`${name}: no keyframe precedes ${many(unreachable, "step")}.`);
+  return omissions;
 }
 
 async function replayAll(
@@ -88,26 +93,37 @@ async function replayAll(
   const total = emptySummary();
   const replayed: DetailedReplayResult[] = [];
   const count = { bytes: 0 };
-  for (const { name, records } of recordings) {
-    const replay = new DetailedReplay(step);
-    let missing = 0;
-    for await (const batch of records(count)) {
-      for (const placed of batch) {
-        if (placed.record.type === "Segment") missing += placed.record.missing ?? 0;
-        replay.take(placed);
-      }
-      await bar.update(count.bytes, total.steps + replay.summary.steps);
-    }
-    const { cuts, summary } = replay;
-    addSummary(total, summary);
-    const wrong: WrongStep[] = [];
-    for (const wrongStep of replay.wrong) {
-      wrong.push(withGuess(step === undefined ? wrongStep : await withExpected(wrongStep, records())));
-    }
-    const result = { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong, missing };
+  for (const recording of recordings) {
+    const result = await replayOne(recording, step, count, (steps) => bar.update(count.bytes, total.steps + steps));
+    addSummary(total, result.summary);
     replayed.push(result);
     bar.makeRoom();
     for (const line of formatResult(result, { isOneOfSeveral: recordings.length > 1 })) printText(line);
   }
   return { replayed, total };
+}
+
+/** Adds the bytes that it reads to `count`, and calls `onProgress` with its number of steps after each batch. */
+async function replayOne(
+  { name, records }: OpenRecording,
+  step: Reducer | undefined,
+  count: { bytes: number },
+  onProgress: (steps: number) => void | Promise<void>,
+): Promise<DetailedReplayResult> {
+  const replay = new DetailedReplay(step);
+  let missing = 0;
+  for await (const batch of records(count)) {
+    for (const placed of batch) {
+      if (placed.record.type === "Segment") missing += placed.record.missing ?? 0;
+      replay.take(placed);
+    }
+    await onProgress(replay.summary.steps);
+  }
+  const wrong: WrongStep[] = [];
+  for (const wrongStep of replay.wrong) {
+    // For another reducer, a second pass with the core's shows what the step should have done.
+    wrong.push(withGuess(step === undefined ? wrongStep : await withExpected(wrongStep, records())));
+  }
+  const { cuts, summary } = replay;
+  return { name, summary, differences: wrong.map(({ difference }) => difference), cuts, wrong, missing };
 }

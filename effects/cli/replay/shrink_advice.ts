@@ -5,6 +5,7 @@ import { eventsOfLog, type Target } from "../../debugger/mod.ts";
 import { type Findings, isFaultOfMachine, isFromRecorder, type Observation } from "../../logs/mod.ts";
 import { isPeerType } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
+import type { NodeId } from "../../../core/entry.ts";
 
 export const GUIDE = "docs/guides/replay.md";
 
@@ -65,15 +66,11 @@ export function adviceOn({ findings, group, hint }: Target, shrunk: Findings): A
 /** For a log of `recordLog` in which the host, its storage or its network is at fault. */
 function adviceOnHost(hint: Target["hint"], shrunk: Findings): Advice {
   const mistake = hint?.finding.mistake;
-  const states = shrunk.story.groups.flatMap(({ events }) => [...eventsOfLog(events, "logged")])
-    .filter((event) => "state" in event);
-  const lacksStart = states.some(({ state, type }) => type === "start" && state.id === mistake?.node && state.term > 0);
+  const starts = startsIn(shrunk);
+  const lacksStart = starts.some(({ isResumed, node }) => isResumed && node === mistake?.node);
   const obstacle = whyNoRerun(mistake, { lacksStart });
   const test = obstacle === null ? "log" : "fuzz";
-  const { files } = shrunk.story.joining;
-  const hostTest = obstacle === null
-    ? `feed ${files.length > 1 ? "the concatenation of " : ""}${listInWords(files)} to your host with rerun from /sim`
-    : `run your host under fuzzRaft with exerciseSnapshots: true, because ${obstacle}`;
+  const hostTest = describeHostTest(shrunk, obstacle);
   const bothTests = `${CHECK_STORAGE}. If that passes, raise its option sequences, and make sure that a write is ` +
     `durable before it resolves. If you do not use startHost, also ${hostTest} (${GUIDE}).`;
   if (mistake?.kind === "restarts-empty") {
@@ -86,7 +83,7 @@ function adviceOnHost(hint: Target["hint"], shrunk: Findings): Advice {
   const sendNote = test === "log" && hint?.kind === "host-rule-3"
     ? " If the mistake follows a failed send, let that send fail in the test too."
     : "";
-  const storageNote = states.some(({ state, type }) => type === "restart" || (type === "start" && state.term > 0))
+  const storageNote = starts.some(({ isRestart, isResumed }) => isRestart || isResumed)
     ? ` A node may have restarted with wrong data, so also ${CHECK_STORAGE}.`
     : "";
   // The log shows only the damage. With `startHost`, that leaves the network and the storage.
@@ -96,6 +93,31 @@ function adviceOnHost(hint: Target["hint"], shrunk: Findings): Advice {
     return { test, text };
   }
   return { test, text: `Next: ${hostTest} (${GUIDE}).${sendNote}${storageNote}` };
+}
+
+/** A state in which a node starts or restarts in a log. */
+interface Start {
+  readonly node: NodeId;
+  readonly isRestart: boolean;
+  /** Whether it is the node's first state in the log, although the node has run before. */
+  readonly isResumed: boolean;
+}
+
+function startsIn({ story }: Findings): readonly Start[] {
+  return story.groups.flatMap(({ events }) => [...eventsOfLog(events, "logged")])
+    .filter((event) => "state" in event)
+    .map(({ state, type }) => ({
+      node: state.id,
+      isRestart: type === "restart",
+      isResumed: type === "start" && state.term > 0,
+    }));
+}
+
+/** How to test the host, as an imperative clause. `obstacle` is the result of `whyNoRerun`. */
+function describeHostTest({ story: { joining: { files } } }: Findings, obstacle: string | null): string {
+  if (obstacle !== null) return `run your host under fuzzRaft with exerciseSnapshots: true, because ${obstacle}`;
+  const input = files.length > 1 ? `the concatenation of ${listInWords(files)}` : listInWords(files);
+  return `feed ${input} to your host with rerun from /sim`;
 }
 
 /** Why `rerun` cannot repeat the mistake, as a clause. Null if it can. */

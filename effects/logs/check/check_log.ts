@@ -2,7 +2,7 @@
 // section is split into Raft groups, which `checkGroup` checks. This file collects their results, and adds the hints
 // that compare several groups.
 import type { NodeId } from "../../../core/entry.ts";
-import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import type { FilledSection } from "../foreign/join/sections.ts";
 import { checkGroup, hasAnythingToCheck } from "./check_group.ts";
 import { type CheckedGroup, checkedGroupOf, type CheckedLog, type ParsedLog } from "./checked_log.ts";

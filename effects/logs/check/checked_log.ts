@@ -6,7 +6,7 @@ import type { Node } from "../../../core/node.ts";
 import type { LoggedDisruption } from "../../recorder/mod.ts";
 import type { Events, Hint, LogGroup, NodeNames } from "../events/log_event.ts";
 import type { DrivenRun } from "../foreign/test_output/driven_run.ts";
-import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import type { FilledSection } from "../foreign/join/sections.ts";
 import type { GroupOptions, GroupResult } from "./group_options.ts";
 import type { LogOrigin } from "./log_origin.ts";

@@ -6,7 +6,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { Deviation, DeviationKind } from "../../checks/mod.ts";
 import { type Hint, peerMessageOf } from "../events/log_event.ts";
-import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import type { CheckedGroup } from "./checked_log.ts";
 import { findHints } from "./hints/find_hints.ts";
 

@@ -33,7 +33,7 @@ export interface MajorityOptions {
 
 export class Majorities {
   /** Why the rules are off for the log or for its rest, if they are. */
-  readonly gap: Gap | null = null;
+  readonly gap: Gap | null;
   /** The voters that count unless the log states others. */
   readonly voters: readonly NodeId[];
   /** The voters at the end of the log. Null if they may have changed without a statement. */
@@ -46,8 +46,8 @@ export class Majorities {
   /** The term whose leader took office without an election. */
   readonly #appointedTerm: number;
   /** The line of the membership change at which the rules are turned off. */
-  readonly #endLine: number | null = null;
-  #isOff = false;
+  readonly #endLine: number | null;
+  #isOff: boolean;
 
   constructor(events: Events, survey: Survey, options: MajorityOptions) {
     const { allowsOutsiders, header, isReordered, isRecorded } = options;
@@ -64,16 +64,10 @@ export class Majorities {
     this.voters = lastStated ?? assumed?.voters ?? header ?? [];
     this.lastVoters = lastStated ?? (assumed?.hasChanges ? null : [...survey.nodes].sort((a, b) => a - b));
 
-    // The reducer follows every change in a recorded log. Otherwise the program must state the new voters.
-    if (isRecorded) return;
-    const isChangeUnstated = changeLine !== null && (stated?.size ?? 0) < 2 && (lastStatement?.line ?? 0) < changeLine;
-    if (stated === null && !survey.isBootstrapped) {
-      this.gap = { kind: "earlierMembership" };
-      this.#isOff = true;
-    } else if (isChangeUnstated) {
-      this.gap = { kind: "membershipChange", line: changeLine };
-      this.#endLine = changeLine;
-    }
+    // The reducer follows every change in a recorded log.
+    this.gap = isRecorded ? null : membershipGapOf(survey, stated, lastStatement?.line ?? 0);
+    this.#isOff = this.gap?.kind === "earlierMembership";
+    this.#endLine = this.gap?.kind === "membershipChange" ? changeLine : null;
   }
 
   /** The sets of voters of which one must give the leader a majority. Empty if the rules do not apply to this claim. */
@@ -126,4 +120,13 @@ export class Majorities {
     return `This assumes that the voters are ${nodesInWords(this.voters)}. To state them, print a line such as ` +
       `\`raftfold: voters ${ids}\` with the voters of that moment, at the start and after each change.`;
   }
+}
+
+/** Why the voters are unknown, in a log whose program must state them after a change. Null if they are known. */
+function membershipGapOf(survey: Survey, stated: StatedVoters | null, lastStatementLine: number): Gap | null {
+  if (stated === null && !survey.isBootstrapped) return { kind: "earlierMembership" };
+  const line = survey.membershipChangeLine;
+  if (line === null) return null;
+  const statesChanges = (stated?.size ?? 0) >= 2 || lastStatementLine >= line;
+  return statesChanges ? null : { kind: "membershipChange", line };
 }

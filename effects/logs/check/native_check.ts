@@ -52,7 +52,7 @@ export class NativeCheck extends RuleCheck {
   /** The nodes that have taken a step. */
   readonly #stepped = new Set<NodeId>();
   /** A message that arrived before its sender's reducer had sent it. `finish` reports it if it is never sent. */
-  #unexplained: { readonly message: PeerMessage; readonly line: number } | null = null;
+  #earlyMessage: { readonly message: PeerMessage; readonly line: number } | null = null;
   /** In a joined run, the highest term in which the log of each node has lost steps. */
   readonly #lostStepTerms = new Map<NodeId, number>();
   /** The nodes whose lost steps the report already accounts for. */
@@ -117,19 +117,13 @@ export class NativeCheck extends RuleCheck {
     const { happened, line } = event;
     if (isFromRecorder(this.#origin)) this.#jointRestart.take(event, this.nodes.get(event.node));
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
+    if (happened.kind === "state") this.#takeState(happened, line);
     if (happened.kind === "message") {
       this.#takeDelivery(happened.message, line);
       this.#checkOwnVote(happened.message, line);
-    } else if (happened.kind === "state") {
-      this.#checkRestart(happened, line);
-      this.#reducerCheck.started(happened.state, line);
     }
-    if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
-    if (happened.kind === "state") {
-      this.#hostCheck?.started(happened.state, line, happened.isRepeated);
-      this.#deployment?.started(happened.state, happened.isRepeated);
-    }
-    this.#apply(event);
+    this.#stopHostCheckAfterDifference();
+    this.#replay(event);
   }
 
   protected override trustsStates(): boolean {
@@ -146,7 +140,10 @@ export class NativeCheck extends RuleCheck {
     if (this.#isJoined) this.#review();
     if (this.options.unfolded !== undefined) this.#checkUnfolded(this.options.unfolded);
     if (violations.length === 0) this.#reducerCheck.noteUnproven();
-    if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) this.#listRivalLeaders();
+    if (violations.some(({ rule }) => rule === "two-leaders") && this.#elected.length > 0) {
+      this.leaders.push(...unlistedRivals(this.leaders, this.#elected));
+      this.leaders.sort((a, b) => a.line - b.line);
+    }
 
     if (!this.#reducerCheck.hasWrongStart) this.#hostHints = this.#hostCheck?.finish() ?? [];
     this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
@@ -154,8 +151,22 @@ export class NativeCheck extends RuleCheck {
     for (const node of this.#lostSteps?.doubted ?? []) this.omit(this.#describeUncheckedRestarts(node));
 
     super.finish(applied);
-    this.#reportUnexplained();
+    this.#reportIfNeverSent();
     if (isFromRecorder(this.#origin)) this.#traceStray();
+  }
+
+  #takeState(logged: LoggedState, line: number): void {
+    const { isRepeated, state } = logged;
+    this.#checkRestart(logged, line);
+    this.#reducerCheck.started(state, line);
+    this.#stopHostCheckAfterDifference();
+    this.#hostCheck?.started(state, line, isRepeated);
+    this.#deployment?.started(state, isRepeated);
+  }
+
+  /** Once a message differs from the reducer, the replayed states may be wrong, and would blame a correct host. */
+  #stopHostCheckAfterDifference(): void {
+    if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
   }
 
   #describeUncheckedRestarts(node: NodeId): string {
@@ -178,9 +189,9 @@ export class NativeCheck extends RuleCheck {
     }
   }
 
-  #reportUnexplained(): void {
-    if (this.#unexplained === null || this.#reducerCheck.hasWrongStart) return;
-    const { line, message } = this.#unexplained;
+  #reportIfNeverSent(): void {
+    if (this.#earlyMessage === null || this.#reducerCheck.hasWrongStart) return;
+    const { line, message } = this.#earlyMessage;
     if (this.#reducerCheck.isUnsent(message)) this.report(unsentMessageViolation(message, line));
     this.violations.sort((a, b) => a.line - b.line);
   }
@@ -199,7 +210,7 @@ export class NativeCheck extends RuleCheck {
       if (i >= 0) violations[i] = withOriginal(violations[i], stray, describeLine);
     }
     if (!isNumbered || hasLostNumbers) return;
-    skippedRules.forEach((skipped, i) => skippedRules[i] = withStrayAsReason(skipped, stray));
+    for (const [i, skipped] of skippedRules.entries()) skippedRules[i] = withStrayAsReason(skipped, stray);
   }
 
   /** Returns whether the report has a better explanation for an unsent message than omitted inputs. */
@@ -237,22 +248,8 @@ export class NativeCheck extends RuleCheck {
     }
   }
 
-  /** Adds the leaders that share a term with another, but have shown in no message. */
-  #listRivalLeaders(): void {
-    const byTerm = groupBy([...this.leaders, ...this.#elected], ({ term }) => term);
-    const listed = new Set(this.leaders.map(({ node, term }) => `${node} ${term}`));
-    for (const leader of this.#elected) {
-      const key = `${leader.node} ${leader.term}`;
-      const hasRival = byTerm.get(leader.term)?.some(({ node }) => node !== leader.node);
-      if (listed.has(key) || !hasRival) continue;
-      listed.add(key);
-      this.leaders.push(leader);
-    }
-    this.leaders.sort((a, b) => a.line - b.line);
-  }
-
   /** Replays the event with the reducer. */
-  #apply(event: LogEvent): void {
+  #replay(event: LogEvent): void {
     const steps = this.fold.take(event);
     for (const step of steps) this.#takeStep(event.node, step);
     const isExact = !this.#reducerCheck.hasWrongStart;
@@ -306,11 +303,10 @@ export class NativeCheck extends RuleCheck {
     const end = this.#recordingEnds.get(message.from);
     if (!this.evidence.assumptions.complete || end === undefined) return;
     // Snapshots are not compared with the reducer's, but they too need an election.
-    const { role, term = 0 } = this.nodes.get(message.from) ?? {};
     const isUnelected = message.type === "InstallSnapshot" &&
-      (term < message.term || (term === message.term && role === "candidate"));
+      !hasFinishedElection(this.nodes.get(message.from), message.term);
     if (!isUnelected && !this.#reducerCheck.isUnsent(message)) return;
-    if (line <= end) this.#unexplained = { message, line };
+    if (line <= end) this.#earlyMessage = { message, line };
     this.#noteMissingInputs(message.from, line);
   }
 
@@ -319,15 +315,17 @@ export class NativeCheck extends RuleCheck {
     const { configuration, id, term } = state;
     this.majorities.addConfiguration(configuration);
     const before = this.#stepped.has(id) ? this.nodes.get(id) : undefined;
-    if (this.#isJoined) {
-      // Nodes that start from stored states together are covered by what the survey lets them inherit.
-      const hasMore = before === undefined ? term > 0 && this.#stepped.size > 0 : hasMoreThan(state, before);
-      if (!hasMore && !isRepeated) return;
-      this.#allowForLostSteps(id, term, line);
-      this.#noteLostSteps(id, this.#unsent.explainByRestart(id) ?? line);
-    } else if (before !== undefined && this.#recordingEnds.has(id) && this.evidence.assumptions.complete) {
-      if (hasMoreThan(state, before)) this.#noteMissingInputs(id, line);
+    if (!this.#isJoined) {
+      const mayHaveLostEnd = this.#recordingEnds.has(id) && this.evidence.assumptions.complete;
+      if (before !== undefined && mayHaveLostEnd && hasMoreThan(state, before)) this.#noteMissingInputs(id, line);
+      return;
     }
+    // Nodes that start from stored states together are covered by what the survey lets them inherit.
+    const joinsLateWithState = term > 0 && this.#stepped.size > 0;
+    const hasUnloggedState = before === undefined ? joinsLateWithState : hasMoreThan(state, before);
+    if (!hasUnloggedState && !isRepeated) return;
+    this.#allowForLostSteps(id, term, line);
+    this.#noteLostSteps(id, this.#unsent.explainByRestart(id) ?? line);
   }
 
   /** The event delivers a message that its sender's log does not show, so that log may have lost steps. */
@@ -378,6 +376,27 @@ export class NativeCheck extends RuleCheck {
     this.assume({ complete: false });
     this.skip(COMPLETE_LOG_RULES, { kind: "missingInputs", nodes: [node], line });
   }
+}
+
+/** The `elected` leaders that share a term with another leader, but are not `listed`, because no message shows them. */
+function unlistedRivals(listed: readonly GroupLeader[], elected: readonly GroupLeader[]): readonly GroupLeader[] {
+  const byTerm = groupBy([...listed, ...elected], ({ term }) => term);
+  const known = new Set(listed.map(({ node, term }) => `${node} ${term}`));
+  const rivals: GroupLeader[] = [];
+  for (const leader of elected) {
+    const key = `${leader.node} ${leader.term}`;
+    const hasRival = byTerm.get(leader.term)?.some(({ node }) => node !== leader.node);
+    if (known.has(key) || !hasRival) continue;
+    known.add(key);
+    rivals.push(leader);
+  }
+  return rivals;
+}
+
+/** Whether the replayed node has reached `term`, and is no longer campaigning in it. */
+function hasFinishedElection(node: Node | undefined, term: number): boolean {
+  const { role, term: reached = 0 } = node ?? {};
+  return reached > term || (reached === term && role !== "candidate");
 }
 
 /** The checker skips the data of membership changes, which other logs print in several ways. `recordLog` has one way. */

@@ -8,7 +8,7 @@ import { groupBy } from "../../base/group_by.ts";
 import { adviseOnEmptyNode, adviseUserOf, describeDiagnosis } from "../../checks/mod.ts";
 import type { Hint } from "../events/log_event.ts";
 import { isHostHint } from "../fold/host_contract/host_check.ts";
-import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import { type CheckedGroup, type CheckedLog, hasFailed, type ParsedLog } from "./checked_log.ts";
 import { explainFailure, hintOf, hintsFromPassingTests, type ToleratedDeviations } from "./explain_failure.ts";
 import { findHints } from "./hints/find_hints.ts";

@@ -89,10 +89,9 @@ export abstract class RuleCheck {
   #current: PeerMessage | null = null;
 
   constructor(events: Events, options: GroupOptions, surveyed: SurveyedEvents) {
-    const { format, isReordered, origin } = options;
+    const { isReordered, origin } = options;
     const { gap, survey, voters } = surveyed;
     const foreign = origin.kind === "foreign" ? origin : null;
-    const driven = foreign?.driven;
     this.#surveyed = surveyed;
     this.options = options;
     this.hasLostSteps = options.hasLostNumbers ?? false;
@@ -107,18 +106,7 @@ export abstract class RuleCheck {
     this.majorities = majorities;
     this.#skipRulesForGaps(events);
 
-    const evidence = survey.evidence({
-      complete: gap === null,
-      exactTerms: foreign?.exactTerms ?? true,
-      voters: majorities.voters,
-    });
-    this.evidence = {
-      ...evidence,
-      votersFor: majorities.votersFor,
-      // The reducer sends entries before they are durable, and `fuzz` may crash a node in between.
-      trustsAppends: !FORMATS[format].hidesLostAppends && !(format === "raftfold" && driven !== undefined),
-      checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
-    };
+    this.evidence = initialEvidenceOf(options, surveyed, majorities);
     this.fold = new LogFold(
       origin.kind === "foreign" ? "instant" : origin.disk,
       options.step ?? withQuickCampaigns(coreStep),
@@ -239,19 +227,27 @@ export abstract class RuleCheck {
       this.leaders.push({ term, node, line });
     }
 
-    const holdsWithFewestVoters = ({ rule }: FoundViolation): boolean => {
-      const [, remaining] = check({ ...before, line, votersFor: this.majorities.fewestVotersFor });
-      return remaining.some((other) => other.rule === rule);
-    };
     for (const violation of violations) {
-      if (FOLLOWER_RULES.includes(violation.rule) && this.#skipIfDoubtful(violation)) continue;
-      if (this.#restsOnPlayedLine(violation) || this.isExcused(violation, node)) continue;
-      if (!MAJORITY_RULES.includes(violation.rule) || holdsWithFewestVoters(violation)) {
+      if (this.#isInnocent(violation, node)) continue;
+      if (this.#holdsWithFewestVoters(violation, { ...before, line }, check)) {
         this.report(this.majorities.withAssumption(violation));
       } else if (this.#doubted.length < MAX_VIOLATIONS) {
         this.#doubted.push({ violation, position: this.violations.length });
       }
     }
+  }
+
+  /** Whether the violation rests on a doubtful or made-up message, or the kind of log excuses it. */
+  #isInnocent(violation: FoundViolation, node: NodeId): boolean {
+    if (FOLLOWER_RULES.includes(violation.rule) && this.#skipIfDoubtful(violation)) return true;
+    return this.#restsOnPlayedLine(violation) || this.isExcused(violation, node);
+  }
+
+  /** Repeats the check of a majority rule with the smallest set of voters that fits the log. */
+  #holdsWithFewestVoters({ rule }: FoundViolation, evidence: Evidence, check: Check): boolean {
+    if (!MAJORITY_RULES.includes(rule)) return true;
+    const [, remaining] = check({ ...evidence, votersFor: this.majorities.fewestVotersFor });
+    return remaining.some((other) => other.rule === rule);
   }
 
   #restsOnPlayedLine(violation: FoundViolation): boolean {
@@ -311,7 +307,7 @@ export abstract class RuleCheck {
     if (isRedundant || this.#reported.has(text) || violations.length >= MAX_VIOLATIONS) return;
     this.#reported.add(text);
     const reducer = this.#current === null ? null : this.#describeAlternative(this.#current);
-    violations.push({ ...violation, ...reducer !== null && { reducer } });
+    violations.push(reducer === null ? violation : { ...violation, reducer });
   }
 
   /** What the reducer sends instead of the logged message. Null if that is unknown, or the same. */
@@ -326,4 +322,22 @@ export abstract class RuleCheck {
       ? this.sends.describe(logged, sender, this.options.describeLine)
       : null;
   }
+}
+
+/** The evidence before the first message, with what the rules may assume about this kind of log. */
+function initialEvidenceOf(
+  { format, origin }: GroupOptions,
+  { gap, survey }: SurveyedEvents,
+  majorities: Majorities,
+): Evidence {
+  const foreign = origin.kind === "foreign" ? origin : null;
+  const driven = foreign?.driven;
+  // The reducer sends entries before they are durable, and `fuzz` may crash a node in between.
+  const isFuzzedReducer = format === "raftfold" && driven !== undefined;
+  return {
+    ...survey.evidence({ complete: gap === null, exactTerms: foreign?.exactTerms ?? true, voters: majorities.voters }),
+    votersFor: majorities.votersFor,
+    trustsAppends: !FORMATS[format].hidesLostAppends && !isFuzzedReducer,
+    checksSnapshots: survey.isKnownComplete && driven?.facts.some(({ kind }) => kind === "reportsSnapshots"),
+  };
 }

@@ -21,13 +21,16 @@ import type { MessageStore } from "./message_store.ts";
 const RECENT_ENTRIES = 4_096;
 
 interface Template extends Pick<LogEvent, "node" | "resembles" | "writer"> {
-  /** Null if the row's detail is the whole `happened`. */
+  /** The first event of this template. Null if the row's detail is the whole `happened`. */
   readonly like: Happened | null;
   readonly hasTime: boolean;
   readonly hasCause: boolean;
   /** Whether the fields of the message are in the store. */
   readonly isStored: boolean;
 }
+
+/** The values of the fields that have no column. Events with equal keys share a template. */
+type TemplateKey = readonly unknown[];
 
 /** A tree that finds a template by the values of its fields, one after the other. */
 interface Branch {
@@ -98,21 +101,20 @@ export class EventPacker {
     return new LazyList(this.#length, (row) => this.#read(row));
   }
 
-  push({ at, causeLine, happened, line, node, resembles, writer }: LogEvent): void {
+  push(event: LogEvent): void {
+    const { at, causeLine, happened, line, node, resembles, writer } = event;
     const row = this.#length;
-    const packed = this.#write(happened);
-    const kind = packed ?? this.#writeToStore(happened);
-    if (kind === null) this.#detail.set(row, this.#keep(happened));
+    const columnKey = this.#write(happened);
+    const key = columnKey ?? this.#writeToStore(happened);
+    if (key === null) this.#detail.set(row, this.#keep(happened));
     const hasTime = at !== null;
     const hasCause = causeLine !== undefined;
-    let branch = entryOf(this.#tree.next, 4 * node + 2 * Number(hasTime) + Number(hasCause), newBranch);
-    if (resembles !== undefined || writer !== undefined) {
-      branch = entryOf(branch.next, `${writer} ${resembles?.join()}`, newBranch);
+    const branch = this.#branchOf(event, key ?? []);
+    if (branch.template === undefined) {
+      branch.template = this.#templates.length;
+      const like = key === null ? null : happened;
+      this.#templates.push({ node, writer, resembles, like, hasTime, hasCause, isStored: key !== columnKey });
     }
-    for (const field of kind ?? []) branch = entryOf(branch.next, field, newBranch);
-    const like = kind === null ? null : happened;
-    branch.template ??=
-      this.#templates.push({ node, writer, resembles, like, hasTime, hasCause, isStored: kind !== packed }) - 1;
     this.#template.set(row, branch.template);
     this.#lineOffset.set(row, line - row);
     if (hasTime) this.#time.set(row, at);
@@ -121,15 +123,27 @@ export class EventPacker {
     this.#length++;
   }
 
-  /** Fills the row, and returns the values of the other fields. Returns null for a kind that has no columns. */
-  #write(happened: Happened): readonly unknown[] | null {
+  /** The place of the event's template in the tree. */
+  #branchOf({ at, causeLine, node, resembles, writer }: LogEvent, key: TemplateKey): Branch {
+    // One number for the node and two flags saves two levels of the tree.
+    const nodeAndFlags = 4 * node + 2 * Number(at !== null) + Number(causeLine !== undefined);
+    let branch = entryOf(this.#tree.next, nodeAndFlags, newBranch);
+    if (resembles !== undefined || writer !== undefined) {
+      branch = entryOf(branch.next, `${writer} ${resembles?.join()}`, newBranch);
+    }
+    for (const value of key) branch = entryOf(branch.next, value, newBranch);
+    return branch;
+  }
+
+  /** Fills the row's columns, and returns the key of its template. Returns null for an event that has no columns. */
+  #write(happened: Happened): TemplateKey | null {
     switch (happened.kind) {
       case "message":
         return this.#writeDelivery(happened.message, happened.reply);
       case "sent": {
-        const kind = this.#writeMessage(happened.sent);
-        kind?.push("sent", happened.isDropped);
-        return kind;
+        const key = this.#writeMessage(happened.sent);
+        key?.push("sent", happened.isDropped);
+        return key;
       }
       case "rpc":
         return this.#writeRpc(happened.rpc);
@@ -138,38 +152,38 @@ export class EventPacker {
     }
   }
 
-  #writeDelivery(message: Message, reply: Reply | undefined): readonly unknown[] | null {
-    const kind = this.#writeMessage(message);
-    if (reply === undefined) return kind;
+  #writeDelivery(message: Message, reply: Reply | undefined): TemplateKey | null {
+    const key = this.#writeMessage(message);
+    if (reply === undefined) return key;
     const { isOnSameLine, isPositive, match, term } = reply;
     this.#answerTerm.set(this.#length, term);
     this.#answerIndex.set(this.#length, match ?? 0);
-    kind?.push("reply", isPositive, isOnSameLine, match === null);
-    return kind;
+    key?.push("reply", isPositive, isOnSameLine, match === null);
+    return key;
   }
 
-  #writeToStore(happened: Happened): readonly unknown[] | null {
+  #writeToStore(happened: Happened): TemplateKey | null {
     if (happened.kind !== "message" || happened.reply !== undefined) return null;
     const { message } = happened;
     const address = this.#store?.add(message) ?? null;
     if (address === null) return null;
     this.#address.set(this.#length, address);
-    const kind = withOptionalFields(["stored", message.type], message);
-    if (!("from" in message)) return kind;
+    const key = withOptionalFields(["stored", message.type], message);
+    if (!("from" in message)) return key;
     this.#term.set(this.#length, message.term);
-    kind.push(message.from, message.to);
-    return kind;
+    key.push(message.from, message.to);
+    return key;
   }
 
-  #writeRpc(rpc: LoggedRpc): readonly unknown[] | null {
+  #writeRpc(rpc: LoggedRpc): TemplateKey | null {
     const { request, response } = rpc;
-    const kind = request === null ? [] : this.#writeMessage(request);
+    const key = request === null ? [] : this.#writeMessage(request);
     this.#answerTerm.set(this.#length, response?.term ?? 0);
     this.#answerIndex.set(this.#length, response?.index?.value ?? 0);
-    kind?.push("rpc", response?.verdict, response?.answers, response?.index?.isMatch, response?.mayVoteIn);
-    kind?.push(rpc.form, rpc.stage, rpc.isSequential, rpc.lacksResponse, rpc.isChunk, rpc.noEntries, rpc.omitsPrev);
-    kind?.push(rpc.omitsTerm, rpc.hasNegativeTerm, rpc.isIncomplete, rpc.gap, rpc.from, rpc.to, rpc.entryKinds?.join());
-    return kind;
+    key?.push("rpc", response?.verdict, response?.answers, response?.index?.isMatch, response?.mayVoteIn);
+    key?.push(rpc.form, rpc.stage, rpc.isSequential, rpc.lacksResponse, rpc.isChunk, rpc.noEntries, rpc.omitsPrev);
+    key?.push(rpc.omitsTerm, rpc.hasNegativeTerm, rpc.isIncomplete, rpc.gap, rpc.from, rpc.to, rpc.entryKinds?.join());
+    return key;
   }
 
   #writeMessage(message: Message): unknown[] | null {
@@ -189,6 +203,7 @@ export class EventPacker {
         this.#term.set(row, message.term);
         this.#index.set(row, message.index);
         if (O.isSome(message.hint)) {
+          // A response has no commit index, so that column is free for the hint.
           this.#commit.set(row, message.hint.value.index);
           this.#logTerm.set(row, message.hint.value.term);
         }
@@ -234,10 +249,12 @@ export class EventPacker {
     this.#logTerm.set(this.#length, position.term);
   }
 
+  /** Adds a value to the objects, and returns its position. */
   #keep(value: unknown): number {
     return this.#objects.push(value) - 1;
   }
 
+  /** Like `#keep`, but reuses recent equal entries and lists. */
   #keepEntries(entries: readonly Entry[]): number {
     const shared = entries.map((entry) => {
       const known = this.#recentEntries.get(entry.index % RECENT_ENTRIES);
@@ -246,22 +263,17 @@ export class EventPacker {
       return entry;
     });
     const slot = entries[0].index % RECENT_ENTRIES;
-    let reference = this.#recentLists.get(slot) ?? -1;
-    const known = this.#objects[reference] as readonly Entry[] | undefined;
-    if (known?.length !== shared.length || shared.some((entry, i) => entry !== known[i])) {
-      reference = this.#keep(shared);
-      this.#recentLists.set(slot, reference);
-    }
+    const recent = this.#recentLists.get(slot);
+    if (recent !== undefined && isSameList(this.#objects[recent] as readonly Entry[], shared)) return recent;
+    const reference = this.#keep(shared);
+    this.#recentLists.set(slot, reference);
     return reference;
   }
 
   #read(row: number): LogEvent {
-    const { hasCause, hasTime, isStored, like, node, resembles, writer } = this.#templates[this.#template.get(row)];
-    const happened: Happened = like === null
-      ? this.#objects[this.#detail.get(row)] as Happened
-      : isStored && like.kind === "message"
-      ? { kind: "message", message: this.#readStored(like.message, row) }
-      : this.#readHappened(like, row);
+    const template = this.#templates[this.#template.get(row)];
+    const { hasCause, hasTime, node, resembles, writer } = template;
+    const happened = this.#readHappened(template, row);
     const at = hasTime ? this.#time.get(row) : null;
     const causeLine = hasCause ? this.#causeLine.get(row) : undefined;
     return { node, at, line: this.#lineOffset.get(row) + row, writer, causeLine, resembles, happened };
@@ -272,9 +284,11 @@ export class EventPacker {
     return this.#store?.read(header, this.#address.get(row)) ?? like;
   }
 
-  #readHappened(like: Happened, row: number): Happened {
+  #readHappened({ isStored, like }: Template, row: number): Happened {
+    if (like === null) return this.#objects[this.#detail.get(row)] as Happened;
     switch (like.kind) {
       case "message": {
+        if (isStored) return { kind: "message", message: this.#readStored(like.message, row) };
         const message = this.#readMessage(like.message, row);
         if (like.reply === undefined) return { kind: "message", message };
         const { isOnSameLine, isPositive } = like.reply;
@@ -336,12 +350,16 @@ export class EventPacker {
   }
 }
 
-/** Appends the values of the message's flags and of its extra to `kind`. They have no columns and are not in the store. */
-function withOptionalFields(kind: unknown[], message: Message): unknown[] {
-  for (const names of flagsOf(message.type)) for (const name of names) kind.push(Reflect.get(message, name));
+/** Appends the values of the message's flags and of its extra to `key`. They have no columns and are not in the store. */
+function withOptionalFields(key: unknown[], message: Message): unknown[] {
+  for (const names of flagsOf(message.type)) for (const name of names) key.push(Reflect.get(message, name));
   const extra = extraOf(message.type);
-  if (extra !== undefined) kind.push(Reflect.get(message, extra));
-  return kind;
+  if (extra !== undefined) key.push(Reflect.get(message, extra));
+  return key;
+}
+
+function isSameList(a: readonly Entry[], b: readonly Entry[]): boolean {
+  return a.length === b.length && a.every((entry, i) => entry === b[i]);
 }
 
 /** A payload that was left out has only zeros, so its bytes do not identify it. */

@@ -83,11 +83,10 @@ function parseStatement(line: string, idOf: (name: string) => NodeId, maxWrapper
 
   const string = stringAround(line, match.index);
   if (string !== null) {
-    const before = line.slice(0, string.start);
-    const isPayload = PAYLOAD.test(before);
-    const isInRecord = MESSAGE_KEY.test(before) || (ANY_KEY.test(before) && !isPayload);
-    if (!isInRecord) return isPayload || SOURCE_CODE.test(before) ? null : refused;
-    return maxWrappers > 0 && string.isClosed ? parseStatement(unescaped(string.text), idOf, maxWrappers - 1) : refused;
+    const role = roleOfString(line.slice(0, string.start));
+    if (role === "data") return null;
+    const canUnwrap = role === "loggedLine" && string.isClosed && maxWrappers > 0;
+    return canUnwrap ? parseStatement(unescaped(string.text), idOf, maxWrappers - 1) : refused;
   }
 
   const [matched, keyword] = match;
@@ -96,6 +95,14 @@ function parseStatement(line: string, idOf: (name: string) => NodeId, maxWrapper
   if (isMisspelled || END_OF_MESSAGE.test(prefix) || NEXT_LINE.test(rest)) return refused;
   const statement = keyword.toLowerCase() === "voters" ? votersOf(rest, idOf) : appliedOf(rest, idOf);
   return { prefix, ...statement };
+}
+
+/** What a string with a keyword is, judging by the text before it. A client's data or quoted code is no statement. */
+function roleOfString(before: string): "loggedLine" | "data" | "unknown" {
+  if (MESSAGE_KEY.test(before)) return "loggedLine";
+  if (PAYLOAD.test(before)) return "data";
+  if (ANY_KEY.test(before)) return "loggedLine";
+  return SOURCE_CODE.test(before) ? "data" : "unknown";
 }
 
 /** The quoted string that contains the offset `at`, if any. */

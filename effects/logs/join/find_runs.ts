@@ -6,7 +6,8 @@
 import { groupBy } from "../../base/group_by.ts";
 import { findClusters, isOneRun } from "../runs/find_clusters.ts";
 import type { Cluster } from "../runs/lives.ts";
-import type { Hole, Holes } from "./holes.ts";
+import type { Holes } from "./holes.ts";
+import type { Hole } from "./symptoms.ts";
 import { Outline, outlinesOf } from "../runs/outline.ts";
 import { type Excerpt, type JoinHooks, type ProcessLog, truncatedAt } from "../parse/process_log.ts";
 import { type Merge, mergeCluster } from "./merge_cluster.ts";

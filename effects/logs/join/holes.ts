@@ -15,40 +15,17 @@ import { groupBy } from "../../base/group_by.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
 import { Membership } from "../fold/host_contract/membership.ts";
-import { describeMistake } from "../fold/host_contract/mistakes.ts";
 import { OverdueReports } from "../fold/host_contract/overdue.ts";
-import { type Finding, isJustStarted, type Watcher } from "../fold/host_contract/watcher.ts";
+import { isJustStarted, type Watcher } from "../fold/host_contract/watcher.ts";
 import { WrongReports } from "../fold/host_contract/wrong_reports.ts";
 import type { LogStep } from "../fold/log_fold.ts";
-import type { ProcessLog, Seam } from "../parse/process_log.ts";
-
-export interface Hole {
-  readonly file: number;
-  /** The seam that most likely accounts for it. */
-  readonly seam: Seam;
-  /** The line by which it has shown, and a clause that says how. */
-  readonly line: number;
-  readonly symptom: string;
-  /** The position of the first event that is not trusted, and its line. */
-  readonly end: { readonly position: number; readonly line: number };
-}
+import type { ProcessLog } from "../parse/process_log.ts";
+import { type Hole, holeBehind, pseudoLineOf, reportEventsIn, type Symptom, symptomOf } from "./symptoms.ts";
 
 export type Holes = ReadonlyMap<ProcessLog, Hole>;
 
-/** A host gives a report, such as `Applied`, within this many events per node after the step that asks for it. */
-const REPORT_EVENTS = 20;
-
-/** A hole may show only this many events later, and thus after further seams. */
-const SUSPECTED_EVENTS = 1_000;
-
 /** If this many processes have the same symptom and all their messages are explained, their host is at fault. */
 const MIN_RECURRENCES = 3;
-
-/**
- * Watchers report line numbers, but a symptom needs a log and a position. So the watchers get pseudo line numbers,
- * which encode a log's number and a position below this limit.
- */
-const MAX_POSITIONS = 2 ** 32;
 
 /** The kind of symptom in which a refused vote arrives as granted. On its own, it does not suggest lost lines. */
 const ALTERED_VOTE = "altered vote";
@@ -61,16 +38,6 @@ interface Life {
   /** The log of the node's previous process. */
   readonly earlier: ProcessLog | undefined;
   readonly watchers: readonly Watcher[];
-}
-
-interface Symptom {
-  readonly log: ProcessLog;
-  readonly text: string;
-  /** The lines that explain it are missing between these positions. */
-  readonly from: number;
-  readonly to: number;
-  /** Set if it is also a usual mistake of hosts. */
-  readonly kind?: string | undefined;
 }
 
 /** Whether the reducer refuses the step's input. */
@@ -175,54 +142,12 @@ export class HoleFinder {
   #advance(log: ProcessLog, position: number): number {
     const state = entryOf(this.#logs, log, () => ({ number: this.#logs.size, position }));
     state.position = position;
-    return state.number * MAX_POSITIONS + position + 1;
+    return pseudoLineOf(state.number, position);
   }
 
   #add(symptom: Symptom): void {
     entryOf(entryOf(this.#symptoms, symptom.log, () => new Map()), symptom.kind, () => symptom);
   }
-}
-
-/** Converts a watcher's finding, whose lines are pseudo line numbers. `logs` are in the order of their numbers. */
-function symptomOf({ mistake, quotes, since }: Finding, logs: readonly ProcessLog[]): Symptom {
-  const lines = quotes.map(([line]) => line - 1).filter((line) => line >= 0);
-  const log = logs[Math.floor(lines[0] / MAX_POSITIONS)];
-  const first = lines[0] % MAX_POSITIONS;
-  const last = lines[lines.length - 1] % MAX_POSITIONS;
-  const symptom = { log, text: describeMistake(mistake), kind: mistake.kind };
-  if (since !== undefined) return { ...symptom, from: first + 1, to: Math.min(last, first + reportEventsIn(log)) };
-  // A lost `Persisted` holds back every `Apply` until the next one.
-  const stalledFrom = mistake.kind === "applied-too-far" ? afterLastPersisted(log, last) : last;
-  return { ...symptom, from: Math.min(first + 1, last - reportEventsIn(log), stalledFrom), to: last };
-}
-
-/** The number of events within which a host with this many nodes gives a report. */
-function reportEventsIn({ starts }: ProcessLog): number {
-  return REPORT_EVENTS * starts.size;
-}
-
-/** The position after the latest `Persisted` of the node whose event is at `position`, or 0. */
-function afterLastPersisted({ events }: ProcessLog, position: number): number {
-  for (let at = position; at > 0; at--) {
-    const { happened, node } = events.get(at - 1);
-    const isPersisted = happened.kind === "message" && happened.message.type === "Persisted";
-    if (isPersisted && node === events.get(position).node) return at;
-  }
-  return 0;
-}
-
-/** The hole that accounts for the symptom, or null if none of the seams does. */
-function holeBehind({ from, log, text, to }: Symptom, seams: readonly Seam[]): Hole | null {
-  const passed = seams.filter(({ position }) => position <= to);
-  const seam = passed.findLast(({ isEverywhere, position }) => isEverywhere || position >= from);
-  if (seam === undefined) return null;
-
-  // An earlier seam may be the real hole, so the trusted events end at the first one that is recent enough.
-  const earliest = to - SUSPECTED_EVENTS;
-  const firstSuspect = passed.find(({ isEverywhere, position }) => isEverywhere || position >= earliest);
-  const position = firstSuspect === undefined ? seam.position : Math.max(firstSuspect.position, earliest);
-  const lineAt = (at: number): number => log.events.get(Math.min(at, log.events.length - 1)).line;
-  return { file: log.file, seam, line: lineAt(to), symptom: text, end: { position, line: lineAt(position) } };
 }
 
 /** Whether a node gets a message that only a write can release, and its replayed state has never asked for that write. */

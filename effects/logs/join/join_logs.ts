@@ -11,7 +11,7 @@ import { groupBy } from "../../base/group_by.ts";
 import type { Node } from "../../../core/node.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
-import type { Hole } from "./holes.ts";
+import type { Hole } from "./symptoms.ts";
 import { type Excerpt, isEmpty, type JoinHooks, type MarkedRun, type ProcessLog } from "../parse/process_log.ts";
 import type { NumberedRun } from "../fold/host_contract/lost_steps.ts";
 import { findIntactRuns, type Run } from "./find_runs.ts";
@@ -67,12 +67,9 @@ export function joinLogs(
 
   return groups.map((group) => {
     const belongs = excerptFilterFor(group);
-    const files = filesOf(group);
     // A file without any header has only its nodes to show its run, so it is adopted only if there is no other run.
-    for (const [file, ofFile] of runs.length === 1 ? excerptsByFile : []) {
-      if (!files.includes(file) && ofFile.every(belongs)) files.push(file);
-    }
-    files.sort((a, b) => a - b);
+    const adopted = runs.length === 1 ? [...excerptsByFile].filter(([, ofFile]) => ofFile.every(belongs)) : [];
+    const files = [...new Set([...filesOf(group), ...adopted.map(([file]) => file)])].sort((a, b) => a - b);
 
     const inFiles = files.flatMap((file) => excerptsByFile.get(file) ?? []);
     const [firstLog, ...otherLogs] = logsOf(group);
@@ -136,8 +133,10 @@ function isolatedAmong(groups: readonly RunGroup[], excerpts: readonly Excerpt[]
 /** A node gets entries only from a peer, from its disk, or by electing itself as the only voter. */
 function mayConcernOthers({ happened }: LogEvent): boolean {
   if (happened.kind === "message") return isFromPeer(happened.message) || happened.message.type === "ApplyConfChange";
-  return happened.kind !== "state" || !isEmpty(happened.state) ||
-    happened.state.configuration.voters.join() === String(happened.state.id);
+  if (happened.kind !== "state") return true;
+  const { configuration: { voters }, id } = happened.state;
+  const isSoleVoter = voters.length === 1 && voters[0] === id;
+  return !isEmpty(happened.state) || isSoleVoter;
 }
 
 function countMessages(excerpts: readonly Excerpt[]): number {

@@ -20,6 +20,16 @@ import {
 } from "../../recorder/mod.ts";
 import { quotingOf, readInspected, readWithEscapedQuotes, readXmlText, type Unquote } from "./requoted_lines.ts";
 import { orNull } from "../../base/or_null.ts";
+import {
+  appliedKeywordIn,
+  isInCommand,
+  KEYWORD,
+  MARKER_FIELD,
+  precedesCommand,
+  startOfString,
+  TEST_LINE,
+  textBeforeObject,
+} from "./keywords.ts";
 
 /** Receives what a scanner finds. `saved` is the line of the file on which it begins. */
 export interface ScanListener {
@@ -34,29 +44,6 @@ export interface ScanListener {
   unnumbered?(saved: SavedLine): void;
   unrelated?(): void;
 }
-
-/**
- * An unquoted marker, an applied command, a line of `recordLog` without a number, or a marker in any quoting. The first
- * match decides what a line is. Any later one is a part of a command.
- */
-const KEYWORD = new RegExp(
-  [
-    /(?<marker>"raftfold" ?(?:: ?(?:"|$)|$))/,
-    /(?<applied>raftfold: applied\b)/,
-    /(?<unnumbered>\{\\{0,15}"(?:version\\*":\\*"1\.\d+\\*",\\*"nodes|node\\*":\d+,(?:\\*"at\\*":[\d.e+-]+,)?\\*"(?:message\\*":\{\\*"type|state\\*":\{\\*"id)))/,
-    ANY_MARKER,
-  ].map(({ source }) => source).join("|"),
-);
-
-/** A failure report may quote the call that prints this line. */
-const TEST_LINE = /(?<!\(["'`])raftfold: test\b(.{0,1000})/;
-
-/** An unescaped marker cannot be inside a JSON string, so it always begins another line. */
-const MARKER_FIELD = /\{?"raftfold"(?= ?(?:: ?(?:"|$)|$))/;
-
-const COMMAND_KEY = /\b(?:command|cmd)"?[:=] ?"?\{?\\?"?$|^\s+"(?:data|context)": "/i;
-const ENTRIES_KEY = /\bentries\W{1,4}[[<{]|"log": ?\[|"snapshot": ?\{/i;
-const RAFT_WORD = /term\b|propose|append|"nodes"|"state"/i;
 
 /** A collector's record may wrap a logger's, and so on. */
 const MAX_NESTED_STRINGS = 4;
@@ -123,8 +110,7 @@ export class LineScanner {
     let rest: string | null = text;
     while (rest !== null) {
       const match = KEYWORD.exec(rest);
-      if (match === null) break;
-      if (match.groups?.unnumbered === undefined && precedesCommand(rest.slice(0, match.index))) break;
+      if (match === null || isInCommand(match, rest)) break;
       rest = this.#takeKeyword(rest, match, saved, depth);
     }
     if (rest === text) this.#takeLineWithoutKeyword(text, saved);
@@ -184,14 +170,14 @@ export class LineScanner {
     }
     const end = valueEnd(text, start);
     if (end === null) {
+      // The string continues on the next line. The brace makes it an open object, which the end of its record closes.
       this.#open(`{ ${text.slice(start)}`, saved, depth);
       return null;
     }
 
     const string = end < keywordAt ? null : parseString(text.slice(start, end));
     if (string === null) {
-      if (applied !== undefined) this.#listener.applied?.(applied, saved);
-      else this.#addDamaged(text, saved, UNKNOWN_QUOTING);
+      this.#addUnreadable(text, applied, saved, UNKNOWN_QUOTING);
       return null;
     }
     for (const line of splitLines(withoutColors(string))) this.#scan(line, saved, depth + 1);
@@ -220,17 +206,15 @@ export class LineScanner {
     this.hasBrokenLines = true;
     this.#latestSource = saved.source;
     // An applied command has no checksum that could confirm a prefix.
-    const isApplied = KEYWORD.exec(text)?.groups?.applied !== undefined;
-    const before = isApplied ? "" : saved.text.slice(0, Math.max(0, saved.text.indexOf("raftfold") - 2));
-    const parts = new SplitLine(text, before);
+    const prefix = appliedKeywordIn(text) === undefined ? textBeforeObject(saved.text) : "";
+    const parts = new SplitLine(text, prefix);
     this.#fragments.set(saved.source, { saved, parts, depth, intactLinesBefore: this.#intactLines });
   }
 
   /** Returns false if the object at the start of `text` does not end in it. */
   #close(text: string, saved: SavedLine): boolean {
     const end = valueEnd(text, 0);
-    const found = end === null ? null : readReformatted(text.slice(0, end));
-    const line = found === null ? readInspected(text) ?? readXmlText(text) : { found, suffix: text.slice(Number(end)) };
+    const line = readJsonUpTo(text, end) ?? readInspected(text) ?? readXmlText(text);
     if (line !== null) this.#addIntact(line.found, saved, line.suffix);
     else if (end !== null) this.#addDamaged(text, saved, "has a wrong checksum");
     return line !== null || end !== null;
@@ -266,6 +250,7 @@ export class LineScanner {
     else this.#scan(text, saved, depth + 1);
   }
 
+  /** Whether joining the parts in this way gives a line with the right checksum. */
   #isConfirmed(text: string, fragment: Fragment): boolean {
     const trial = new LineScanner({}, this.#maxChars);
     trial.#takeJoined(text, fragment);
@@ -279,14 +264,18 @@ export class LineScanner {
     if (fragment === undefined) return;
     const { isClosed, text } = fragment.parts.whole;
     if (isClosed) return this.#takeJoined(text, fragment);
-    const applied = KEYWORD.exec(text)?.groups?.applied;
-    if (applied !== undefined) this.#listener.applied?.(applied, fragment.saved);
-    else this.#addDamaged(text, fragment.saved, "is truncated");
+    this.#addUnreadable(text, appliedKeywordIn(text), fragment.saved, "is truncated");
   }
 
   #addIntact(found: NumberedLine, saved: SavedLine, suffix: string): void {
     this.#intactLines++;
     this.#listener.intact?.(found, saved, suffix);
+  }
+
+  /** Reports a damaged applied command by its keyword alone, and anything else as a damaged numbered line. */
+  #addUnreadable(text: string, appliedKeyword: string | undefined, saved: SavedLine, cause: string): void {
+    if (appliedKeyword !== undefined) this.#listener.applied?.(appliedKeyword, saved);
+    else this.#addDamaged(text, saved, cause);
   }
 
   #addDamaged(text: string, saved: SavedLine, cause: string): void {
@@ -297,18 +286,14 @@ export class LineScanner {
   }
 }
 
-/** Whether a command follows, in a handwritten or indented log or in that of another implementation. */
-function precedesCommand(text: string): boolean {
-  return COMMAND_KEY.test(text) || (RAFT_WORD.test(text) && ENTRIES_KEY.test(text));
-}
-
-/** The position of the quote that opens the JSON string around the position `at`, or null. */
-function startOfString(text: string, at: number): number | null {
-  let start = text.lastIndexOf('"', at);
-  while (start > 0 && text[start - 1] === "\\") start = text.lastIndexOf('"', start - 1);
-  if (start < 0) return null;
-  // After any other character, the quote ends a string of the prefix.
-  return start === 0 || /[\s:=,[(]/.test(text[start - 1]) ? start : null;
+/** Reads the JSON object that ends at `end` as a numbered line. Null if it does not end, or has a wrong checksum. */
+function readJsonUpTo(
+  text: string,
+  end: number | null,
+): { readonly found: NumberedLine; readonly suffix: string } | null {
+  if (end === null) return null;
+  const found = readReformatted(text.slice(0, end));
+  return found === null ? null : { found, suffix: text.slice(end) };
 }
 
 function parseString(json: string): string | null {

@@ -14,16 +14,16 @@
 // "seam" if they may be, as at a rotation.
 import { withoutEscapes } from "../../base/input/escaped_bytes.ts";
 import { splitLines } from "../../base/input/text_lines.ts";
-import { timeOf, TIMESTAMP } from "../foreign/formats/timestamp.ts";
+import { TIMESTAMP } from "../foreign/formats/timestamp.ts";
 import { valueEnd } from "../native/json_objects.ts";
 import { endsLikeRecordedHeader, isRecordedLine, RECORDED_HEADER, RECORDED_STEP } from "../native/log_line.ts";
 import { type Collected, withoutPrefix } from "./collectors.ts";
 import { RECORD_START, RecordReader } from "./collector_records.ts";
-import { joinJournalParts, STRIPPED_SPACES } from "./journal_parts.ts";
 import { lossAt, plainLine, type SavedLine, seamAt } from "./saved_line.ts";
-import { splitsCharacter, WrappedLines } from "./wrapped_lines.ts";
+import { WrappedLines } from "./wrapped_lines.ts";
 import { EXACT_MARKER } from "../../recorder/mod.ts";
 import { orNull } from "../../base/or_null.ts";
+import { CollectedParts, tooLong } from "./collected_parts.ts";
 
 /** How deeply collectors may be nested. For example, Compose adds a name and a time to a line that is itself a record. */
 const MAX_COLLECTORS = 4;
@@ -41,6 +41,9 @@ const ARRAY_OF_STRINGS = /^\s*\[\s*(?:$|"(?:[^"\\]|\\.){20})/;
 /** After such a line, an array is a part of a larger value. */
 const UNFINISHED = /[:=,{[(]\s*$/;
 
+/** Only this much of the end of a line is searched for that. */
+const MAX_TAIL_CHARS = 80;
+
 /** A longer array is not parsed to learn whether it holds lines. */
 const MAX_LIST_CHARS = 2 ** 16;
 
@@ -55,16 +58,6 @@ const COUNTER = /^\s*\d+[:\t]|\d{10,}(?:\.\d+)?|\d+\.\d{3,}\b(?!\.)/g;
 const BEFORE_ELEMENT = /[\s,[]*(?=["{])/y;
 const AFTER_ELEMENTS = /^[\s,[\]]*$/;
 
-/** The parts so far of a line that a collector has split. */
-interface SplitLine {
-  readonly first: SavedLine;
-  readonly parts: string[];
-  chars: number;
-  isStripped?: boolean | undefined;
-  /** "open" if a rotation follows the latest part, and "torn" if a rotation seems to have lost parts. */
-  seam?: "open" | "torn" | undefined;
-}
-
 /** Takes the lines of a saved log one by one, and passes the restored lines to a callback. */
 export class LineRestorer {
   /** The number of the latest line. */
@@ -72,8 +65,7 @@ export class LineRestorer {
   readonly #maxChars: number;
   readonly #records = new RecordReader();
   readonly #wrapped: WrappedLines;
-  /** By source and stream. */
-  readonly #split = new Map<string, SplitLine>();
+  readonly #split: CollectedParts;
   /** The latest line of the current file that is not blank. */
   #previous = "";
   #isInArray = false;
@@ -86,6 +78,7 @@ export class LineRestorer {
   constructor(take: (line: SavedLine) => void, maxChars: number) {
     this.#wrapped = new WrappedLines((line) => take(this.#decoded(line)));
     this.#maxChars = maxChars;
+    this.#split = new CollectedParts(maxChars);
   }
 
   /** Whether `recordLog` has written some of the lines so far. */
@@ -95,9 +88,7 @@ export class LineRestorer {
 
   /** Call before each file but the first. The kind is "loss" if a file is missing before this one. */
   continueIn(cause: string, kind: "loss" | "seam"): void {
-    // The parts on both sides of a missing file belong to different lines.
-    if (kind === "loss") this.#split.clear();
-    for (const split of this.#split.values()) split.seam ??= "open";
+    this.#split.interrupt(kind);
     const place = plainLine("", this.line + 1);
     this.#wrapped.push(kind === "loss" ? lossAt(place, cause) : seamAt(place, cause));
     this.#previous = "";
@@ -106,8 +97,9 @@ export class LineRestorer {
   }
 
   push(raw: string): void {
-    const line = plainLine(raw, ++this.line);
-    if (raw.length >= this.#maxChars) return this.#wrapped.push(this.#tooLong(line));
+    this.line++;
+    const line = plainLine(raw, this.line);
+    if (raw.length >= this.#maxChars) return this.#wrapped.push(tooLong(line, this.#maxChars));
 
     // Nearly all lines of a long log are clean, and take one of these two shortcuts.
     const isCleanSoFar = this.#hasOwnPrefix === false && !this.#isAtSeam;
@@ -128,7 +120,7 @@ export class LineRestorer {
 
   /** Call after the last line. */
   finish(): void {
-    for (const { first, parts } of this.#split.values()) this.#takeWhole({ ...first, text: parts.join("") });
+    for (const line of this.#split.unfinished()) this.#takeWhole(line);
     this.#wrapped.flush();
   }
 
@@ -139,16 +131,11 @@ export class LineRestorer {
     return text === line.text && prefix === line.prefix ? line : { ...line, prefix, text };
   }
 
-  #tooLong(origin: SavedLine): SavedLine {
-    const cause = `a line has more than ${Math.floor(this.#maxChars / 1e6)} million characters`;
-    return { ...lossAt(origin, cause), isTooLong: true };
-  }
-
   /** Step 1. */
   #takeElements(line: SavedLine): void {
     const { text } = line;
     if (this.#previous === "") this.#isInArray = ARRAY_OF_STRINGS.test(text) && !isPrintedList(text);
-    const isArray = ARRAY_OF_OBJECTS.test(text) && !UNFINISHED.test(this.#previous.slice(-80));
+    const isArray = ARRAY_OF_OBJECTS.test(text) && !UNFINISHED.test(this.#previous.slice(-MAX_TAIL_CHARS));
     if (!isArray && !this.#isInArray) return this.#unwrap(line, 0);
 
     const { elements, rest } = splitElements(text);
@@ -156,7 +143,8 @@ export class LineRestorer {
     for (const element of elements) {
       const string = element.startsWith('"') ? orNull((): string => JSON.parse(element)) : null;
       // The checks of tests and of hosts compare line numbers, so each of their lines gets its own.
-      if (string !== null || isRecordedLine(element) || EXACT_MARKER.test(element)) {
+      const needsOwnNumber = string !== null || isRecordedLine(element) || EXACT_MARKER.test(element);
+      if (needsOwnNumber) {
         if (hasUsedLineNumber) this.line++;
         hasUsedLineNumber = true;
       }
@@ -165,7 +153,7 @@ export class LineRestorer {
 
     if (AFTER_ELEMENTS.test(rest)) return;
     // The elements span several lines, so the readers must join them.
-    this.#isInArray &&= !rest.includes("{");
+    if (rest.includes("{")) this.#isInArray = false;
     this.#unwrap({ ...line, text: rest }, 0);
   }
 
@@ -182,38 +170,11 @@ export class LineRestorer {
 
   /** Step 3. */
   #takeCollected(outer: SavedLine, collected: Collected, depth: number): void {
-    const { isPartial, parts: added, stream } = collected;
-    const line = originOf(outer, collected);
-    if (added === null) return this.#wrapped.push(lossAt(line, "journalctl has left out a line, which --all shows"));
-
-    const key = `${depth} ${stream} ${line.source}`;
-    const split = this.#split.get(key) ?? { first: line, parts: [], chars: 0 };
-    // The parts of a line are written within a millisecond, so a later one may belong to another line.
-    if (split.seam === "open") split.seam = collectedAt(line) - collectedAt(split.first) < 1 ? undefined : "torn";
-    for (const part of added) {
-      if (split.chars < this.#maxChars) split.parts.push(part);
-      split.chars += part.length;
-    }
-    split.isStripped ||= collected.isStripped;
-    if (isPartial) {
-      this.#split.set(key, split);
-    } else {
-      this.#split.delete(key);
-      this.#joinParts(split, depth);
-    }
-  }
-
-  #joinParts(split: SplitLine, depth: number): void {
-    const { chars, first, parts } = split;
-    if (chars >= this.#maxChars) return this.#wrapped.push(this.#tooLong(first));
-    if (split.seam === "torn") return this.#wrapped.push(lossAt(first, "the log was rotated within a long line"));
-    if (splitsCharacter(parts)) {
-      return this.#wrapped.push(lossAt(first, "the log driver has split a long line within a character"));
-    }
-    const text = split.isStripped ? joinJournalParts(parts) : parts.join("");
-    if (text === null) return this.#wrapped.push(lossAt(first, STRIPPED_SPACES));
+    const whole = this.#split.add(originOf(outer, collected), collected, depth);
+    if (whole === null) return;
+    if (whole.interruption !== undefined) return this.#wrapped.push(whole);
     // A terminal adds a carriage return, and journald keeps a message of several lines in one record.
-    for (const inner of splitLines(text.replace(/\r+$/, ""))) this.#unwrap({ ...first, text: inner }, depth + 1);
+    for (const text of splitLines(whole.text.replace(/\r+$/, ""))) this.#unwrap({ ...whole, text }, depth + 1);
   }
 
   /** Passes a line on to step 5, after any interruption that its text reveals. */
@@ -221,7 +182,7 @@ export class LineRestorer {
     const line = this.#withoutOwnPrefix(whole);
     const { source, text } = line;
     const isAtSeam = this.#isAtSeam;
-    this.#isAtSeam &&= text === "";
+    if (text !== "") this.#isAtSeam = false;
 
     if (isRecordedLine(text)) {
       this.#hasOwnPrefix ??= false;
@@ -299,10 +260,6 @@ export function withoutColors(text: string): string {
 function isPrintedList(text: string): boolean {
   const list = text.length > MAX_LIST_CHARS ? null : orNull((): unknown[] => JSON.parse(text));
   return list !== null && (list.some((element) => typeof element !== "string") || !/[ {]/.test(list.join()));
-}
-
-function collectedAt({ at, prefix }: SavedLine): number {
-  return at ?? timeOf(prefix) ?? 0;
 }
 
 /** Whether a line closes a JSON object that it has not opened, as the second half of a line of `recordLog` does. */

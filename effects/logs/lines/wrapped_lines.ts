@@ -132,10 +132,19 @@ export class OpenObject {
   add(part: string): void {
     for (let at = 0; at < part.length; at++) {
       const char = part[at];
-      if (this.#position === "afterBackslash") this.#position = "inString";
-      else if (char === '"') this.#position = this.#position === "outside" ? "inString" : "outside";
-      else if (this.#position === "outside") this.#depth += char === "{" ? 1 : char === "}" ? -1 : 0;
-      else if (char === "\\") this.#position = "afterBackslash";
+      switch (this.#position) {
+        case "outside":
+          if (char === "{") this.#depth++;
+          else if (char === "}") this.#depth--;
+          else if (char === '"') this.#position = "inString";
+          break;
+        case "inString":
+          if (char === "\\") this.#position = "afterBackslash";
+          else if (char === '"') this.#position = "outside";
+          break;
+        case "afterBackslash":
+          this.#position = "inString";
+      }
     }
   }
 }

@@ -4,7 +4,6 @@ import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
 import { DEFAULT_OPTIONS } from "../../../core/options.ts";
-import { isPeerType, MESSAGE_TYPES } from "../../wire/message_table.ts";
 import { listInWords } from "../../base/words.ts";
 import { parseJson } from "../../base/parse_json.ts";
 import { type LoggedDisruption, Message, type Node, optionsInVersion } from "../../recorder/mod.ts";
@@ -15,7 +14,7 @@ import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts
 import type { JsonCodec } from "../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../events/statements.ts";
 import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
-import { isShell, markShell, type Shell } from "../../json/shell_marks.ts";
+import { markShell, type Shell } from "../../json/shell_marks.ts";
 import type { EventReader, Happened, Interruption, LineOrigin, LogEvent } from "../events/log_event.ts";
 import {
   decodeLine,
@@ -31,18 +30,16 @@ import {
   RECORDED_HEADER_START,
   RECORDED_STEP,
   recordedHeaderStart,
-  REPEATED_HEADER_END,
 } from "./log_line.ts";
 import { newNode, partialNodeCodec } from "./partial_node.ts";
 import { plainMessage } from "./plain_message.ts";
-import { expandShorthand, isRemark } from "./shorthand.ts";
+import { isRemark } from "./shorthand.ts";
 import { withPlainSpelling } from "./plain_spelling.ts";
 import { StatedLogs } from "./stated_logs.ts";
 import { isObject, previewJson, UNKNOWN_FIELD } from "../../json/struct.ts";
 import { orNull } from "../../base/or_null.ts";
-
-/** The largest `count` of a `Tick`, which bounds the work that one line can cause. */
-export const MAX_TICKS = 10_000;
+import { splitHeader } from "./split_header.ts";
+import { completeMessage, isId } from "./complete_message.ts";
 
 /** Whether a line is a step or a state of `recordLog`, and not another implementation's message in the same envelope. */
 export function isRecordedStep(text: string): boolean {
@@ -56,9 +53,6 @@ const MAX_TIME_MS = 8.64e15;
 
 /** Each ignored field costs another attempt to decode its line. */
 const MAX_IGNORED_FIELDS = 20;
-
-const PEER_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter(isPeerType));
-const LOCAL_TYPES: ReadonlySet<unknown> = new Set<string>(MESSAGE_TYPES.names.filter((type) => !isPeerType(type)));
 
 /** A header, and what the lines up to the next one show. */
 export interface LogHeader {
@@ -125,8 +119,10 @@ export class LogReader implements EventReader {
   #model: Node | null = null;
   /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
   #soleNode: NodeId | null = null;
+  /** Whether some line has named no node, which is allowed only in the log of a single node. */
   #hasImplicitReceiver = false;
   #hasSeveralNodes = false;
+  /** The nodes that have a state since the latest header, and those of them that an event line has stopped. */
   readonly #started = new Set<NodeId>();
   readonly #stopped = new Set<NodeId>();
   /** The last index of the latest append on each link, by receiver and sender. */
@@ -159,21 +155,35 @@ export class LogReader implements EventReader {
     return this.#soleNode !== null;
   }
 
+  /** Whether `recordLog` has written the lines, even if its header is missing. */
+  get #mayBeRecorded(): boolean {
+    return this.disk === "logged" || this.skipsText;
+  }
+
   take(text: string, origin?: LineOrigin): readonly LogEvent[] {
     const line = origin?.line ?? this.#linesRead + 1;
     this.#linesRead = line;
-    const statement = /^raftfold:/i.test(text) ? statementOf(text, (name) => this.#statedId(name)) : null;
-    const { fields = [], happened } = statement ?? {};
-    if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
-    this.hasStatements ||= happened !== undefined;
-    if (happened !== undefined) return [{ node: 0, at: null, line, happened }];
-    if (this.skipsText && !isRecordedLine(text) && (!text.startsWith('{"node":') || text.endsWith("}"))) {
+    if (/^raftfold:/i.test(text)) {
+      const happened = this.#readStatement(text, line);
+      if (happened !== null) return [{ node: 0, at: null, line, happened }];
+    }
+    if (this.skipsText && isUnrelatedText(text)) {
       if (text.trim() !== "") this.skippedLines++;
       return [];
     }
     this.isRelayed ||= origin?.isRelayed === true;
     const objects = this.#objectsIn(text, line);
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
+  }
+
+  /** Null if the line is not a statement. Throws if it is a malformed one. */
+  #readStatement(text: string, line: number): Happened | null {
+    const statement = statementOf(text, (name) => this.#statedId(name));
+    if (statement === null) return null;
+    const { fields = [], happened } = statement;
+    if (happened === null || fields.length > 0) throw this.#failure(`expected ${STATEMENT_FORMS}`, line);
+    this.hasStatements = true;
+    return happened;
   }
 
   /** Notes that lines may be missing here. They certainly are if the previous line is unfinished. */
@@ -186,14 +196,14 @@ export class LogReader implements EventReader {
   finish(): void {
     const start = this.#lastText.slice(0, RECORDED_HEADER_START.length);
     const isHalfHeader = this.#started.size === 0 && RECORDED_HEADER_START.startsWith(start);
-    if (this.disk === "logged" || this.skipsText || isHalfHeader) this.#dropHalfLine();
+    if (this.#mayBeRecorded || isHalfHeader) this.#dropHalfLine();
     this.#objects.finish();
   }
 
   /** A killed process may leave half a line. The file then ends, or continues with the header of the next process. */
   #objectsIn(text: string, line: number): readonly JsonObject[] {
-    const mayBeRecorded = this.disk === "logged" || this.skipsText || this.#started.size === 0;
-    const start = mayBeRecorded && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
+    const mayHaveHeader = this.#mayBeRecorded || this.#started.size === 0;
+    const start = mayHaveHeader && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
     if (start >= 0) this.#dropHalfLine();
     else if (this.skipsText) this.#dropTruncatedLine();
     if (text !== "") {
@@ -247,7 +257,7 @@ export class LogReader implements EventReader {
       this.disruptions.push({ ...disruption, line });
       return [];
     }
-    const recorded = this.disk === "logged" || this.skipsText ? this.#readRecorded(typed) : null;
+    const recorded = this.#mayBeRecorded ? this.#readRecorded(typed) : null;
     if (recorded !== null) return [recorded];
     const value = this.#isStrict ? typed : withPlainSpelling(typed);
     if ("nodes" in value) return this.#readHeader(value);
@@ -274,24 +284,16 @@ export class LogReader implements EventReader {
     const message = plainMessage(json) ?? E.getOrElseW(() => null)(Message.decode(json));
     if (message === null) return null;
     this.#noteMessage(message);
-    this.#noteStart(node);
-    this.firstMessageLine ||= this.#line;
-    this.messages++;
+    this.#countMessage(node);
     return { node, at: hasTime ? at : null, line: this.#line, happened: { kind: "message", message } };
   }
 
   #readHeader(whole: JsonObject["value"]): readonly LogEvent[] {
-    // In any other place, or beside mere ids, a field of that name is a remark.
-    const isRepeated = this.#lastText.endsWith(REPEATED_HEADER_END) && "version" in whole &&
-      Array.isArray(whole.nodes) && whole.nodes.some(isObject);
-    const { repeated: _, ...others } = whole;
-    const fields = isRepeated ? others : whole;
-    // Any other `host` is a remark too.
-    const { host, ...withoutHost } = fields;
-    this.#shell = "version" in fields && isShell(host) ? host : undefined;
-    const marked = this.#shell === undefined ? fields : withoutHost;
-    const value = "version" in marked ? this.#takeTraits(marked) : marked;
-    const isRestart = (this.disk === "logged" || this.skipsText) && isObject(value) && value.disk === "logged";
+    const { fields: value, isPartial, isRepeated, logsDisruptions, shell } = splitHeader(whole, this.#lastText);
+    this.#shell = shell;
+    if (isPartial) this.isPartial = true;
+    if (logsDisruptions) this.disruptions ??= [];
+    const isRestart = this.#mayBeRecorded && value.disk === "logged";
     if (this.#started.size > 0 && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
     }
@@ -301,7 +303,7 @@ export class LogReader implements EventReader {
     const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
     const options = optionsInVersion(given, version);
     this.disk = disk;
-    this.#hasRecordedHeader = disk === "logged" && isObject(value) && "version" in value;
+    this.#hasRecordedHeader = disk === "logged" && "version" in value;
     const voters = nodes.map((node) => isObject(node) ? node.id : node);
     if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
     const model = this.#unwrap(newNode({ id: voters[0], options, voters }));
@@ -310,79 +312,56 @@ export class LogReader implements EventReader {
       isObject(node) ? this.#start(voters[i], node) : this.#register({ ...model, id: voters[i] })
     );
     this.headers.push({ line: this.#line, states, starts: new Map() });
-    return states.map((state) => ({
-      ...this.#stateEvent(state, null),
-      ...isRepeated && { happened: { kind: "state", state, isRepeated } },
-    }));
+    return states.map((state): LogEvent => {
+      const event = this.#stateEvent(state, null);
+      return isRepeated ? { ...event, happened: { kind: "state", state, isRepeated } } : event;
+    });
   }
 
-  /** Returns the header without the fields that say how the log was written. With any other value, they are remarks. */
-  #takeTraits(header: JsonObject["value"]): JsonObject["value"] {
-    const fields = { ...header };
-    if (fields.partial === true) {
-      this.isPartial = true;
-      delete fields.partial;
-    }
-    if (fields.events === "logged") {
-      this.disruptions ??= [];
-      delete fields.events;
-    }
-    return fields;
+  #readEvent(line: EventLine): readonly LogEvent[] {
+    return line.state === null ? this.#readMessage(line) : [this.#readState(line)];
   }
 
-  #readEvent({ at, message: json, node, state }: EventLine): readonly LogEvent[] {
-    if (state !== null) {
-      const started = this.#start(node ?? (isObject(state) && isId(state.id) ? state.id : this.#implicitNode()), state);
-      this.#noteStart(started.id, started);
-      if (!this.#stopped.delete(started.id)) return [this.#stateEvent(started, at)];
-      this.disruptions?.push({ type: "restart", node: started.id, state: started, line: this.#line });
-      return [{ ...this.#stateEvent(started, at), happened: { kind: "state", state: started, followsStop: true } }];
-    }
-    const id = node ?? (isObject(json) && isId(json.to) ? json.to : this.#implicitNode());
+  #readState({ at, node, state: json }: EventLine): LogEvent {
+    const state = this.#start(node ?? idIn(json, "id") ?? this.#implicitNode(), json);
+    this.#noteStart(state.id, state);
+    const event = this.#stateEvent(state, at);
+    const followsStop = this.#stopped.delete(state.id);
+    if (!followsStop) return event;
+    this.disruptions?.push({ type: "restart", node: state.id, state, line: this.#line });
+    return { ...event, happened: { kind: "state", state, followsStop } };
+  }
+
+  #readMessage({ at, message: json, node }: EventLine): readonly LogEvent[] {
+    const id = node ?? idIn(json, "to") ?? this.#implicitNode();
     if (this.#stopped.has(id)) {
       throw this.#failure(`node ${id} has stopped. Restart it with a line that gives its "state"`);
     }
-    const [message, count] = this.#decode(id, json);
-    if ("to" in message && message.to !== id) {
-      const rule = this.disk === "logged" ? ". A host must check `to` (rule 3 of the contract for hosts)" : "";
-      throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}${rule}`);
-    }
+    const { count, fields } = this.#unwrap(completeMessage(json, id, (from) => this.#appended.get(from)?.get(id)));
+    const message = this.#decodeObject(Message, fields);
+    this.#noteMessage(message);
+    this.#requireAddressedTo(id, message);
+
     const events = this.#started.has(id) ? [] : [this.#addNode(id)];
-    if (this.#soleNode !== null && "from" in message && message.from !== this.#soleNode) {
-      this.#noteMissingHeader(message.from);
-    }
-    this.#noteStart(id);
-    this.firstMessageLine ||= this.#line;
-    this.messages++;
+    const isFromSecondNode = this.#soleNode !== null && "from" in message && message.from !== this.#soleNode;
+    if (isFromSecondNode) this.#noteMissingHeader(message.from);
+    this.#countMessage(id);
     for (let i = 0; i < count; i++) {
       events.push({ node: id, at, line: this.#line, happened: { kind: "message", message } });
     }
     return events;
   }
 
-  /** Returns the message and the number of times that it is delivered. */
-  #decode(id: NodeId, json: unknown): readonly [Message, number] {
-    let fields = expandShorthand(json);
-    if (isObject(fields) && fields.to === id && LOCAL_TYPES.has(fields.type)) {
-      // Only messages between peers have a receiver. On any other message, "to" stands for "node".
-      const { to: _, ...local } = fields;
-      fields = local;
-    }
-    if (isObject(fields) && fields.type === "Tick") {
-      const { ticks = 1, times = ticks, count = times, ...tick } = fields;
-      if (!isId(count) || count > MAX_TICKS) {
-        throw this.#failure(`the count of a Tick must be an integer from 1 to ${MAX_TICKS}, got ${previewJson(count)}`);
-      }
-      return [this.#decodeObject(Message, tick), count];
-    }
-    if (isObject(fields) && fields.to === undefined && PEER_TYPES.has(fields.type)) fields = { ...fields, to: id };
-    if (isObject(fields) && isObject(json) && json.success === true && isId(fields.from)) {
-      // The paper's response has no index: it acknowledges the request that it answers.
-      fields = { index: this.#appended.get(fields.from)?.get(id), ...fields };
-    }
-    const message = this.#decodeObject(Message, fields);
-    this.#noteMessage(message);
-    return [message, 1];
+  #requireAddressedTo(id: NodeId, message: Message): void {
+    if (!("to" in message) || message.to === id) return;
+    const rule = this.disk === "logged" ? ". A host must check `to` (rule 3 of the contract for hosts)" : "";
+    throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}${rule}`);
+  }
+
+  #countMessage(receiver: NodeId): void {
+    this.#noteStart(receiver);
+    this.firstMessageLine ||= this.#line;
+    this.messages++;
   }
 
   #noteMessage(message: Message): void {
@@ -430,7 +409,9 @@ export class LogReader implements EventReader {
   }
 
   #start(id: NodeId, state: unknown): Node {
-    const model = isId(id) && this.#model || this.#unwrap(newNode({ id, options: DEFAULT_OPTIONS, voters: [id] }));
+    // `newNode` reports an invalid id.
+    const model = (isId(id) ? this.#model : null) ??
+      this.#unwrap(newNode({ id, options: DEFAULT_OPTIONS, voters: [id] }));
     const node = this.#unwrap(decodeLine(partialNodeCodec({ ...model, id }), state));
     if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
     const log = this.#statedLogs.share(node.log);
@@ -460,6 +441,13 @@ export class LogReader implements EventReader {
   }
 }
 
-function isId(value: unknown): value is NodeId {
-  return typeof value === "number" && Number.isSafeInteger(value) && value > 0;
+/** Whether a line among those of `recordLog` is another program's. The start of a step may be a truncated one. */
+function isUnrelatedText(text: string): boolean {
+  const mayBeTruncatedStep = text.startsWith('{"node":') && !text.endsWith("}");
+  return !isRecordedLine(text) && !mayBeTruncatedStep;
+}
+
+function idIn(json: unknown, field: "id" | "to"): NodeId | undefined {
+  const id = isObject(json) ? json[field] : undefined;
+  return isId(id) ? id : undefined;
 }

@@ -4,14 +4,11 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import { countUpTo } from "../../base/collections/binary_search.ts";
-import { LazyList } from "../../base/collections/lazy_list.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
 import { Hasher } from "../../wire/hash.ts";
 import { payloadHash } from "../../wire/left_out.ts";
 import type { Reducer } from "../../recording/mod.ts";
 import type { Events, Interruption, LogEvent } from "../events/log_event.ts";
-import type { LogReader } from "../native/log_reader.ts";
 
 export interface ProcessLog {
   /** The position of its file among those that are read. */
@@ -94,69 +91,6 @@ export interface JoinHooks {
 }
 
 export const EVENTS_PER_CALL = 4_096;
-
-/** Splits the events of a file at its headers. A process that logged no step is left out. */
-export function processLogsOf(
-  file: number,
-  events: Events,
-  { headers, interruptions, isRelayed }: Pick<LogReader, "headers" | "interruptions" | "isRelayed">,
-): ProcessLogs {
-  const positions = headers.map((header) => positionOfHeader(events, header));
-  const opening = events.slice(0, positions[0]);
-  const hasExcerpt = opening.some(({ happened }) => happened.kind === "message");
-  const excerpts: Excerpt[] = hasExcerpt ? [{ file, events: opening, isContinuation: false }] : [];
-  const logs: ProcessLog[] = [];
-
-  for (const [i, { line, starts, states }] of headers.entries()) {
-    if (starts.size === 0) continue;
-    const headerEnd = positions[i] + states.length;
-    const header = events.slice(positions[i], headerEnd);
-    const own = LazyList.concat([
-      // Statements may precede the first header.
-      i === 0 && !hasExcerpt ? opening : LazyList.of([]),
-      header.filter((event) => starts.get(event.node) === stateOf(event)),
-      events.slice(headerEnd, positions[i + 1]),
-    ]);
-    const ownInterruptions = interruptionsBetween(interruptions, line, headers[i + 1]?.line ?? Infinity);
-    const seams = seamsIn(own, ownInterruptions, isRelayed ? line : null);
-    const isResumed = header.some(({ happened }) => happened.kind === "state" && happened.isRepeated);
-    const implied = isResumed ? [] : [...header].filter(({ node }) => !starts.has(node));
-    const log = { file, headerLine: line, starts, events: own, implied, seams, isResumed };
-
-    const loss = seams.find(({ isCertain }) => isCertain);
-    const parts = loss === undefined ? { logs: [log], excerpts: [] } : truncatedAt(log, loss.position);
-    logs.push(...parts.logs);
-    excerpts.push(...parts.excerpts);
-  }
-  return { logs, excerpts };
-}
-
-function countBefore(events: Events, line: number): number {
-  return countUpTo(events.length, (i) => events.get(i).line, line - 1);
-}
-
-/** A header may share its line with the last step of the previous process, if that lacks its line break. */
-function positionOfHeader(events: Events, { line, states }: LogReader["headers"][number]): number {
-  const first = countBefore(events, line);
-  return first + events.slice(first).findIndex((event) => stateOf(event) === states[0]);
-}
-
-/** The interruptions after line `from`, up to and including line `to`. */
-function interruptionsBetween(all: readonly Interruption[], from: number, to: number): readonly Interruption[] {
-  const upTo = (line: number): number => countUpTo(all.length, (i) => all[i].line, line);
-  return all.slice(upTo(from), upTo(to));
-}
-
-/** `relayedFrom` is the header's line if the log has passed a collector, which can drop any line after it. */
-function seamsIn(events: Events, interruptions: readonly Interruption[], relayedFrom: number | null): readonly Seam[] {
-  const seams: Seam[] = interruptions.map((one) => ({ ...one, position: countBefore(events, one.line) }));
-  if (relayedFrom !== null) {
-    const cause = "a collector, which may drop lines";
-    const position = countBefore(events, relayedFrom + 1);
-    seams.unshift({ line: relayedFrom, cause, isCertain: false, isEverywhere: true, position });
-  }
-  return seams.filter(({ position }) => position < events.length);
-}
 
 /** Ends a log where it has lost lines. It then resembles that of a process that was killed there. */
 export function truncatedAt(log: ProcessLog, position: number): ProcessLogs {

@@ -14,7 +14,7 @@ import {
 import { type GroupResult, type GroupViolation, MAX_VIOLATIONS, withStatements } from "../check/group_options.ts";
 import { type CheckedGroup, type CheckedLog, hasFailed, type LogStory, type ParsedLog } from "../check/checked_log.ts";
 import type { Hint } from "../events/log_event.ts";
-import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import type { Note, Omission } from "../events/notes.ts";
 import { omissionOf, omissionOfMissingSteps } from "./omissions.ts";
 

@@ -3,29 +3,25 @@
 //
 // The replay calls `begin` for each event, and then `take` for each of the reducer's steps. A long log has too many
 // events to list, so only the first and the last few of each list are kept.
-import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../core/entry.ts";
-import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
-import type { Effect, Rejected } from "../../../core/outbox.ts";
+import type { Effect } from "../../../core/outbox.ts";
 import { countState, countStep, emptySummary, type RunSummary } from "../../describe/run_summary.ts";
 import {
-  addressed,
   describeMessage,
   describeObjection,
-  describeRejection,
   describeRoleChange,
   position,
   roleInWords,
 } from "../../describe/describe.ts";
-import { describeVote, isVoteRequest, reasonForVote } from "../../describe/describe_vote.ts";
+import { describeVote, isVoteRequest } from "../../describe/describe_vote.ts";
 import { describeLinks, type LoggedDisruption, type Message } from "../../recorder/mod.ts";
-import { forEachSent, isFromPeer } from "../../../core/message_origin.ts";
 import { firstReplaced } from "../../checks/invariants/mod.ts";
 import { describeTextCommand } from "../../describe/quoted.ts";
 import type { LogLines } from "../check/checked_log.ts";
 import { kindOfState, type LogStep } from "../fold/log_fold.ts";
 import type { LogEvent } from "../events/log_event.ts";
+import { describeRejected, type FoldedLine, foldLine, whyIgnored } from "./explain_step.ts";
 
 export interface NotableEvent {
   /** Set if several files were joined. */
@@ -44,29 +40,8 @@ export interface EventSample {
   readonly count: number;
 }
 
-/** What the reducer does with the input on one line. */
-export interface FoldedLine {
-  readonly line: number;
-  readonly node: NodeId;
-  /** The type of the message. */
-  readonly input: string;
-  /** The messages to other nodes. */
-  readonly sent: readonly string[];
-  /** The changes of state, such as `term 1 → 2`. */
-  readonly changes: readonly string[];
-}
-
 /** The number of lines whose steps are kept. */
 export const MAX_FOLDED_LINES = 50;
-
-const STATE_FIELDS: Readonly<Record<string, (node: Node) => string | number>> = {
-  "role": ({ role }) => roleInWords(role),
-  "term": ({ term }) => term,
-  "vote": ({ vote }) => O.toNullable(vote) ?? "none",
-  "leader": ({ lead }) => O.toNullable(lead) ?? "none",
-  "last entry": ({ log }) => position(log.last),
-  "commit": ({ commit }) => commit,
-};
 
 /** The number of events kept at each end of a list. */
 const MAX_EVENTS_PER_END = 25;
@@ -146,17 +121,19 @@ export class LogSummary {
     ...this.#joined?.locate(item.line),
   });
 
-  /** Counts a node start. */
+  /** Call for each event, before its steps. A "jump" is a stated state that the steps do not lead to. */
   begin({ happened, line, node }: LogEvent): void {
     this.#noteDisruptions(line);
     if (happened.kind !== "state" || happened.isInferred) return;
     this.#nodes.add(node);
     const kind = happened.followsStop ? "restart" : kindOfState(this.#stepped.get(node), happened);
-    if (kind === "restart" || kind === "jump") {
-      this.counts[kind === "restart" ? "restarts" : "jumps"]++;
-      const verb = kind === "restart" ? "restarts" : "continues in another state,";
-      const text = `${verb} as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;
-      this.#note(line, node, text);
+    const asWhat = `as a ${roleInWords(happened.state.role)} in term ${happened.state.term}`;
+    if (kind === "restart") {
+      this.counts.restarts++;
+      this.#note(line, node, `restarts ${asWhat}`);
+    } else if (kind === "jump") {
+      this.counts.jumps++;
+      this.#note(line, node, `continues in another state, ${asWhat}`);
     }
     if (kind === "start" || kind === "restart") this.summary.runs++;
     countState(this.summary, happened.state);
@@ -230,23 +207,22 @@ export class LogSummary {
     }
   }
 
+  /** Lists an event, after the commits that precede it. */
   #note(line: number, node: NodeId, text: string): void {
     this.#flushCommits();
     this.#events.add({ line, node, text });
   }
 
   #noteEffect(effect: Effect, message: Message, where: Omit<NotableEvent, "text">): void {
+    const { line, node } = where;
     switch (effect.type) {
       case "RoleChanged":
         if (effect.to === "leader") this.#latestElection = [{ ...where, text: describeRoleChange(effect) }];
-        this.#flushCommits();
-        return this.#events.add({ ...where, text: describeRoleChange(effect) });
+        return this.#note(line, node, describeRoleChange(effect));
       case "RestoreSnapshot":
-        this.#flushCommits();
-        return this.#events.add({ ...where, text: `installs a snapshot at index ${effect.snapshot.index}` });
+        return this.#note(line, node, `installs a snapshot at index ${effect.snapshot.index}`);
       case "Rejected":
-        this.#flushCommits();
-        return this.#events.add({ ...where, text: describeRejected(effect, message) });
+        return this.#note(line, node, describeRejected(effect, message));
       case "Refused": {
         const text = `refuses ${describeMessage(message)}: ${describeObjection(effect.reason)}`;
         return this.#objections.add({ ...where, text });
@@ -268,68 +244,14 @@ export class LogSummary {
   }
 }
 
-/** A step may also fail an earlier request, as when a leader steps down while a read is pending. */
-function describeRejected({ reason, ticket }: Rejected, message: Message): string {
-  const isEarlier = O.isSome(ticket) && !("ticket" in message && message.ticket === ticket.value);
-  const what = isEarlier ? `fails its request with ticket ${ticket.value}` : `rejects ${message.type}`;
-  return `${what}: ${describeRejection(reason)}`;
-}
-
-/** Sums up the steps that one node takes for one line. */
-export function foldLine(steps: readonly LogStep[]): FoldedLine {
-  const { before, line, message } = steps[0];
-  const { after } = steps[steps.length - 1];
-  const sent = new Set<string>();
-  for (const { outbox } of steps) {
-    forEachSent(outbox, (output) => {
-      if (!isFromPeer(output) || output.to === before.id) return;
-      const why = whyAnswered(before, message, output);
-      sent.add(why === null ? addressed(output) : `${addressed(output)}: ${why}`);
-    });
-  }
-  const changes = Object.entries(STATE_FIELDS)
-    .filter(([, read]) => read(before) !== read(after))
-    .map(([name, read]) => `${name} ${read(before)} → ${read(after)}`);
-  return { line, node: before.id, input: message.type, sent: [...sent], changes };
-}
-
-/** Why `response` grants or refuses a vote, or rejects entries. Null for any other response. */
-function whyAnswered(before: Node, request: Message, response: PeerMessage): string | null {
-  if (isVoteRequest(request)) return "granted" in response ? reasonForVote(before, request) : null;
-  if (response.type !== "AppendResponse" || !("from" in request)) return null;
-  if (request.term > 0 && request.term < before.term) return `it is already in term ${before.term}`;
-  if (request.type !== "Append" || O.isNone(response.hint)) return null;
-  const { log } = before;
-  const { index, term } = request.prev;
-  return index > log.lastIndex
-    ? `prevLogIndex is ${index}, but its log ends at index ${log.lastIndex}`
-    : `prevLogTerm is ${term}, but its entry ${index} has term ${log.termAt(index)}`;
-}
-
-/** Why a message without effects was ignored. Null if it was used, or is routine like a vote after the election is won. */
-function whyIgnored(before: Node, message: Message, after: Node): string | null {
-  const { configuration, role, term } = before;
-  if ("from" in message && message.from === message.to) return null;
-  if (isVoteRequest(message)) return reasonForVote(before, message);
-  if ("from" in message && message.term > 0 && message.term < term) return `it is already in term ${term}`;
-  if ("from" in message && !configuration.members.includes(message.from)) return `node ${message.from} is not a member`;
-  return isRoutine(message, role) || before !== after ? null : `it is a ${roleInWords(role)} in term ${term}`;
-}
-
-/** Whether a node in this role often ignores the message, so that this needs no explanation. */
-function isRoutine(message: Message, role: Node["role"]): boolean {
-  if (!("from" in message)) return message.type !== "Campaign" && message.type !== "Beat";
-  if (role === "leader") return message.type.endsWith("Response");
-  return role === "candidate" && message.type === "RequestPreVoteResponse";
-}
-
 class EventSampler implements EventSample {
   readonly first: NotableEvent[] = [];
   readonly last: NotableEvent[] = [];
   count = 0;
 
   add(event: NotableEvent): void {
-    if (++this.count <= MAX_EVENTS_PER_END) this.first.push(event);
+    this.count++;
+    if (this.count <= MAX_EVENTS_PER_END) this.first.push(event);
     else this.last.push(event);
     if (this.last.length > MAX_EVENTS_PER_END) this.last.shift();
   }

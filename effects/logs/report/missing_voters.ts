@@ -7,6 +7,7 @@ import { type Events, peerMessageOf } from "../events/log_event.ts";
 import type { ParsedFile } from "../parse/parse_log.ts";
 import { writersOf } from "../events/event_nodes.ts";
 import { withoutDebugOutput } from "../foreign/formats/debug_output.ts";
+import { LazyList } from "../../base/collections/lazy_list.ts";
 
 /** What the events of all files show about the cluster. */
 interface Survey {
@@ -23,7 +24,7 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
   const logs = withoutDebugOutput(files.map(({ events }) => events));
   const owners = logs.map(ownersOf);
   if (owners.some(({ length }) => length > 1)) return [];
-  const { hasSoleCaller, missing, senders } = survey(logs, new Set(owners.flat()));
+  const { hasSoleCaller, missing, senders } = survey(LazyList.concat(logs), new Set(owners.flat()));
 
   // Each file without a known owner may belong to one of the missing voters.
   const extensions = new Set(files.map(({ log }) => extensionOf(log.name)));
@@ -42,19 +43,18 @@ export function describeMissingVoters(files: readonly ParsedFile[], otherFiles: 
   }];
 }
 
-function survey(logs: readonly Events[], owners: ReadonlySet<NodeId>): Survey {
+function survey(events: Events, owners: ReadonlySet<NodeId>): Survey {
   const missing = new Set<NodeId>();
   const senders = new Set<NodeId>();
   let hasOnlyCalls = true;
-  for (const events of logs) {
-    for (const event of events) {
-      const { happened } = event;
-      const message = peerMessageOf(event);
-      const sender = happened.kind === "rpc" ? happened.rpc.from : message?.from;
-      if (sender !== undefined) senders.add(sender);
-      if (message !== null || happened.kind === "applied") hasOnlyCalls = false;
-      if (happened.kind === "voters") votersWithoutFile(happened.voters, owners).forEach((id) => missing.add(id));
-    }
+  for (const event of events) {
+    const { happened } = event;
+    const message = peerMessageOf(event);
+    const sender = happened.kind === "rpc" ? happened.rpc.from : message?.from;
+    if (sender !== undefined) senders.add(sender);
+    if (message !== null || happened.kind === "applied") hasOnlyCalls = false;
+    if (happened.kind !== "voters") continue;
+    for (const id of votersWithoutFile(happened.voters, owners)) missing.add(id);
   }
   return { missing, senders, hasSoleCaller: hasOnlyCalls && senders.size === 1 };
 }

@@ -14,7 +14,7 @@ import { many } from "../../describe/describe.ts";
 import { hasFailed } from "../check/checked_log.ts";
 import { describeGap, remedyFor } from "./describe_gap.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
-import type { LoggedTest } from "../foreign/test_output/test_reader.ts";
+import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import type { LogFormat } from "../events/format_traits.ts";
 import type { Omission } from "../events/notes.ts";
 

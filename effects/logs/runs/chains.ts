@@ -60,11 +60,7 @@ function* foreignChains(candidates: readonly Candidate[], logOf: LogOf): Passes<
   const contents: Content[] = [];
   for (const file of candidates) contents.push(yield* contentOf(logOf([file]), names));
   const hasCurrent = candidates.some(isCurrent);
-  // A short part of a cluster's log may have only the calls of one leader, and so look like that node's file.
-  const writers = contents.map(({ events }) => {
-    const ids = hasCurrent ? new Set(events.map(writerOf)) : writersOf(events);
-    return [...ids].filter((id) => id !== 0);
-  });
+  const writers = contents.map((content) => writersOfFile(content, { hasCurrent }));
   if (areOfDifferentNodes(writers)) return unchained(candidates);
 
   const builder = new ChainBuilder();
@@ -84,6 +80,15 @@ function* foreignChains(candidates: readonly Candidate[], logOf: LogOf): Passes<
     progress.add(events);
   }
   return builder;
+}
+
+/**
+ * A short part of a cluster's log may have only the calls of one leader, and so look like that node's file. If the
+ * rotation `hasCurrent`, a file without a number, every node that any event names as its writer counts.
+ */
+function writersOfFile({ events }: Content, { hasCurrent }: { readonly hasCurrent: boolean }): readonly NodeId[] {
+  const ids = hasCurrent ? new Set(events.map(writerOf)) : writersOf(events);
+  return [...ids].filter((id) => id !== 0);
 }
 
 /** Whether the numbers in the names are those of nodes, as in `raft.log.1` to `raft.log.3`. */

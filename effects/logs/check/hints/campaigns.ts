@@ -2,8 +2,9 @@
 // several ways: as a message that is sent or delivered, as a node's report of its role, or as a remark in a library's
 // default logging. These functions reduce all of those to one form, and return null for any other event.
 import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import { type LogEvent, messageOf, type RefusalReason } from "../../events/log_event.ts";
+import { type LogEvent, messageOf, type NodeStatus, type RefusalReason } from "../../events/log_event.ts";
 import { isFromLeader } from "../../../../core/message_origin.ts";
+import type { Message } from "../../../../core/message.ts";
 
 /** A leader's term, with the first event that shows it. */
 export interface Reign extends Pick<LogEvent, "at" | "line"> {
@@ -49,19 +50,21 @@ export function campaignOf(event: LogEvent): Campaign | null {
     const term = type === "RequestVote" ? message.term : 0;
     return { candidate, term, sign: `${type} ${to} ${isDelivered}`, request: { to, last, isDelivered } };
   }
-  if (happened.kind === "message" && happened.message.type === "Campaign") {
-    return { candidate: node, term: 0, sign: "timeout" };
-  }
+  if (happened.kind === "message") return campaignInOwnInput(node, happened.message);
+  if (happened.kind === "status") return campaignInStatus(node, happened.status);
+  if (happened.kind !== "remark" || happened.remark.type !== "refusedVote") return null;
+  return { candidate: happened.remark.peer, term: 0, sign: `refused by ${node}` };
+}
+
+function campaignInOwnInput(candidate: NodeId, input: Message): Campaign | null {
+  if (input.type === "Campaign") return { candidate, term: 0, sign: "timeout" };
   // In a recorded log, a node's vote for itself shows a campaign even if no request arrives anywhere.
-  if (happened.kind === "message" && "granted" in happened.message && happened.message.from === node) {
-    return { candidate: node, term: 0, sign: `own ${happened.message.type}` };
-  }
-  if (happened.kind === "remark" && happened.remark.type === "refusedVote") {
-    return { candidate: happened.remark.peer, term: 0, sign: `refused by ${node}` };
-  }
-  const { role, term = 0 } = happened.kind === "status" ? happened.status : {};
-  if (role !== "candidate" && role !== "preCandidate") return null;
-  return { candidate: node, term: role === "candidate" ? term : 0, sign: role };
+  return "granted" in input && input.from === candidate ? { candidate, term: 0, sign: `own ${input.type}` } : null;
+}
+
+function campaignInStatus(candidate: NodeId, { role, term = 0 }: NodeStatus): Campaign | null {
+  if (role === "candidate") return { candidate, term, sign: role };
+  return role === "preCandidate" ? { candidate, term: 0, sign: role } : null;
 }
 
 export interface Vote {

@@ -10,7 +10,8 @@ import { type Finder, hasFailed, hasWaited, isDefaultLog, majorityOf } from "./h
 import type { FoundHint } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";
 import { nodesIn } from "./kinds/row.ts";
-import { type Candidacy, Elections, type Outage } from "./outages.ts";
+import { Elections } from "./outages.ts";
+import type { Candidacy, Outage } from "./candidacy.ts";
 import { findLostCampaigns } from "./lost_campaigns.ts";
 
 const MIN_LATE_ANSWERS = 6;

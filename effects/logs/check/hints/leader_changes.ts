@@ -2,7 +2,8 @@
 // campaigns while heartbeats reach it, or a leader sends no heartbeats.
 //
 // Any one election may be the result of a partition or a restart, so a hint needs a pattern that most terms of the run
-// share. `reign_endings.ts` collects the facts about each term.
+// share. A reign is the term of one leader, and `reign_endings.ts` collects the facts about each. A run is `lossless`
+// if every message is known to have arrived.
 import type { NodeId } from "../../../../core/entry.ts";
 import { type LogGroup, peerMessageOf } from "../../events/log_event.ts";
 import type { Reign } from "./campaigns.ts";
@@ -34,8 +35,10 @@ export function leaderChangeFinders(group: LogGroup, reigns: readonly Reign[]): 
   return isDefaultLog(group) ? [] : [needlessCampaignFinder(group, reigns), staleLeaderFinder(group)];
 }
 
+/** Passes each event to the reigns that it may concern, and then looks for a pattern in how they have ended. */
 function needlessCampaignFinder(group: LogGroup, starts: readonly Reign[]): Finder {
   const reigns = starts.map(startReign);
+  /** The number of reigns that have begun so far. */
   let begun = 0;
   let showsSentHeartbeat = false;
   /** By node, the term of its latest campaign. */
@@ -79,8 +82,8 @@ function findCampaignsDespiteHeartbeats(group: LogGroup, ended: readonly Challen
   );
   // When timers are never reset, many terms end before their first heartbeat. The number of terms makes up for that.
   const minChronic = hasFailed(group) ? MIN_CHRONIC_TERMS.failed : MIN_CHRONIC_TERMS.other;
-  const isChronic = ended.some(({ hasHeartbeats }) => hasHeartbeats) && heard.length >= minChronic &&
-    5 * heard.length >= 3 * ended.length;
+  const areThreeFifths = 5 * heard.length >= 3 * ended.length;
+  const isChronic = heard.length >= minChronic && areThreeFifths && ended.some(({ hasHeartbeats }) => hasHeartbeats);
   const matching = isChronic || group.lossless ? heard : heard.filter(({ hasHeartbeats }) => hasHeartbeats);
   if (!isChronic && !isPattern(group, matching, ended)) return null;
 

@@ -10,7 +10,8 @@ import { hasFailed, hasWaited, isDefaultLog } from "./hint.ts";
 import type { FoundHint } from "./hint_facts.ts";
 import type { Quote } from "../../events/notes.ts";
 import { nodesIn } from "./kinds/row.ts";
-import type { Candidacy, Elections, Outage } from "./outages.ts";
+import type { Elections } from "./outages.ts";
+import type { Candidacy, Outage } from "./candidacy.ts";
 import { blocksMajority, type Opposition, oppositionTo } from "./opposition.ts";
 
 /** A voter's timer expires within a few of another node's campaigns, unless their requests reset it. */

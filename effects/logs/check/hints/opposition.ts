@@ -5,7 +5,8 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { isDefaultLog, majorityOf } from "./hint.ts";
 import type { Refusal } from "./hint_facts.ts";
-import { type Candidacy, type Elections, type Voter, voterOf } from "./outages.ts";
+import type { Elections } from "./outages.ts";
+import { type Candidacy, type Voter, voterOf } from "./candidacy.ts";
 
 type Peer = Voter & { readonly id: NodeId };
 

@@ -10,112 +10,22 @@ import { type Happened, type LogEvent, type LogGroup, messageOf, type NodeStatus
 import { isNewer } from "../../../checks/mod.ts";
 import { isFromPeer } from "../../../../core/message_origin.ts";
 import { type Campaign, campaignOf, leaderOf, type Reign, type Vote, voteOf } from "./campaigns.ts";
-import { entryOf } from "../../../base/collections/entry_of.ts";
 import { hasFailed, isDefaultLog, majorityOf } from "./hint.ts";
-
-/** What a peer does with a candidate's requests. Lines are 0 if there is none. */
-export interface Voter {
-  /** The requests since the last answer: sent, delivered, and reported as failed. */
-  sent: number;
-  delivered: number;
-  failed: number;
-  /** The requests that were still open after the last answer. */
-  overdue: number;
-  /** The line that best shows the unanswered request. */
-  requestLine: number;
-  answer: {
-    readonly line: number;
-    readonly term: number;
-    /** `unexplained` means that the log shows no ground for the refusal. */
-    readonly verdict: Vote["verdict"] | "unexplained";
-  } | null;
-}
-
-/** The campaigns of one node since it last had a leader. */
-export interface Candidacy {
-  readonly node: NodeId;
-  readonly firstLine: number;
-  /** The highest term in which the node asked for real votes. */
-  term: number;
-  last: EntryId | null;
-  /** Logs show a campaign in different ways, so each way is counted, and `rounds` is the highest count. */
-  readonly counts: Map<string, { count: number; term: number }>;
-  /** All terms in which the node asked for real votes. `rounds` is at least their number. */
-  readonly terms: Set<number>;
-  rounds: number;
-  /** The first lines of the last two rounds. */
-  roundLines: readonly [previous: number, latest: number];
-  readonly voters: Map<NodeId, Voter>;
-  /** The terms in which a majority's votes reached the node. */
-  readonly wonTerms: Set<number>;
-  /** The rounds since its last real campaign in which a majority's pre-votes reached it. */
-  readonly wonPreVotes: Set<number>;
-  /** The peers whose votes made its latest majority, with their lines, and the most votes of peers in any majority. */
-  winningVotes: readonly (readonly [voter: NodeId, line: number])[];
-  maxVotes: number;
-  /** The highest term that the node is known to have asked for, with pre-votes too. */
-  askedTerm: number;
-  /** The answers that arrived after it had begun another campaign, with the line and the round of the latest. */
-  late: { readonly count: number; readonly line: number; readonly round: number };
-  /** Whether the node went back to being a follower. */
-  hasYielded: boolean;
-  /** Whether its last campaign ended the outage. */
-  hasWon: boolean;
-}
-
-/** A time without a new leader. */
-export interface Outage {
-  readonly candidacies: Map<NodeId, Candidacy>;
-  /** For each term, its candidates and the first line of each. */
-  readonly terms: Map<number, Map<NodeId, number>>;
-  stepDown: { readonly node: NodeId; readonly line: number } | null;
-  /** The last line on which the previous leader shows that it was still leading until then, or 0. */
-  leadingLine: number;
-  /** The line on which the next leader appears, or 0. */
-  endLine: number;
-}
-
-function newOutage(): Outage {
-  return { candidacies: new Map(), terms: new Map(), stepDown: null, leadingLine: 0, endLine: 0 };
-}
-
-/** The most campaigns of one node, among those that were still campaigning after the previous leader was deposed. */
-function roundsOf({ candidacies, leadingLine }: Outage): number {
-  return [...candidacies.values()].reduce(
-    (max, { roundLines, rounds }) => leadingLine < roundLines[0] ? Math.max(max, rounds) : max,
-    0,
-  );
-}
-
-/** What the peer `id` has done with the requests of a candidacy so far. */
-export function voterOf({ voters }: Candidacy, id: NodeId): Voter {
-  return entryOf(voters, id, () => ({ sent: 0, delivered: 0, failed: 0, overdue: 0, requestLine: 0, answer: null }));
-}
+import {
+  type Candidacy,
+  countRound,
+  grantedVotesOf,
+  newOutage,
+  type Outage,
+  PRE_VOTE_TERM,
+  recordWin,
+  roundsOf,
+  takeOverdueAnswer,
+  voterOf,
+} from "./candidacy.ts";
 
 /** An outage with fewer rounds is a normal election. */
 const MIN_OUTAGE_ROUNDS = 3;
-
-function newCandidacy(node: NodeId, line: number): Candidacy {
-  return {
-    node,
-    firstLine: line,
-    term: 0,
-    last: null,
-    counts: new Map(),
-    terms: new Set(),
-    rounds: 0,
-    roundLines: [line, line],
-    voters: new Map(),
-    wonTerms: new Set(),
-    wonPreVotes: new Set(),
-    winningVotes: [],
-    maxVotes: 0,
-    askedTerm: 0,
-    late: { count: 0, line: 0, round: 0 },
-    hasYielded: false,
-    hasWon: false,
-  };
-}
 
 /** Takes the events of a group in order. */
 export class Elections {
@@ -157,10 +67,7 @@ export class Elections {
     if (vote?.isDelivered) this.#noteLateness(vote, event);
     if (vote !== null) this.#takeVote(vote, line);
 
-    const candidacy = this.outage.candidacies.get(node);
-    if (happened.kind === "status" && happened.status.role !== undefined && candidacy !== undefined) {
-      candidacy.hasYielded = happened.status.role === "follower";
-    }
+    if (happened.kind === "status") this.#noteRole(happened.status, node);
     if (happened.kind === "remark") this.#takeRemark(happened.remark, node, line);
     if (happened.kind === "message") this.#takeDelivery(happened.message, node, line);
   }
@@ -172,6 +79,11 @@ export class Elections {
     const isDeposed = !isStart && role !== undefined && term > this.#leaderTerm;
     if (isDeposed) this.outage.leadingLine = line;
     if (isStart || role !== undefined) this.#isLeading = false;
+  }
+
+  #noteRole({ role }: NodeStatus, node: NodeId): void {
+    const candidacy = this.outage.candidacies.get(node);
+    if (candidacy !== undefined && role !== undefined) candidacy.hasYielded = role === "follower";
   }
 
   #takeRemark(remark: Extract<Happened, { kind: "remark" }>["remark"], node: NodeId, line: number): void {
@@ -249,8 +161,9 @@ export class Elections {
 
   #takeCampaign(campaign: Campaign, line: number): void {
     const { candidate, request, term } = campaign;
-    if (request !== undefined && term > 0 && term <= this.#leaderTerm) return;
-    const candidacy = this.#countRound(campaign, line);
+    const isAlreadyDecided = term !== PRE_VOTE_TERM && term <= this.#leaderTerm;
+    if (request !== undefined && isAlreadyDecided) return;
+    const candidacy = countRound(this.outage, campaign, line);
     if (request === undefined) return;
     candidacy.last = request.last;
     this.#logs.set(candidate, request.last);
@@ -269,10 +182,9 @@ export class Elections {
       candidacy.askedTerm = message.term;
       return;
     }
-    const voter = voterOf(candidacy, vote.voter);
-    const isOverdue = voter.delivered === 0 && voter.overdue > 0;
-    voter.overdue = Math.max(0, (voter.delivered || voter.overdue) - 1);
-    if (isOverdue || (vote.verdict === "granted" && message.term < candidacy.askedTerm)) {
+    const isOverdue = takeOverdueAnswer(voterOf(candidacy, vote.voter));
+    const isForEarlierTerm = vote.verdict === "granted" && message.term < candidacy.askedTerm;
+    if (isOverdue || isForEarlierTerm) {
       candidacy.late = { count: candidacy.late.count + 1, line: event.line, round: candidacy.rounds };
     }
   }
@@ -284,30 +196,26 @@ export class Elections {
     const voter = Object.assign(voterOf(candidacy, vote.voter), { sent: 0, delivered: 0, failed: 0 });
     const earlier = voter.answer?.verdict ?? "granted";
     // The voter's own line gives the reason, and the candidate's line only repeats the refusal.
-    if (verdict === "refused" && isDefaultLog(this.group) && earlier !== "granted" && earlier !== "refused") return;
+    const hasReason = earlier !== "granted" && earlier !== "refused";
+    if (verdict === "refused" && hasReason && isDefaultLog(this.group)) return;
     voter.answer = { line, term, verdict: this.#isUnexplained(vote, candidacy) ? "unexplained" : verdict };
     if (verdict === "granted" && isDelivered) this.#countMajority(candidacy, term);
   }
 
   /** Records a win if the candidate now has the votes of a majority for `term`. */
   #countMajority(candidacy: Candidacy, term: number): void {
-    // A later term has ended the campaign.
-    if (term > 0 && (term !== candidacy.term || term < (this.seenTerms.get(candidacy.node) ?? 0))) return;
-    // Pre-votes have no term, so only a lossless run shows which round they belong to.
-    if (term === 0 && (!this.group.lossless || candidacy.wonTerms.size > 0)) return;
+    if (!this.#isCurrentRound(candidacy, term)) return;
+    const votes = grantedVotesOf(candidacy, term).filter(([id]) => !this.group.played.has(id));
+    const withOwnVote = votes.length + 1;
+    if (withOwnVote >= majorityOf(this.voterCount)) recordWin(candidacy, term, votes);
+  }
 
-    const [, latestRoundLine] = candidacy.roundLines;
-    const since = term === 0 ? latestRoundLine : 0;
-    const votes: (readonly [voter: NodeId, line: number])[] = [];
-    for (const [id, { answer }] of candidacy.voters) {
-      if (answer?.verdict !== "granted" || this.group.played.has(id)) continue;
-      if (answer.term === term && answer.line > since) votes.push([id, answer.line]);
-    }
-    if (votes.length + 1 < majorityOf(this.voterCount)) return;
-    if (term > 0) candidacy.wonTerms.add(term);
-    else candidacy.wonPreVotes.add(candidacy.rounds);
-    candidacy.winningVotes = votes;
-    candidacy.maxVotes = Math.max(candidacy.maxVotes, votes.length);
+  /** Whether a vote for `term` is known to count for the campaign that the candidate is still running. */
+  #isCurrentRound({ node, term: latestTerm, wonTerms }: Candidacy, term: number): boolean {
+    // Pre-votes have no term, so only a lossless run shows which round they belong to.
+    if (term === PRE_VOTE_TERM) return this.group.lossless !== undefined && wonTerms.size === 0;
+    // A message of a later term has ended the campaign.
+    return term === latestTerm && term >= (this.seenTerms.get(node) ?? 0);
   }
 
   get voterCount(): number {
@@ -326,27 +234,5 @@ export class Elections {
   #noteLog(node: NodeId, last: EntryId): void {
     const known = this.#logs.get(node);
     if (known === undefined || isNewer(last, known)) this.#logs.set(node, last);
-  }
-
-  /** Counts a sign of a campaign, unless it only repeats one of the same term. */
-  #countRound({ candidate: node, sign, term }: Campaign, line: number): Candidacy {
-    const candidacy = entryOf(this.outage.candidacies, node, () => newCandidacy(node, line));
-    const seen = entryOf(candidacy.counts, sign, () => ({ count: 0, term: 0 }));
-    if (term > 0) {
-      if (term <= seen.term) return candidacy;
-      seen.term = term;
-      candidacy.wonPreVotes.clear();
-      if (candidacy.wonTerms.size === 0) candidacy.maxVotes = 0;
-      candidacy.term = Math.max(candidacy.term, term);
-      entryOf(entryOf(this.outage.terms, term, () => new Map()), node, () => line);
-      // Each voter's log may show different campaigns.
-      candidacy.terms.add(term);
-    }
-    const rounds = Math.max(++seen.count, candidacy.terms.size);
-    if (rounds > candidacy.rounds) {
-      candidacy.rounds = rounds;
-      candidacy.roundLines = [candidacy.roundLines[1], line];
-    }
-    return candidacy;
   }
 }

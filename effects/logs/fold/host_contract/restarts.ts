@@ -5,108 +5,20 @@
 // durable, and all earlier ones, by delivering one of them. Such a delivery is called a "proof". For example, once a
 // peer gets a node's vote, the node must restart with that vote. Any later write may or may not have survived.
 import * as O from "fp-ts/lib/Option.js";
-import { type EntryId, type NodeId, sameId } from "../../../../core/entry.ts";
-import type { Log } from "../../../../core/log.ts";
+import type { NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
-import type { Persist } from "../../../../core/outbox.ts";
 import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
-import { isSameEntry } from "../../../checks/entries.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import { isSelfAddressed } from "../../../../core/message_origin.ts";
 import { Hasher, hashHeader } from "../../../wire/hash.ts";
-import type { Observation } from "./mistake_facts.ts";
 import type { Finding, HostStep, Watcher } from "./watcher.ts";
 import type { LostSteps } from "./lost_steps.ts";
-
-/** What is on the disk after a write with `sync`, or at a start. */
-interface Stored {
-  readonly life: Life;
-  readonly line: number;
-  readonly term: number;
-  readonly vote: Node["vote"];
-  readonly commit: number;
-  readonly lastIndex: number;
-  readonly writtenAt: WriteLines;
-}
-
-/** For each part of a node's state, the line whose write has last changed it, or else the line of the node's start. */
-type WriteLines = Readonly<Record<"commit" | "log" | "term" | "vote", number>>;
-
-/** A message that waits for a write. Its delivery shows that the host took the write for durable. */
-interface Proof {
-  readonly stored: Stored;
-  /** The line that delivers it, or 0. */
-  line: number;
-  /** Whether the delivered message may be an equal one that the node sent after its restart. */
-  isAmbiguous: boolean;
-}
-
-/** The latest proof usually suffices. The others stand in for it if it turns out to be ambiguous. */
-const MAX_PEER_PROOFS = 64;
+import { Life, type Proof } from "./durable_writes.ts";
+import { lossBetween } from "./restart_losses.ts";
 
 /** At least this many of the latest messages are remembered with the write that they wait for. */
 const MIN_AWAITED = 10_000;
-
-/** One node between two starts. It keeps no log, because a long run may have many restarts. */
-class Life {
-  readonly start: Pick<Node, "commit" | "id" | "term" | "vote"> & { readonly lastIndex: number };
-  /** The first entry at the start whose term differs from that in the previous life, and the first whose term falls. */
-  readonly changed: EntryId | null;
-  readonly misplaced: EntryId | null;
-  /** The first entry at the start that has the term which it had in the previous life, but other data. */
-  readonly altered: EntryId | null;
-  latest: Stored;
-  writtenAt: WriteLines;
-  /** The latest write that was reported to the node itself, and the later ones whose messages have reached peers. */
-  ownProof: Proof;
-  peerProofs: Proof[] = [];
-  /** The writes that replace entries, each with the highest index that it keeps. */
-  readonly overwrites: { readonly line: number; readonly kept: number }[] = [];
-  /** Whether the host has reported that it repaired the log before this start. */
-  isRepaired = false;
-  /** The highest index that steps which are missing before this start cannot have replaced. */
-  keptByLostSteps = Infinity;
-
-  constructor(node: Node, previous: Log | undefined, readonly line: number, readonly isResumed: boolean) {
-    const { commit, id, log, term, vote } = node;
-    this.start = { commit, id, term, vote, lastIndex: log.lastIndex };
-    this.changed = firstEntry(
-      log,
-      ({ index, term }) => previous?.knows(index) === true && !previous.matches(index, term),
-    );
-    this.misplaced = firstEntry(log, ({ index, term }) => term < log.termAt(index - 1));
-    this.altered = firstEntry(
-      log,
-      ({ index, term }) =>
-        previous !== undefined && index >= previous.first && previous.matches(index, term) &&
-        !isSameEntry(previous.at(index), log.at(index)),
-    );
-    this.writtenAt = { commit: line, log: line, term: line, vote: line };
-    this.latest = storedIn(this, node, line);
-    this.ownProof = { stored: this.latest, line: 0, isAmbiguous: false };
-  }
-
-  addProof(proof: Proof, isOwn: boolean): void {
-    const { line } = proof.stored;
-    if (line <= this.ownProof.stored.line) return;
-    if (isOwn) {
-      this.ownProof = proof;
-      if (this.peerProofs.length > 0) this.peerProofs = this.peerProofs.filter(({ stored }) => stored.line > line);
-    } else {
-      this.peerProofs.push(proof);
-      if (this.peerProofs.length > MAX_PEER_PROOFS) this.peerProofs.shift();
-    }
-  }
-
-  /** The proof of the latest write that is certainly durable. */
-  get bestProof(): Proof {
-    return this.peerProofs.reduce(
-      (best, other) => !other.isAmbiguous && other.stored.line > best.stored.line ? other : best,
-      this.ownProof,
-    );
-  }
-}
 
 /**
  * The messages that wait for a write, by kind and index. Null if equal messages from before and after a restart may be
@@ -127,7 +39,8 @@ class AwaitedWrites {
 
   set(kind: number, index: number, proof: Proof | null): void {
     entryOf(this.#latest, kind, () => new Map()).set(index, proof);
-    if (++this.#updates < MIN_AWAITED) return;
+    this.#updates++;
+    if (this.#updates < MIN_AWAITED) return;
     for (const [kind, slots] of this.#earlier) {
       this.#forgotten.set(kind, Math.max(this.#forgotten.get(kind) ?? -1, ...slots.keys()));
     }
@@ -165,13 +78,42 @@ export class Restarts implements Watcher {
     if (life === undefined) return;
     this.#latest.set(after.id, after);
     life.isRepaired ||= message.type === "EntriesLost";
-    this.#withSlot(message, after.id, (proof) => {
-      if (proof?.line !== 0) return proof;
-      proof.line = line;
-      proof.stored.life.addProof(proof, isSelfAddressed(message));
-      return proof;
-    });
-    for (const effect of outbox) if (effect.type === "Persist") this.#takeWrite(life, effect, before, after, line);
+    this.#takeDelivery(message, after.id, line);
+    for (const effect of outbox) {
+      if (effect.type !== "Persist") continue;
+      life.addWrite(effect, before, after, line);
+      for (const waiting of effect.then) this.#takeWaitingMessage(waiting, life);
+    }
+  }
+
+  /** The first delivery of a message that has waited for a write proves that write durable. */
+  #takeDelivery(message: Message, node: NodeId, line: number): void {
+    const index = promisedIndexOf(message);
+    if (index === null) return;
+    const kind = this.#kindOf(message, node);
+    const proof = this.#awaited.get(kind, index);
+    // A message that the log has not produced is in flight from before its first line, or from lost steps.
+    if (proof === undefined) return this.#awaited.set(kind, index, null);
+    if (proof === null || proof.line !== 0) return;
+    proof.line = line;
+    proof.stored.life.addProof(proof, isSelfAddressed(message));
+  }
+
+  /** Remembers which write the message waits for, unless an equal message could be mistaken for it. */
+  #takeWaitingMessage(message: Message, life: Life): void {
+    const index = promisedIndexOf(message);
+    if (index === null) return;
+    const kind = this.#kindOf(message, life.start.id);
+    const known = this.#awaited.get(kind, index);
+    if (known === null) return;
+    if (this.lostSteps !== null && mayPrecede(message, life)) {
+      this.#awaited.set(kind, index, null);
+    } else if (known === undefined) {
+      this.#awaited.set(kind, index, { stored: life.latest, line: 0, isAmbiguous: false });
+    } else if (known.stored.life !== life) {
+      known.isAmbiguous = this.#isJoined;
+      this.#awaited.set(kind, index, null);
+    }
   }
 
   finish(): readonly Finding[] {
@@ -192,43 +134,6 @@ export class Restarts implements Watcher {
         lives.slice(1).map(({ line }, i) => [line, lives[i].bestProof.stored.line] as const)
       ),
     );
-  }
-
-  #takeWrite(life: Life, { entries, snapshot, sync, then }: Persist, before: Node, after: Node, line: number): void {
-    const { commit, log, term, vote } = life.writtenAt;
-    life.writtenAt = {
-      commit: after.commit === before.commit ? commit : line,
-      log: entries.length === 0 && O.isNone(snapshot) ? log : line,
-      term: after.term === before.term ? term : line,
-      vote: after.term === before.term && sameId(after.vote, before.vote) ? vote : line,
-    };
-    if (sync) life.latest = storedIn(life, after, line);
-    const kept = O.isSome(snapshot) ? before.commit : (entries.at(0)?.index ?? Infinity) - 1;
-    if (kept < before.log.lastIndex) life.overwrites.push({ line, kept });
-    for (const message of then) {
-      this.#withSlot(message, after.id, (known) => {
-        if (this.lostSteps !== null && mayPrecede(message, life)) return null;
-        if (known === undefined) return { stored: life.latest, line: 0, isAmbiguous: false };
-        if (known === null || known.stored.life === life) return known;
-        known.isAmbiguous = this.#isJoined;
-        return null;
-      });
-    }
-  }
-
-  /** Updates the entry in `#awaited` of a message that makes a promise. `known` is undefined if it has none. */
-  #withSlot(
-    message: Message,
-    node: NodeId,
-    update: (known: Proof | null | undefined) => Proof | null | undefined,
-  ): void {
-    const index = promisedIndexOf(message);
-    if (index === null) return;
-    const kind = this.#kindOf(message, node);
-    const known = this.#awaited.get(kind, index);
-    const proof = update(known) ?? null;
-    // A message that the log has not produced is in flight from before its first line, or from lost steps.
-    if (proof !== known) this.#awaited.set(kind, index, proof);
   }
 
   /** Identifies a message apart from its index. Building a string would cost more than the reducer's step. */
@@ -253,9 +158,10 @@ function mayPrecede(message: Message, { isResumed, start }: Life): boolean {
 /** Whether a leader may have replaced entries between the last logged state of a node and its next start. */
 function mayBeOverwritten({ log, term }: Node, start: Node): boolean {
   const { last } = start.log;
-  return start.term > term ||
-    (start.term > log.last.term && log.knows(Math.min(last.index, log.lastIndex)) &&
-      !log.matches(last.index, last.term));
+  if (start.term > term) return true;
+  // In the same term, its leader may have reached the node only in the lost steps.
+  const endsDifferently = log.knows(Math.min(last.index, log.lastIndex)) && !log.matches(last.index, last.term);
+  return start.term > log.last.term && endsDifferently;
 }
 
 /** The index up to which a message promises that the log is durable: 0 for a vote, and null if it promises nothing. */
@@ -271,75 +177,4 @@ function promisedIndexOf(message: Message): number | null {
     default:
       return null;
   }
-}
-
-function firstEntry(log: Log, test: (entry: EntryId) => boolean): EntryId | null {
-  for (let index = log.first; index <= log.lastIndex; index++) if (test(log.at(index))) return log.idAt(index);
-  return null;
-}
-
-function storedIn(life: Life, { commit, log, term, vote }: Node, line: number): Stored {
-  return { life, line, term, vote, commit, lastIndex: log.lastIndex, writtenAt: life.writtenAt };
-}
-
-/** Quotes the write that was lost, the message that proves it durable, and the restart. A line of 0 is not quoted. */
-function quotesOf(previous: Life, life: Life, proof: Proof, writeLine: number): Finding["quotes"] {
-  const isFromStart = writeLine === previous.line;
-  const isProven = writeLine !== 0 && !isFromStart && writeLine <= proof.stored.line;
-  return [
-    [writeLine, isFromStart ? "the previous start" : "the outbox of this line has the write"],
-    [isProven ? proof.line : 0, "this message waited for the write"],
-    [life.line, "the restart"],
-  ];
-}
-
-/** What `life` lacks of the state that `proof` shows to be durable in the `previous` life. Null if nothing. */
-function lossBetween(previous: Life, life: Life, proof: Proof): Finding | null {
-  const { line: proofLine, stored: durable } = proof;
-  const { altered, changed, isRepaired, isResumed, misplaced, start } = life;
-  if (isResumed || isRepaired || (previous.isResumed && proofLine === 0)) return null;
-  const { commit, id: node, lastIndex, term, vote } = start;
-  const finding = (mistake: Observation, writeLine: number = durable.writtenAt.log): Finding => (
-    { mistake, lastWrite: durable.line, quotes: quotesOf(previous, life, proof, writeLine) }
-  );
-
-  // The entries up to this index were durable, and no later write can have replaced them.
-  const kept = previous.overwrites.reduce(
-    (lowest, other) => other.line > durable.line ? Math.min(lowest, other.kept) : lowest,
-    Math.min(durable.lastIndex, life.keptByLostSteps),
-  );
-  const own = previous.ownProof.stored;
-  // The host may have sent the acknowledgement before the write, so that nothing was ever stored.
-  if (lastIndex < kept && lastIndex >= own.lastIndex && term >= own.term) {
-    return finding({ kind: "acknowledged-entries-lost", node, lastIndex, acknowledged: kept });
-  }
-  if (term === 0 && lastIndex === 0 && kept > 0) {
-    return finding({ kind: "restarts-empty", node, term: durable.term, lastIndex: kept });
-  }
-  if (term < durable.term) {
-    return finding({ kind: "term-lost", node, term, stored: durable.term }, durable.writtenAt.term);
-  }
-  if (term === durable.term && O.isSome(durable.vote) && !sameId(vote, durable.vote)) {
-    return finding({ kind: "vote-lost", node, term, candidate: durable.vote.value }, durable.writtenAt.vote);
-  }
-  if (lastIndex < kept) {
-    return finding({ kind: "entries-lost", node, lastIndex, stored: kept });
-  }
-
-  // An entry that a write had replaced is back.
-  const isChangedFirst = changed !== null && changed.index <= Math.min(kept, misplaced?.index ?? Infinity);
-  const revived = isChangedFirst ? changed : misplaced;
-  if (revived !== null) {
-    const overwrites = previous.overwrites.filter(({ kept }) => kept < revived.index);
-    const overwrite = overwrites.findLast((other) => other.line <= durable.line) ?? overwrites.at(0);
-    return finding({ kind: "entry-revived", node, entry: revived }, overwrite?.line ?? previous.line);
-  }
-  if (altered !== null && altered.index <= kept) {
-    return finding({ kind: "entry-changed", node, entry: altered }, 0);
-  }
-  // The commit index at a start may come from the state machine, which need not be durable.
-  if (proofLine > 0 && commit < durable.commit && durable.commit > previous.start.commit) {
-    return finding({ kind: "commit-lost", node, commit, stored: durable.commit }, durable.writtenAt.commit);
-  }
-  return null;
 }

@@ -1,16 +1,12 @@
 // Reads what etcd-io/raft and its port raft-rs log by default: starts, campaigns, votes and leaders, but no appends.
 //
+// This file finds the node of each line, and reads starts, warnings and panics. `etcd_rules.ts` reads the other lines.
 // etcd starts a line with the node's id in hexadecimal. raft-rs uses decimal ids, and appends the node as `raft_id`.
-import type { EntryId, NodeId } from "../../../../core/entry.ts";
-import type { PeerMessage, RequestVote } from "../../../../core/message.ts";
-import type { NodeStatus, RefusalReason } from "../../events/log_event.ts";
-import { isNewer, violation } from "../../../checks/mod.ts";
-import { MALFORMED, type Reading } from "./fields.ts";
-
-const ID = String.raw`([\da-f]{1,20})`;
-const NUMBER = String.raw`(\d{1,15})`;
-const POSITION = String.raw`\[log_?term: ${NUMBER}, index: ${NUMBER}(?:, vote: [\da-f]{1,20})?\]`;
-const VOTE = String.raw`(?:vote|Msg\w{0,10}Vote)`;
+import type { NodeId } from "../../../../core/entry.ts";
+import type { NodeStatus } from "../../events/log_event.ts";
+import { violation } from "../../../checks/mod.ts";
+import type { Reading } from "./fields.ts";
+import { attribute, type Line, RULES } from "./etcd_rules.ts";
 
 /** Every line that is read has one of these words. The test keeps unrelated lines cheap. */
 const KEYWORDS =
@@ -26,24 +22,6 @@ const LOST_ENTRIES =
   /tocommit\((\d{1,15})\) is out of range \[lastIndex\((\d{1,15})\)|to_commit (\d{1,15}) is out of range \[last_index (\d{1,15})/;
 /** A process with many groups may use the same ids in each. TiKV's ids are unique, so its `region_id` is not needed. */
 const GROUP = /\br(\d{1,15})\/\d|\b(?:group|shard|partition)(?:[_-]?id)?"?(?:=|: ?| (?=\d+\]))"?(\w{1,40})/i;
-
-const ROLES: Readonly<Record<string, NodeStatus["role"]>> = {
-  "follower": "follower",
-  "pre-candidate": "preCandidate",
-  "candidate": "candidate",
-  "leader": "leader",
-};
-
-/** One recognized line. */
-interface Line {
-  readonly text: string;
-  readonly number: number;
-  readonly node: NodeId;
-  readonly idOf: (text: string) => NodeId;
-}
-
-/** A pattern that `rule` has built, and the function that gets its groups after the leading node id. */
-type Rule = readonly [pattern: RegExp, read: (line: Line, groups: readonly string[]) => readonly Reading[]];
 
 export interface EtcdLogNames {
   readonly idOf: (name: string) => NodeId;
@@ -73,70 +51,6 @@ export class EtcdLogReader {
     this.#names = names;
   }
 
-  readonly #rules: readonly Rule[] = [
-    [rule`became (follower|pre-candidate|candidate|leader) at term ${NUMBER}`, ({ node }, [role, term]) => {
-      const status = { role: ROLES[role], term: Number(term) };
-      this.roles.set(node, status);
-      return [{ node, happened: { kind: "status", status } }];
-    }],
-    [rule`(?:elected leader|changed leader from [\da-f]{1,20} to) ${ID} at term ${NUMBER}`, (line, [leader, term]) => {
-      const status = { leader: line.idOf(leader), term: Number(term) };
-      return [{ node: line.node, happened: { kind: "status", status } }];
-    }],
-    [
-      rule`${POSITION} sent ${VOTE} request to ${ID} at term ${NUMBER}`,
-      (line, [logTerm, index, to, term]) => [sentRequest(line, to, Number(term), position(logTerm, index))],
-    ],
-    [rule`broadcasting vote request`, (line) => {
-      const last = position(attribute(line.text, "log_term"), attribute(line.text, "log_index"));
-      const term = Number(attribute(line.text, "term"));
-      const peers = /\bto"?(?:=|: ?)"?\[([\d, ]{1,999})\]/.exec(line.text)?.[1].match(/\d{1,20}/g) ?? [];
-      return Number.isNaN(term + last.index + last.term) ? [] : peers.map((to) => sentRequest(line, to, term, last));
-    }],
-    [
-      rule`received ${VOTE}(?:Resp(?:onse)?)? (rejection )?from ${ID} at term ${NUMBER}`,
-      (line, [rejection, from, term]) =>
-        receivedVote(line, from, { term: Number(term), granted: rejection === undefined }),
-    ],
-    [rule`received votes response`, (line) => {
-      const [from, term, vote] = ["from", "term", "vote"].map((name) => attribute(line.text, name));
-      return from && term && vote ? receivedVote(line, from, { term: Number(term), granted: vote === "true" }) : [];
-    }],
-    [
-      rule`${POSITION} (cast ${VOTE} for|voted for|rejected ${VOTE} from) ${ID} ${POSITION} at term ${NUMBER}`,
-      (line, [ownTerm, ownIndex, verb, candidate, logTerm, index, term]) =>
-        readVote(line, {
-          own: position(ownTerm, ownIndex),
-          granted: !verb.startsWith("rejected"),
-          from: line.idOf(candidate),
-          term: Number(term),
-          last: position(logTerm, index),
-        }),
-    ],
-    [
-      rule`${POSITION} ignored ${VOTE} from ${ID} .{0,99}lease is not expired`,
-      ({ idOf, node }, [, , candidate]) => [refusal(node, idOf(candidate), "leader")],
-    ],
-    [rule`stepped down to follower since quorum is not active`, ({ node }) => [
-      { node, happened: { kind: "remark", remark: { type: "lostQuorum" } } },
-      { node, happened: { kind: "status", status: { role: "follower", reason: "its quorum is not active" } } },
-    ]],
-    [
-      rule`\[term ${NUMBER}\] received MsgTimeoutNow from ${ID}`,
-      ({ idOf, node }, [term, from]) => [{
-        node,
-        happened: { kind: "message", message: { type: "TimeoutNow", from: idOf(from), to: node, term: Number(term) } },
-      }],
-    ],
-    [rule`switched to configuration voters=\(([\da-f ]{1,999})\)`, ({ idOf, node }, [list]) => {
-      // etcd 3.6 and older print this list in decimal.
-      const isDecimal = (id: string): boolean => !/[a-f]/.test(list) && id.length > 6;
-      const ids = list.match(/[\da-f]{1,20}/g) ?? [];
-      const voters = ids.map((id) => idOf(isDecimal(id) ? BigInt(id).toString(16) : id));
-      return [{ node, happened: { kind: "status", status: { voters } } }];
-    }],
-  ];
-
   /** Returns null for an unrelated line. */
   read(text: string, number: number): readonly Reading[] | null {
     if (!KEYWORDS.test(text)) return null;
@@ -148,26 +62,26 @@ export class EtcdLogReader {
     const lost = LOST_ENTRIES.exec(text);
     if (lost !== null) {
       const [, etcdCommit, etcdLast, rustCommit, rustLast] = lost;
-      const node = this.#attribute(text, number, undefined)?.node;
+      const node = this.#identify(text, number, undefined)?.node;
       return this.#readLostEntries(node, number, etcdCommit ?? rustCommit, Number(etcdLast ?? rustLast));
     }
 
     const start = /\bnewRaft(?: ([\da-f]{1,16}) \[)?/.exec(text);
-    const starting = start === null ? null : this.#attribute(text, number, start[1]);
+    const starting = start === null ? null : this.#identify(text, number, start[1]);
     if (starting !== null) return this.#readStart(starting);
 
-    for (const [pattern, read] of this.#rules) {
+    for (const [pattern, read] of RULES) {
       const match = pattern.exec(text);
       if (match === null) continue;
       const [, leadingId, ...groups] = match;
-      const line = this.#attribute(text, number, leadingId);
+      const line = this.#identify(text, number, leadingId);
       if (line !== null) return read(line, groups);
     }
     return null;
   }
 
   /** Finds the node that has logged a line, by its `raft_id` or else by `leadingId`. Null if the line has neither. */
-  #attribute(text: string, number: number, leadingId: string | undefined): Line | null {
+  #identify(text: string, number: number, leadingId: string | undefined): Line | null {
     const raftId = text.includes("raft_id") ? attribute(text, "raft_id") : undefined;
     const name = raftId ?? leadingId;
     if (name === undefined) return null;
@@ -178,7 +92,7 @@ export class EtcdLogReader {
     const idOf = (id: string): NodeId => this.#names.idOf(prefix + (raftId ? id : this.#names.fromHex(id)));
     this.isRaftRs ||= raftId !== undefined;
     this.#latest = idOf(name);
-    return { text, number, node: this.#latest, idOf };
+    return { text, number, node: this.#latest, idOf, roles: this.roles };
   }
 
   #readStart({ node, number, text }: Line): readonly Reading[] | null {
@@ -207,91 +121,4 @@ export class EtcdLogReader {
       { node, happened: { kind: "violation", violation: violation(line, facts, [start]) } },
     ];
   }
-}
-
-/** A pattern whose first group is the id before it, if there is one. */
-function rule(parts: TemplateStringsArray, ...values: readonly string[]): RegExp {
-  return new RegExp(String.raw`(?:(?<![\w.:…-])([\da-f]{1,16}) )?${String.raw(parts, ...values)}`);
-}
-
-/** A cache of the patterns for `attribute`, by name. */
-const ATTRIBUTES = new Map<string, RegExp>();
-
-/** The number or boolean that a logger appends as `name: 1`, `[name=1]` or `"name":1`. */
-function attribute(text: string, name: string): string | undefined {
-  const maxDigits = name === "raft_id" || name === "from" ? 20 : 15;
-  const pattern = ATTRIBUTES.get(name) ??
-    new RegExp(
-      String.raw`(?:[[,{"] ?|(?<=\d) )${name}"?(?:=|: ?)"?(\d{1,${maxDigits}}\b|true|false)`,
-    );
-  ATTRIBUTES.set(name, pattern);
-  return pattern.exec(text)?.[1];
-}
-
-function position(term: string | undefined, index: string | undefined): EntryId {
-  return { index: Number(index), term: Number(term) };
-}
-
-/** raft-rs says "vote" for both kinds, and appends the message type, which a line that is cut short has lost. */
-function saysPreVote(text: string): boolean {
-  if (text.includes("raft_id") && !/Msg\w{0,10}Vote/.test(text)) throw MALFORMED;
-  return text.includes("PreVote");
-}
-
-/** A line gives the node's current term, and a pre-vote asks for the next one. */
-function voteRequest(text: string, { from, last, term, to }: Omit<RequestVote, "transfer" | "type">): PeerMessage {
-  return saysPreVote(text)
-    ? { type: "RequestPreVote", from, to, term: term + 1, last, transfer: false }
-    : { type: "RequestVote", from, to, term, last, transfer: false };
-}
-
-function sentRequest({ idOf, node, text }: Line, to: string, term: number, last: EntryId): Reading {
-  return { node, happened: { kind: "sent", sent: voteRequest(text, { from: node, to: idOf(to), term, last }) } };
-}
-
-/** A voter's line about its decision. */
-interface CastVote {
-  /** The voter's own last entry. */
-  readonly own: EntryId;
-  readonly granted: boolean;
-  /** The candidate, the voter's term, and the candidate's last entry. */
-  readonly from: NodeId;
-  readonly term: number;
-  readonly last: EntryId;
-}
-
-/** Such a line shows the request, the response, and both logs. So it can prove a stale vote by itself. */
-function readVote({ node, number, text }: Line, { from, granted, last, own, term }: CastVote): readonly Reading[] {
-  const request = voteRequest(text, { from, to: node, term, last });
-  const isPreVote = request.type === "RequestPreVote";
-  const type = isPreVote ? "RequestPreVoteResponse" : "RequestVoteResponse";
-  const response = { type, from: node, to: from, term: granted ? request.term : term, granted } as const;
-  const readings: Reading[] = [
-    { node, happened: { kind: "message", message: request } },
-    { node, happened: { kind: "sent", sent: response } },
-  ];
-
-  const isStale = isNewer(own, last);
-  if (!granted && (isStale || !isPreVote)) readings.push(refusal(node, from, isStale ? "log" : "voted"));
-  if (granted && isStale && !isPreVote) {
-    const facts = { kind: "stale-vote", node, term, candidate: from, held: own, last } as const;
-    readings.push({ node, happened: { kind: "violation", violation: violation(number, facts) } });
-  }
-  return readings;
-}
-
-function receivedVote(
-  { idOf, node, text }: Line,
-  voter: string,
-  { granted, term }: { readonly term: number; readonly granted: boolean },
-): readonly Reading[] {
-  const from = idOf(voter);
-  const message: PeerMessage = saysPreVote(text)
-    ? { type: "RequestPreVoteResponse", from, to: node, term: granted ? term + 1 : term, granted }
-    : { type: "RequestVoteResponse", from, to: node, term, granted };
-  return from === node ? [] : [{ node, happened: { kind: "message", message } }];
-}
-
-function refusal(node: NodeId, peer: NodeId, why: RefusalReason): Reading {
-  return { node, happened: { kind: "remark", remark: { type: "refusedVote", peer, why } } };
 }

@@ -20,22 +20,24 @@ export function withoutUnknownTerms(runs: readonly Events[], { firstIndex }: Sta
   const mayHideTerms = hasUnreadable || firstIndex === 0;
   const prevs = rpcs.map(({ request }) => request?.type === "Append" ? request.prev : null);
   const lasts = rpcs.map(({ request }) => request !== null && "last" in request ? request.last : null);
-  const isUnknownIn = (all: LazyList<EntryId | null>): boolean => {
-    const positions = all.filter((position) => position !== null);
-    // If an empty log is written as -1, index 0 is a real entry.
-    if (positions.some(({ index }) => index < 0)) return true;
-    return mayHideTerms && positions.every(({ term }) => term === 0);
-  };
-  const hidesPrev = isUnknownIn(prevs);
-  const hidesLast = isUnknownIn(lasts);
+  const unknown = { prev: hasUnknownTerms(prevs, mayHideTerms), last: hasUnknownTerms(lasts, mayHideTerms) };
+  return runs.map((events) => events.map((event) => withoutUnknownTerm(event, unknown)));
+}
 
-  const resolve = (event: LogEvent): LogEvent => {
-    const rpc = rpcOf(event);
-    if (!rpc?.omitsTerm) return event;
-    if (rpc.request?.type !== "Append") return hidesLast ? withRpc(event, { ...rpc, gap: "noLastEntry" }) : event;
-    return hidesPrev ? withRpc(event, { ...rpc, ...withoutPosition(rpc.request) }) : event;
-  };
-  return runs.map((events) => events.map(resolve));
+/** Whether a position without a term is a real entry, given all positions of its kind in the log. */
+function hasUnknownTerms(all: LazyList<EntryId | null>, mayHideTerms: boolean): boolean {
+  const positions = all.filter((position) => position !== null);
+  // If an empty log is written as -1, index 0 is a real entry.
+  if (positions.some(({ index }) => index < 0)) return true;
+  return mayHideTerms && positions.every(({ term }) => term === 0);
+}
+
+/** `unknown` says for appends and for vote requests whether an omitted term is unknown, so that the position is useless. */
+function withoutUnknownTerm(event: LogEvent, unknown: { readonly prev: boolean; readonly last: boolean }): LogEvent {
+  const rpc = rpcOf(event);
+  if (!rpc?.omitsTerm) return event;
+  if (rpc.request?.type !== "Append") return unknown.last ? withRpc(event, { ...rpc, gap: "noLastEntry" }) : event;
+  return unknown.prev ? withRpc(event, { ...rpc, ...withoutPosition(rpc.request) }) : event;
 }
 
 /** What is known about the log to which a test belongs. */

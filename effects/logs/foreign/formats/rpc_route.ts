@@ -29,8 +29,8 @@ export type IdOf = (name: string) => NodeId;
 
 /** The names of both ends, as far as they are known. */
 interface Ends {
-  from: string | undefined;
-  to: string | undefined;
+  readonly from: string | undefined;
+  readonly to: string | undefined;
 }
 
 /**
@@ -43,31 +43,47 @@ export function routeOf({ envelopes, fields, kind }: Part, prefix: string, idOf:
   if (fromField === undefined && envelopes.some((one) => one.has("dest") && one.has("body"))) throw MALFORMED;
 
   const isSent = isOutgoing(envelopes, prefix);
-  const { peer, self } = writerAndPeer(envelopes, prefix);
   const arrow = arrowIn(prefix);
-  const ends: Ends = {
-    from: fromField ?? (isSent ? self : peer) ?? arrow?.from,
-    to: lookUp(envelopes, NAMES.to) ?? (isSent ? peer : self) ?? arrow?.to,
-  };
-  let isFromSender = arrow?.pointsRight === true;
+  const stated = statedEnds(envelopes, prefix, isSent);
+  const statedTo = stated.to ?? arrow?.to;
 
   // `S2` in the prefix and `LeaderId:2` in the request are the same node.
   const senderId = lookUp([fields], kind === "response" ? NAMES.responder : NAMES.sender);
   const isNumbered = /^\d+$/.test(senderId ?? "") && fromField === undefined;
-  if (ends.to === undefined) {
-    const names = namesBeforeRpc(prefix, isNumbered);
-    ends.to = names.find((name) => name !== senderId) ?? names[0];
-    isFromSender = names.length > 1 && names[0] === senderId;
-  }
-  ends.from ??= isHashicorp(fields) ? hashicorpSender(fields) : senderId;
+  const { isFromSender, to: toName } = statedTo === undefined
+    ? receiverInText(namesBeforeRpc(prefix, isNumbered), senderId)
+    : { to: statedTo, isFromSender: arrow?.pointsRight === true };
+  const fromName = stated.from ?? arrow?.from ?? (isHashicorp(fields) ? hashicorpSender(fields) : senderId);
 
   const group = lookUp(envelopes, NAMES.group);
-  const from = idOf(qualifiedName(isNumbered ? numberIn(ends.from) : ends.from, group));
-  const to = idOf(qualifiedName(isNumbered ? numberIn(ends.to) : ends.to, group));
+  const [from, to] = [fromName, toName].map((name) => idOf(qualifiedName(isNumbered ? numberIn(name) : name, group)));
   // A sender that never sets its id appears to call itself. One that names both ends may really do so.
   const namesBothEnds = fromField !== undefined || (isOneWay && arrow !== null);
   if (from === to && !namesBothEnds) throw MALFORMED;
   return { from, to, isFromSender, isSent };
+}
+
+/** The ends that the fields name: directly, or as the line's writer and its peer. */
+function statedEnds(envelopes: readonly Fields[], prefix: string, isSent: boolean): Ends {
+  const { peer, self } = writerAndPeer(envelopes, prefix);
+  return {
+    from: lookUp(envelopes, NAMES.from) ?? (isSent ? self : peer),
+    to: lookUp(envelopes, NAMES.to) ?? (isSent ? peer : self),
+  };
+}
+
+/**
+ * Of the nodes in a line's free text, the receiver is the one that is not the sender. The first one has written the
+ * line.
+ */
+function receiverInText(
+  names: readonly string[],
+  senderId: string | undefined,
+): { readonly to: string | undefined; readonly isFromSender: boolean } {
+  return {
+    to: names.find((name) => name !== senderId) ?? names[0],
+    isFromSender: names.length > 1 && names[0] === senderId,
+  };
 }
 
 function isOutgoing(envelopes: readonly Fields[], prefix: string): boolean {

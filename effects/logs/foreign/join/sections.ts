@@ -7,7 +7,8 @@ import { LazyList } from "../../../base/collections/lazy_list.ts";
 import { type ResolvedRpcs, resolveRpcs } from "../formats/resolve_rpcs.ts";
 import type { Events } from "../../events/log_event.ts";
 import { mergeStreams } from "./merge_order.ts";
-import type { Section, TestReader } from "../test_output/test_reader.ts";
+import type { TestReader } from "../test_output/test_reader.ts";
+import type { Section } from "../test_output/test_list.ts";
 import type { NumberedRun } from "../../fold/host_contract/lost_steps.ts";
 import { writersOf } from "../../events/event_nodes.ts";
 

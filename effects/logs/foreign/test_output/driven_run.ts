@@ -5,6 +5,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import { isUnreadable, type LogEvent, peerMessageOf } from "../../events/log_event.ts";
 import { isOwnDelivery } from "../formats/own_delivery.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
 
 /** The wording of each fact. Saved logs have it, so it cannot change. */
 const WORDING = {
@@ -143,12 +144,14 @@ function linkToRequest(run: DrivenRun, { events, id, inReplyTo, line }: Delivery
 
   for (const message of events.flatMap((event) => peerMessageOf(event) ?? [])) {
     const requestTerm = inReplyTo === undefined ? undefined : run.terms.get(inReplyTo);
-    const isPositive = message.type === "AppendResponse"
-      ? O.isNone(message.hint)
-      : "granted" in message && message.granted;
-    if (isPositive && (requestTerm === undefined || message.term < requestTerm)) run.hasExactTerms = false;
+    const isExact = requestTerm !== undefined && message.term >= requestTerm;
+    if (isPositiveResponse(message) && !isExact) run.hasExactTerms = false;
     if (id !== undefined) run.terms.set(id, message.term);
   }
+}
+
+function isPositiveResponse(message: PeerMessage): boolean {
+  return message.type === "AppendResponse" ? O.isNone(message.hint) : "granted" in message && message.granted;
 }
 
 function addPossibleSnapshot(run: DrivenRun, { line, receiver }: Delivery): void {

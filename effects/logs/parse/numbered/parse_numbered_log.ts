@@ -3,7 +3,7 @@
 import { groupBy } from "../../../base/group_by.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
 import { LazyList } from "../../../base/collections/lazy_list.ts";
-import { isEmpty, type ProcessLogs, type Recorder } from "../process_log.ts";
+import { isEmpty, type ProcessLog, type ProcessLogs, type Recorder } from "../process_log.ts";
 import { LogReader } from "../../native/log_reader.ts";
 import type { ParsedFile } from "../parse_log.ts";
 import { isStatement } from "../../events/statements.ts";
@@ -45,23 +45,18 @@ export function parseNumberedLog(log: NumberedLog, scans: readonly FileScan[], c
 
   const mayBeSeveralRuns = hasSeveralBeginnings(recordings);
   const kept = mayBeSeveralRuns ? assignableToRuns(recordings) : recordings;
-  const unplaced = recordings.filter((recording) => recording.messages > 0 && !kept.includes(recording));
   // Only the place of its line shows to which run an applied command belongs.
-  const hasStatements = scans.some(({ statements }) => statements.length > 0);
-  const dropsStatements = hasStatements && mayBeSeveralRuns &&
-    (hasGaps || scans.some(({ file }) => files.isReordered(file)));
+  const arePlacesUnreliable = hasGaps || scans.some(({ file }) => files.isReordered(file));
+  const dropsStatements = mayBeSeveralRuns && arePlacesUnreliable &&
+    scans.some(({ statements }) => statements.length > 0);
 
   const shared = { group: log.index, isInLossyLog: hasGaps || damage.length > 0, mayHaveRivals: mayBeSeveralRuns };
-  const damageById = groupBy(damage, ({ claimed }) => claimed?.id);
-  const logs = kept.flatMap((recording) => {
-    const recorder = recorderOf(recording, damageById.get(recording.id) ?? [], shared, files);
-    return recording.logs.map(({ events, ...rest }) => (
-      { ...rest, recorder, events: dropsStatements ? events.filter((event) => !isStatement(event)) : events }
-    ));
-  });
+  const allLogs = logsWithRecorders(kept, damage, shared, files);
+  const logs = dropsStatements ? allLogs.map(withoutStatements) : allLogs;
   const excerpts = kept.flatMap(({ excerpts }) => excerpts);
   log.processes = { logs, excerpts };
 
+  const unplaced = recordings.filter((recording) => recording.messages > 0 && !kept.includes(recording));
   const losses = [
     ...describeDamage(damage, files.describe),
     ...recordings.flatMap((recording) => describeGaps(recording.id, recording, files.describe)),
@@ -139,6 +134,24 @@ function nodesThatMayBeginEmpty({ logs: [firstLog], stretches }: Recording): rea
     const start = firstLog?.isResumed ? undefined : firstLog?.starts.get(id);
     return start === undefined || isEmpty(start);
   });
+}
+
+/** The logs of the recordings, each with what is known about the recorder that wrote it. */
+function logsWithRecorders(
+  recordings: readonly Recording[],
+  damage: readonly Damage[],
+  shared: Omit<Recorder, "hasLostEnd" | "place">,
+  files: NumberedFiles,
+): readonly ProcessLog[] {
+  const damageById = groupBy(damage, ({ claimed }) => claimed?.id);
+  return recordings.flatMap((recording) => {
+    const recorder = recorderOf(recording, damageById.get(recording.id) ?? [], shared, files);
+    return recording.logs.map((log) => ({ ...log, recorder }));
+  });
+}
+
+function withoutStatements(log: ProcessLog): ProcessLog {
+  return { ...log, events: log.events.filter((event) => !isStatement(event)) };
 }
 
 function recorderOf(
