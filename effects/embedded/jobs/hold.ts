@@ -6,7 +6,7 @@
 // works only while a node runs.
 import type { Standing } from "../../../core/leadership/holder.ts";
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
-import type { HeldLock } from "../../base/platform/lock_file.ts";
+import type { HeldLock } from "../../base/platform/open_lock.ts";
 import { holdSpareFiles } from "../../base/platform/spare_files.ts";
 import type { HolderNote } from "./holder_note.ts";
 import { type HolderSocket, needsSocket, openHolderSocket } from "./holder_socket.ts";

@@ -14,7 +14,8 @@ import {
 } from "../../../core/leadership/holder.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import { spaceLimitOf } from "../../base/input/no_space.ts";
-import { descriptorsOf, inspect, type KernelLock, usesFallbackLock } from "../../base/platform/lock_file.ts";
+import { descriptorsOf, inspect, usesFallbackLock } from "../../base/platform/fallback_lock.ts";
+import type { KernelLock } from "../../base/platform/open_lock.ts";
 import { randomName, systemRandom } from "../../base/random/random.ts";
 import {
   expiryMs,

@@ -10,7 +10,7 @@ import net from "node:net";
 import process from "node:process";
 import { setTimeout as delay } from "node:timers/promises";
 import type { SocketId } from "../../../core/leadership/holder.ts";
-import { usesFallbackLock } from "../../base/platform/lock_file.ts";
+import { usesFallbackLock } from "../../base/platform/fallback_lock.ts";
 import { randomName, systemRandom } from "../../base/random/random.ts";
 import { fileId } from "./lock_poller.ts";
 import { socketId, withAddresses } from "./socket_address.ts";

@@ -6,7 +6,7 @@ import * as O from "fp-ts/lib/Option.js";
 import fs from "node:fs";
 import process from "node:process";
 import { type Clock, wait } from "../../base/clock/clock.ts";
-import { descriptorsOf } from "../../base/platform/lock_file.ts";
+import { descriptorsOf } from "../../base/platform/fallback_lock.ts";
 import { systemRandom } from "../../base/random/random.ts";
 
 const IS_LINUX = process.platform === "linux";

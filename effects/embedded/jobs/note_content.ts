@@ -5,7 +5,8 @@ import * as t from "io-ts";
 import fs from "node:fs";
 import process from "node:process";
 import { noteExpiryMs, type RivalSocket, type SocketId } from "../../../core/leadership/holder.ts";
-import { inspect, type KernelLock } from "../../base/platform/lock_file.ts";
+import { inspect } from "../../base/platform/fallback_lock.ts";
+import type { KernelLock } from "../../base/platform/open_lock.ts";
 import { mayRead, maySignal } from "../../base/platform/permissions.ts";
 import { withoutWaitingForFiles, withSpareFiles } from "../../base/platform/spare_files.ts";
 

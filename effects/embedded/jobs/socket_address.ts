@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import fs from "node:fs";
 import type { SocketId } from "../../../core/leadership/holder.ts";
-import { inspect } from "../../base/platform/lock_file.ts";
+import { inspect } from "../../base/platform/fallback_lock.ts";
 import { mayRead, mayUseSocket } from "../../base/platform/permissions.ts";
 import { fileId } from "./lock_poller.ts";
 

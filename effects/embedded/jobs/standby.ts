@@ -64,13 +64,9 @@ import { DiskError } from "../../base/disk/disk.ts";
 import { diskError } from "../../base/disk/system_disk.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import { defaultLogger } from "../../base/logging/writers.ts";
-import {
-  acquireLock,
-  type HeldLock,
-  type LockProbe,
-  openLockProbe,
-  usesFallbackLock,
-} from "../../base/platform/lock_file.ts";
+import { acquireLock, type LockProbe, openLockProbe } from "../../base/platform/lock_file.ts";
+import { usesFallbackLock } from "../../base/platform/fallback_lock.ts";
+import type { HeldLock } from "../../base/platform/open_lock.ts";
 import { isShortage } from "../../base/platform/shortage.ts";
 import { withoutWaitingForFiles } from "../../base/platform/spare_files.ts";
 import { createDirectory } from "../replicate/own_directory.ts";

@@ -8,7 +8,7 @@ import { O } from "../../../core/fp_ts.ts";
 import { isObject } from "../../json/struct.ts";
 import { DiskError, type DiskFile } from "../../base/disk/disk.ts";
 import { describeFileError } from "../../base/input/file_error.ts";
-import type { OpenLock } from "../../base/platform/lock_file.ts";
+import type { OpenLock } from "../../base/platform/open_lock.ts";
 import type { HostStorage, HostWrite } from "../storage/storage.ts";
 import { warnOfStorage } from "../storage/warnings.ts";
 import { readContents } from "./contents.ts";

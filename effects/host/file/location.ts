@@ -10,7 +10,7 @@ import { pinDirectory } from "../../base/disk/pinned_directory.ts";
 import { diskError, systemDisk, systemLock } from "../../base/disk/system_disk.ts";
 import { codeOf, describeFileError, isForbidden } from "../../base/input/file_error.ts";
 import { renameFile } from "../../base/platform/fsync.ts";
-import type { OpenLock } from "../../base/platform/lock_file.ts";
+import type { OpenLock } from "../../base/platform/open_lock.ts";
 import { mayRead } from "../../base/platform/permissions.ts";
 import { withSpareFiles } from "../../base/platform/spare_files.ts";
 import { copyAccess, linkIfShared } from "./access.ts";

@@ -4,7 +4,7 @@
 // The trace only adds a refusal. If it is missing or cannot be written, the storage works as it does without one.
 import { Buffer } from "node:buffer";
 import { O } from "../../../core/fp_ts.ts";
-import type { LockedFile } from "../../base/platform/lock_file.ts";
+import type { LockedFile } from "../../base/platform/open_lock.ts";
 
 const TRACE = Buffer.from("The storage beside this lock file has had writes.\n");
 

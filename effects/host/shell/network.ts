@@ -7,7 +7,7 @@ import { maxBytesOf, utf8Length } from "../../../core/host/parts/sizes.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { RefusedReason } from "../../../core/outbox.ts";
-import { MAX_NOTE_LENGTH } from "../../machine/marks/reply_exchange.ts";
+import { MAX_NOTE_LENGTH } from "../../machine/marks/note.ts";
 import { peerMessageFor } from "../codecs.ts";
 import { type Identities, type Identity, MAX_IDENTITY_BYTES } from "./identities.ts";
 import { Parts } from "./parts.ts";

@@ -17,24 +17,7 @@ import { hashBetween } from "../../../core/marks/trail.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { ReplyTrail } from "./reply_trail.ts";
-
-export type Note = readonly [
-  /** Changes when the sender restarts, or loads a snapshot. */
-  run: number,
-  /** The replies after `from`, up to and including `to`, have the hash `sum`. */
-  from: number,
-  to: number,
-  sum: number,
-  /** The sender wants the states compared at this index or a later one. 0 if it does not. */
-  wanted: number,
-  /** The last index that a leader has named for that, or 0. */
-  named: number,
-];
-
-const NOTE_TEXT = /^(\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15}) (\d{1,15})$/;
-
-/** The length of the longest text that `parseNote` accepts. */
-export const MAX_NOTE_LENGTH = 95;
+import type { Note } from "./note.ts";
 
 /** A node that lags behind keeps this many ranges of each peer. Later ones extend the last. */
 const MAX_PENDING_RANGES = 8;
@@ -188,7 +171,7 @@ export class ReplyExchange {
   review(applied: number, comparisons: () => readonly Comparison[], isHashing: boolean): boolean {
     const { configuration: { members, voters }, id } = this.#currentNode();
     if (this.hashAt < applied) this.hashAt = 0; // It was missed, so this node asks again if it needs one.
-    this.#wanted();
+    this.#wanted(); // A leader names an index for its own need here.
     for (const peer of this.#links.keys()) {
       if (members.includes(peer)) continue;
       this.#links.delete(peer);
@@ -209,13 +192,16 @@ export class ReplyExchange {
     const trail = this.#trail;
     if (from < trail.first) return;
     const bits = hashBetween(trail.pointAt(from), trail.pointAt(to)) ^ sum;
+    const isSame = bits === 0;
     const link = this.#linkTo(peer);
     // An earlier difference that was only in a reply must not excuse this one.
-    const isNewKind = bits !== 0 && !link.hasOtherWrites && this.#host.showsOtherWrites?.(bits) === true;
+    const isNewKind = !isSame && !link.hasOtherWrites && this.#host.showsOtherWrites?.(bits) === true;
     link.hasOtherWrites ||= isNewKind;
-    const waitMs = bits === 0 ? 0 : isNewKind ? Infinity : this.#host.waitMs();
+    let waitMs = 0;
+    if (!isSame) waitMs = isNewKind ? Infinity : this.#host.waitMs();
+    const holdUntil = waitMs === 0 ? -Infinity : this.#host.now() + waitMs;
     const before = isNewKind ? undefined : this.agreements.get(peer);
-    const agreement = afterReplies(before, to, bits === 0, waitMs === 0 ? -Infinity : this.#host.now() + waitMs);
+    const agreement = afterReplies(before, to, isSame, holdUntil);
     this.agreements.set(peer, agreement);
     if (agreement === before || agreement.type === "Same") return;
     if (waitMs > 0) this.want(to);
@@ -258,17 +244,6 @@ export class ReplyExchange {
     }
     return link;
   }
-}
-
-export function formatNote(note: Note): string {
-  return note.join(" ");
-}
-
-export function parseNote(text: string): Note | null {
-  const match = NOTE_TEXT.exec(text);
-  if (match === null) return null;
-  const [, run, from, to, sum, wanted, named] = match;
-  return [Number(run), Number(from), Number(to), Number(sum), Number(wanted), Number(named)];
 }
 
 function addRange(pending: Range[], range: Range): void {

@@ -128,7 +128,7 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     while (applier.index < commit && applier.corruption === null && !signal.aborted) {
       const { index } = applier;
       this.#node.runNow();
-      await new Promise<void>((resolve) => applier.whenAtRest(resolve));
+      await applier.runAtRest(() => {});
       if (applier.index === index) await wait(1, clock, signal);
     }
   }

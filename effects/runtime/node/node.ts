@@ -13,26 +13,22 @@
 // `components.ts` builds the components. A component reaches the reducer through {@linkcode Engine}, which this class implements.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { ConfigurationIds } from "../../../core/configuration.ts";
-import type { EntryId, Proposal } from "../../../core/entry.ts";
+import type { Proposal } from "../../../core/entry.ts";
 import type { Message, PeerMessage, Ticket } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Effect, Outbox, Persist, Rejected, RoleChanged } from "../../../core/outbox.ts";
-import type { Snapshot } from "../../../core/snapshot.ts";
 import { step } from "../../../core/step.ts";
 import { instantOf } from "../../base/clock/clock.ts";
 import type { OpenTransport } from "../transport/transport.ts";
-import type { ApplyObserver } from "./replica/apply.ts";
-import type { ApplyBatch, EntryOutcome } from "./replica/apply_batch.ts";
 import type { AppendResult, CloseConnection, Engine, NodeContext } from "./state/engine.ts";
 import { describeStop, stopReason } from "./contract/failures.ts";
-import type { MachineSwitch } from "./state/cluster_record.ts";
 import { saveMetadata } from "./state/metadata.ts";
 import type { StopReason } from "./contract/raft_node.ts";
 import type { CompleteSettings } from "./contract/settings.ts";
 import { Ticker } from "./state/ticker.ts";
 import { NodeComponents, type RecoveredNode } from "./components.ts";
 import { bindContext } from "../../base/async_context.ts";
+import { ApplyListener } from "./apply_listener.ts";
 
 /** A message that waits to be stepped. Only messages from peers have a connection. */
 type Received =
@@ -43,7 +39,7 @@ type Received =
 const MAX_ROUNDS = 8;
 
 /** Owns the reducer's state and the components that execute its effects. It is idle until `run` is called. */
-export class RunningNode<Command, Reply, Query, Answer> implements Engine, ApplyObserver<Command, Reply> {
+export class RunningNode<Command, Reply, Query, Answer> implements Engine {
   node: Node;
   readonly settings: CompleteSettings<Command, Reply, Query, Answer>;
   readonly context: NodeContext;
@@ -70,8 +66,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   #isWoken = false;
   /** Whether a message was stepped outside the inbox, so that its effects still need a flush. */
   #isUnflushed = false;
-  /** Whether a batch since the applier's last pause may have had a command of a caller on this node. */
-  #mayHaveReplied = false;
   #stopReason: StopReason | null = null;
 
   constructor(recovered: RecoveredNode<Command, Reply, Query, Answer>) {
@@ -79,7 +73,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.settings = recovered.settings;
     this.stopped = new Promise((resolve) => this.#resolveStopped = resolve);
     this.#compacted = recovered.node.log.snapshot.index;
-    this.components = new NodeComponents(recovered, this, this, this.#stopping.signal);
+    this.components = new NodeComponents(recovered, this, new ApplyListener(this), this.#stopping.signal);
     this.context = this.components.context;
   }
 
@@ -155,7 +149,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
   // ---- 2. Step ----
 
   runNow(begin: () => void = () => {}): void {
-    const { inbound, leadership, readRounds, reads, writes } = this.components;
+    const { readRounds, reads, writes } = this.components;
     this.#isScheduled = false;
     if (this.#isInTurn || this.#stopReason !== null || this.#ticker === null) return begin();
     this.#isInTurn = true;
@@ -167,17 +161,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
       writes.flush();
       reads.flush();
       readRounds.flush();
-      // Effects can deliver further messages, which are stepped in the same turn.
-      for (let round = 0; round === 0 || (this.#inbox.length > 0 && round < MAX_ROUNDS); round++) {
-        leadership.report();
-        const inbox = this.#inbox;
-        this.#inbox = [];
-        for (const { closeConnection, message } of inbox) {
-          this.#step(closeConnection === null ? message : inbound.gate(message), closeConnection);
-          if (this.#stopReason !== null) return;
-        }
-        this.#flushEffects();
-      }
+      this.#drainInbox();
     } catch (error) {
       this.stop(stopReason(error, "Failed"));
     } finally {
@@ -186,6 +170,22 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     const hasNewRequests = this.#isWoken &&
       (writes.hasQueued || reads.hasQueued || readRounds.hasQueued);
     if (this.#inbox.length > 0 || this.#isUnflushed || hasNewRequests) this.wake();
+  }
+
+  /** Effects can deliver further messages, which are stepped in the next round of the same turn. */
+  #drainInbox(): void {
+    const { inbound, leadership } = this.components;
+    for (let round = 0; round < MAX_ROUNDS; round++) {
+      leadership.report();
+      const inbox = this.#inbox;
+      this.#inbox = [];
+      for (const { closeConnection, message } of inbox) {
+        this.#step(closeConnection === null ? message : inbound.gate(message), closeConnection);
+        if (this.#stopReason !== null) return;
+      }
+      this.#flushEffects();
+      if (this.#inbox.length === 0) return;
+    }
   }
 
   step(message: Message): Outbox {
@@ -225,7 +225,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         for (const { data } of effect.entries) disk.written(data.length);
         return persistence.add(effect);
       case "Send":
-        if (effect.message.type === "InstallSnapshot") return snapshots.send(effect.message);
+        if (effect.message.type === "InstallSnapshot") return snapshots.sender.send(effect.message);
         return this.send(effect.message);
       case "Apply":
         writes.committed(effect.entries);
@@ -234,7 +234,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
         writes.skipped(effect.snapshot);
         return applier.restore(effect.snapshot);
       case "SnapshotWanted":
-        return snapshots.wanted(effect.to);
+        return snapshots.sender.wanted(effect.to);
       case "ReadReady":
         return readRounds.confirmed(effect);
       case "Appended":
@@ -304,74 +304,6 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     if (to === "leader") forming.observe({ type: "Tick", elapsedMs: 0 });
     writes.requeueRetries();
     this.wake(); // submits requests that were waiting for a leader
-  }
-
-  // The applier executes `Apply` and `RestoreSnapshot`, possibly after the turn, and reports its progress here.
-
-  timeAdvancing(from: number, to: number): void {
-    this.components.integrity.check.timeAdvancing(from, to);
-    this.components.marks?.timeAdvancing(from, to);
-  }
-
-  batchApplied(batch: ApplyBatch<Command, Reply>): void {
-    const { history, integrity, writes } = this.components;
-    this.#mayHaveReplied ||= writes.hasSubmitted;
-    history.applied(batch);
-    integrity.replies?.batchApplied(batch);
-  }
-
-  applied(id: EntryId, outcome: EntryOutcome<Reply>): void {
-    this.components.writes.applied(id, outcome);
-  }
-
-  appliedUpTo(index: number, bytes: number): void {
-    const { compaction, confirmation, history, integrity, reads } = this.components;
-    reads.applied(index);
-    confirmation.applied(index);
-    history.appliedUpTo(index);
-    compaction.appliedMore(bytes);
-    integrity.replies?.appliedUpTo(index);
-  }
-
-  paused(): void {
-    if (this.#mayHaveReplied) this.components.marks?.storeTrail();
-    else this.components.marks?.storeTrailIfDue();
-    this.#mayHaveReplied = false;
-  }
-
-  switching(index: number, change: MachineSwitch): void {
-    this.components.releases?.switching(index, change);
-  }
-
-  switched(index: number, change: MachineSwitch): void {
-    this.components.releases?.switched(index, change);
-    this.components.marks?.switched();
-  }
-
-  reconfigured(configuration: ConfigurationIds, index: number): void {
-    const { changeRequests, cluster, earlyCommands, forming, marks, network } = this.components;
-    const { events, system } = this.context;
-    marks?.reconfigured();
-    network.updateAddresses();
-    cluster.recordChanged();
-    earlyCommands.review();
-    changeRequests.reconfigured();
-    if (!system.changedMembership) return;
-    forming.view.syncRoster();
-    events.emit({ type: "MembershipChanged", configuration, index });
-  }
-
-  restored(snapshot: Snapshot, isRepair: boolean): void {
-    const parts = this.components;
-    parts.integrity.restored(snapshot, isRepair);
-    parts.writes.snapshotRestored(snapshot);
-    parts.changeRequests.restored();
-    parts.history.restored({ index: snapshot.index, time: parts.applier.time });
-    parts.compaction.restored();
-    parts.snapshots.restored(snapshot);
-    parts.network.updateAddresses();
-    parts.cluster.recordChanged();
-    parts.forming.view.syncRoster();
   }
 
   // ---- 4. Tick ----
@@ -450,7 +382,7 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     this.#ticker?.stop();
     parts.lease.stop();
     parts.network.timing.stop();
-    const why = reason.type === "Closed" ? undefined : reason.type === "Fault" ? describeStop(reason) : reason.message;
+    const why = failureOf(reason);
     if (why !== undefined) {
       // A process that starts over reports that itself.
       logger.log(parts.forming.restarts ? "info" : "error", "The node stopped", { reason: reason.type, why });
@@ -470,17 +402,8 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     // A successor may start as soon as the storage is closed, and needs both ports.
     await Promise.all([parts.network.transport?.close(), this.closeMonitor?.()]);
     await parts.persistence.idle();
-    try {
-      const marks = reason.type === "Closed" ? parts.marks : null;
-      const metadata = marks === null ? parts.cluster.local.metadata : await marks.metadataAtClose();
-      if (reason.type === "Closed") saveMetadata(storage, { ...metadata, stoppedAt: journal.now });
-      if (reason.type === "Fault" && reason.reason.type === "CommitBeyondLog") {
-        saveMetadata(storage, { ...metadata, rolledBack: true });
-        await storage.sync();
-      }
-    } catch {
-      // No acknowledged write depends on this metadata, so a disk failure here is ignored.
-    }
+    // No acknowledged write depends on this metadata, so a disk failure here is ignored.
+    await this.#saveStop(reason).catch(() => {});
     if (parts.managed?.close !== undefined) await parts.managed.close();
     await storage.close().catch(() => {});
     await this.settings.recorder?.close(why);
@@ -488,4 +411,23 @@ export class RunningNode<Command, Reply, Query, Answer> implements Engine, Apply
     events.end();
     this.#resolveStopped(reason);
   }
+
+  /** Stores what the next start must know about this stop. */
+  async #saveStop(reason: StopReason): Promise<void> {
+    const { cluster: { local }, marks } = this.components;
+    const { journal, storage } = this.context;
+    if (reason.type === "Closed") {
+      const metadata = marks === null ? local.metadata : await marks.metadataAtClose();
+      saveMetadata(storage, { ...metadata, stoppedAt: journal.now });
+    } else if (reason.type === "Fault" && reason.reason.type === "CommitBeyondLog") {
+      saveMetadata(storage, { ...local.metadata, rolledBack: true });
+      await storage.sync();
+    }
+  }
+}
+
+/** Undefined for a graceful close. */
+function failureOf(reason: StopReason): string | undefined {
+  if (reason.type === "Closed") return undefined;
+  return reason.type === "Fault" ? describeStop(reason) : reason.message;
 }

@@ -2,37 +2,22 @@
 // proves, `rebuild_plan.ts` decides what the new one holds, and this file writes it. The old files are renamed, not
 // deleted. Their intact entries after a gap are used once peers have filled it.
 import * as E from "fp-ts/lib/Either.js";
-import * as O from "fp-ts/lib/Option.js";
-import { type Bytes, type Entry, type EntryId, ORIGIN } from "../../../core/entry.ts";
+import { type Bytes, type EntryId, ORIGIN } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
-import { contentOf } from "../../base/disk/content_of.ts";
-import { readEntryId, writeEntryId } from "../../wire/entry.ts";
-import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Folder } from "./folder.ts";
-import { LogMetadata, type LogState } from "./log/log_metadata.ts";
-import { beginRecord, recordAt, sealRecord } from "./log/record.ts";
-import { fingerprint, readParts, writeEntryPart } from "./log/record_parts.ts";
+import { LogMetadata } from "./log/log_metadata.ts";
+import { beginRecord, sealRecord } from "./log/record.ts";
+import { fingerprint, writeEntryPart } from "./log/record_parts.ts";
 import { listSegments } from "./log/recover_log.ts";
-import {
-  intactRecords,
-  readSegmentHeader,
-  SEGMENT_HEADER,
-  segmentHeader,
-  segmentName,
-  sequenceOf,
-} from "./log/segment.ts";
+import { SEGMENT_HEADER, segmentHeader, segmentName, sequenceOf } from "./log/segment.ts";
 import { type LogTerms, planRebuild, precedesLog, type RebuildPlan, termIn, termsToRestore } from "./rebuild_plan.ts";
 import { salvageLog } from "./salvage_log.ts";
 import { isStraySnapshot, type Pause, snapshotName, verifySnapshot } from "./snapshots/snapshot_format.ts";
-import type { FormerLog, RepairOptions } from "./storage.ts";
+import type { RepairOptions } from "./storage.ts";
+import { CORRUPT, encodeTerms, FORMER_TERMS, intactEntries, readFormerTerms } from "./former_log.ts";
 
 const PARTIAL = "rebuilding.part";
-const CORRUPT = ".corrupt";
-
-/** Holds the terms of the former log from the start of a rebuild until no entry is missing any more. */
-export const FORMER_TERMS = "former-terms";
-
 /** Returns a notice for the operator, or the reason why the directory was left unchanged. */
 export async function rebuildFolder(
   folder: Folder,
@@ -120,72 +105,6 @@ export function finishRebuild(folder: Folder): void {
 function keepAsCorrupt(folder: Folder, name: string): void {
   folder.vacate(name + CORRUPT);
   folder.rename(name, name + CORRUPT);
-}
-
-/** Call after opening a log. Returns what is known about its lost entries, and cleans up if there are none. */
-export function loadFormerLog(folder: Folder, { lost, owner }: LogState): FormerLog | undefined {
-  if (lost === null && folder.list().includes(FORMER_TERMS)) folder.remove(FORMER_TERMS);
-  const terms = readFormerTerms(folder);
-  if (terms === null) return undefined;
-  return {
-    termAt: (index) => termIn(terms, index),
-    commit: terms.commit,
-    entries: intactEntries(folder, owner, terms),
-  };
-}
-
-/** Collects the entries of the log with these `terms` from all intact records, including those of earlier rebuilds. */
-function intactEntries(folder: Folder, owner: LogState["owner"], terms: LogTerms): Map<number, Entry> {
-  const entries = new Map<number, Entry>();
-  for (const name of folder.list()) {
-    if (sequenceOf(name.replace(CORRUPT, "")) === 0) continue;
-    const bytes = contentOf(folder.open(name));
-    const found = readSegmentHeader(bytes);
-    const header = found.type === "Header" ? found.header : null;
-    const start = header?.start ?? (recordAt(bytes, SEGMENT_HEADER)?.position ?? NaN) - SEGMENT_HEADER;
-    const collector = new EntryCollector();
-    for (const { parts } of intactRecords(bytes, 0, { start, min: 0 })) {
-      O.tryCatch(() => readParts(new Reader(parts), collector));
-    }
-    // Another cluster has different entries with the same indexes and terms.
-    if ((header?.owner || fingerprint(collector.owner)) !== fingerprint(owner)) continue;
-    for (const entry of collector.entries) {
-      if (entry.term === termIn(terms, entry.index)) entries.set(entry.index, entry);
-    }
-  }
-  return entries;
-}
-
-class EntryCollector extends LogMetadata {
-  readonly entries: Entry[] = [];
-
-  override entry(entry: Entry): void {
-    this.entries.push(entry);
-  }
-}
-
-/** The record is written twice, because the disk has already corrupted one file. */
-function encodeTerms({ starts, last, commit }: LogTerms): Bytes {
-  const writer = new Writer();
-  beginRecord(writer);
-  writer.varint(starts.length);
-  for (const id of [...starts, last]) writeEntryId(writer, id);
-  writer.varint(commit);
-  const record = sealRecord(writer, { previous: 0, position: 0, synced: 0 });
-  return concatBytes([record, record]);
-}
-
-function readFormerTerms(folder: Folder): LogTerms | null {
-  if (!folder.list().includes(FORMER_TERMS)) return null;
-  const bytes = contentOf(folder.open(FORMER_TERMS));
-  const record = recordAt(bytes, 0) ?? recordAt(bytes, bytes.length >> 1);
-  if (record === null) return null;
-  const reader = new Reader(record.parts);
-  return {
-    starts: Array.from({ length: reader.count() }, () => readEntryId(reader)),
-    last: readEntryId(reader),
-    commit: reader.varint(),
-  };
 }
 
 function encodeSegment({ log, state }: RebuildPlan, sequence: number, start: number): Bytes {

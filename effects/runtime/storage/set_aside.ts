@@ -13,7 +13,7 @@ import { damaged } from "./health.ts";
 import { segmentKind } from "./log/list_segments.ts";
 import { segmentName, sequenceOf } from "./log/segment.ts";
 import { readSyncMark, SYNC_MARK } from "./log/sync_mark.ts";
-import { FORMER_TERMS } from "./rebuild_folder.ts";
+import { FORMER_TERMS } from "./former_log.ts";
 import { isStraySnapshot, snapshotName } from "./snapshots/snapshot_format.ts";
 import { type OpenStorage, type Storage, StorageFailure } from "./storage.ts";
 

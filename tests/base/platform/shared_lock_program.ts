@@ -4,7 +4,8 @@ import { spawn } from "node:child_process";
 import fs from "node:fs";
 import { basename } from "node:path";
 import process from "node:process";
-import { descriptorsOf, openLock } from "../../../effects/base/platform/lock_file.ts";
+import { openLock } from "../../../effects/base/platform/lock_file.ts";
+import { descriptorsOf } from "../../../effects/base/platform/fallback_lock.ts";
 
 const path = process.argv[2];
 const lock = openLock(path, 0o600);

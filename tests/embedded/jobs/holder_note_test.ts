@@ -4,7 +4,7 @@ import { stub } from "@std/testing/mock";
 import fs from "node:fs";
 import process from "node:process";
 import { HolderNote } from "../../../effects/embedded/jobs/holder_note.ts";
-import type { KernelLock } from "../../../effects/base/platform/lock_file.ts";
+import type { KernelLock } from "../../../effects/base/platform/open_lock.ts";
 import { SimulatedClock } from "../../../mod.ts";
 import { tempDirectory } from "../../support/directory.ts";
 import { testsThatNeed } from "../../support/permissions.ts";

@@ -3,12 +3,8 @@ import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, proposal } from "../../../core/entry.ts";
 import { SimulatedClock } from "../../../effects/base/clock/simulated_clock.ts";
-import {
-  decodeRequest,
-  decodeResponse,
-  encodeRequest,
-  encodeResponse,
-} from "../../../effects/runtime/node/peers/peer_codec.ts";
+import { decodeRequest, encodeRequest } from "../../../effects/runtime/node/peers/peer_codec.ts";
+import { decodeResponse, encodeResponse } from "../../../effects/runtime/node/peers/response_codec.ts";
 import type { PeerRequest, PeerResult } from "../../../effects/runtime/node/peers/peer_requests.ts";
 import type { AppendResult } from "../../../effects/runtime/node/state/engine.ts";
 import { Events } from "../../../effects/runtime/node/state/events.ts";

@@ -1,36 +1,21 @@
-// The wire format of the requests in `peer_requests.ts`, and of their responses.
+// The wire format of the requests in `peer_requests.ts`. `response_codec.ts` has that of their responses.
 //
 // ```text
 // request    run, counter, kind, …            propose: term, proposals; read: id, term; transfer: to; members: changes;
 //                                             moved: id, address; clients: id, number, names and addresses
-// response   kind, …                          0: reason of the rejection; 1: index, term, and a probe's report
 // ```
-//
-// Handshake 1.3 adds the requests for probes, time resets, reads with a term, profile updates and forced membership
-// changes.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import { pipe } from "fp-ts/lib/function.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
-import type { Bytes, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
+import type { Bytes, NodeId, Proposal } from "../../../../core/entry.ts";
 import { readAddresses, writeAddresses } from "../../../wire/configuration.ts";
 import { readProposal, writeProposal } from "../../../wire/entry.ts";
-import { Enumeration } from "../../../wire/enumeration.ts";
-import { REJECT_REASON_CODES } from "../../../wire/names.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import type { ClientAddresses, MemberChanges, WhyRejected } from "../contract/raft_node.ts";
-import type {
-  PeerRequest,
-  PeerResponses,
-  PeerResult,
-  ProbeResponse,
-  ReadPoint,
-  Reasoned,
-  RequestId,
-} from "./peer_requests.ts";
-import { type ProbeReport, readProbeReport, writeProbeReport } from "./probe_report.ts";
+import type { ClientAddresses, MemberChanges } from "../contract/raft_node.ts";
+import type { PeerRequest, Reasoned, RequestId } from "./peer_requests.ts";
 
 /** The first byte of each request after its id. Earlier releases used 1 and 9. */
 const OPCODES = {
@@ -51,175 +36,77 @@ const OPCODES = {
   Move: 16,
 } as const;
 
-/** On the wire, every successful response is two integers and an optional report. */
-type WireResponse = readonly [number, number, ProbeReport?];
-
-interface ResponseCodec<A> {
-  readonly encode: (response: A) => WireResponse;
-  readonly decode: (wire: WireResponse) => A;
-}
-
-const NOTHING: ResponseCodec<null> = { encode: () => [0, 0], decode: () => null };
-const INTEGER: ResponseCodec<number> = { encode: (value) => [value, 0], decode: ([value]) => value };
-const POSITION: ResponseCodec<EntryId> = {
-  encode: ({ index, term }) => [index, term],
-  decode: ([index, term]) => ({ index, term }),
-};
-const READ_POINT: ResponseCodec<ReadPoint> = {
-  encode: ({ index, time }) => [index, time],
-  decode: ([index, time]) => ({ index, time }),
-};
-const PROBED: ResponseCodec<ProbeResponse> = {
-  encode: ({ date, durableIndex, report }) => [date, durableIndex, report],
-  decode: ([date, durableIndex, report]) => ({ date, durableIndex, ...report && { report } }),
-};
-
-const RESPONSE_CODECS: { readonly [T in keyof PeerResponses]: ResponseCodec<PeerResponses[T]> } = {
-  Propose: POSITION,
-  ReadPoint: READ_POINT,
-  AdvanceTime: NOTHING,
-  SpeedTest: INTEGER,
-  IgnoreLeader: NOTHING,
-  Move: NOTHING,
-  Transfer: INTEGER,
-  Members: INTEGER,
-  Moved: INTEGER,
-  Date: PROBED,
-  Probe: PROBED,
-  ResetTime: POSITION,
-  Clients: NOTHING,
-  Profile: NOTHING,
-};
-
-const REASONS: Enumeration<WhyRejected> = new Enumeration("reason of a rejection", {
-  ...REJECT_REASON_CODES,
-  Overloaded: 15,
-  TooLarge: 16,
-  Aborted: 17,
-  Replaced: 18,
-  SessionExpired: 19,
-  AlreadyAcknowledged: 20,
-  InvalidChange: 21,
-  TooManyKeys: 22,
-  InvalidRequest: 23,
-  QueryFailed: 24,
-  KeyReused: 25,
-  DiskFull: 26,
-  NotReleased: 28,
-  DirectoryDeleted: 27,
-  CommandFailed: 40, // never sent, because each node applies the command itself
-});
-
 /** Shared by all small messages, because allocating a buffer costs more than encoding a read request. */
-const WRITER = new Writer();
+export const WRITER = new Writer();
 
 export function encodeRequest({ run, counter }: RequestId, request: PeerRequest): Bytes {
   const writer = request.type === "Propose" || request.type === "SpeedTest" ? new Writer() : WRITER;
   writer.reset();
   writer.string(run);
   writer.varint(counter);
+  writer.u8(request.type === "Members" && request.changes.force ? OPCODES.ForcedMembers : OPCODES[request.type]);
+  writeFields(writer, request);
+  return writer.copy();
+}
+
+/** Node ids begin at 1, so 0 stands for none. An optional field is left out, and so are all after it. */
+function writeFields(writer: Writer, request: PeerRequest): void {
   switch (request.type) {
     case "Propose":
-      writer.u8(OPCODES.Propose);
       writer.varint(request.term);
       writer.varint(request.proposals.length);
       for (const proposal of request.proposals) writeProposal(writer, proposal);
       break;
     case "ReadPoint":
-      writer.u8(OPCODES.ReadPoint);
       writer.varint(request.witness?.id ?? 0);
       writer.varint(request.witness?.term ?? 0);
       break;
     case "AdvanceTime":
-      writer.u8(OPCODES.AdvanceTime);
       writer.varint(request.time);
       break;
     case "SpeedTest":
-      writer.u8(OPCODES.SpeedTest);
       writer.bytes(new Uint8Array(request.bytes));
       break;
     case "IgnoreLeader":
-      writer.u8(OPCODES.IgnoreLeader);
       writer.varint(request.term);
       if (request.reason !== undefined) writer.string(request.reason);
       break;
     case "Move":
-      writer.u8(OPCODES.Move);
       writer.varint(request.term);
       writer.varint(O.toUndefined(request.to) ?? 0);
       writer.string(request.reason);
       break;
     case "Transfer":
-      writer.u8(OPCODES.Transfer);
-      writer.varint(O.isSome(request.to) ? request.to.value : 0);
+      writer.varint(O.toUndefined(request.to) ?? 0);
       if (request.reason !== undefined) writer.string(request.reason);
       if (request.removed !== undefined) writeIds(writer, request.removed);
       break;
     case "Members":
-      writer.u8(request.changes.force ? OPCODES.ForcedMembers : OPCODES.Members);
       writeChanges(writer, request.changes);
       break;
     case "Moved":
-      writer.u8(OPCODES.Moved);
       writer.varint(request.id);
       writer.string(request.address);
       break;
-    case "Date":
-      writer.u8(OPCODES.Date);
-      break;
     case "Profile":
-      writer.u8(OPCODES.Profile);
       writer.string(request.profile);
       break;
     case "Clients":
-      writer.u8(OPCODES.Clients);
       writer.varint(request.id);
       writeClients(writer, request.addresses);
       break;
+    case "Date":
     case "Probe":
-      writer.u8(OPCODES.Probe);
-      break;
     case "ResetTime":
-      writer.u8(OPCODES.ResetTime);
       break;
   }
-  return writer.copy();
 }
 
 /** Decodes a request. Proposal data is copied, so `bytes` may be reused. */
 export function decodeRequest(bytes: Bytes): Either<string, readonly [RequestId, PeerRequest]> {
-  return read(bytes, (reader) => {
+  return decodeWith(bytes, (reader) => {
     const id: RequestId = { run: reader.string(), counter: reader.varint() };
     return [id, readRequest(reader)] as const;
-  });
-}
-
-export function encodeResponse<T extends PeerRequest["type"]>(type: T, response: PeerResult<T>): Bytes {
-  const writer = type === "SpeedTest" ? new Writer() : WRITER;
-  writer.reset();
-  if (E.isLeft(response)) {
-    writer.u8(0);
-    REASONS.write(writer, response.left);
-  } else {
-    const [first, second, report] = RESPONSE_CODECS[type].encode(response.right);
-    writer.u8(1);
-    writer.varint(first);
-    writer.varint(second);
-    if (report !== undefined) writeProbeReport(writer, report);
-    if (type === "SpeedTest") writer.raw(new Uint8Array(first));
-  }
-  return writer.copy();
-}
-
-export function decodeResponse<T extends PeerRequest["type"]>(type: T, bytes: Bytes): Either<string, PeerResult<T>> {
-  return read(bytes, (reader) => {
-    if (reader.u8() !== 1) return E.left(REASONS.read(reader));
-    const first = reader.varint();
-    const second = reader.varint();
-    if (type === "SpeedTest") reader.raw(first);
-    return E.right(
-      RESPONSE_CODECS[type].decode([first, second, reader.rest > 0 ? readProbeReport(reader) : undefined]),
-    );
   });
 }
 
@@ -319,6 +206,6 @@ function readIds(reader: Reader): readonly NodeId[] {
   return Array.from({ length: reader.count() }, () => reader.varint());
 }
 
-function read<A>(bytes: Bytes, from: (reader: Reader) => A): Either<string, A> {
+export function decodeWith<A>(bytes: Bytes, from: (reader: Reader) => A): Either<string, A> {
   return pipe(decode(bytes, from), E.mapLeft(({ message }) => message));
 }

@@ -4,25 +4,17 @@
 // to be replicated first, a majority that moved could never elect a leader. Until the member answers there, the
 // announced and the recorded address are tried in turn.
 import { type NodeId, payloadSize } from "../../../../core/entry.ts";
-import type { Append, PeerMessage } from "../../../../core/message.ts";
+import type { PeerMessage } from "../../../../core/message.ts";
 import type { Clock } from "../../../base/clock/clock.ts";
 import type { Address } from "../../storage/storage.ts";
 import type { OpenTransport } from "../../transport/transport.ts";
 import { isForwarded } from "../../../wire/message_table.ts";
 import type { SystemState } from "../state/system_state.ts";
 import { FlushTiming, RoundPeers } from "./flush_timing.ts";
+import { RepeatedAppends } from "./repeated_appends.ts";
 
 /** How long to try one of a moved member's addresses before switching to the other. */
 const SWITCH_ADDRESS_MS = 2_000;
-
-/** The maximum resend delay, as a multiple of the initial one. */
-const MAX_RESEND_FACTOR = 8;
-
-/** Entries are not repeated while more than this is queued for the peer. Heartbeats alone stay far below it. */
-const MAX_REPEAT_QUEUE_BYTES = 4 * 1024;
-
-/** Entries up to this size get their first repeat at once if the commit index has advanced. */
-const MAX_CHEAP_REPEAT_BYTES = 16 * 1024;
 
 /** A member whose announced address differs from the recorded one. */
 interface Moved {
@@ -34,17 +26,6 @@ interface Moved {
   readonly since: number;
 }
 
-/** The last non-empty `Append` sent to a peer. */
-interface LastAppend {
-  readonly term: number;
-  readonly prev: number;
-  /** The commit index of the first copy, or `Infinity` once it has been repeated. */
-  readonly commit: number;
-  /** How long repeats are suppressed. Doubles with each repeat, up to a limit. */
-  readonly resendMs: number;
-  readonly until: number;
-}
-
 /** The outbound side of a node's peer traffic. */
 export class PeerNetwork {
   readonly #id: NodeId;
@@ -53,12 +34,11 @@ export class PeerNetwork {
   /** The address that each node announces, including this node. */
   readonly #announced = new Map<NodeId, Address>();
   readonly #moved = new Map<NodeId, Moved>();
-  readonly #lastAppends = new Map<NodeId, LastAppend>();
+  readonly #repeats: RepeatedAppends;
   readonly #sentBytes = new Map<NodeId, number>();
   readonly #tracked: Map<NodeId, unknown>[] = [];
   /** The address of each member that is leaving. Its connections outlast its removal, so that it can learn of that. */
   readonly #leaving = new Map<NodeId, Address>();
-  readonly #resendMs: number;
   /** Null until the transport is open. */
   transport: OpenTransport | null = null;
   /** Tracks which peers must answer to confirm reads. */
@@ -68,9 +48,13 @@ export class PeerNetwork {
 
   /** `resendMs` is the initial delay before the same entries are sent again. */
   constructor(id: NodeId, system: SystemState, clock: Clock, resendMs: number) {
-    this.#resendMs = resendMs;
+    this.#repeats = new RepeatedAppends(
+      clock,
+      resendMs,
+      (peer) => this.transport?.counters().get(peer)?.queuedBytes ?? 0,
+    );
     this.#id = id;
-    this.track(this.#announced, this.#lastAppends, this.#sentBytes);
+    this.track(this.#announced, this.#repeats.lastAppends, this.#sentBytes);
     this.#system = system;
     this.#clock = clock;
     this.timing = new FlushTiming(clock, this.rounds, (peers) => this.transport?.flush(peers));
@@ -83,11 +67,10 @@ export class PeerNetwork {
 
   /**
    * Sends a message from the reducer, except for two kinds. Forwarded client requests are dropped, because the runtime
-   * forwards them itself (`writes.ts`). Repeated appends are rate-limited: the reducer resends on every
-   * heartbeat response, but a live connection loses nothing and the peer's disk may just be slow.
+   * forwards them itself (`writes.ts`). Repeated appends are rate-limited (`repeated_appends.ts`).
    */
   send(message: PeerMessage): void {
-    if (isForwarded(message) || (message.type === "Append" && this.#isInFlight(message))) return;
+    if (isForwarded(message) || (message.type === "Append" && !this.#repeats.admit(message))) return;
     if (message.type === "Append" && message.entries.length > 0) {
       this.countSent(message.to, payloadSize(message.entries));
     }
@@ -106,7 +89,7 @@ export class PeerNetwork {
 
   /** Call on a new connection. Entries sent on an earlier one may be lost, so they may be resent immediately. */
   connected(id: NodeId): void {
-    this.#lastAppends.delete(id);
+    this.#repeats.lastAppends.delete(id);
   }
 
   announced(id: NodeId, address: Address): void {
@@ -124,7 +107,7 @@ export class PeerNetwork {
   /** Discards the announced address of a removed member. */
   forget(id: NodeId): void {
     this.#announced.delete(id);
-    this.#lastAppends.delete(id);
+    this.#repeats.lastAppends.delete(id);
   }
 
   /** Registers per-peer maps for `purge`. Every replacement of a member brings a new id, so they would grow forever. */
@@ -181,9 +164,8 @@ export class PeerNetwork {
     }
     const { addresses } = this.#system;
     const own = this.#announced.get(this.#id);
-    if (own !== undefined && addresses.size === 1 && addresses.has(this.#id) && own !== addresses.get(this.#id)) {
-      moved.set(this.#id, own);
-    }
+    const isSoleMember = addresses.size === 1 && addresses.has(this.#id);
+    if (isSoleMember && own !== undefined && own !== addresses.get(this.#id)) moved.set(this.#id, own);
     return moved;
   }
 
@@ -205,29 +187,6 @@ export class PeerNetwork {
   /** If this node now has a member's recorded address, the two may have swapped addresses. */
   #swappedAddress(recorded: Address): Address | undefined {
     return recorded === this.#announced.get(this.#id) ? this.#system.addresses.get(this.#id) : undefined;
-  }
-
-  /** Whether entries from the same position were sent to the peer recently. If not, records this send. */
-  #isInFlight({ to, term, prev, entries, commit }: Append): boolean {
-    if (entries.length === 0) return false;
-    const now = this.#clock.now();
-    const last = this.#lastAppends.get(to);
-    const isRepeated = last !== undefined && last.prev === prev.index && last.term === term;
-    // The reducer sends each commit index once, so without this repeat the peer would wait for the next heartbeat.
-    const hasNewCommit = isRepeated && commit > last.commit && payloadSize(entries) <= MAX_CHEAP_REPEAT_BYTES;
-    if (isRepeated && now < last.until && !hasNewCommit) return true;
-    // On a slow link, the first copy may not even have left yet.
-    if (isRepeated && (this.transport?.counters().get(to)?.queuedBytes ?? 0) > MAX_REPEAT_QUEUE_BYTES) return true;
-
-    const resendMs = isRepeated ? Math.min(2 * last.resendMs, MAX_RESEND_FACTOR * this.#resendMs) : this.#resendMs;
-    this.#lastAppends.set(to, {
-      term,
-      prev: prev.index,
-      commit: isRepeated ? Infinity : commit,
-      resendMs,
-      until: now + resendMs,
-    });
-    return false;
   }
 
   isConnected(id: NodeId): boolean {

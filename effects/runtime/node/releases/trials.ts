@@ -24,7 +24,7 @@ export interface TrialsParts extends NodeContext {
   readonly versions: MachineVersions;
   readonly applier: Pick<
     AnyApplier,
-    "corruption" | "hold" | "index" | "isRestoring" | "isWithheld" | "time" | "whenAtRest"
+    "corruption" | "hold" | "index" | "isRestoring" | "isWithheld" | "runAtRest" | "time"
   >;
   readonly cluster: ClusterGuard;
   readonly probes: PeerProbes;
@@ -145,7 +145,7 @@ export class Trials {
       index = applier.index;
       return await trial(to);
     };
-    const beginAtRest = (): Promise<A> => new Promise((resolve) => applier.whenAtRest(() => resolve(begin())));
+    const beginAtRest = (): Promise<A> => applier.runAtRest(begin);
     if (this.rehearsal.type !== "Failed") {
       logger.log("info", isRehearsal ? "Trying `migrate` on a copy of the state" : "Writes wait for `migrate`", { to });
     }

@@ -58,7 +58,7 @@ export class ViewReads {
   async #refresh(): Promise<void> {
     const { applier, clock, signal, view } = this.#parts;
     // The state must not change during the copy, so applying is held from the end of the current batch.
-    const release = await new Promise<() => void>((resolve) => applier.whenAtRest(() => resolve(applier.hold())));
+    const release = await applier.runAtRest(() => applier.hold());
     const began = clock.now();
     try {
       if (!signal.aborted && view.isStale(applier.time)) await view.refresh(applier.time);

@@ -63,7 +63,7 @@ export type ApplyProgress = Pick<
   | "due"
 >;
 
-/** Receives the applier's progress. `RunningNode` in `node.ts` passes it on to the other components. */
+/** Receives the applier's progress. `apply_listener.ts` passes it on to the other components. */
 export interface ApplyObserver<Command, Reply> {
   /** Called before a batch that changes log time, while the state machine and the sessions are still at the previous index. */
   timeAdvancing?(from: number, to: number): void;
@@ -270,6 +270,11 @@ export class Applier<Command, Reply, Query, Answer> {
   whenAtRest(work: () => void): void {
     this.#atRest.push(work);
     this.flush();
+  }
+
+  /** Like `whenAtRest`, and resolves with the result. `work` must capture the state before its first `await`. */
+  runAtRest<A>(work: () => A | Promise<A>): Promise<A> {
+    return new Promise((resolve) => this.whenAtRest(() => resolve(work())));
   }
 
   /** Whether applying waits for work on the whole state, such as a snapshot or a mark. */

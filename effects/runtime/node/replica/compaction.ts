@@ -238,7 +238,7 @@ export class Compaction<Command, Reply, Query, Answer> {
       to - index < TRANSFER_SLACK.entries * limits.entries &&
       (applier.index - index) * entryBytes < TRANSFER_SLACK.bytes * limits.bytes;
     // A follower has caught up only relative to the applied index, because `covered` may lag far behind.
-    const held = snapshots.holds.before(
+    const held = snapshots.sender.holds.before(
       applier.index - retained,
       engine.node,
       (peer) => probes.reportOf(peer)?.applied,

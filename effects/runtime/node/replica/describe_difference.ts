@@ -2,7 +2,7 @@
 import type { NodeId } from "../../../../core/entry.ts";
 import { groupsOf } from "../../../../core/marks/peers.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
-import type { Divergence } from "./replica_check.ts";
+import type { Divergence } from "./divergence.ts";
 import type { ReplyDifference } from "./reply_check.ts";
 
 export function describeDivergence(divergence: Divergence): string {

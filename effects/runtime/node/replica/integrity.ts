@@ -23,7 +23,8 @@ import { doubtIn, withDoubt } from "../state/metadata.ts";
 import { describeDivergence, describeOtherReplies, LIKELY_CAUSE } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
-import { type Divergence, ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
+import { ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
+import type { Divergence } from "./divergence.ts";
 import { ReplyCheck, type ReplyCheckParts } from "./reply_check.ts";
 import { StateRepair, type StateRepairParts } from "./state_repair.ts";
 

@@ -4,7 +4,7 @@
 // It shares that peer's faults, so it does not count towards a majority. It counts again once it has matched every voter,
 // because any later difference has arisen after the copying.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
-import { byIndex, type Comparison, groupsOf, type Hashes, tallyVotes } from "../../../../core/marks/peers.ts";
+import { byIndex, type Comparison, groupsOf, tallyVotes } from "../../../../core/marks/peers.ts";
 import { checkPeriodMs, crossesPeriod } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { managedOf } from "../../../machine/managed.ts";
@@ -14,6 +14,7 @@ import type { Marks } from "./marks.ts";
 import type { AnyMachineSnapshots } from "./snapshots.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { ask, decodeDigests, encodeDigests, type PeerParts, peersOf, type Report } from "./integrity_requests.ts";
+import { digestsIn, type Divergence, findDivergence, lastAgreement } from "./divergence.ts";
 
 /** Peers compare digests only if they name the same number. Raise it if RaftKV or a store hashes in another way. */
 const SCHEME_VERSION = 8;
@@ -244,56 +245,4 @@ export class ReplicaCheck {
 /** Whether raftfold computes the digest, which is then the same in every release of the program. */
 export function hasOwnDigest(machine: object): boolean {
   return managedOf(machine)?.effectOf !== undefined;
-}
-
-export interface Divergence {
-  readonly index: number;
-  /** The digest of each node that has one at `index`. */
-  readonly digests: ReadonlyMap<NodeId, string>;
-  /** The nodes that agree and include a majority of the voters, not counting copies. Empty if there is no such group. */
-  readonly majority: readonly NodeId[];
-  /** All other nodes that have a digest at `index`. */
-  readonly differing: readonly NodeId[];
-  readonly copies: readonly NodeId[];
-}
-
-/** Finds the latest index after `settledAt` at which replicas differ, preferring one at which a majority agrees. */
-export function findDivergence(
-  reports: ReadonlyMap<NodeId, Report>,
-  voters: readonly NodeId[],
-  settledAt: number,
-): Divergence | null {
-  const copies = [...reports].filter(([, { isCopy }]) => isCopy).map(([id]) => id);
-  const isWitness = (id: NodeId): boolean => voters.includes(id) && !copies.includes(id);
-  let undecided: Divergence | null = null;
-  for (const [index, digests] of byIndex(digestsIn(reports))) {
-    const groups = groupsOf(digests);
-    if (groups.length === 1 || index <= settledAt) continue;
-    const majority = groups.find((group) => 2 * group.filter(isWitness).length > voters.length) ?? [];
-    const found = {
-      index,
-      digests,
-      majority,
-      copies,
-      differing: [...digests.keys()].filter((id) => !majority.includes(id)),
-    };
-    if (majority.length > 0) return found;
-    undecided ??= found;
-  }
-  return undecided;
-}
-
-/** The latest index at which all of `required` have a digest and no node has a different one, or -1. */
-function lastAgreement(reports: ReadonlyMap<NodeId, Report>, required: readonly NodeId[]): number {
-  const agreed = byIndex(digestsIn(reports)).find(([, digests]) =>
-    required.every((id) => digests.has(id)) && groupsOf(digests).length === 1
-  );
-  return agreed?.[0] ?? -1;
-}
-
-/** A colon would separate the two parts of a mark. */
-function digestsIn(reports: ReadonlyMap<NodeId, Report>): ReadonlyMap<NodeId, Hashes> {
-  const escaped = (digests: Hashes): Hashes =>
-    new Map([...digests].map(([index, digest]) => [index, digest.replaceAll(":", ";")]));
-  return new Map([...reports].map(([id, { digests }]) => [id, escaped(digests)]));
 }

@@ -110,8 +110,7 @@ export class WriteQueue<Command, Reply> {
     options: SessionRequestOptions,
     replyOf: ReplyOf<Reply, Reply>,
   ): Promise<Either<ProposeError, Reply>> {
-    const { machine: { merging }, requests: { rejected, writeFailed }, settings: { tracer } } = this.#parts;
-    const merger = this.#merger;
+    const { machine: { merging }, settings: { tracer } } = this.#parts;
     const isInSession = options[IN_SESSION] !== undefined;
     if (options.idempotencyKey !== undefined && !isInSession) {
       return this.#addKeyed(command, options.idempotencyKey, options, replyOf);
@@ -119,12 +118,22 @@ export class WriteQueue<Command, Reply> {
     // A session and a trace each follow one entry, so their commands are not merged.
     const mayMerge = !isInSession && tracer === undefined;
     const bytes = mayMerge ? merging?.sizeOf(command) ?? null : null;
-    if (merger === null || bytes === null) {
-      const data = this.#envelope(command, options);
-      if (E.isLeft(data)) return Promise.resolve(data);
-      const refusal = this.#checkCommand(command, data.right.length);
-      return refusal === null ? this.add(proposal(data.right), options, replyOf) : Promise.resolve(refusal);
-    }
+    if (this.#merger !== null && bytes !== null) return this.#addMerged(this.#merger, command, bytes, options, replyOf);
+
+    const data = this.#envelope(command, options);
+    if (E.isLeft(data)) return Promise.resolve(data);
+    const refusal = this.#checkCommand(command, data.right.length);
+    return refusal === null ? this.add(proposal(data.right), options, replyOf) : Promise.resolve(refusal);
+  }
+
+  #addMerged(
+    merger: Merger<Command, Reply>,
+    command: Command,
+    bytes: number,
+    options: RequestOptions,
+    replyOf: ReplyOf<Reply, Reply>,
+  ): Promise<Either<ProposeError, Reply>> {
+    const { rejected, writeFailed } = this.#parts.requests;
     const refusal = this.#checkCommand(command, bytes);
     if (refusal !== null) return Promise.resolve(refusal);
     if (options.signal?.aborted) return Promise.resolve(E.left(rejected("Aborted")));

@@ -1,7 +1,7 @@
 // The path of a write, from the queue (`write_queue.ts`) to its result.
 //
 // 1. **Submit** (`flush`). A leader appends the queued proposals as one batch. A follower forwards its batch to the
-//    leader (`#forward`), which adds it to its own next batch (`receive`). While one batch is in flight the next one
+//    leader (`#forward`), which adds it to its own next batch (`leader_batches.ts`). While one batch is in flight the next one
 //    accumulates, so batches grow with the load and a lone write never waits.
 // 2. **Learn the position** (`#settle`). The reducer, or the leader's response, names the index and term of the batch.
 //    If the leader never responds, the committed log reveals the position (`forwarded_proposals.ts`).
@@ -26,65 +26,29 @@ import {
 } from "../../../../core/entry.ts";
 import { decideWaits } from "../../../../core/writes/waiting.ts";
 import { entryTagger } from "../../session/envelope.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
 import type { EntryOutcome } from "../replica/apply_batch.ts";
-import type { DiskWatch } from "../replica/disk_space.ts";
 import type { HeldReplies } from "../replica/reply_check.ts";
-import { type AppendResult, leaderOf, type NodeContext } from "../state/engine.ts";
+import { type AppendResult, leaderOf } from "../state/engine.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { Persistence } from "../state/persistence.ts";
 import type { ProposeError, WhyRejected } from "../contract/raft_node.ts";
-import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import { FIELDS_NEED_UPGRADE, hasArrayFields } from "../../../machine/values/format.ts";
 import { supports } from "../state/cluster_versions.ts";
 import { AppendedProposals } from "./appended_proposals.ts";
 import { type Batch, type Forward, ForwardedProposals } from "./forwarded_proposals.ts";
 import { commandIn } from "./change_history.ts";
-import { switchesIn } from "../state/switch_entries.ts";
 import type { Requests } from "./requests.ts";
-import type { StateMachine } from "../../../machine/state_machine.ts";
-import type { Stamping } from "./stamping.ts";
 import { LOG_IS_FULL, type PendingProposal, type WriteQueue } from "./write_queue.ts";
-import { emptyIfUndecodable } from "./undecodable_commands.ts";
 import { BatchWindow } from "./batch_window.ts";
+import { LeaderBatches, type LeaderBatchesParts } from "./leader_batches.ts";
 
-interface WritesParts<Command, Reply> extends NodeContext {
-  readonly releases: { holdsCommands(): boolean } | undefined;
-  readonly machine: Pick<StateMachine<Command, Reply>, "codec">;
+interface WritesParts<Command, Reply> extends LeaderBatchesParts<Command, Reply> {
   readonly queue: WriteQueue<Command, Reply>;
   readonly requests: Requests;
-  readonly cluster: ClusterGuard;
-  readonly disk: Pick<DiskWatch, "directory" | "isDispensable" | "logFits" | "peerHasRoom" | "rationLog">;
   readonly persistence: Persistence;
   readonly probes: Pick<PeerProbes, "deliveredUntil">;
   readonly rpc: PeerClient;
-  readonly stamping: Stamping;
-}
-
-/** One node's share of a leader's batch. */
-interface Submission {
-  readonly entries: readonly Proposal[];
-  readonly term: number;
-  readonly report: (result: AppendResult) => void;
-}
-
-function entriesOf(submissions: readonly Submission[]): readonly Proposal[] {
-  return submissions.length === 1 ? submissions[0].entries : submissions.flatMap(({ entries }) => entries);
-}
-
-/**
- * Separates the batches that have accumulated while some waited for disk space. Each stays whole, because a burst that
- * was appended in part would leave no room for the next delete.
- */
-function originalBatches<Reply>(proposals: Batch<Reply>): readonly Batch<Reply>[] {
-  const batches: PendingProposal<Reply>[][] = [];
-  for (const pending of proposals) {
-    const last = batches.at(-1);
-    if (last !== undefined && last[0].lacksSpaceSince === pending.lacksSpaceSince) last.push(pending);
-    else batches.push([pending]);
-  }
-  return batches;
 }
 
 /** Submits this node's queued proposals and follows each one to its result. */
@@ -92,12 +56,9 @@ export class Writes<Command, Reply> {
   readonly #parts: WritesParts<Command, Reply>;
   readonly #appended: AppendedProposals<Reply>;
   readonly #window: BatchWindow;
-  readonly #managed: ManagedMachine | null;
+  readonly #leader: LeaderBatches<Command, Reply>;
   /** Makes an entry's data unique in the log. */
   readonly #tag: (data: Bytes) => Bytes;
-
-  /** Followers' batches that wait to join this leader's next one. */
-  readonly #received: Submission[] = [];
   readonly #forwarded = new ForwardedProposals<Reply>();
 
   /** The term and queue order of the latest proposal that may have been appended. Earlier ones are not retried. */
@@ -107,7 +68,10 @@ export class Writes<Command, Reply> {
 
   constructor(parts: WritesParts<Command, Reply>) {
     this.#parts = parts;
-    this.#managed = managedOf(parts.machine);
+    this.#leader = new LeaderBatches(parts, {
+      settle: (batch, result) => this.#settle(batch, O.some(result)),
+      awaitSpace: (batch) => this.#refused(batch, "DiskFull", "may await space"),
+    });
     this.#tag = entryTagger(parts.identity.id, parts.rpc.run);
     this.#window = new BatchWindow(parts.engine, parts.clock);
     this.#appended = new AppendedProposals((replaced) => {
@@ -122,7 +86,7 @@ export class Writes<Command, Reply> {
 
   /** Whether anything waits to be submitted. */
   get hasQueued(): boolean {
-    return !this.#parts.queue.isEmpty || this.#received.length > 0;
+    return !this.#parts.queue.isEmpty || this.#leader.hasReceived;
   }
 
   /** Whether a proposal of this node may be in the log, and has not been applied. */
@@ -132,33 +96,23 @@ export class Writes<Command, Reply> {
 
   /** Adds entries that a follower forwarded in `term` to this leader's next batch. */
   receive(forwarded: readonly Proposal[], term: number): Promise<AppendResult> {
-    if (!this.#mayAppendCommands()) return Promise.resolve(E.left("NoLeader"));
-    if (this.#closed) return Promise.resolve(E.left("SteppedDown"));
-    // The sender has its own directory, so it can take over. Its clients only have to wait.
-    if (this.#parts.disk.directory.refusesWrites()) return Promise.resolve(E.left("TransferInProgress"));
-    // A machine with versions checks them when it appends them, because the version may change until then.
-    const entries = this.#managed?.versions
-      ? forwarded
-      : forwarded.map((entry) => emptyIfUndecodable(this.#parts.machine.codec.command, entry));
-    this.#parts.engine.wake();
-    return new Promise((report) => this.#received.push({ entries, term, report }));
+    return this.#leader.receive(forwarded, term);
   }
 
   /** Submits the next batch, if a leader can take it. */
   flush(): void {
     const { engine: { node }, persistence } = this.#parts;
     if (!this.hasQueued) return;
-    if (node.role === "leader" && (this.#window.isClosed() || this.#awaitsSwitch())) return;
-    const submissions = this.#received.splice(0);
+    if (node.role === "leader" && (this.#window.isClosed() || this.#leader.awaitsSwitch())) return;
     let own: Batch<Reply> = [];
     const leader = this.#maySubmitQueue(node.term) ? O.toNullable(leaderOf(node)) : null;
     if (leader !== null && leader !== node.id) {
       // Only one batch is in flight, so that batches cannot be reordered.
       if (!this.#forwarded.hasBatchFor(leader)) void this.#forward(leader, this.#takeForwardable(leader));
-    } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#mayAppendCommands()) {
+    } else if (leader !== null && node.role === "leader" && !persistence.busy && this.#leader.mayAppendCommands()) {
       own = this.#take(leader);
     }
-    this.#appendTogether(submissions, own, node.term);
+    this.#leader.appendWith(own, node.term);
   }
 
   /** Call when the reducer has appended any batch, including one that this class did not submit. */
@@ -208,19 +162,23 @@ export class Writes<Command, Reply> {
     this.requeueRetries();
     const { engine, queue } = this.#parts;
     queue.watchWork();
-    const late = ({ waiter }: PendingProposal<Reply>): boolean => waiter.waits && waiter.deadline <= now;
     queue.waiting.resume("space");
     if (queue.waiting.bytesLackingSpace > 0) engine.wake(); // No event announces that the space has come back.
-    if (!queue.isEmpty) {
-      const lead = leaderOf(engine.node);
-      // Report `NoLeader` only if the proposals were not simply queued behind another batch.
-      const isReached = O.isSome(lead) && (lead.value === engine.node.id || this.#forwarded.hasBatchFor(lead.value));
-      queue.expire(now, isReached ? "Aborted" : "NoLeader");
-    }
+    // Report `NoLeader` only if the proposals were not simply queued after another batch.
+    if (!queue.isEmpty) queue.expire(now, this.#reachesLeader() ? "Aborted" : "NoLeader");
     this.#appended.expire(now);
-    if (this.#forwarded.size === 0) return;
-    for (const batch of this.#forwarded.batches) {
-      for (const pending of batch) if (late(pending)) pending.waiter.reject({ type: "Timeout" });
+    if (this.#forwarded.size > 0) this.#expireForwarded(now);
+  }
+
+  #reachesLeader(): boolean {
+    const { node } = this.#parts.engine;
+    const leader = O.toNullable(leaderOf(node));
+    return leader !== null && (leader === node.id || this.#forwarded.hasBatchFor(leader));
+  }
+
+  #expireForwarded(now: number): void {
+    for (const { waiter } of this.#forwarded.batches.flat()) {
+      if (waiter.waits && waiter.deadline <= now) waiter.reject({ type: "Timeout" });
     }
     // The leader responds as soon as it appends, so a response that a later probe has overtaken is probably lost.
     this.#resend(({ leader, sentAt }) => sentAt < this.#parts.probes.deliveredUntil(leader));
@@ -233,34 +191,9 @@ export class Writes<Command, Reply> {
     this.#window.stop();
     this.requeueRetries();
     this.#parts.queue.close();
-    for (const { report } of this.#received.splice(0)) report(E.left("SteppedDown"));
+    this.#leader.close();
     for (const { waiter } of this.#forwarded.batches.flat()) waiter.reject({ type: "Unknown", message });
     this.#appended.close(message);
-  }
-
-  /** A new leader appends commands only once it knows the time and has raised the cluster version. */
-  #mayAppendCommands(): boolean {
-    return this.#parts.stamping.knowsTime && this.#parts.cluster.mayPropose;
-  }
-
-  /**
-   * Whether a leader must hold commands back, because it cannot tell which version would apply them. Even a machine without
-   * versions may have inherited a switch from the previous leader.
-   */
-  #awaitsSwitch(): boolean {
-    const { engine: { node }, releases } = this.#parts;
-    if (this.#managed === null || node.role !== "leader") return false;
-    if (releases?.holdsCommands()) return true;
-    const { pendingConfIndex } = node.own;
-    return pendingConfIndex > node.applied && switchesIn(node.log, node.applied + 1, pendingConfIndex).length > 0;
-  }
-
-  /** Replaces each forwarded command that the version in force cannot decode, because it would stop every node. */
-  #readable({ entries, ...rest }: Submission): Submission {
-    const versions = this.#managed?.versions ?? null;
-    if (versions === null) return { entries, ...rest };
-    const inForce = { encode: () => NO_BYTES, decode: (data: Bytes) => versions.codec().decode(data) };
-    return { entries: entries.map((entry) => emptyIfUndecodable(inForce, entry)), ...rest };
   }
 
   /** Whether the leader of `term` still leads well after `time`, which rules out a crash at that time. */
@@ -302,59 +235,6 @@ export class Writes<Command, Reply> {
     });
   }
 
-  #appendTogether(submissions: readonly Submission[], own: Batch<Reply>, currentTerm: number): void {
-    // A delayed batch must not be appended after writes that its client has since sent to another leader.
-    for (const { report, term } of submissions) if (term !== currentTerm) report(E.left("SteppedDown"));
-    const current = submissions.filter(({ term }) => term === currentTerm).map((one) => this.#readable(one));
-    if (current.length === 0 && own.length === 0) return;
-    const { disk } = this.#parts;
-    const all = own.length === 0 ? current : [...current, this.#submissionOf(own)];
-    if (disk.logFits(entriesOf(all))) {
-      this.#append(all);
-    } else if (disk.isDispensable) {
-      // A leader that others can replace is about to transfer leadership, so its clients only have to wait.
-      for (const { report } of all) report(E.left("TransferInProgress"));
-    } else {
-      this.#appendWhatFits(current, own);
-    }
-  }
-
-  /**
-   * Divides a batch that is too large for the log. Only this node's own proposals wait here. A follower has one batch
-   * in flight, so a batch that waited would hold up later writes that fit.
-   */
-  #appendWhatFits(received: readonly Submission[], own: Batch<Reply>): void {
-    const { disk } = this.#parts;
-    const batches = originalBatches(own);
-    const submissions = [...received, ...batches.map((batch) => this.#submissionOf(batch))];
-    const outcomes = disk.rationLog(submissions.map(({ entries }) => entries))
-      .map((outcome, i) => outcome === "wait" && i < received.length ? "reject" : outcome);
-    this.#refused(batches.filter((_, i) => outcomes[received.length + i] === "wait").flat(), "DiskFull", true);
-    for (const { report } of submissions.filter((_, i) => outcomes[i] === "reject")) report(E.left("DiskFull"));
-    const fitting = submissions.filter((_, i) => outcomes[i] === "append");
-    if (fitting.length > 0) this.#append(fitting);
-  }
-
-  #append(submissions: readonly Submission[]): void {
-    const { engine, stamping } = this.#parts;
-    engine.append(stamping.stamp(entriesOf(submissions)), (result) => {
-      if (E.isLeft(result)) stamping.rejected();
-      let offset = 0;
-      for (const { entries, report } of submissions) {
-        report(E.isLeft(result) ? result : E.right({ index: result.right.index + offset, term: result.right.term }));
-        offset += entries.length;
-      }
-    });
-  }
-
-  #submissionOf(batch: Batch<Reply>): Submission {
-    return {
-      entries: batch.map(({ proposal }) => proposal),
-      term: this.#parts.engine.node.term,
-      report: (result) => this.#settle(batch, O.some(result)),
-    };
-  }
-
   /** Takes the next batch to forward. Rejects configuration changes: only the leader that validated one may append it. */
   #takeForwardable(leader: NodeId): Batch<Reply> {
     const { rejected } = this.#parts.requests;
@@ -365,7 +245,7 @@ export class Writes<Command, Reply> {
 
   async #forward(leader: NodeId, batch: readonly PendingProposal<Reply>[]): Promise<void> {
     if (batch.length === 0) return;
-    const { clock, engine, rpc, settings: { tracer } } = this.#parts;
+    const { clock, engine, rpc } = this.#parts;
     const entries = batch.map((pending) => pending.proposal);
     const tagged = this.#tag(entries[0].data);
     if (tagged !== null) entries[0] = proposal(tagged);
@@ -373,12 +253,12 @@ export class Writes<Command, Reply> {
     const request = { type: "Propose", term: engine.node.term, proposals: entries } as const;
     const send = () => rpc.ask(leader, request, {}, id);
     this.#forwarded.add(batch, { leader, tagged, sentAt: clock.now(), resend: send });
-    if (tracer !== undefined) { for (const { trace } of batch) trace?.forwarded(leader); }
+    for (const { trace } of batch) trace?.forwarded(leader);
     const result = await send();
     if (O.isNone(result)) return this.#settleFromLog(this.#forwarded.unanswered(batch, clock.now()));
     if (!this.#forwarded.delete(batch)) return; // already settled from the log
     // The leader does not say whether its space will come back. Within its term, no later batch can have overtaken this one.
-    this.#settle(batch, result, batch[0].term === engine.node.term);
+    this.#settle(batch, result, batch[0].term === engine.node.term ? "may await space" : "needs space now");
     engine.wake();
   }
 
@@ -400,13 +280,13 @@ export class Writes<Command, Reply> {
   }
 
   /** Handles the leader's response to a batch, or the lack of one. */
-  #settle(batch: Batch<Reply>, result: Option<AppendResult>, mayAwaitSpace = false): void {
+  #settle(batch: Batch<Reply>, result: Option<AppendResult>, space: SpaceRule = "needs space now"): void {
     if (O.isNone(result) || E.isRight(result.value)) this.#mayBeAppended(batch[batch.length - 1]);
     if (O.isNone(result)) {
       const error: ProposeError = { type: "Unknown", message: "The leader did not answer." };
       for (const { waiter } of batch) waiter.reject(error);
     } else if (E.isLeft(result.value)) {
-      this.#refused(batch, result.value.left, mayAwaitSpace);
+      this.#refused(batch, result.value.left, space);
     } else {
       const { index, term } = result.value.right;
       for (let i = 0; i < batch.length; i++) this.#appended.add(batch[i], index + i, term);
@@ -421,9 +301,9 @@ export class Writes<Command, Reply> {
   }
 
   /** Lets a batch that is provably not in the log wait for another attempt, or rejects it. */
-  #refused(batch: Batch<Reply>, why: WhyRejected, mayAwaitSpace = false): void {
+  #refused(batch: Batch<Reply>, why: WhyRejected, space: SpaceRule = "needs space now"): void {
     const { clock, queue, requests: { rejected } } = this.#parts;
-    const reason = why === "DiskFull" && mayAwaitSpace ? "space" : RETRYABLE.has(why) ? "leader" : null;
+    const reason = whatToAwait(why, space);
     const overtakenBelow = reason === "leader" ? this.#latestInFlight(batch, why) : 0;
     const message = EXPLANATIONS[why];
     for (const { order, waiter } of batch) {
@@ -439,6 +319,15 @@ export class Writes<Command, Reply> {
     const others = [this.#lastAppended, ...this.#forwarded.batches.map(([first]) => first)];
     return Math.max(0, ...others.filter(({ term }) => term >= since).map(({ order }) => order));
   }
+}
+
+/** Whether a batch that finds the leader's disk full is tried again, or rejected. */
+type SpaceRule = "may await space" | "needs space now";
+
+/** What a refused batch waits for before its next attempt, or null if it gets none. */
+function whatToAwait(why: WhyRejected, space: SpaceRule): "leader" | "space" | null {
+  if (why === "DiskFull" && space === "may await space") return "space";
+  return RETRYABLE.has(why) ? "leader" : null;
 }
 
 /** Keeps a forwarded batch well below the transport's message and queue limits. */

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import { checkPeriodMs } from "../../../../core/marks/schedule.ts";
-import { findDivergence } from "../../../../effects/runtime/node/replica/replica_check.ts";
+import { findDivergence } from "../../../../effects/runtime/node/replica/divergence.ts";
 import {
   decodeDigests,
   decodeRequest,

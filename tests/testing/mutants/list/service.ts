@@ -24,7 +24,6 @@ function lasting(scenario: Partial<Scenario>, more: Partial<Simulation> = {}): S
 
 const CHALLENGE = "core/leadership/challenge.ts";
 const COMPARISON = "core/leadership/comparison.ts";
-const SNAPSHOTS = "effects/runtime/node/replica/snapshots.ts";
 const NEVER_LAGS = {
   file: COMPARISON,
   find: "lags && lost.length === 0",
@@ -64,7 +63,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "log-is-compacted-while-a-snapshot-is-made",
     area: "shell",
-    file: SNAPSHOTS,
+    file: "effects/runtime/node/replica/snapshot_sender.ts",
     find: "this.holds.begin(peer, Math.max(applier.index, node.log.snapshot.index));",
     replace: "",
     description: "Every snapshot for a new member is outdated by the time that it has been made, as in 0.4.0.",
@@ -75,7 +74,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: "log-is-compacted-while-a-snapshot-is-loaded",
     area: "shell",
-    file: SNAPSHOTS,
+    file: "effects/runtime/node/replica/snapshot_sender.ts",
     find: "if (!arrived) this.holds.end(peer);",
     replace: "this.holds.end(peer);",
     description: "A new member needs another snapshot by the time that it has loaded one, as in 0.4.0.",
