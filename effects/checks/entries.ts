@@ -5,6 +5,7 @@ import type { Bytes, Entry, EntryId } from "../../core/entry.ts";
 import { equalBytes } from "../base/bytes.ts";
 import { hexadecimal, sameHash } from "../wire/hash.ts";
 import { LeftOut, payloadHash } from "../wire/left_out.ts";
+import type { Log } from "../../core/log.ts";
 
 /** Whether two entries have the same index, term, type and data. */
 export function isSameEntry(a: Entry, b: Entry): boolean {
@@ -60,4 +61,9 @@ export function quoteEntry(entry: Entry | EntryId): string {
 /** Formats a position as `index/term`. */
 export function position({ index, term }: EntryId): string {
   return `${index}/${term}`;
+}
+
+/** The entry at an index that the log `knows`. At the index of its snapshot, a log has only a position. */
+export function entryOrPosition(log: Log, index: number): Entry | EntryId {
+  return log.has(index) ? log.at(index) : log.snapshot;
 }

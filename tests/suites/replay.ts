@@ -100,6 +100,7 @@ import "../logs/saved/own_prefixes_test.ts";
 import "../logs/saved/saved_forms_test.ts";
 import "../logs/scan_log_test.ts";
 import "../logs/statements_test.ts";
+import "../logs/stored_states_test.ts";
 import "../logs/translate_test.ts";
 import "../logs/work/growth_test.ts";
 import "../recorder/record_test.ts";

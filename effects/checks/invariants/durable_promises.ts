@@ -9,7 +9,7 @@ import type { PeerMessage } from "../../../core/message.ts";
 import type { HardState } from "../../../core/outbox.ts";
 import { type Check, violated } from "./check.ts";
 import { CommittedEntries } from "./committed.ts";
-import { position, quoteEntry } from "../entries.ts";
+import { entryOrPosition, position, quoteEntry } from "../entries.ts";
 import { holds } from "./logs.ts";
 
 /** A node's latest promises, which subsume its earlier ones. */
@@ -95,7 +95,7 @@ function committedEntryAt(committed: CommittedEntries, index: number, ackTerm: n
 function reportLostEntry(id: NodeId, entry: Entry | EntryId, ackTerm: number, log: Log): void {
   const found = entry.index > log.last.index
     ? `its log ends at ${position(log.last)}`
-    : `it has ${quoteEntry(log.at(entry.index))}`;
+    : `it has ${quoteEntry(entryOrPosition(log, entry.index))}`;
   violated(NAME, `node ${id} acknowledged entry ${quoteEntry(entry)} in term ${ackTerm}, but after recovery ${found}`);
 }
 

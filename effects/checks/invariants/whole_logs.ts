@@ -60,7 +60,7 @@ function assertEarlierEntriesUnchanged({ id, before, after, written }: LogChange
 }
 
 function assertHasWrittenEntries({ id, after, written }: LogChange): void {
-  const missing = written.find((entry) => after.at(entry.index) !== entry);
+  const missing = written.find((entry) => !after.has(entry.index) || after.at(entry.index) !== entry);
   if (missing !== undefined) {
     violated(REPORTED_WRITES, `node ${id} reported writing ${quoteEntry(missing)}, but lacks it`);
   }

@@ -1,7 +1,7 @@
 // Compares the states in which a node starts and ends in its different processes. A `Life` is one node from a start to
 // the end of that process. A correct node restarts with everything that it had stored, so these comparisons show in
 // which order its lives came, and whether two of them can belong to the same run.
-import { entriesMatch } from "../../checks/entries.ts";
+import { entriesMatch, entryOrPosition } from "../../checks/entries.ts";
 import type { Life } from "./outline.ts";
 
 /** Negative if `a` starts from an older state than `b`, and 0 if their states are alike. */
@@ -18,8 +18,7 @@ export function haveSameEntry(earlier: Life, later: Life, index: number): boolea
   const before = earlier.end.log;
   const after = later.start.log;
   if (index === 0 || !before.knows(index) || !after.knows(index)) return null;
-  // At the index of its snapshot, a log has only a term.
-  return entriesMatch(before.at(index) ?? before.snapshot, after.at(index) ?? after.snapshot);
+  return entriesMatch(entryOrPosition(before, index), entryOrPosition(after, index));
 }
 
 /** Whether a life starts with everything that the previous one had stored. */
