@@ -1,6 +1,6 @@
 // Checks a native log, which is one in raftfold's own format. Besides applying the safety rules, it replays every step
-// with the reducer, and passes the steps to three other checks: `ReducerCheck` compares the logged messages with the
-// reducer's, `HostCheck` compares the host with its contract, and `DeploymentCheck` looks for mistakes in the setup.
+// with the reducer, and passes the steps to two other checks: `ReducerCheck` compares the logged messages with the
+// reducer's, and `HostReview` looks for mistakes of the hosts and of their setup.
 //
 // A "joined" run was merged from the logs of several processes. One of those may have lost its last steps when it was
 // killed. A message from such a step is "unconfirmed", and the evidence is weakened so that no node is blamed for it. A
@@ -18,8 +18,7 @@ import {
   ElectionReview,
   type FoundViolation,
 } from "../../checks/mod.ts";
-import { HostCheck } from "../fold/host_contract/host_check.ts";
-import { type Events, type Hint, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 import {
   type GroupLeader,
@@ -28,23 +27,21 @@ import {
   type GroupViolation,
   MAX_VIOLATIONS,
 } from "./group_options.ts";
-import { JointRestart } from "./joint_restart.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
 import type { LoggedState, LogStep } from "../fold/log_fold.ts";
 import { LostSteps } from "../fold/host_contract/lost_steps.ts";
-import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
 import { describeStray } from "./describe_stray.ts";
 import { UnsentMessages, withOriginal, withStrayAsReason } from "./unsent_messages.ts";
 import { isFromRecorder, isStartAssumed, type NativeOrigin } from "./log_origin.ts";
+import { HostReview } from "./host_review.ts";
 
 export class NativeCheck extends RuleCheck {
   readonly #origin: NativeOrigin;
-  readonly #jointRestart = new JointRestart();
   readonly #recordingEnds: SurveyedEvents["recordingEnds"];
   readonly #reducerCheck: ReducerCheck;
-  readonly #hostCheck: HostCheck | null;
-  readonly #deployment: DeploymentCheck | null;
+  /** Null unless a program has recorded the log. */
+  readonly #hosts: HostReview | null;
   readonly #lostSteps: LostSteps | null;
   readonly #unsent: UnsentMessages;
   /** The leaders that the reducer elects, whether or not a message of theirs arrives. */
@@ -61,10 +58,6 @@ export class NativeCheck extends RuleCheck {
   #unconfirmedLine = 0;
   readonly #electionReview = new ElectionReview();
   // These are the fields of the same names in `GroupResult`.
-  #hostHints: readonly Hint[] = [];
-  #deploymentHints: readonly Hint[] = [];
-  #shell: GroupResult["shell"];
-  #duplicateId: GroupResult["duplicateId"];
   #hasObjection = false;
   readonly #nodesWithLostSteps: NodeId[] = [];
   #stray: GroupResult["stray"];
@@ -78,8 +71,7 @@ export class NativeCheck extends RuleCheck {
     this.#recordingEnds = recordingEnds;
     this.#unsent = new UnsentMessages(events, options);
     this.#lostSteps = options.numbered === undefined ? null : new LostSteps(options.numbered);
-    this.#hostCheck = isRecorded ? new HostCheck(this.#isJoined, this.#lostSteps) : null;
-    this.#deployment = isRecorded ? new DeploymentCheck() : null;
+    this.#hosts = isRecorded ? new HostReview(options, this.#lostSteps) : null;
     this.#reducerCheck = new ReducerCheck({
       isRecorded,
       isStartAssumed: isStartAssumed(origin),
@@ -102,20 +94,20 @@ export class NativeCheck extends RuleCheck {
   override result(): GroupResult {
     return {
       ...super.result(),
-      hostHints: this.#hostHints,
-      deploymentHints: this.#deploymentHints,
-      shell: this.#shell,
-      duplicateId: this.#duplicateId,
+      hostHints: this.#hosts?.hostHints ?? [],
+      deploymentHints: this.#hosts?.deploymentHints ?? [],
+      shell: this.#hosts?.shell,
+      duplicateId: this.#hosts?.duplicateId,
       hasObjection: this.#hasObjection,
       nodesWithLostSteps: this.#nodesWithLostSteps,
       stray: this.#stray,
-      jointRestartLine: this.#jointRestart.line,
+      jointRestartLine: this.#hosts?.jointRestartLine,
     };
   }
 
   protected checkEvent(event: LogEvent): void {
     const { happened, line } = event;
-    if (isFromRecorder(this.#origin)) this.#jointRestart.take(event, this.nodes.get(event.node));
+    this.#hosts?.takeEvent(event, this.nodes.get(event.node));
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
     if (happened.kind === "state") this.#takeState(happened, line);
     if (happened.kind === "message") {
@@ -145,10 +137,10 @@ export class NativeCheck extends RuleCheck {
       this.leaders.sort((a, b) => a.line - b.line);
     }
 
-    if (!this.#reducerCheck.hasWrongStart) this.#hostHints = this.#hostCheck?.finish() ?? [];
     this.hasLostSteps ||= this.#lostSteps?.hasAny ?? false;
-    if (this.#deployment !== null) this.#finishDeployment(this.#deployment);
-    for (const node of this.#lostSteps?.doubted ?? []) this.omit(this.#describeUncheckedRestarts(node));
+    const { hasDifference, hasWrongStart } = this.#reducerCheck;
+    const unchecked = this.#hosts?.finish({ hasDifference, hasWrongStart, hasLostSteps: this.hasLostSteps }) ?? [];
+    for (const note of unchecked) this.omit(note);
 
     super.finish(applied);
     this.#reportIfNeverSent();
@@ -156,37 +148,15 @@ export class NativeCheck extends RuleCheck {
   }
 
   #takeState(logged: LoggedState, line: number): void {
-    const { isRepeated, state } = logged;
     this.#checkRestart(logged, line);
-    this.#reducerCheck.started(state, line);
+    this.#reducerCheck.started(logged.state, line);
     this.#stopHostCheckAfterDifference();
-    this.#hostCheck?.started(state, line, isRepeated);
-    this.#deployment?.started(state, isRepeated);
+    this.#hosts?.started(logged, line);
   }
 
   /** Once a message differs from the reducer, the replayed states may be wrong, and would blame a correct host. */
   #stopHostCheckAfterDifference(): void {
-    if (this.#reducerCheck.hasDifference) this.#hostCheck?.stop();
-  }
-
-  #describeUncheckedRestarts(node: NodeId): string {
-    return node === this.#duplicateId?.node
-      ? `Two processes seem to have run as node ${node} at once, so its restarts were not checked.`
-      : `Node ${node} seems to lose state at a restart, but the order of its processes is in doubt. ` +
-        "Record with `now: Date.now`, or keep all lines of that node in one file, in their order.";
-  }
-
-  #finishDeployment(deployment: DeploymentCheck): void {
-    this.#shell = deployment.shell;
-    // The order of the lines may prove that one process has followed the other.
-    const found = deployment.duplicateId();
-    const isOrdered = this.options.isNumbered && !this.options.numbered?.unordered.has(found?.node ?? 0);
-    if (found !== null && !isOrdered) {
-      this.#duplicateId = found;
-      this.#deploymentHints = [hintOfDuplicateId(found)];
-    } else if (!this.hasLostSteps && !this.#reducerCheck.hasDifference && this.#hostHints.length === 0) {
-      this.#deploymentHints = deployment.shellHints();
-    }
+    if (this.#reducerCheck.hasDifference) this.#hosts?.stopHostCheck();
   }
 
   #reportIfNeverSent(): void {
@@ -266,9 +236,8 @@ export class NativeCheck extends RuleCheck {
     }
     this.#reducerCheck.stepped(step);
     // A message of unknown origin may contradict a node whose host has made no mistake.
-    if (this.#unsent.hasUnexplained && isFromPeer(message) && hasObjection(step)) this.#hostCheck?.stop();
-    this.#hostCheck?.stepped(step);
-    this.#deployment?.stepped(step);
+    if (this.#unsent.hasUnexplained && isFromPeer(message) && hasObjection(step)) this.#hosts?.stopHostCheck();
+    this.#hosts?.stepped(step);
 
     if (after.role === "leader" && before.role !== "leader") {
       this.#elected.push({ term: after.term, node: after.id, line });
@@ -337,7 +306,7 @@ export class NativeCheck extends RuleCheck {
     const { from, term } = message;
     this.#allowForLostSteps(from, term, event.line);
     if (this.#explained.has(from)) return;
-    if (this.#hostCheck?.hasOldState || !this.#unsent.addIfUnexplained(from, event.line)) {
+    if (this.#hosts?.hasOldState || !this.#unsent.addIfUnexplained(from, event.line)) {
       this.#noteLostSteps(from, event.line);
     }
   }
@@ -363,7 +332,7 @@ export class NativeCheck extends RuleCheck {
     const { hasLostNumbers, unfolded } = this.options;
     if (hasLostNumbers || unfolded?.some((event) => event.node === node)) return;
     // A host that steps old states forgets steps that its log has.
-    if (this.#hostCheck?.hasOldState) return;
+    if (this.#hosts?.hasOldState) return;
     this.#nodesWithLostSteps.push(node);
     this.omit(
       `The log of node ${node} lacks some steps, as ${this.options.describeLine(line)} is the first to show. ` +

@@ -1,37 +1,33 @@
 // Reads a message log in raftfold's own format, and turns each line into events. `recordLog` writes that format, and
 // people may also type it by hand. `log_line.ts` has the syntax of its lines.
+//
+// `recorded_objects.ts` finds the JSON objects, and `node_roster.ts` keeps the nodes. This file decides what each
+// object is: a header, a state, a message, or a disruption such as a stop.
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
-import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { listInWords } from "../../base/words.ts";
 import { parseJson } from "../../base/parse_json.ts";
 import { type LoggedDisruption, Message, type Node, optionsInVersion } from "../../recorder/mod.ts";
 import { decodeEvent } from "./event_line.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { RecordingError } from "../../base/input/recording_error.ts";
-import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts";
+import type { JsonObject } from "./json_objects.ts";
 import type { JsonCodec } from "../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../events/statements.ts";
 import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
-import { markShell, type Shell } from "../../json/shell_marks.ts";
 import type { EventReader, Happened, Interruption, LineOrigin, LogEvent } from "../events/log_event.ts";
 import {
   decodeLine,
   type DiskMode,
-  endsLikeRecordedHeader,
   type EventLine,
   eventLineCodec,
   HEADER_EXAMPLE,
   headerCodec,
-  INVALID_NODES,
   isRecordedLine,
   MESSAGE_EXAMPLE,
-  RECORDED_HEADER_START,
   RECORDED_STEP,
-  recordedHeaderStart,
 } from "./log_line.ts";
-import { newNode, partialNodeCodec } from "./partial_node.ts";
 import { plainMessage } from "./plain_message.ts";
 import { isRemark } from "./shorthand.ts";
 import { withPlainSpelling } from "./plain_spelling.ts";
@@ -40,6 +36,8 @@ import { isObject, previewJson, UNKNOWN_FIELD } from "../../json/struct.ts";
 import { orNull } from "../../base/or_null.ts";
 import { splitHeader } from "./split_header.ts";
 import { completeMessage, isId } from "./complete_message.ts";
+import { RecordedObjects } from "./recorded_objects.ts";
+import { type LogHeader, NodeRoster } from "./node_roster.ts";
 
 /** Whether a line is a step or a state of `recordLog`, and not another implementation's message in the same envelope. */
 export function isRecordedStep(text: string): boolean {
@@ -53,15 +51,6 @@ const MAX_TIME_MS = 8.64e15;
 
 /** Each ignored field costs another attempt to decode its line. */
 const MAX_IGNORED_FIELDS = 20;
-
-/** A header, and what the lines up to the next one show. */
-export interface LogHeader {
-  readonly line: number;
-  /** The states that it gives to its nodes. */
-  readonly states: readonly Node[];
-  /** The first state of each node that gets a message or a state in those lines. */
-  readonly starts: Map<NodeId, Node>;
-}
 
 export interface LogReaderOptions {
   /** Whether to refuse quoted ids, unknown fields and types in another case. */
@@ -90,14 +79,6 @@ export class LogReader implements EventReader {
   readonly ignoredFields = new Map<string, number>();
   /** Whether some line states the voters or an applied command. */
   hasStatements = false;
-  /** The nodes that have a state or send a message. */
-  readonly nodes = new Set<NodeId>();
-  /** A recorded log has one header for each process that wrote to the file. */
-  readonly headers: LogHeader[] = [];
-  /** The lines of a recorded log that their process did not finish, and that were ignored. */
-  readonly halfLines: number[] = [];
-  /** The places at which lines may be missing. */
-  readonly interruptions: Interruption[] = [];
   /** Whether a collector may have dropped lines anywhere. */
   isRelayed = false;
   readonly #locate: NonNullable<LogReaderOptions["locate"]>;
@@ -105,26 +86,11 @@ export class LogReader implements EventReader {
   readonly skipsText: boolean;
   /** Whether the latest header has the fields that `recordLog` always writes. */
   #hasRecordedHeader = false;
-  /** The host that the latest header names. */
-  #shell: Shell | undefined;
-  readonly #statedLogs: StatedLogs;
-  readonly #objects = new JsonObjectSplitter((reason, line) => this.#failure(reason, line));
+  readonly #objects = new RecordedObjects((reason, line) => this.#failure(reason, line));
+  readonly #roster: NodeRoster;
   #linesRead = 0;
-  /** The latest line that is not blank, and its text. */
-  #lastLine = 0;
-  #lastText = "";
   /** The first line of the current object. */
   #line = 1;
-  /** A new node of the latest header. The others differ only in their ids, and bootstrapping many voters is slow. */
-  #model: Node | null = null;
-  /** The node that a log without a header starts with. It is a single-node cluster until another node appears. */
-  #soleNode: NodeId | null = null;
-  /** Whether some line has named no node, which is allowed only in the log of a single node. */
-  #hasImplicitReceiver = false;
-  #hasSeveralNodes = false;
-  /** The nodes that have a state since the latest header, and those of them that an event line has stopped. */
-  readonly #started = new Set<NodeId>();
-  readonly #stopped = new Set<NodeId>();
   /** The last index of the latest append on each link, by receiver and sender. */
   readonly #appended = new Map<NodeId, Map<NodeId, number>>();
 
@@ -133,10 +99,30 @@ export class LogReader implements EventReader {
     file: string,
     { isStrict = false, skipsText = false, statedLogs = new StatedLogs(), locate }: LogReaderOptions = {},
   ) {
-    this.#statedLogs = statedLogs;
+    this.#roster = new NodeRoster(statedLogs, (reason) => this.#failure(reason));
     this.#isStrict = isStrict;
     this.skipsText = skipsText;
     this.#locate = locate ?? ((line) => ({ file, line }));
+  }
+
+  /** The nodes that have a state or send a message. */
+  get nodes(): Set<NodeId> {
+    return this.#roster.nodes;
+  }
+
+  /** A recorded log has one header for each process that wrote to the file. */
+  get headers(): LogHeader[] {
+    return this.#roster.headers;
+  }
+
+  /** The lines of a recorded log that their process did not finish, and that were ignored. */
+  get halfLines(): readonly number[] {
+    return this.#objects.halfLines;
+  }
+
+  /** The places at which lines may be missing. */
+  get interruptions(): readonly Interruption[] {
+    return this.#objects.interruptions;
   }
 
   /** Whether a program wrote the log, or was killed while it wrote the header. */
@@ -147,12 +133,12 @@ export class LogReader implements EventReader {
   /** Whether the initial states of the nodes are unknown. A handwritten log of a single node needs no header. */
   get lacksHeader(): boolean {
     if (this.skipsText) return this.messages > 0 && this.headers.every(({ starts }) => starts.size === 0);
-    return this.headers.length === 0 && this.#hasSeveralNodes;
+    return this.headers.length === 0 && this.#roster.hasSeveralNodes;
   }
 
   /** Whether the first node's initial state is a guess, because no header or state line gives it. */
   get isStartAssumed(): boolean {
-    return this.#soleNode !== null;
+    return this.#roster.isStartAssumed;
   }
 
   /** Whether `recordLog` has written the lines, even if its header is missing. */
@@ -172,7 +158,8 @@ export class LogReader implements EventReader {
       return [];
     }
     this.isRelayed ||= origin?.isRelayed === true;
-    const objects = this.#objectsIn(text, line);
+    const mayHaveHeader = this.#mayBeRecorded || this.#roster.isEmpty;
+    const objects = this.#objects.take(text, line, { mayHaveHeader, hasOneObjectPerLine: this.skipsText });
     return objects.length === 1 ? this.#read(objects[0]) : objects.flatMap((object) => this.#read(object));
   }
 
@@ -188,46 +175,12 @@ export class LogReader implements EventReader {
 
   /** Notes that lines may be missing here. They certainly are if the previous line is unfinished. */
   interrupt(interruption: Interruption): void {
-    if (!interruption.isCertain) this.#dropTruncatedLine();
-    this.interruptions.push(interruption);
-    this.#objects.discard();
+    this.#objects.interrupt(interruption);
   }
 
   finish(): void {
-    const start = this.#lastText.slice(0, RECORDED_HEADER_START.length);
-    const isHalfHeader = this.#started.size === 0 && RECORDED_HEADER_START.startsWith(start);
-    if (this.#mayBeRecorded || isHalfHeader) this.#dropHalfLine();
-    this.#objects.finish();
-  }
-
-  /** A killed process may leave half a line. The file then ends, or continues with the header of the next process. */
-  #objectsIn(text: string, line: number): readonly JsonObject[] {
-    const mayHaveHeader = this.#mayBeRecorded || this.#started.size === 0;
-    const start = mayHaveHeader && endsLikeRecordedHeader(text) ? recordedHeaderStart(text) : -1;
-    if (start >= 0) this.#dropHalfLine();
-    else if (this.skipsText) this.#dropTruncatedLine();
-    if (text !== "") {
-      this.#lastLine = line;
-      this.#lastText = text;
-    }
-    if (start <= 0 || !text.startsWith("{")) return this.#objects.take(text, line);
-    // The process may have written all but the line break, and the processes after it only a part of their headers.
-    const end = valueEnd(text.slice(0, start), 0);
-    const whole = end !== null && !text.slice(1, end).includes(RECORDED_HEADER_START) ? text.slice(0, end) : "";
-    if (whole.length < start) this.halfLines.push(line);
-    return [...this.#objects.take(whole, line), ...this.#objects.take(text.slice(start), line)];
-  }
-
-  #dropHalfLine(): void {
-    const line = this.#objects.openLine;
-    if (line === 0 || line < this.#lastLine) return;
-    this.halfLines.push(line);
-    this.#objects.discard();
-  }
-
-  #dropTruncatedLine(): void {
-    const line = this.#objects.openLine;
-    if (line > 0) this.interrupt({ line, cause: "a line is truncated", isCertain: true });
+    const isHalfHeader = this.#roster.isEmpty && this.#objects.mayEndInHeader;
+    this.#objects.finish({ allowsHalfLine: this.#mayBeRecorded || isHalfHeader });
   }
 
   #statedId(name: string): NodeId {
@@ -253,7 +206,7 @@ export class LogReader implements EventReader {
     this.#line = line;
     if (this.disruptions !== null && "event" in typed) {
       const disruption = this.#unwrap(decodeEvent(typed));
-      if (disruption.type === "stop") this.#stop(disruption.node);
+      if (disruption.type === "stop") this.#roster.stop(disruption.node);
       this.disruptions.push({ ...disruption, line });
       return [];
     }
@@ -263,24 +216,21 @@ export class LogReader implements EventReader {
     if ("nodes" in value) return this.#readHeader(value);
     if ("message" in value || "state" in value) return this.#readEvent(this.#decodeObject(eventLineCodec, value));
     if (!("type" in value)) {
-      const hint = this.#started.size === 0 ? `. ${SUPPORTED_FORMATS}` : "";
+      const hint = this.#roster.isEmpty ? `. ${SUPPORTED_FORMATS}` : "";
       throw this.#failure(`expected a header such as ${HEADER_EXAMPLE} or a message such as ${MESSAGE_EXAMPLE}${hint}`);
     }
     const { at, node, ...message } = value;
     return this.#readEvent(this.#unwrap(decodeLine(eventLineCodec, { at, node, message })));
   }
 
-  #stop(id: NodeId): void {
-    if (!this.#started.has(id)) throw this.#failure(`node ${id} cannot stop, because it is not in the header`);
-    this.#stopped.add(id);
-  }
-
   /** A shortcut for a line as `recordLog` writes it, which has no shorthand to expand. Returns null for any other line. */
   #readRecorded(value: JsonObject["value"]): LogEvent | null {
     const { at, message: json, node } = value;
     const hasTime = typeof at === "number" && Math.abs(at) <= MAX_TIME_MS;
-    if (!isId(node) || !this.#started.has(node) || Object.keys(value).length !== (hasTime ? 3 : 2)) return null;
-    if (this.#stopped.has(node) || (isObject(json) && json.to !== undefined && json.to !== node)) return null;
+    const hasOtherFields = Object.keys(value).length !== (hasTime ? 3 : 2);
+    if (hasOtherFields || !isId(node) || !this.#roster.isRunning(node)) return null;
+    const isMisaddressed = isObject(json) && json.to !== undefined && json.to !== node;
+    if (isMisaddressed) return null;
     const message = plainMessage(json) ?? E.getOrElseW(() => null)(Message.decode(json));
     if (message === null) return null;
     this.#noteMessage(message);
@@ -289,29 +239,22 @@ export class LogReader implements EventReader {
   }
 
   #readHeader(whole: JsonObject["value"]): readonly LogEvent[] {
-    const { fields: value, isPartial, isRepeated, logsDisruptions, shell } = splitHeader(whole, this.#lastText);
-    this.#shell = shell;
+    const { fields: value, isPartial, isRepeated, logsDisruptions, shell } = splitHeader(whole, this.#objects.lastText);
     if (isPartial) this.isPartial = true;
     if (logsDisruptions) this.disruptions ??= [];
     const isRestart = this.#mayBeRecorded && value.disk === "logged";
-    if (this.#started.size > 0 && !isRestart) {
+    if (!this.#roster.isEmpty && !isRestart) {
       throw this.#failure("another log begins here. Put each log in its own file");
     }
-    this.#started.clear();
-    this.#stopped.clear();
-    this.#soleNode = null;
-    const { disk, nodes, options: given, version } = this.#decodeObject(headerCodec, value);
-    const options = optionsInVersion(given, version);
+    const { disk, nodes, options, version } = this.#decodeObject(headerCodec, value);
     this.disk = disk;
     this.#hasRecordedHeader = disk === "logged" && "version" in value;
-    const voters = nodes.map((node) => isObject(node) ? node.id : node);
-    if (!voters.every(isId) || voters.length === 0) throw this.#failure(INVALID_NODES);
-    const model = this.#unwrap(newNode({ id: voters[0], options, voters }));
-    this.#model = model;
-    const states = nodes.map((node, i) =>
-      isObject(node) ? this.#start(voters[i], node) : this.#register({ ...model, id: voters[i] })
-    );
-    this.headers.push({ line: this.#line, states, starts: new Map() });
+    const states = this.#roster.addHeader({
+      line: this.#line,
+      nodes,
+      options: optionsInVersion(options, version),
+      shell,
+    });
     return states.map((state): LogEvent => {
       const event = this.#stateEvent(state, null);
       return isRepeated ? { ...event, happened: { kind: "state", state, isRepeated } } : event;
@@ -323,28 +266,25 @@ export class LogReader implements EventReader {
   }
 
   #readState({ at, node, state: json }: EventLine): LogEvent {
-    const state = this.#start(node ?? idIn(json, "id") ?? this.#implicitNode(), json);
-    this.#noteStart(state.id, state);
+    const state = this.#roster.start(node ?? idIn(json, "id") ?? this.#roster.implicitNode(), json);
+    this.#roster.noteFirstState(state.id, state);
     const event = this.#stateEvent(state, at);
-    const followsStop = this.#stopped.delete(state.id);
+    const followsStop = this.#roster.resume(state.id);
     if (!followsStop) return event;
     this.disruptions?.push({ type: "restart", node: state.id, state, line: this.#line });
     return { ...event, happened: { kind: "state", state, followsStop } };
   }
 
   #readMessage({ at, message: json, node }: EventLine): readonly LogEvent[] {
-    const id = node ?? idIn(json, "to") ?? this.#implicitNode();
-    if (this.#stopped.has(id)) {
-      throw this.#failure(`node ${id} has stopped. Restart it with a line that gives its "state"`);
-    }
+    const id = node ?? idIn(json, "to") ?? this.#roster.implicitNode();
+    this.#roster.requireNotStopped(id);
     const { count, fields } = this.#unwrap(completeMessage(json, id, (from) => this.#appended.get(from)?.get(id)));
     const message = this.#decodeObject(Message, fields);
     this.#noteMessage(message);
     this.#requireAddressedTo(id, message);
 
-    const events = this.#started.has(id) ? [] : [this.#addNode(id)];
-    const isFromSecondNode = this.#soleNode !== null && "from" in message && message.from !== this.#soleNode;
-    if (isFromSecondNode) this.#noteMissingHeader(message.from);
+    const events = this.#roster.isRunning(id) ? [] : [this.#stateEvent(this.#addUnlisted(id), null)];
+    if ("from" in message) this.#roster.noteSender(message.from);
     this.#countMessage(id);
     for (let i = 0; i < count; i++) {
       events.push({ node: id, at, line: this.#line, happened: { kind: "message", message } });
@@ -359,7 +299,7 @@ export class LogReader implements EventReader {
   }
 
   #countMessage(receiver: NodeId): void {
-    this.#noteStart(receiver);
+    this.#roster.noteFirstState(receiver);
     this.firstMessageLine ||= this.#line;
     this.messages++;
   }
@@ -370,58 +310,13 @@ export class LogReader implements EventReader {
     entryOf(this.#appended, message.to, () => new Map()).set(message.from, message.prev.index + message.entries.length);
   }
 
-  #addNode(id: NodeId): LogEvent {
-    if (this.#model !== null && this.interruptions.length === 0) {
-      const known = listInWords([...this.#started]);
-      const advice = this.disk === "logged" && this.headers.length > 1
-        ? "The lines of several processes seem to be mixed. Save them with a prefix that names the process, or in a file for each node"
-        : `If it joins later, add {"node":${id},"state":{}} before this line`;
-      throw this.#failure(`node ${id} is not in the header (${known}). ${advice}`);
-    }
-    if (this.#started.size === 0) this.#soleNode = id;
-    else this.#noteMissingHeader(id);
-    return this.#stateEvent(this.#start(id, {}), null);
-  }
-
-  /** A node starts in the state that the header gives it, unless a line gives it another one first. */
-  #noteStart(id: NodeId, state?: Node): void {
-    const header = this.headers.at(-1);
-    if (header === undefined || header.starts.has(id)) return;
-    const start = state ?? header.states.findLast((one) => one.id === id);
-    if (start !== undefined) header.starts.set(id, start);
-  }
-
-  #noteMissingHeader(id: NodeId): void {
-    this.#hasSeveralNodes = true;
-    if (!this.#hasImplicitReceiver && isId(id)) return;
-    throw this.#failure(
-      `this line involves node ${id}, but the log does not list its nodes. Start it with a header such as ${HEADER_EXAMPLE} ` +
-        'and give each message a "node" (docs/reference/message-logs.md describes the formats)',
-    );
-  }
-
-  /** The node of a line that names none. */
-  #implicitNode(): NodeId {
-    const [id = 1] = this.#started;
-    this.#hasImplicitReceiver = true;
-    if (this.#started.size <= 1) return id;
-    throw this.#failure(`the receiver is missing. Add "node", as in ${MESSAGE_EXAMPLE}`);
-  }
-
-  #start(id: NodeId, state: unknown): Node {
-    // `newNode` reports an invalid id.
-    const model = (isId(id) ? this.#model : null) ??
-      this.#unwrap(newNode({ id, options: DEFAULT_OPTIONS, voters: [id] }));
-    const node = this.#unwrap(decodeLine(partialNodeCodec({ ...model, id }), state));
-    if (node.id !== id) throw this.#failure(`"node" is ${id}, but the state belongs to node ${node.id}`);
-    const log = this.#statedLogs.share(node.log);
-    return this.#register(log === node.log ? node : { ...node, log });
-  }
-
-  #register(node: Node): Node {
-    this.#started.add(node.id);
-    this.nodes.add(node.id);
-    return this.#shell === undefined ? node : { ...node, options: markShell({ ...node.options }, this.#shell) };
+  /** Starts a node that receives a message, although no header lists it. Lost lines may have had its state. */
+  #addUnlisted(id: NodeId): Node {
+    if (!this.#roster.hasHeader || this.interruptions.length > 0) return this.#roster.assume(id);
+    const advice = this.disk === "logged" && this.headers.length > 1
+      ? "The lines of several processes seem to be mixed. Save them with a prefix that names the process, or in a file for each node"
+      : `If it joins later, add {"node":${id},"state":{}} before this line`;
+    throw this.#failure(`node ${id} is not in the header (${listInWords(this.#roster.started)}). ${advice}`);
   }
 
   #stateEvent(state: Node, at: number | null): LogEvent {
