@@ -1,11 +1,14 @@
-// Decides what the members' disks allow.
+// Decides what the members' disks allow. A volume's *reserve* is the free space that it must keep, and a volume has
+// *ample* room at twice its reserve (`reserve.ts`).
 //
-// While a majority has ample room, a voter below its reserve is a faulty minority: it gives up leadership and falls
-// behind. Otherwise our own data is filling the volumes, and all nodes reject the commands that can add data, so that
-// deletes still reach every replica. Nothing is replicated, and writes resume when there is space.
+// A voter can fall below its reserve in two situations:
+// - A majority still has ample room. The voter is then *excused*: it gives up leadership and falls behind, and writes
+//   continue. It stops taking entries at a quarter of its reserve.
+// - The cluster's own data is filling all volumes. All nodes then reject the commands that can add data, so that
+//   deletes still reach every replica. Writes resume an eighth above the reserve.
 //
-// In terms of the marks of `reserve.ts`: ample room is twice the reserve, and a node that falls behind stops taking entries
-// at a quarter of it. Writes resume an eighth above the reserve, and a burst is rejected if it could use up half of it.
+// Each node decides by itself, from *samples* that the members report. Many writes can arrive between two samples, so
+// such a *burst* is rejected if it could use up half of a reserve.
 import { type Configuration, isLearner } from "../configuration.ts";
 import type { NodeId } from "../entry.ts";
 import { voteResult } from "../quorum.ts";
@@ -58,9 +61,9 @@ export interface Sample {
   readonly disk: Volume;
   /** The value of `writtenBytes` when the sample arrived. */
   readonly writtenBytes: number;
-  /** The value of `writtenBytes` at which the volume reaches the mark for bursts. */
+  /** The value of `writtenBytes` at which a burst would have used up half of the reserve. */
   readonly burstLimit: number;
-  /** Whether the volume is below its reserve, or has not yet risen to the mark at which writes resume. */
+  /** Whether the volume is below its reserve, or has not yet risen to the level at which writes resume. */
   readonly isFull: boolean;
   /** This node's commit index when the sample arrived, and when the previous one did. */
   readonly commit: number;
@@ -86,24 +89,36 @@ export function noVerdict(): DiskVerdict {
   return { samples: new Map(), full: [], excused: [], limit: undefined, outdated: [], nextAt: -Infinity };
 }
 
+/**
+ * What the cluster requires of a member's disk. A `needed` member must store every write. A `spare` one is a voter that the
+ * others can replace. An `uninvolved` one has no part in commits.
+ */
+type Role = "needed" | "spare" | "uninvolved";
+
 export function assessDisks(before: DiskVerdict, seen: DiskObservation): DiskVerdict {
   const samples = collectSamples(before, seen);
-  const full: NodeId[] = [];
-  const excused: NodeId[] = [];
-  const outdated: NodeId[] = [];
-  let limit: Sample | undefined;
-  for (const [id, sample] of samples) {
-    const duty = dutyOf(sample, before, samples, seen);
-    if (sample.isFull && duty === "needed") full.push(id);
-    if (sample.isFull && duty === "spare") excused.push(id);
-    // A leader cannot postpone its own entries, so its disk counts until it has a successor.
-    if (duty !== "needed" && id !== seen.leader) continue;
-    if (limit === undefined || sample.burstLimit < limit.burstLimit) limit = sample;
-    if (id !== seen.self && isOutdated(sample, seen)) outdated.push(id);
-  }
-  const isTight = [...samples.values()].some(({ disk }) => !isAmple(disk));
-  const waitMs = Math.min(isTight || outdated.length > 0 ? 0 : Infinity, msUntilNextSilence(seen));
-  return { samples, full, excused, limit, outdated, nextAt: seen.now + waitMs };
+  const members = Array.from(samples.values(), (sample) => ({ sample, role: roleOf(sample, before, samples, seen) }));
+  const fullWithRole = (wanted: Role): readonly NodeId[] =>
+    members.filter(({ role, sample }) => sample.isFull && role === wanted).map(({ sample }) => sample.id);
+  // A leader cannot postpone its own entries, so its disk limits writes until it has a successor.
+  const limiting = members.filter(({ role, sample }) => role === "needed" || sample.id === seen.leader)
+    .map(({ sample }) => sample);
+  const outdated = limiting.filter((sample) => sample.id !== seen.self && isOutdated(sample, seen)).map(({ id }) => id);
+  const isUrgent = outdated.length > 0 || members.some(({ sample }) => !isAmple(sample.disk));
+  const waitMs = Math.min(isUrgent ? 0 : Infinity, msUntilNextSilence(seen));
+  return {
+    samples,
+    full: fullWithRole("needed"),
+    excused: fullWithRole("spare"),
+    limit: withLeastRoom(limiting),
+    outdated,
+    nextAt: seen.now + waitMs,
+  };
+}
+
+function withLeastRoom(samples: readonly Sample[]): Sample | undefined {
+  if (samples.length === 0) return undefined;
+  return samples.reduce((least, sample) => sample.burstLimit < least.burstLimit ? sample : least);
 }
 
 /** Whether the writes since a sample have taken a noticeable share of the room that it showed. */
@@ -139,23 +154,22 @@ function toSample(id: NodeId, space: Space, earlier: Sample | undefined, seen: D
   return { id, space, disk, isFull, writtenBytes, burstLimit, commit, earlierCommit: earlier?.commit ?? 0 };
 }
 
-/** Whether a member must store every write, or is a voter that the others can replace. Null if it has no part in commits. */
-function dutyOf(
+function roleOf(
   { disk, earlierCommit, id, isFull }: Sample,
   before: DiskVerdict,
   samples: DiskVerdict["samples"],
   seen: DiskObservation,
-): "needed" | "spare" | null {
-  if (isLearner(seen.configuration, id)) return null;
+): Role {
+  if (isLearner(seen.configuration, id)) return "uninvolved";
   if (isAmple(disk)) return "needed";
-  // A log that is compacted early keeps its volume near the mark, so an excuse lasts until the majority is full too.
+  // Compaction keeps a tight volume just around the ample level. So a voter stays excused until the majority is full too.
   const staysExcused = isFull && before.excused.includes(id);
   const hasRoom = (other: NodeId): boolean =>
     staysExcused ? !samples.get(other)?.isFull : isAmple(samples.get(other)?.disk);
   if (hasMajority(seen, hasRoom)) return "spare";
   // A peer that postpones entries would never see the deletes that could unblock the cluster.
   const lags = id !== seen.self && (seen.reports.get(id)?.applied ?? 0) < earlierCommit;
-  return lags && usableRoom(disk) < 0 ? null : "needed";
+  return lags && usableRoom(disk) < 0 ? "uninvolved" : "needed";
 }
 
 /** Whether the working voters that meet a condition can commit alone. */

@@ -6,7 +6,7 @@ import { O } from "../fp_ts.ts";
 import { heardVoters, outranks, promptMs } from "./contact.ts";
 import type { Timing } from "./links.ts";
 import type { MoveReason } from "./reasons.ts";
-import { possibleSuccessors, restrictTo } from "./resignation.ts";
+import { possibleSuccessors, restrictTo } from "./successors.ts";
 import type { LeadershipView, Leading, OtherVoter, Poll } from "./view.ts";
 
 export interface RequestedTransfer {

@@ -1,26 +1,20 @@
-// When a leader resigns, and which voters may take over. The reducer picks one of them (`../succession.ts`).
+// When a leader resigns. `successors.ts` says which voters may take over.
 //
-// A leader that stays in the cluster resigns if it cannot run the application or its job, or if it holds up a rollout. During a
-// rollout, a *reader* is a voter whose release can read the state, and a *writer* is one that runs the older `appVersion`.
+// A leader that stays in the cluster resigns if it cannot run the application or its job, or if it holds up a
+// *rollout*, the time in which processes with an old and a new `appVersion` run side by side. A *reader* is then a
+// voter whose release can read the state, and a *writer* is one that runs the older `appVersion`.
 //
 // A leader that leaves first *polls* the voters: it probes them, and resigns in favor of those that answer and stay.
 import type { Option } from "fp-ts/lib/Option.js";
-import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import type { PriorityClaim } from "./claim.ts";
-import { heardVoters, inTurn, withoutSlow } from "./contact.ts";
 import { MEMORY_MS } from "./memory.ts";
 import { hasAnsweredSince, reportOf } from "./reach.ts";
 import type { MoveReason } from "./reasons.ts";
-import type {
-  ConnectedMember,
-  Decided,
-  LeadershipEvent,
-  LeadershipView,
-  Leading,
-  OtherVoter,
-  ResignAction,
-} from "./view.ts";
+import type { ConnectedMember, Decided, LeadershipEvent, LeadershipView, Leading, ResignAction } from "./view.ts";
+import { availableVoters, connectedVoters, resign, stayingVoters, wasHeard } from "./successors.ts";
+
+export { resign };
 
 /** A transfer blocks writes, so a leader that serves an application pauses this long between attempts. */
 const RESIGN_PAUSE_MS = 1_000;
@@ -43,9 +37,9 @@ export interface Resignation {
   readonly yieldsToWriters: boolean;
   /** False while this release fails to migrate the state. The node is not eligible then. */
   readonly canReadState: boolean;
-  /** Whether this node has resigned because the log was compacted past a member's snapshot while it made that. */
+  /** Whether this node has resigned because the log was compacted past a snapshot that it was still making for a member. */
   readonly wasOutrun: boolean;
-  /** Whether this leaver has resigned although no voter was healthy. */
+  /** Whether this node has resigned in order to leave, although no voter was healthy. */
   readonly hasUsedLastResort: boolean;
   /** When this leader was last seen in a transfer, and in which term. */
   readonly lastTransfer: { readonly at: number; readonly term: number };
@@ -78,51 +72,17 @@ export function reviewResignation(
   // Once this term has committed an entry, the reducer knows which voters are alive and have the whole log.
   if (!leading.hasAppliedOwnTerm) return [state, []];
   if (isLeaving(state)) return leave(state, view, leading);
-  return pipe(
-    whyUnfit(state, claim, event, view),
-    O.filter(() => hasSuccessor(claim, view, leading)),
-    O.map((reason: MoveReason) => resign(reason, view, leading)),
-    O.alt(() => yieldToReader(state, view, leading)),
-    O.alt(() => yieldToWriter(state, view, leading)),
-    O.match((): Decided<Resignation> => [state, []], (action) => [state, [action]]),
-  );
+  const reason = whyUnfit(state, claim, event, view);
+  if (O.isSome(reason) && hasSuccessor(claim, view, leading)) return [state, [resign(reason.value, view, leading)]];
+  const forRollout = pipe(yieldToReader(state, view, leading), O.alt(() => yieldToWriter(state, view, leading)));
+  return [state, O.isSome(forRollout) ? [forRollout.value] : []];
 }
 
 /** Whether this leader would resign if it had a successor, so that every tick must look for one. */
 export function seeksSuccessor(state: Resignation, { isJobStuck }: PriorityClaim, view: LeadershipView): boolean {
-  return O.exists((leading: Leading) =>
-    view.isTieBreaker || isJobStuck || !state.canReadState || isLeaving(state) ||
-    writers(state, view, leading).length > 0
-  )(view.leading);
-}
-
-/** A resignation that cannot wait for a poll. It prefers the voters that were heard recently. */
-export function resign(
-  reason: string,
-  view: LeadershipView,
-  leading: Leading,
-  removed: readonly NodeId[] = [],
-): ResignAction {
-  const successors = possibleSuccessors({ voters: heardVoters(view, leading) }, removed);
-  return { type: "Resign", reason, among: restrictTo(withoutSlow(view, successors), view, leading) };
-}
-
-/** Avoids the voters that are leaving or about to be `removed`, unless no other is connected. */
-export function possibleSuccessors(
-  { voters }: Pick<Leading, "voters">,
-  removed: readonly NodeId[],
-): readonly OtherVoter[] {
-  const staying = voters.filter(({ id, isLeaving }) => !isLeaving && !removed.includes(id));
-  return staying.some(({ silentMs }) => silentMs < Infinity) ? staying : voters;
-}
-
-/** The `among` of a resignation in favor of `voters`. None if the reducer may choose freely. */
-export function restrictTo(
-  voters: readonly OtherVoter[],
-  view: LeadershipView,
-  leading: Leading,
-): ResignAction["among"] {
-  return voters.length === leading.voters.length ? O.none : O.some(inTurn(view.id, voters));
+  if (O.isNone(view.leading)) return false;
+  const isUnfit = view.isTieBreaker || isJobStuck || !state.canReadState;
+  return isUnfit || isLeaving(state) || writers(state, view, view.leading.value).length > 0;
 }
 
 function learn(state: Resignation, event: LeadershipEvent): Resignation {
@@ -200,7 +160,7 @@ function leave(state: Resignation, view: LeadershipView, leading: Leading): Deci
   }
   const answered = stayingVoters(view, leading).filter(({ id }) => hasAnsweredSince(view, id, departure.since));
   const isOver = answered.length > 0 && view.now - departure.since >= pollMs(answered, view, leading);
-  // An unhealthy successor may return leadership at once. The leaver then keeps it, until forming has it remove itself.
+  // An unhealthy successor may return leadership at once. This node then keeps it, until it removes itself from the cluster.
   const isLastResort = !answered.some(({ isHealthy }) => isHealthy);
   if (!isOver || (isLastResort && state.hasUsedLastResort)) return [state, []];
   return [{ ...endPoll(state), hasUsedLastResort: isLastResort }, [resignForDeploy(state, answered)]];
@@ -226,26 +186,8 @@ function endPoll(state: Resignation): Resignation {
   return isLeaving(state) ? { ...state, departure: { phase: "Leaving" } } : state;
 }
 
-// ---- Who may take over ----
-
-/** A process that can write goes first, and then the newest, because a deploy replaces it last. */
+/** Prefers a process that can write, and then the newest one, because a deploy replaces that one last. */
 function resignForDeploy({ yieldsToWriters }: Resignation, voters: readonly ConnectedMember[]): ResignAction {
   const ordered = voters.toSorted((a, b) => (yieldsToWriters ? a.appVersion - b.appVersion : 0) || b.id - a.id);
   return { type: "Resign", reason: "Deploy" satisfies MoveReason, among: O.some(ordered.map(({ id }) => id)) };
-}
-
-function availableVoters(view: LeadershipView, leading: Leading): readonly ConnectedMember[] {
-  return stayingVoters(view, leading).filter(({ id }) => wasHeard(id, view, leading));
-}
-
-function wasHeard(id: NodeId, view: LeadershipView, leading: Leading): boolean {
-  return heardVoters(view, leading).some((voter) => voter.id === id);
-}
-
-function stayingVoters(view: LeadershipView, leading: Leading): readonly ConnectedMember[] {
-  return connectedVoters(view, leading).filter(({ isLeaving }) => !isLeaving);
-}
-
-function connectedVoters({ configuration }: LeadershipView, { connected }: Leading): readonly ConnectedMember[] {
-  return connected.filter(({ id }) => configuration.voters.includes(id));
 }

@@ -10,11 +10,31 @@
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
-import { type Choice, codeOf, formatChoice, isForCluster } from "./choice.ts";
-import { isCheckable, isSameState, type Mark, marksToStore, markToCheck, withMarks } from "./mark.ts";
-import type { ReplayStart } from "./mark.ts";
-import { comparableWith, type Comparison, comparisonsAmong, differenceAmong, isInDoubt, verdictOf } from "./peers.ts";
+import { codeOf, formatChoice, isForCluster } from "./choice.ts";
+import { isCheckable, isSameState, type Mark, markToCheck, withMarks } from "./mark.ts";
+import { type Comparison, comparisonsAmong, differenceAmong, isInDoubt, verdictOf } from "./peers.ts";
 import type { PeerDifference, Verdict } from "./peers.ts";
+import {
+  allMarks,
+  type Compare,
+  decisiveMarks,
+  type Guard,
+  type GuardAction,
+  type GuardEvent,
+  type GuardStart,
+  type GuardStep,
+  isVouching,
+  NOTHING_STORED,
+  type Refusal,
+  type Standing,
+  type StoredGuard,
+  type Tail,
+  type Unverified,
+} from "./guard_state.ts";
+import { consultWitnesses } from "./witnesses.ts";
+
+export * from "./guard_state.ts";
+export { WITNESS_PERIODS } from "./witnesses.ts";
 
 /** A split stops a node only after this many periods between marks, so that every peer has learned of it by then. */
 export const SPLIT_PERIODS = 3;
@@ -22,123 +42,11 @@ export const SPLIT_PERIODS = 3;
 /** A node in doubt serves for this many periods, because the mark that confirms its state is usually on its way. */
 export const DOUBT_PERIODS = 0.4;
 
-/** Without a witness, other replies stop a killed node. So it waits this many periods for one, which may acquit it. */
-export const WITNESS_PERIODS = 2;
-
-/** What a node keeps across restarts. */
-export interface StoredGuard {
-  readonly marks: readonly Mark[];
-  /** It replaces the marks, so that a restart cannot forget it. */
-  readonly verdict: Option<Verdict>;
-  /** The last choice that this node has obeyed, or "". */
-  readonly obeyed: string;
-}
-
-export const NOTHING_STORED: StoredGuard = { marks: [], verdict: O.none, obeyed: "" };
-
-/** What a node tells its peers. */
-export interface GuardReport {
-  readonly marks: readonly Mark[];
-  /** The choice with which it was started, or "". */
-  readonly choice: string;
-}
-
-/** Why a node stops. */
-export type Refusal =
-  | Verdict
-  /** The replay from entry `first` has not reproduced the node's own `mark`. */
-  | { readonly type: "ReplayDiffers"; readonly first: number; readonly mark: Mark }
-  /** The replay of the tail has given other replies than before, and no peer has confirmed the state. */
-  | { readonly type: "RepliesDiffer"; readonly tail: Tail };
-
-/** The entries that a killed node has applied after its last mark or snapshot. */
-export interface Tail {
-  readonly first: number;
-  readonly last: number;
-}
-
-/** A killed node has replayed its tail. It holds its replies back until a *witness*, a voter that kept running, has decided. */
-export interface Unverified {
-  readonly type: "Unverified";
-  readonly tail: Tail;
-  readonly hasOtherReplies: boolean;
-  /** The marks since then. They are neither stored nor reported, so that killed nodes cannot confirm each other. */
-  readonly marks: readonly Mark[];
-  /** When it stops waiting for a witness. The first comparison sets this. */
-  readonly until: Option<number>;
-}
-
-/** What the node may do now. A start passes through the first three that apply, in this order. */
-export type Standing =
-  /** The replay from entry `first` has yet to reach `mark`. The node answers nothing. */
-  | { readonly type: "Checking"; readonly first: number; readonly mark: Mark; readonly next: Standing }
-  /** The replay has yet to reach the end of the tail. The node answers nothing. */
-  | { readonly type: "Replaying"; readonly tail: Tail }
-  | Unverified
-  /** The node answers nothing until it has the state of `donor`. */
-  | { readonly type: "Copying"; readonly donor: NodeId }
-  | { readonly type: "Serving" }
-  /** The node refuses requests, but it keeps running, because its peers still need it. */
-  | { readonly type: "Suspended"; readonly splitSince: Option<number> }
-  | { readonly type: "Refused"; readonly refusal: Refusal };
-
-export interface Guard extends StoredGuard {
-  readonly id: NodeId;
-  /** A name that all members of the cluster share. */
-  readonly cluster: string;
-  readonly choice: Option<Choice>;
-  readonly standing: Standing;
-  /** Since when a voter has another state, without a majority on this node's side. */
-  readonly doubtSince: Option<number>;
-  /** The last report of each member. It outlasts the connection, because a peer that has stopped is still a witness. */
-  readonly reports: ReadonlyMap<NodeId, GuardReport>;
-}
-
-export type GuardEvent =
-  /** The replay has reached the mark. A state that cannot be hashed in that way has no `hash`. */
-  | { readonly type: "Checked"; readonly hash: Option<string> }
-  /** The replay has reached the end of the tail. Replies that a second replay does not repeat do not count as other ones. */
-  | { readonly type: "Replayed"; readonly hasOtherReplies: boolean }
-  | { readonly type: "Marked"; readonly mark: Mark }
-  /** A peer's snapshot has replaced the state. `from` is set if this node has asked for it. */
-  | { readonly type: "Restored"; readonly from: Option<NodeId> }
-  | { readonly type: "Heard"; readonly from: NodeId; readonly report: GuardReport }
-  /** Follows each mark and report, and recurs while `isWaiting`. `periodMs` is the usual time between marks. */
-  | {
-    readonly type: "Compare";
-    readonly members: readonly NodeId[];
-    readonly voters: readonly NodeId[];
-    readonly now: number;
-    readonly periodMs: number;
-    /** How long a witness may take to report a mark. The wait begins anew while this node `isHashing` for that comparison. */
-    readonly waitMs: number;
-    readonly isHashing: boolean;
-    /** Whether a leader has named an index for that comparison, which this node has yet to reach. */
-    readonly isCatchingUp: boolean;
-  };
-
-export type GuardAction =
-  /** Store `storedOf(guard)`. */
-  | { readonly type: "Store" }
-  /** Take a snapshot, because no replay could rebuild this state. A failure does not cancel the later actions. */
-  | { readonly type: "TakeSnapshot" }
-  | { readonly type: "Stop"; readonly refusal: Refusal };
-
-export type GuardStep = readonly [Guard, readonly GuardAction[]];
-
-export interface GuardStart extends ReplayStart {
-  readonly id: NodeId;
-  readonly cluster: string;
-  readonly choice: Option<Choice>;
-  /** The end of the stored trail, or 0. */
-  readonly lastReplied: number;
-}
-
 const SERVING: Standing = { type: "Serving" };
 const STORE: GuardAction = { type: "Store" };
 
 export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
-  const { applied, cluster, commit, id, lastReplied } = start;
+  const { cluster, commit, id } = start;
   const choice = pipe(start.choice, O.filter((given) => isForCluster(given, cluster)));
   const guard: Guard = {
     ...stored,
@@ -149,21 +57,35 @@ export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
     doubtSince: O.none,
     reports: new Map(),
   };
-  if (O.isSome(choice) && choice.value.node !== id && formatChoice(choice.value) !== stored.obeyed) {
+  const donor = donorOf(guard);
+  if (donor !== null) {
     // An empty node has nothing to replace. It gets the chosen state from the leader.
     if (commit === 0) return [startOver(guard), [STORE]];
-    return [{ ...guard, standing: { type: "Copying", donor: choice.value.node } }, []];
+    return [{ ...guard, standing: { type: "Copying", donor } }, []];
   }
   const verdict = O.toNullable(stored.verdict);
-  if (verdict !== null && !(verdict.type === "Outvoted" && isCheckable(verdict.mark, start))) {
-    return refuseUnlessChosen(guard, verdict);
-  }
-  const mark = verdict === null ? markToCheck(stored.marks, start) : verdict.mark;
-  const tail: Tail = { first: (mark?.index ?? applied) + 1, last: lastReplied };
-  // After a verdict, the stored replies are those of the wrong state.
-  const next: Standing = tail.first > tail.last || verdict !== null ? SERVING : { type: "Replaying", tail };
-  const standing: Standing = mark === null ? next : { type: "Checking", first: applied + 1, mark, next };
-  return [{ ...guard, marks: [], standing }, []];
+  if (verdict === null) return [{ ...guard, marks: [], standing: firstStanding(stored.marks, start) }, []];
+  if (verdict.type !== "Outvoted" || !isCheckable(verdict.mark, start)) return refuseUnlessChosen(guard, verdict);
+  // Corrected code may reach the majority's mark. The stored replies are those of the wrong state, so they are not checked.
+  return [{ ...guard, marks: [], standing: checking(verdict.mark, start, SERVING) }, []];
+}
+
+/** The node whose state this node has yet to copy, because of a choice that it has not obeyed. */
+function donorOf({ choice, id, obeyed }: Guard): NodeId | null {
+  if (O.isNone(choice) || formatChoice(choice.value) === obeyed) return null;
+  return choice.value.node === id ? null : choice.value.node;
+}
+
+/** A node without a verdict first checks one of its marks, and then replays the tail that follows that mark. */
+function firstStanding(marks: readonly Mark[], start: GuardStart): Standing {
+  const mark = markToCheck(marks, start);
+  const tail: Tail = { first: (mark?.index ?? start.applied) + 1, last: start.lastReplied };
+  const next: Standing = tail.first > tail.last ? SERVING : { type: "Replaying", tail };
+  return mark === null ? next : checking(mark, start, next);
+}
+
+function checking(mark: Mark, { applied }: GuardStart, next: Standing): Standing {
+  return { type: "Checking", first: applied + 1, mark, next };
 }
 
 export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
@@ -185,37 +107,14 @@ export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
   }
 }
 
-/** Whether the state has a history that the node vouches for. */
-export function isVouching({ standing }: Guard): boolean {
-  return standing.type === "Serving" || standing.type === "Suspended";
-}
-
-export function takesMarks(guard: Guard): boolean {
-  return isVouching(guard) || guard.standing.type === "Unverified";
-}
-
-/** Whether time, or a change of the members, may change the standing without any new mark. */
-export function isWaiting({ doubtSince, standing }: Guard): boolean {
-  return standing.type === "Suspended" || standing.type === "Unverified" || O.isSome(doubtSince);
-}
-
-export function storedOf({ marks, obeyed, verdict }: Guard): StoredGuard {
-  return { marks: marksToStore(marks), verdict, obeyed };
-}
-
-export function reportOf(guard: Guard): GuardReport {
-  const marks = isVouching(guard) ? guard.marks : [];
-  return { marks, choice: pipe(guard.choice, O.match(() => "", formatChoice)) };
-}
-
 /** Any difference between this node and a peer, for an alarm. */
 export function differenceOf(guard: Guard): PeerDifference | null {
-  return differenceAmong(guard.id, marksOf(guard, () => true));
+  return differenceAmong(guard.id, allMarks(guard));
 }
 
 /** The states of this node and its peers, which settle a difference in their replies. */
 export function comparisonsOf(guard: Guard): readonly Comparison[] {
-  return comparisonsAmong(guard.id, marksOf(guard, () => true));
+  return comparisonsAmong(guard.id, allMarks(guard));
 }
 
 /** The code that lets this node pass one refusal. It is the same at every start that ends in this refusal. */
@@ -287,16 +186,15 @@ function startOver(guard: Guard): Guard {
   return { ...guard, ...NOTHING_STORED, obeyed, standing: SERVING, doubtSince: O.none };
 }
 
-type Compare = Extract<GuardEvent, { type: "Compare" }>;
-
 function compare(before: Guard, event: Compare): GuardStep {
   const { members, now, periodMs, voters } = event;
   const guard: Guard = { ...before, reports: new Map([...before.reports].filter(([id]) => members.includes(id))) };
   const verdict = verdictOf(guard.id, decisiveMarks(guard), voters);
   if (verdict === null) return [withoutVerdict(guard, event), []];
-  if (verdict.type === "Outvoted") return convict(guard, verdict, []);
-  const since = (guard.standing.type === "Suspended" ? O.toNullable(guard.standing.splitSince) : null) ?? now;
-  if (now - since >= SPLIT_PERIODS * periodMs) return convict(guard, verdict, [{ type: "TakeSnapshot" }]);
+  if (verdict.type === "Outvoted") return stopWithVerdict(guard, verdict, []);
+  const splitSince = guard.standing.type === "Suspended" ? guard.standing.splitSince : O.none;
+  const since = O.toNullable(splitSince) ?? now;
+  if (now - since >= SPLIT_PERIODS * periodMs) return stopWithVerdict(guard, verdict, [{ type: "TakeSnapshot" }]);
   return [{ ...guard, standing: { type: "Suspended", splitSince: O.some(since) } }, []];
 }
 
@@ -305,56 +203,26 @@ function compare(before: Guard, event: Compare): GuardStep {
  * would, because the side that is right has no quorum without them. Neither stops, so that a returning voter can decide.
  */
 function withoutVerdict(guard: Guard, { now, periodMs, voters }: Compare): Guard {
-  const marks = marksOf(guard, () => true);
+  const marks = allMarks(guard);
   const doubtSince = isInDoubt(guard.id, marks, voters) ? O.some(O.toNullable(guard.doubtSince) ?? now) : O.none;
   const isDisputed = verdictOf(guard.id, marks, voters) !== null ||
     pipe(doubtSince, O.exists((since) => now - since >= DOUBT_PERIODS * periodMs));
   return { ...guard, doubtSince, standing: isDisputed ? { type: "Suspended", splitSince: O.none } : SERVING };
 }
 
-/** One witness with the same state acquits the node. Without any witness, its own stored replies decide. */
+/** Ends the wait of an unverified node once the witnesses have decided. Without a witness, its own stored replies decide. */
 function verify(guard: Guard, standing: Unverified, event: Compare): GuardStep {
-  const { isCatchingUp, isHashing, now, periodMs, voters } = event;
-  const others = voters.filter((voter) => voter !== guard.id);
-  const testimonies = standing.marks.map((own) => ({
-    own,
-    witnesses: [...comparableWith(own, decisiveMarks(guard))].filter(([id]) => others.includes(id)),
-  }));
-  const acquitted: GuardStep = [{ ...guard, marks: withMarks(guard.marks, standing.marks), standing: SERVING }, [
-    STORE,
-  ]];
-  if (testimonies.some(({ own, witnesses }) => witnesses.some(([, { hash }]) => isSameState(hash, own.hash)))) {
-    return acquitted;
+  const finding = consultWitnesses(guard, standing, event);
+  if (finding.type === "Waiting") return [{ ...guard, standing: { ...standing, until: O.some(finding.until) } }, []];
+  if (finding.type === "Outvoted") return stopWithVerdict(guard, finding, []);
+  if (finding.type === "NoWitness" && standing.hasOtherReplies) {
+    return refuseUnlessChosen(guard, { type: "RepliesDiffer", tail: standing.tail });
   }
-  const waitMs = Math.max(event.waitMs, standing.hasOtherReplies ? WITNESS_PERIODS * periodMs : 0);
-  const isProgressing = isHashing || (isCatchingUp && standing.hasOtherReplies);
-  const until = isProgressing || O.isNone(standing.until) ? now + waitMs : standing.until.value;
-  const isOver = now >= until || others.length === 0;
-  const against = testimonies.findLast(({ witnesses }) => witnesses.length > 0);
-  if (against !== undefined && (isOver || against.witnesses.length === others.length)) {
-    const [[, { hash }]] = against.witnesses;
-    const majority = against.witnesses.filter(([, mark]) => isSameState(mark.hash, hash)).map(([id]) => id);
-    return convict(guard, { type: "Outvoted", mark: { ...against.own, hash }, majority }, []);
-  }
-  if (!isOver) return [{ ...guard, standing: { ...standing, until: O.some(until) } }, []];
-  return standing.hasOtherReplies
-    ? refuseUnlessChosen(guard, { type: "RepliesDiffer", tail: standing.tail })
-    : acquitted;
+  return [{ ...guard, marks: withMarks(guard.marks, standing.marks), standing: SERVING }, [STORE]];
 }
 
-function convict(guard: Guard, refusal: Verdict, first: readonly GuardAction[]): GuardStep {
-  const convicted: Guard = { ...guard, marks: [], verdict: O.some(refusal), standing: { type: "Refused", refusal } };
-  return [convicted, [...first, STORE, { type: "Stop", refusal }]];
-}
-
-/** Nodes get a choice one after the other. Those that lack it so far must not stop the chosen node, which they will copy. */
-function decisiveMarks(guard: Guard): ReadonlyMap<NodeId, readonly Mark[]> {
-  const { choice } = reportOf(guard);
-  return marksOf(guard, (report) => choice === "" || report.choice === choice);
-}
-
-/** The marks of this node, and of the peers whose reports count. */
-function marksOf(guard: Guard, counts: (report: GuardReport) => boolean): ReadonlyMap<NodeId, readonly Mark[]> {
-  const reports = [...guard.reports].filter(([, report]) => counts(report));
-  return new Map(reports.map(([id, { marks }]) => [id, marks])).set(guard.id, reportOf(guard).marks);
+/** Stores the verdict and stops the node. The actions in `first` come before that. */
+function stopWithVerdict(guard: Guard, refusal: Verdict, first: readonly GuardAction[]): GuardStep {
+  const stopped: Guard = { ...guard, marks: [], verdict: O.some(refusal), standing: { type: "Refused", refusal } };
+  return [stopped, [...first, STORE, { type: "Stop", refusal }]];
 }
