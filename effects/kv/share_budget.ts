@@ -8,11 +8,18 @@ import { fromLatin1 } from "./engine/words.ts";
 import type { KvCommand, KvReply } from "./machine/command.ts";
 import type { ClusterLimits, KvAnswer, KvQuery } from "./machine/query.ts";
 
+/** The pauses after a budget was found to be stored, and after a failure to store it. */
 const CHECK_MS = 1_000;
 const RETRY_MS = 100;
 
 /** Stored limits without this version give a write a smaller share of the budget, as logs of 0.3.0 require. */
 const DEFAULTS_VERSION = 5;
+
+/** How the lack of a budget is stored. */
+const NO_BUDGET = 0;
+
+/** Every answer to a read carries the limits, so a read without calls is enough. */
+const READ_LIMITS: KvQuery = { type: "Read", cf: "default", calls: [] };
 
 type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "propose" | "read" | "status">;
 
@@ -22,27 +29,35 @@ type KvNode = Pick<RaftNode<KvCommand, KvReply, KvQuery, KvAnswer>, "id" | "prop
  * failure, the next call tries again.
  */
 export async function shareBudget(node: KvNode, budget: number, required: boolean): Promise<ClusterLimits | undefined> {
-  const hasBudget = budget < Infinity;
-  const memberIds = (): readonly number[] => node.status().members.map(({ id }) => id);
-  const bytes = budget === Infinity ? 0 : Math.floor(budget);
-  const isCurrent = (limits: ClusterLimits | undefined): boolean => {
-    if (limits === undefined) return !required && bytes === 0;
-    if (hasBudget && limits.version === undefined) return false;
-    const members = memberIds();
-    if (!members.includes(node.id)) return true;
-    const hasOnlyMembers = Object.keys(limits.budgets).every((id) => members.includes(Number(id)));
-    return hasOnlyMembers && (limits.budgets[node.id] ?? 0) === bytes;
-  };
   // The second read also keeps a node that is behind from proposing an outdated list of members.
   for (const consistency of ["stale", "linearizable"] as const) {
-    const found = await node.read({ type: "Read", cf: "default", calls: [] }, { consistency });
+    const found = await node.read(READ_LIMITS, { consistency });
     if (E.isLeft(found) || found.right.type !== "Replies" || !found.right.keepsCollections) return undefined;
-    if (isCurrent(found.right.limits)) return found.right.limits;
+    const { limits } = found.right;
+    const needsNoLimits = !required && storedBytes(budget) === NO_BUDGET;
+    if (limits === undefined ? needsNoLimits : isUpToDate(limits, node, budget)) return limits;
   }
-  const calls = [configCall("budget", node.id, bytes, ...memberIds())];
-  if (hasBudget) calls.push(configCall("version", DEFAULTS_VERSION));
+  const calls = [configCall("budget", node.id, storedBytes(budget), ...memberIds(node))];
+  if (budget < Infinity) calls.push(configCall("version", DEFAULTS_VERSION));
   await node.propose({ type: "Run", cf: "default", calls });
   return await storedLimits(node);
+}
+
+/** Whether the limits hold this node's budget, and none of a former member. A node that is no member has nothing to add. */
+function isUpToDate(limits: ClusterLimits, node: KvNode, budget: number): boolean {
+  if (budget < Infinity && limits.version === undefined) return false;
+  const members = memberIds(node);
+  if (!members.includes(node.id)) return true;
+  const hasOnlyMembers = Object.keys(limits.budgets).every((id) => members.includes(Number(id)));
+  return hasOnlyMembers && (limits.budgets[node.id] ?? NO_BUDGET) === storedBytes(budget);
+}
+
+function storedBytes(budget: number): number {
+  return budget === Infinity ? NO_BUDGET : Math.floor(budget);
+}
+
+function memberIds(node: KvNode): readonly number[] {
+  return node.status().members.map(({ id }) => id);
 }
 
 /** Shares a budget until it is closed. A node without clients needs this too, because it applies every request. */
@@ -50,7 +65,8 @@ export function keepSharingBudget(node: KvNode, budget: number, clock: Clock): {
   let isClosed = false;
   let cancel: Cancel = () => {};
   const share = async (): Promise<void> => {
-    const isShared = await shareBudget(node, budget, false) !== undefined || budget === Infinity;
+    const limits = await shareBudget(node, budget, /* required */ false);
+    const isShared = limits !== undefined || budget === Infinity;
     if (!isClosed) cancel = clock.after(isShared ? CHECK_MS : RETRY_MS, share);
   };
   void share();
@@ -64,7 +80,7 @@ export function keepSharingBudget(node: KvNode, budget: number, clock: Clock): {
 
 /** The limits that this node has applied. */
 export async function storedLimits(node: KvNode): Promise<ClusterLimits | undefined> {
-  const found = await node.read({ type: "Read", cf: "default", calls: [] }, { consistency: "stale" });
+  const found = await node.read(READ_LIMITS, { consistency: "stale" });
   return E.isRight(found) && found.right.type === "Replies" ? found.right.limits : undefined;
 }
 

@@ -6,8 +6,6 @@ import { command } from "../engine/definition.ts";
 import { fail, SYNTAX_ERROR } from "../engine/errors.ts";
 import { bulk, integer, list, NIL, ONE, oneIf, set, ZERO } from "../engine/reply.ts";
 import { countSteps, mapSteps, sortSteps, type Steps } from "../engine/steps.ts";
-import { asLatin1 } from "../engine/words.ts";
-import type { Pair } from "../store/pair.ts";
 import {
   byKey,
   cardinality,
@@ -21,9 +19,8 @@ import {
   scanMembers,
   sortedIntegers,
 } from "./members.ts";
-import { atLeast, parseOptions } from "./parse.ts";
-
-export type SetOperation = "inter" | "union" | "diff";
+import { atLeast } from "./parse.ts";
+import { combineMembers, parseLimit, type SetOperation } from "./set_operations.ts";
 
 const SET: Members = {
   type: "set",
@@ -140,45 +137,6 @@ export const SET_COMMANDS: readonly DataCommand[] = [
     },
   ),
 ];
-
-/** Parses `[LIMIT limit]`, where 0 means no limit. */
-export function parseLimit(words: Args): number {
-  let limit = 0;
-  parseOptions(words, { limit: (word) => limit = atLeast(0, word, "LIMIT can't be negative") });
-  return limit || Infinity;
-}
-
-/** Computes an intersection, union or difference of sets or sorted sets. It stops after `limit` members. */
-export function* combineMembers(
-  operation: SetOperation,
-  sources: readonly Collection[],
-  limit = Infinity,
-): Steps<readonly Pair[]> {
-  // An intersection iterates over its smallest source.
-  const [first, ...others] = operation === "inter" ? sources.toSorted((a, b) => a.size - b.size) : sources;
-  const seen = new Set<string>();
-
-  function belongsToResult({ key }: Pair): boolean {
-    if (operation === "inter") return others.every(({ tree }) => tree.get(key) !== undefined);
-    if (operation === "diff") return others.every(({ tree }) => tree.get(key) === undefined);
-    const sizeBefore = seen.size;
-    seen.add(asLatin1(key));
-    return seen.size > sizeBefore;
-  }
-
-  const result: Pair[] = [];
-  for (const source of operation === "union" ? sources : [first]) {
-    for (const item of sortedIntegers(source) ?? source.tree.items()) {
-      if (belongsToResult(item)) {
-        source.chargeElements(1);
-        result.push(item);
-        if (result.length >= limit) return result;
-      }
-      yield;
-    }
-  }
-  return result;
-}
 
 function has({ tree }: Collection, member: Bytes): boolean {
   return tree.get(memberKey(member)) !== undefined;

@@ -24,51 +24,54 @@ const BULK_COMMANDS = [
   "zdiffstore",
 ];
 const SET = fromLatin1("set");
+/** The bytes that the lengths of a short key and a short value take. */
+const LENGTH_PREFIXES = 2;
 
 /** Plain writes merge into a `SetMany`, which every version can apply. With a `Run` among them, they join the `Run`. */
-export const kvMerging: CommandMerging<KvCommand, KvReply> = {
-  // The approximate encoded size, or null if the command must not be merged.
-  sizeOf(command) {
-    if (command.type === "Run") {
-      return command.calls.some(needsOwnEntry) ? null : command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
+export const kvMerging: CommandMerging<KvCommand, KvReply> = { sizeOf, merge, split };
+
+/** The approximate encoded size, or null if the command must not be merged. */
+function sizeOf(command: KvCommand): number | null {
+  if (command.type === "Run") {
+    return command.calls.some(needsOwnEntry) ? null : command.calls.reduce((sum, call) => sum + sizeOfCall(call), 0);
+  }
+  let size = 0;
+  for (const { key, value } of pairsOf(command)) {
+    // An invalid command must fail alone, when it is encoded.
+    if (!(isInstance(key, Uint8Array) && isInstance(value, Uint8Array))) return null;
+    size += key.length + value.length + LENGTH_PREFIXES;
+  }
+  return size > 0 ? size : null;
+}
+
+function merge(commands: readonly KvCommand[]): KvCommand {
+  if (commands.some(({ type }) => type === "Run")) {
+    return { type: "Run", cf: "default", calls: commands.flatMap(callsOf) };
+  }
+  const pairs: Pair[] = [];
+  for (const command of commands) {
+    for (const pair of pairsOf(command)) pairs.push(pair);
+  }
+  return { type: "SetMany", cf: "default", pairs };
+}
+
+/** A merged `Run` has one reply per call and per pair, in order. Only its first command gets the scripts' log lines. */
+function split(reply: KvReply, commands: readonly KvCommand[]): KvReply[] {
+  const firstRun = commands.find(({ type }) => type === "Run");
+  const replies: KvReply[] = [];
+  let start = 0;
+  for (const command of commands) {
+    const count = command.type === "Run" ? command.calls.length : pairsOf(command).length;
+    if (command.type === "Run" && reply.type === "Ran") {
+      const logs = command === firstRun ? reply.logs : undefined;
+      replies.push({ type: "Ran", replies: reply.replies.slice(start, start + count), logs });
+    } else {
+      replies.push(command.type === "Set" ? WRITTEN : { type: "Count", count });
     }
-    let size = 0;
-    for (const { key, value } of pairsOf(command)) {
-      // An invalid command must fail alone, when it is encoded.
-      if (!(isInstance(key, Uint8Array) && isInstance(value, Uint8Array))) return null;
-      size += key.length + value.length + 2;
-    }
-    return size > 0 ? size : null;
-  },
-  merge(commands) {
-    if (commands.some(({ type }) => type === "Run")) {
-      return {
-        type: "Run",
-        cf: "default",
-        calls: commands.flatMap(callsOf),
-      };
-    }
-    const pairs: Pair[] = [];
-    for (const command of commands) for (const pair of pairsOf(command)) pairs.push(pair);
-    return { type: "SetMany", cf: "default", pairs };
-  },
-  split(reply, commands) {
-    const firstRun = commands.find(({ type }) => type === "Run");
-    let at = 0;
-    return commands.map((command) => {
-      const count = command.type === "Run" ? command.calls.length : pairsOf(command).length;
-      at += count;
-      if (command.type === "Run" && reply.type === "Ran") {
-        return {
-          type: "Ran",
-          replies: reply.replies.slice(at - count, at),
-          logs: command === firstRun ? reply.logs : undefined,
-        };
-      }
-      return command.type === "Set" ? WRITTEN : { type: "Count", count };
-    });
-  },
-};
+    start += count;
+  }
+  return replies;
+}
 
 /** The pairs of an unconditional write to the `default` family; empty for any other command. */
 function pairsOf(command: KvCommand): readonly Pair[] {

@@ -9,7 +9,7 @@ import type { DataCommand } from "../engine/context.ts";
 import { NO_LIST, NOTHING, type RespReply, sizeOfReply } from "../engine/reply.ts";
 import { awaitedKeys, poppedType } from "../engine/waiting_lines.ts";
 import type { Backend } from "./backend.ts";
-import { SMALL_REPLY_BYTES, type UnreadReplies } from "./client_memory.ts";
+import { SMALL_REPLY_BYTES, type UnreadReplies } from "./unread_replies.ts";
 import { type Client, updateRights } from "./client_state.ts";
 import { NO_AUTH } from "./error_replies.ts";
 import type { NodeAccess } from "./node_access.ts";

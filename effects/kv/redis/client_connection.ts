@@ -7,7 +7,7 @@ import type { Cancel, Clock } from "../../base/clock/clock.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { CommandTable } from "../engine/command_table.ts";
 import { error, NOTHING, type RespReply } from "../engine/reply.ts";
-import type { UnreadReplies } from "./client_memory.ts";
+import type { UnreadReplies } from "./unread_replies.ts";
 import { isSubscribed, updateRights } from "./client_state.ts";
 import type { CommandContext, CommandSpec } from "./context.ts";
 import type { Flusher } from "./flusher.ts";

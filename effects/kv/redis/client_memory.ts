@@ -1,60 +1,15 @@
-// Bounds the total memory of a server's requests (`PendingRequests`) and replies (`UnreadReplies`). Limits per
-// connection are not enough: one value can exceed them, and there can be thousands of connections. At a limit,
-// connections wait for memory in arrival order, and those that hold memory without making progress are dropped.
-import type { Cancel, Clock } from "../../base/clock/clock.ts";
+// Bounds the total memory of the requests that a Redis server's clients have sent. A limit per connection is not
+// enough: one value can exceed it, and there can be thousands of connections. At the limit, connections wait for memory
+// in arrival order, and those that hold memory without completing their request are dropped (`stall_check.ts`).
+// `unread_replies.ts` does the same for replies.
+import type { Clock } from "../../base/clock/clock.ts";
+import { type Receiver, StallCheck } from "./stall_check.ts";
 
-/** A connection, as far as these limits are concerned. */
-export interface Receiver {
-  /** Closes the connection, and logs why. */
-  drop(reason: string): void;
-}
-
-/** Incomplete requests and unread replies up to these sizes are not tracked. */
+/** Incomplete requests up to this size are not tracked. */
 export const SMALL_REQUEST_BYTES = 8_192;
-export const SMALL_REPLY_BYTES = 65_536;
 
-/** How long an incomplete request, and an unread reply, may hold memory that other clients wait for. */
+/** How long an incomplete request may hold memory that other clients wait for. */
 const REQUEST_STALL_MS = 5_000;
-const REPLY_STALL_MS = 500;
-
-/** Drops the connections that hold memory for a whole interval while others wait for it. */
-class StallCheck {
-  /** The connections that have held memory since the interval began. */
-  #suspects = new Set<Receiver>();
-  #cancel: Cancel | undefined;
-
-  constructor(
-    readonly clock: Clock,
-    readonly ms: number,
-    readonly reason: string,
-    readonly holders: () => Receiver[],
-  ) {}
-
-  /** Call when a connection begins to wait. */
-  start(): void {
-    if (this.#cancel !== undefined) return;
-    this.#suspects = new Set(this.holders());
-    this.#cancel = this.clock.after(this.ms, () => {
-      for (const receiver of [...this.#suspects]) receiver.drop(this.reason);
-      if (this.#cancel === undefined) return; // Nobody waits any more.
-      this.stop();
-      this.start();
-    });
-  }
-
-  /** Call when a connection has released its memory, or has to wait for more. */
-  clear(receiver: Receiver): void {
-    if (this.#suspects.size > 0) this.#suspects.delete(receiver);
-  }
-
-  /** Call when nobody waits any more. */
-  stop(): void {
-    if (this.#cancel === undefined) return;
-    this.#cancel();
-    this.#cancel = undefined;
-    this.#suspects.clear();
-  }
-}
 
 /** The memory of one connection's requests, in bytes. */
 export interface RequestMemory {
@@ -64,6 +19,7 @@ export interface RequestMemory {
   readonly inFlight: number;
 }
 
+/** Stands for a connection that has closed, or is not known. It is compared by identity. */
 const NO_MEMORY: RequestMemory = { incomplete: 0, inFlight: 0 };
 
 /**
@@ -76,7 +32,9 @@ export class PendingRequests {
   readonly #memory = new Map<Receiver, RequestMemory>();
   /** The connections with a large incomplete request, oldest first. */
   readonly #large = new Set<Receiver>();
+  /** The connections that wait for memory, in arrival order. */
   readonly #waiting = new Map<Receiver, { readonly bytes: number; readonly resolve: () => void }>();
+  /** The totals over all connections. `#incomplete` counts only large requests. */
   #inFlight = 0;
   #incomplete = 0;
 
@@ -133,6 +91,7 @@ export class PendingRequests {
     return this.#inFlight + this.#incomplete + bytes <= this.#max;
   }
 
+  /** Whether the connection may take memory beyond the limit, so that its request can complete. */
   #mayExceed(receiver: Receiver): boolean {
     return this.#inFlight <= this.#max && this.#oldest === receiver;
   }
@@ -169,85 +128,3 @@ export class PendingRequests {
     return this.#large.values().next().value;
   }
 }
-
-/**
- * A read with a large reply waits in line until there is room for it. Replies to writes and pushed messages cannot wait,
- * so at the limit the clients that have not read for the longest time are dropped.
- */
-export class UnreadReplies {
-  readonly #max: number;
-  readonly #stalls: StallCheck;
-  /** Pending bytes per connection, oldest write first. */
-  readonly #bytes = new Map<Receiver, number>();
-  readonly #waiting: { readonly bytes: number; readonly resume: () => void }[] = [];
-  #total = 0;
-  /** The room of the reads that have left the line and are being repeated. */
-  #reserved = 0;
-
-  constructor(max: number, clock: Clock) {
-    this.#max = max;
-    this.#stalls = new StallCheck(clock, REPLY_STALL_MS, UNREAD, () => [...this.#bytes.keys()]);
-  }
-
-  /** Whether connections may buffer more than their own limit. */
-  get hasSpareRoom(): boolean {
-    return this.#total < this.#max / 2;
-  }
-
-  /** Whether the reply to a read can be kept. If not, the read must be repeated after `reserve`. */
-  accepts(bytes: number): boolean {
-    return this.#waiting.length === 0 && this.#fits(bytes);
-  }
-
-  /** Calls `resume` once room for `bytes` is reserved. The caller must `release` it. */
-  reserve(bytes: number, resume: () => void): void {
-    this.#waiting.push({ bytes, resume });
-    this.#stalls.start();
-    this.#resumeWaiters();
-  }
-
-  release(bytes: number): void {
-    this.#reserved -= bytes;
-    this.#resumeWaiters();
-  }
-
-  /** Records a connection's unsent bytes. Only pushed messages, which never end, can drop `receiver` itself. */
-  hold(receiver: Receiver, bytes: number, source: "reply" | "push" = "reply"): void {
-    if (bytes <= SMALL_REPLY_BYTES) return;
-    const growth = bytes - (this.#bytes.get(receiver) ?? 0);
-    this.#total += growth;
-    this.#bytes.set(receiver, bytes);
-    if (growth <= 0) return;
-    for (const slowest of this.#bytes.keys()) {
-      if (this.#total <= this.#max || (slowest === receiver && source === "reply")) return;
-      slowest.drop(UNREAD);
-    }
-  }
-
-  /** Call when a write has completed, with the bytes that are left, and when the connection closes. */
-  sent(receiver: Receiver, left = 0): void {
-    if (this.#bytes.size === 0) return;
-    this.#total -= this.#bytes.get(receiver) ?? 0;
-    this.#bytes.delete(receiver);
-    this.#stalls.clear(receiver);
-    this.hold(receiver, left);
-    this.#resumeWaiters();
-  }
-
-  /** A quarter of the limit is left for the replies that cannot wait. */
-  #fits(bytes: number): boolean {
-    const used = this.#total + this.#reserved;
-    return used === 0 || used + bytes <= 0.75 * this.#max;
-  }
-
-  #resumeWaiters(): void {
-    while (this.#waiting.length > 0 && this.#fits(this.#waiting[0].bytes)) {
-      const [next] = this.#waiting.splice(0, 1);
-      this.#reserved += next.bytes;
-      next.resume();
-    }
-    if (this.#waiting.length === 0) this.#stalls.stop();
-  }
-}
-
-const UNREAD = "it did not read its replies, and the memory for unread replies is used up (maxUnreadBytes)";

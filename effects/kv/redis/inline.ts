@@ -4,6 +4,10 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { Bytes } from "../../../core/entry.ts";
 import { hexDigit } from "../../base/bytes.ts";
 
+const TAB = 0x09;
+const VERTICAL_TAB = 0x0b;
+const FORM_FEED = 0x0c;
+const CARRIAGE_RETURN = 0x0d;
 const SPACE = 0x20;
 const DOUBLE_QUOTE = 0x22;
 const SINGLE_QUOTE = 0x27;
@@ -34,23 +38,36 @@ export function splitInline(line: Bytes): Option<readonly Bytes[]> {
   }
 }
 
-/** Reads the word at `start`, using `buffer` as scratch space. Returns null if its quotes are invalid. */
-function readWord(line: Bytes, start: number, buffer: Bytes): { word: Bytes; end: number } | null {
-  let at = start;
-  let length = 0;
-  while (at < line.length && !endsWord(line[at]) && !isQuote(line[at])) buffer[length++] = line[at++];
-  if (!isQuote(line[at])) return { word: buffer.slice(0, length), end: at };
+interface Word {
+  readonly word: Bytes;
+  /** The offset just past the word. */
+  readonly end: number;
+}
 
-  // A quote may open in the middle of a word, but the closing quote must end the word.
-  const quote = line[at++];
+/** Reads the word at `start`, using `buffer` as scratch space. Returns null if its quotes are invalid. */
+function readWord(line: Bytes, start: number, buffer: Bytes): Word | null {
+  let at = start;
+  while (at < line.length && !endsWord(line[at]) && !isQuote(line[at])) {
+    buffer[at - start] = line[at];
+    at++;
+  }
+  // A quote may open in the middle of a word.
+  return isQuote(line[at]) ? readQuoted(line, at, buffer, at - start) : { word: buffer.slice(0, at - start), end: at };
+}
+
+/** Reads the rest of a word from its opening quote. `buffer` already holds the `prefixLength` bytes before the quote. */
+function readQuoted(line: Bytes, quoteAt: number, buffer: Bytes, prefixLength: number): Word | null {
+  const quote = line[quoteAt];
+  let at = quoteAt + 1;
+  let length = prefixLength;
   while (line[at] !== quote) {
     if (at >= line.length) return null;
-    if (line[at] === BACKSLASH && isEscaped(line, at, quote)) {
-      const width = escapeWidth(line, at, quote);
-      buffer[length++] = unescape(line, at, width);
-      at += width;
-    } else buffer[length++] = line[at++];
+    const escape = line[at] === BACKSLASH ? escapeAt(line, at, quote) : null;
+    buffer[length] = escape?.byte ?? line[at];
+    length++;
+    at += escape?.width ?? 1;
   }
+  // The closing quote must end the word.
   const end = at + 1;
   return end < line.length && !isSpace(line[end]) ? null : { word: buffer.slice(0, length), end };
 }
@@ -59,30 +76,23 @@ function isQuote(byte: number): boolean {
   return byte === DOUBLE_QUOTE || byte === SINGLE_QUOTE;
 }
 
-/** Whether the backslash at `at` starts an escape sequence. */
-function isEscaped(line: Bytes, at: number, quote: number): boolean {
-  if (at + 1 >= line.length) return false;
-  return quote === DOUBLE_QUOTE || line[at + 1] === SINGLE_QUOTE;
-}
-
-function escapeWidth(line: Bytes, at: number, quote: number): number {
-  const isHex = quote === DOUBLE_QUOTE && line[at + 1] === LOWERCASE_X && hexDigit(line[at + 2]) >= 0 &&
-    hexDigit(line[at + 3]) >= 0;
-  return isHex ? 4 : 2;
-}
-
-function unescape(line: Bytes, at: number, width: number): number {
-  if (width === 4) return hexDigit(line[at + 2]) * 16 + hexDigit(line[at + 3]);
-  const byte = line[at + 1];
-  return byte === SINGLE_QUOTE ? SINGLE_QUOTE : ESCAPES.get(byte) ?? byte;
+/** The byte that the escape sequence at `at` stands for, and the width of the sequence. Null for a literal backslash. */
+function escapeAt(line: Bytes, at: number, quote: number): { byte: number; width: number } | null {
+  if (at + 1 >= line.length) return null;
+  const next = line[at + 1];
+  if (quote === SINGLE_QUOTE) return next === SINGLE_QUOTE ? { byte: next, width: 2 } : null;
+  const high = hexDigit(line[at + 2]);
+  const low = hexDigit(line[at + 3]);
+  if (next === LOWERCASE_X && high >= 0 && low >= 0) return { byte: high * 16 + low, width: 4 };
+  return { byte: ESCAPES.get(next) ?? next, width: 2 };
 }
 
 /** Redis skips vertical tabs and form feeds between words, but they do not end a word. */
 function endsWord(byte: number): boolean {
-  return isSpace(byte) && byte !== 0x0b && byte !== 0x0c;
+  return isSpace(byte) && byte !== VERTICAL_TAB && byte !== FORM_FEED;
 }
 
 /** As C's `isspace`. */
 function isSpace(byte: number): boolean {
-  return byte === SPACE || (byte >= 0x09 && byte <= 0x0d);
+  return byte === SPACE || (byte >= TAB && byte <= CARRIAGE_RETURN);
 }

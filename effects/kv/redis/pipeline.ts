@@ -8,7 +8,7 @@ import { OK, type RespReply, sizeOfReply } from "../engine/reply.ts";
 import type { KvCommand } from "../machine/command.ts";
 import { kvMerging } from "../machine/merging.ts";
 import type { Action, Put, ReadAction } from "./action.ts";
-import { SMALL_REPLY_BYTES } from "./client_memory.ts";
+import { SMALL_REPLY_BYTES } from "./unread_replies.ts";
 import type { ServerContext } from "./context.ts";
 import { INTERNAL_READ_ERROR, INTERNAL_WRITE_ERROR, isLeftOver } from "./error_replies.ts";
 import { ReplyOrder, type Slot } from "./reply_order.ts";

@@ -31,6 +31,13 @@ export const END = 255;
 /** The size in bytes of a pair's header, and of the end marker. */
 export const PAIR_HEADER = 9;
 
+/** The offsets of the fields in a pair's header, and in the end marker. */
+const KEY_LENGTH_AT = 1;
+const VALUE_LENGTH_AT = 5;
+const PAIR_COUNT_AT = 1;
+
+const LITTLE_ENDIAN = true;
+
 /** Encodes pairs into fixed-size chunks. */
 export class SnapshotEncoder {
   /** Completed chunks. The caller drains this array. */
@@ -66,19 +73,20 @@ export class SnapshotEncoder {
   /** Writes the end marker and moves the last chunk to `ready`. */
   end(): void {
     this.#pairHeader[0] = END;
-    this.#pairHeaderView.setBigUint64(1, BigInt(this.#pairs), true);
+    this.#pairHeaderView.setBigUint64(PAIR_COUNT_AT, BigInt(this.#pairs), LITTLE_ENDIAN);
     this.#write(this.#pairHeader);
     this.ready.push(this.#chunk.slice(0, this.#used));
   }
 
   #writePairHeader(family: number, keyLength: number, valueLength: number): void {
     this.#pairHeader[0] = family;
-    this.#pairHeaderView.setUint32(1, keyLength, true);
-    this.#pairHeaderView.setUint32(5, valueLength, true);
+    this.#pairHeaderView.setUint32(KEY_LENGTH_AT, keyLength, LITTLE_ENDIAN);
+    this.#pairHeaderView.setUint32(VALUE_LENGTH_AT, valueLength, LITTLE_ENDIAN);
     this.#write(this.#pairHeader);
     this.#pairs++;
   }
 
+  /** Copies a range of `bytes` into the current chunk, and starts a new chunk whenever that is full. */
   #write(bytes: Bytes, start = 0, end: number = bytes.length): void {
     for (let from = start; from < end;) {
       const to = Math.min(end, from + CHUNK - this.#used);
@@ -106,6 +114,7 @@ export class SnapshotDecoder {
   #hasHeader = false;
   #ended = false;
   #pairs = 0;
+  /** The family and key of the previous pair, for checking the order. */
   #family = 0;
   #lastKey: Bytes | null = null;
 
@@ -144,16 +153,17 @@ export class SnapshotDecoder {
       }
       if (bytes.length - at < PAIR_HEADER) break;
       if (bytes[at] === END) {
-        this.#readEndMarker(view.getBigUint64(at + 1, true));
+        this.#readEndMarker(view.getBigUint64(at + PAIR_COUNT_AT, LITTLE_ENDIAN));
         at += PAIR_HEADER;
         continue;
       }
-      const keyLength = view.getUint32(at + 1, true);
-      this.#needed = PAIR_HEADER + keyLength + view.getUint32(at + 5, true);
-      if (bytes.length - at < this.#needed) break;
-      const key = bytes.subarray(at + PAIR_HEADER, at + PAIR_HEADER + keyLength);
-      this.#acceptPair(bytes[at], key, bytes.subarray(at + PAIR_HEADER + keyLength, at + this.#needed));
-      at += this.#needed;
+      const keyAt = at + PAIR_HEADER;
+      const valueAt = keyAt + view.getUint32(at + KEY_LENGTH_AT, LITTLE_ENDIAN);
+      const end = valueAt + view.getUint32(at + VALUE_LENGTH_AT, LITTLE_ENDIAN);
+      this.#needed = end - at;
+      if (end > bytes.length) break;
+      this.#acceptPair(bytes[at], bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, end));
+      at = end;
     }
     // Copy the last key: the order check needs it after the caller has reused the chunk.
     if (this.#lastKey !== null) this.#lastKey = this.#lastKey.slice();
@@ -164,9 +174,10 @@ export class SnapshotDecoder {
     if (RAFTKV_MAGIC.some((byte, i) => bytes[i] !== byte)) {
       throw new StoreFailure("Cannot restore a snapshot: it is not a RaftKV snapshot.");
     }
-    if (bytes[4] > VERSION[0]) {
+    const [major, minor] = bytes.subarray(RAFTKV_MAGIC.length, HEADER);
+    if (major > VERSION[0]) {
       throw new StoreFailure(
-        `Cannot restore a snapshot of version ${bytes[4]}.${bytes[5]}: this release supports versions up to ` +
+        `Cannot restore a snapshot of version ${major}.${minor}: this release supports versions up to ` +
           `${VERSION.join(".")}.`,
       );
     }

@@ -8,7 +8,7 @@ import { integer } from "../../engine/reply.ts";
 import { mapSteps, sortSteps, type Steps } from "../../engine/steps.ts";
 import { memberOf } from "../members.ts";
 import { float, int, keyword } from "../parse.ts";
-import { combineMembers, parseLimit, type SetOperation } from "../sets.ts";
+import { combineMembers, parseLimit, type SetOperation } from "../set_operations.ts";
 import { decodeScore, type Scored, scoredReply, storeScored } from "./scores.ts";
 
 const KEYS = "numkeys key [key ...]";
@@ -74,6 +74,7 @@ export const ALGEBRA_COMMANDS: readonly DataCommand[] = [
   ),
 ];
 
+/** Finds the collections that `numkeys key [key ...]` names. `name` is the command, for the error message. */
 function sourcesOf(context: Context, [numkeys, ...rest]: Args, name: string): Steps<Collection[]> {
   const count = int(numkeys);
   if (count < 1) fail(`at least 1 input key is needed for '${name}' command`);
@@ -120,14 +121,18 @@ interface CombineSyntax {
 function parseCombineOptions(words: Args, { operation, sources, allowsScores }: CombineSyntax): CombineOptions {
   const allowsWeights = operation !== "diff";
   const options: CombineOptions = { weights: sources.map(() => 1), aggregate: sum, withScores: false };
-  for (let at = 0; at < words.length;) {
-    const option = keyword(words[at++]);
+  let at = 0;
+  while (at < words.length) {
+    const option = keyword(words[at]);
+    at++;
     if (option === "withscores" && allowsScores) {
       options.withScores = true;
     } else if (option === "aggregate" && allowsWeights) {
-      options.aggregate = AGGREGATES.get(keyword(words[at++])) ?? fail(SYNTAX_ERROR);
+      options.aggregate = AGGREGATES.get(keyword(words[at])) ?? fail(SYNTAX_ERROR);
+      at++;
     } else if (option === "weights" && allowsWeights && at + sources.length <= words.length) {
-      options.weights = sources.map(() => float(words[at++], "weight value is not a float"));
+      options.weights = words.slice(at, at + sources.length).map((word) => float(word, "weight value is not a float"));
+      at += sources.length;
     } else fail(SYNTAX_ERROR);
   }
   return options;
@@ -149,7 +154,8 @@ function* combineScored(
     for (const { tree, weight } of inputs) {
       const stored = tree.get(item.key);
       if (stored === undefined) continue;
-      const weighted = weight * (stored.length === 0 ? 1 : decodeScore(stored));
+      const isInPlainSet = stored.length === 0;
+      const weighted = weight * (isInPlainSet ? 1 : decodeScore(stored));
       // Zero times infinity is NaN. Redis replaces it with 0, except in the later inputs of an intersection.
       const orZero = Number.isNaN(weighted) ? 0 : weighted;
       score = score === undefined ? orZero : aggregate(score, operation === "inter" ? weighted : orZero);

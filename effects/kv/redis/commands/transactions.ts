@@ -10,7 +10,7 @@ import { type Action, respond, runAlone } from "../action.ts";
 import { type Client, QueuedTransaction } from "../client_state.ts";
 import type { CommandContext, CommandSpec } from "../context.ts";
 import { INTERNAL_READ_ERROR } from "../error_replies.ts";
-import { observeKeys } from "../fallback.ts";
+import { observeKeys } from "../local_copy.ts";
 import type { RespRequest } from "../request_parser.ts";
 import { exec } from "./exec.ts";
 

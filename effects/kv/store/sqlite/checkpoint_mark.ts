@@ -7,7 +7,8 @@
 // rises with each commit.
 import { checksum } from "../../../wire/checksum.ts";
 import { overwrite } from "./database_files.ts";
-import { type WalContents, withFile } from "./wal_file.ts";
+import type { WalContents } from "./wal_file.ts";
+import { withFile } from "./read_file.ts";
 
 /** Describes the last checkpoint that the store began. */
 export interface Mark {

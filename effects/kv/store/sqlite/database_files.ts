@@ -17,7 +17,8 @@ import { withSpareFiles } from "../../../base/platform/spare_files.ts";
 import { fsyncDescriptor, fsyncDirectory, fsyncFile, renameFile } from "../../../base/platform/fsync.ts";
 import { mayRead } from "../../../base/platform/permissions.ts";
 import { STORED_FAMILIES } from "../pair.ts";
-import { headerOf, withFile } from "./wal_file.ts";
+import { headerOf } from "./database_header.ts";
+import { withFile } from "./read_file.ts";
 
 /** The suffix of an empty file beside a database that is empty because its predecessor was deleted to make room. */
 const DISCARDED = "-discarded";

@@ -9,7 +9,8 @@
 //    next number, where a restore may have been killed just before it got its mark.
 // 3. The database that has applied the most wins, because a copy is never ahead of its original.
 //
-// If two are still equal, the store refuses to start.
+// If two are still equal, the store refuses to start. A *checkpoint mark* is the file `pairs-N.db-mark`, which the store writes
+// beside a database that it has used (`checkpoint_mark.ts`).
 import fs from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { isMissing } from "../../../base/disk/unlinked.ts";
@@ -27,10 +28,13 @@ import {
 } from "./database_files.ts";
 import { storeError } from "./row_checksum.ts";
 import { BUSY_TIMEOUT_MS, PAGE_BYTES, readFacts } from "./schema.ts";
-import { headerOf } from "./wal_file.ts";
+import { headerOf } from "./database_header.ts";
 
-/** A mark without its database shows that the database was lost. */
+/** Matches a database and its checkpoint mark. A mark without its database shows that the database was lost. */
 const NAME = /^pairs-([1-9]\d{0,14})\.db(?:-mark)?$/;
+
+/** Ranks below every applied index. */
+const NO_PROGRESS = -1;
 
 export interface FoundDatabase extends OwnNumbers {
   /** Whether `next` is a committed restore, which is to replace `current`. */
@@ -49,7 +53,11 @@ export function findDatabase(folder: string): FoundDatabase {
     const exists = hasContent(databasePath(folder, recorded.current));
     if (isRestored || exists) return { ...recorded, isRestored, isOnlyOne: false, unused: [] };
   }
+  return inferDatabase(folder, recorded);
+}
 
+/** Applies the three rules. `recorded` is set if there is a record, whose database is missing. */
+function inferDatabase(folder: string, recorded: OwnNumbers | null): FoundDatabase {
   const numbers = candidatesIn(folder);
   const found = { replaced: [], isRestored: false, isOnlyOne: recorded === null && numbers.length <= 1, unused: [] };
   const replaced = numbers.findLast((number) => isUnopenedRestore(folder, number + 1));
@@ -103,7 +111,7 @@ function mostAdvanced(folder: string, contenders: readonly number[]): number {
 /** The applied index. If the database is corrupt or missing, its mark still says how far it had come. */
 function progressOf(folder: string, number: number): number {
   const path = databasePath(folder, number);
-  return Math.max(hasContent(path) ? appliedIn(path) : -1, readMark(path)?.durable ?? -1);
+  return Math.max(hasContent(path) ? appliedIn(path) : NO_PROGRESS, readMark(path)?.durable ?? NO_PROGRESS);
 }
 
 /** Breaks a tie: an existing file ranks above a missing one, and a file with a mark above both. */
@@ -111,7 +119,7 @@ function evidenceFor(folder: string, number: number): number {
   return Number(hasContent(databasePath(folder, number))) + Number(hasMarkedDatabase(folder, number));
 }
 
-/** Returns -1 for a file that is corrupt, or is not a store's database. */
+/** Returns `NO_PROGRESS` for a file that is corrupt, or is not a store's database. */
 function appliedIn(path: string): number {
   let database: DatabaseSync | undefined;
   try {
@@ -120,14 +128,17 @@ function appliedIn(path: string): number {
     database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}`);
     return readFacts(database).applied;
   } catch (error) {
-    if (storeError(error) instanceof StateCorruption || reasonOf(error).includes("no such table")) return -1;
+    if (storeError(error) instanceof StateCorruption || reasonOf(error).includes("no such table")) return NO_PROGRESS;
     throw error;
   } finally {
     database?.close();
   }
 }
 
-/** A store switches to WAL mode when it opens a database, and SQLite gives each copy another schema version. */
+/**
+ * Whether a database is a finished restore that the store has never opened (rule 1). The store would have switched it to WAL
+ * mode. Its generation has counted only the creation of the tables, whereas SQLite gives a copy another schema version.
+ */
 function isUnopenedRestore(folder: string, number: number): boolean {
   const path = databasePath(folder, number);
   const header = number > 0 && hasContent(path) && isMissing(`${path}-mark`) ? headerOf(path) : null;

@@ -17,6 +17,7 @@ export interface Page {
   readonly bytes: Bytes;
   /** Alternating key and value lengths. */
   readonly lengths: readonly number[];
+  /** The greatest key. */
   readonly last: Bytes;
 }
 
@@ -37,7 +38,7 @@ export function* pagesOf(database: DatabaseSync, isSorted = isInOrder): Generato
     const statements = prepare(database, tableName(family), hasChecksums);
     let count = 0;
     for (const page of pagesOfFamily(family, statements, isSorted)) {
-      count += page.lengths.length / 2;
+      count += pairCount(page);
       yield page;
       if (count > expected) break;
     }
@@ -47,9 +48,9 @@ export function* pagesOf(database: DatabaseSync, isSorted = isInOrder): Generato
 
 function* pagesOfFamily(family: number, statements: Statements, isSorted: typeof isInOrder): Generator<Page, void> {
   let start = blob(NO_BYTES);
-  // The number of rows per page shrinks for large values, and grows again after them.
-  for (let limit = MAX_PAIRS;; limit = Math.min(2 * limit, MAX_PAIRS)) {
-    while (limit > 1 && Number(statements.size.get(start, limit)?.bytes ?? 0) > MAX_BYTES) limit >>= 1;
+  let limit = MAX_PAIRS;
+  for (;;) {
+    limit = fittingLimit(statements, start, limit);
     const row = statements.page.get(start, limit);
     if (row === undefined || row.count === 0) return;
     let page = parsePage(family, row);
@@ -58,9 +59,18 @@ function* pagesOfFamily(family: number, statements: Statements, isSorted: typeof
       if (!isInOrder(page)) throw corruptTable(family, "keys are out of order");
     }
     yield page;
-    if (page.lengths.length / 2 < limit) return;
+    if (pairCount(page) < limit) return;
     start = successor(page.last);
+    // Pages grow again after a run of large values.
+    limit = Math.min(2 * limit, MAX_PAIRS);
   }
+}
+
+/** Halves the number of rows until the page at `start` fits in `MAX_BYTES`, or has a single row. */
+function fittingLimit(statements: Statements, start: Bytes, maxRows: number): number {
+  let rows = maxRows;
+  while (rows > 1 && Number(statements.size.get(start, rows)?.bytes ?? 0) > MAX_BYTES) rows >>= 1;
+  return rows;
 }
 
 function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
@@ -69,17 +79,23 @@ function parsePage(family: number, row: Record<string, SQLOutputValue>): Page {
     throw corruptTable(family);
   }
   const lengths = String(row.lengths).split(",").map(Number);
-  if (row.checksums !== undefined) {
-    const checksums = String(row.checksums).split(",");
-    let at = 0;
-    for (let i = 0; i < lengths.length; i += 2) {
-      const key = bytes.subarray(at, at + lengths[i]);
-      at += lengths[i];
-      verifiedValue(family, key, bytes.subarray(at, at + lengths[i + 1]), Number(checksums[i / 2]));
-      at += lengths[i + 1];
-    }
+  const page: Page = { family, bytes, lengths, last };
+  if (row.checksums !== undefined) verifyChecksums(page, String(row.checksums).split(","));
+  return page;
+}
+
+function verifyChecksums({ bytes, family, lengths }: Page, checksums: readonly string[]): void {
+  let keyAt = 0;
+  for (let i = 0; i < lengths.length; i += 2) {
+    const valueAt = keyAt + lengths[i];
+    const end = valueAt + lengths[i + 1];
+    verifiedValue(family, bytes.subarray(keyAt, valueAt), bytes.subarray(valueAt, end), Number(checksums[i / 2]));
+    keyAt = end;
   }
-  return { family, bytes, lengths, last };
+}
+
+function pairCount({ lengths }: Page): number {
+  return lengths.length / 2;
 }
 
 /** Whether a page's keys are strictly ascending. */

@@ -26,7 +26,9 @@ import { StateCorruption } from "../../../machine/state_machine.ts";
 import { renameFile } from "../../../base/platform/fsync.ts";
 import { LOCK_PAGE_AT } from "./checkpoint_room.ts";
 import { firstUnused } from "./database_files.ts";
-import { DATABASE_HEADER_BYTES, type DatabaseHeader, headerOf, isLater, WalContents, withFile } from "./wal_file.ts";
+import { WalContents } from "./wal_file.ts";
+import { DATABASE_HEADER_BYTES, type DatabaseHeader, headerOf, isLater } from "./database_header.ts";
+import { withFile } from "./read_file.ts";
 import { type CheckpointResult, checksumOf, type Mark, readMark } from "./checkpoint_mark.ts";
 
 const NO_MARK: Mark = { salt: 0n, bytes: 0, isComplete: true, durable: 0 };

@@ -1,58 +1,26 @@
-// Reads SQLite's write-ahead log (WAL) and database header without SQLite. The formats are described at
-// https://sqlite.org/fileformat2.html.
-import fs from "node:fs";
-import { withSpareFiles } from "../../../base/platform/spare_files.ts";
+// Reads SQLite's write-ahead log (WAL) without SQLite. The format is described at https://sqlite.org/fileformat2.html.
+//
+// A WAL is a header and a series of *frames*, each with a new version of one page of the database. The last frame of a
+// transaction is its *commit frame*. SQLite overwrites a WAL from the beginning when it reuses it, and then picks a new
+// *salt*, so frames with another salt are left over. A database's *generation* rises with every commit
+// (`database_header.ts`).
+import { type Read, withFile } from "./read_file.ts";
+import { DATABASE_HEADER_BYTES, generationIn, isLater } from "./database_header.ts";
 
 export const WAL_HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 
-/** The part of a database's first page that holds its size and its generation. */
-export const DATABASE_HEADER_BYTES = 64;
-
-/** "SQLi" in ASCII. */
-const DATABASE_MAGIC = 0x53514c69;
-
-/** The offsets of the fields in the headers of the database, the WAL, and each of its frames. */
-const DATABASE_AT = { pageBytes: 16, writeVersion: 18, pageCount: 28, schemaVersion: 40, userVersion: 60 };
+/** The offsets of the fields in the headers of the WAL, and of each of its frames. */
 const WAL_AT = { pageBytes: 8, salt: 16, checksum: 24 };
 const FRAME_AT = { page: 0, pageCount: 4, salt: 8, checksum: 16 };
 
-export interface DatabaseHeader {
-  readonly pageBytes: number;
-  readonly pageCount: number;
-  readonly generation: number;
-  /** 1 with a rollback journal, and 2 with a WAL. */
-  readonly writeVersion: number;
-  readonly isInWalMode: boolean;
-}
-
-/** Returns null if the file is missing, too short or not a database. */
-export function headerOf(path: string): DatabaseHeader | null {
-  const view = withFile(path, (read) => read(0, DATABASE_HEADER_BYTES));
-  if (view?.getUint32(0) !== DATABASE_MAGIC) return null;
-  const pageBytes = view.getUint16(DATABASE_AT.pageBytes);
-  const writeVersion = view.getUint8(DATABASE_AT.writeVersion);
-  const pageCount = view.getUint32(DATABASE_AT.pageCount);
-  return { pageBytes, pageCount, generation: generationIn(view), writeVersion, isInWalMode: writeVersion === 2 };
-}
-
-/**
- * The generation of the database whose first page starts at offset `at`. It rises with every commit: the store counts
- * its own in `user_version`, and SQLite counts the others that can move rows, such as `VACUUM`, in `schema_version`.
- */
-export function generationIn(view: DataView, at = 0): number {
-  return (view.getInt32(at + DATABASE_AT.userVersion) + view.getInt32(at + DATABASE_AT.schemaVersion)) | 0;
-}
-
-/** Compares two generations, which wrap around. */
-export function isLater(generation: number, other: number): boolean {
-  return ((generation - other) | 0) > 0;
-}
+/** The salt of a WAL that has no valid header. */
+const NO_SALT = 0n;
 
 /** The committed part of a WAL. */
 export class WalContents {
-  /** Changes whenever SQLite starts to overwrite the WAL from its beginning. It is 0 without a valid header. */
-  salt = 0n;
+  /** Changes whenever SQLite starts to overwrite the WAL from its beginning. */
+  salt = NO_SALT;
   /** The offset just past the last commit, or 0 if there is none. */
   bytes = 0;
   pageBytes = 0;
@@ -75,7 +43,7 @@ export class WalContents {
    * out: a commit that failed after writing its last frame is in the file, although SQLite ignores it.
    */
   update(generation: number | null = null): void {
-    if (generation !== null && this.generation !== null && isLater(this.generation, generation)) this.#reset(0n);
+    if (generation !== null && this.generation !== null && isLater(this.generation, generation)) this.#reset(NO_SALT);
     this.#scan("trust", generation);
   }
 
@@ -92,17 +60,17 @@ export class WalContents {
       const header = read(0, WAL_HEADER_BYTES);
       if (header === null) return false;
       const sum = new WalChecksum(header);
-      sum.add(header, 0, WAL_AT.checksum);
-      if (!sum.matches(header, WAL_AT.checksum)) return false;
+      if (!sum.acceptsHeader(header)) return false;
       const salt = header.getBigUint64(WAL_AT.salt);
       if (salt !== this.salt) this.#reset(salt);
       this.pageBytes = header.getUint32(WAL_AT.pageBytes);
       this.#scanFrames(read, size, checksums === "verify" ? sum : null, maxGeneration);
       return true;
     });
-    if (!hasHeader) this.#reset(0n);
+    if (!hasHeader) this.#reset(NO_SALT);
   }
 
+  /** Stops at the first frame that is invalid, or is left from an earlier use of the WAL. A null `sum` verifies nothing. */
   #scanFrames(read: Read, size: number, sum: WalChecksum | null, maxGeneration: number | null): void {
     const frameBytes = FRAME_HEADER_BYTES + this.pageBytes;
     const uncommitted = new Map<number, number>();
@@ -110,9 +78,7 @@ export class WalContents {
     for (let at = Math.max(this.bytes, WAL_HEADER_BYTES); at + frameBytes <= size; at += frameBytes) {
       const frame = read(at, sum === null ? FRAME_HEADER_BYTES + DATABASE_HEADER_BYTES : frameBytes);
       if (frame === null || frame.getBigUint64(FRAME_AT.salt) !== this.salt) return;
-      sum?.add(frame, 0, FRAME_AT.salt);
-      sum?.add(frame, FRAME_HEADER_BYTES, frameBytes);
-      if (sum?.matches(frame, FRAME_AT.checksum) === false) return;
+      if (sum !== null && !sum.acceptsFrame(frame)) return;
 
       const page = frame.getUint32(FRAME_AT.page);
       const pageCount = frame.getUint32(FRAME_AT.pageCount);
@@ -136,10 +102,24 @@ class WalChecksum {
   #second = 0;
 
   constructor(header: DataView) {
+    // The lowest bit of the magic number gives the byte order of the checksum.
     this.#isLittleEndian = header.getUint32(0) % 2 === 0;
   }
 
-  add(view: DataView, from: number, to: number): void {
+  /** Adds the WAL's header, and returns whether its stored checksum is right. */
+  acceptsHeader(header: DataView): boolean {
+    this.#add(header, 0, WAL_AT.checksum);
+    return this.#matches(header, WAL_AT.checksum);
+  }
+
+  /** Adds the next frame, and returns whether its stored checksum is right. That covers all but the salt and itself. */
+  acceptsFrame(frame: DataView): boolean {
+    this.#add(frame, 0, FRAME_AT.salt);
+    this.#add(frame, FRAME_HEADER_BYTES, frame.byteLength);
+    return this.#matches(frame, FRAME_AT.checksum);
+  }
+
+  #add(view: DataView, from: number, to: number): void {
     let first = this.#first;
     let second = this.#second;
     for (let at = from; at < to; at += 8) {
@@ -150,30 +130,7 @@ class WalChecksum {
     this.#second = second;
   }
 
-  matches(view: DataView, at: number): boolean {
+  #matches(view: DataView, at: number): boolean {
     return view.getInt32(at) === this.#first && view.getInt32(at + 4) === this.#second;
-  }
-}
-
-/** Reads `length` bytes at offset `at`, or returns null if the file ends before. */
-export type Read = (at: number, length: number) => DataView | null;
-
-/** Returns null if the file does not exist. */
-export function withFile<A>(path: string, work: (read: Read, size: number) => A): A | null {
-  let file: number;
-  try {
-    file = withSpareFiles(() => fs.openSync(path, "r"));
-  } catch (error) {
-    if (["ENOENT", "ENOTDIR"].includes(Object(error).code)) return null;
-    throw error;
-  }
-  try {
-    const read: Read = (at, length) => {
-      const bytes = new Uint8Array(length);
-      return fs.readSync(file, bytes, 0, length, at) === length ? new DataView(bytes.buffer) : null;
-    };
-    return work(read, fs.fstatSync(file).size);
-  } finally {
-    fs.closeSync(file);
   }
 }
