@@ -6,7 +6,8 @@ export type { DiscoveringMemberOptions, MemberOptions } from "./replicate/member
 export { replicate, type ReplicatedStore, type StoreJob } from "./replicate/replicate.ts";
 export { type LeaderJob, runOnLeader } from "./replicate/run_on_leader.ts";
 export type { DispatchOptions, ReplicateOptions } from "./replicate/store.ts";
-export { StoreError, type StoreRequestOptions } from "./replicate/store_request.ts";
+export type { StoreRequestOptions } from "./replicate/store_request.ts";
+export { StoreError } from "./replicate/store_error.ts";
 
 // For the commands, the simulator and `readHistory`. No entry point exports these.
 export { isStoreSnapshot } from "./replicate/store_machine.ts";

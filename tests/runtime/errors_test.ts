@@ -2,7 +2,7 @@ import { assert, assertEquals, assertLess, assertNotMatch } from "@std/assert";
 import manifest from "../../deno.json" with { type: "json" };
 import { Problem, StartFailure, StoreError } from "../../effects/mod.ts";
 import { errorFields, summarizeError } from "../../effects/base/logging/error_fields.ts";
-import { StoreError as CopiedError } from "../../effects/embedded/replicate/store_request.ts?copy";
+import { StoreError as CopiedError } from "../../effects/embedded/replicate/store_error.ts?copy";
 import { landingTest } from "../support/tiers.ts";
 
 Deno.test("instanceof recognizes an error of another copy, but not as a sibling or a subclass", () => {

@@ -12,14 +12,8 @@ import { copyOf, NotJson } from "./frozen_json.ts";
 import { toJson } from "./json_diff.ts";
 import { Deadlines } from "../../runtime/http/deadlines.ts";
 import type { MemberOptions } from "./member_options.ts";
-import {
-  type Outcome,
-  type Request,
-  type RetryContext,
-  StoreError,
-  storeError,
-  type StoreRequestOptions,
-} from "./store_request.ts";
+import type { Outcome, Request, RetryContext, StoreRequestOptions } from "./store_request.ts";
+import { StoreError, storeError } from "./store_error.ts";
 import { CallerContext } from "../../base/async_context.ts";
 
 /** Each candidate for a batch costs a microtask, even if the batch ends before it. */

@@ -10,7 +10,8 @@ import type { Patch } from "./json_patch.ts";
 import { toJson } from "./json_diff.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
 import type { KeyRecord } from "./store_commands.ts";
-import { type Outcome, reducerError, type Request } from "./store_request.ts";
+import type { Outcome, Request } from "./store_request.ts";
+import { reducerError } from "./store_error.ts";
 import type { StoreView } from "./store_view.ts";
 import { type ActionQueue, rejection } from "./action_queue.ts";
 

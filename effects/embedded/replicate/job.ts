@@ -14,7 +14,7 @@ import type { JobRecord } from "../../runtime/node/leadership/job_record.ts";
 import { type FenceBase, fenceFor } from "./fence.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { SaveWindow } from "./save_window.ts";
-import { isRolloutTimeout } from "./store_request.ts";
+import { isRolloutTimeout } from "./store_error.ts";
 
 /** A job, and what differs between `runOnLeader` and `replicate`. */
 export interface Job {

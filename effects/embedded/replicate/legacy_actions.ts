@@ -3,7 +3,7 @@
 // acknowledged write may be missing from the state.
 import type { Logger } from "../../base/logging/logger.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
-import type { StoreError } from "./store_request.ts";
+import type { StoreError } from "./store_error.ts";
 
 /** What the check needs from its store. */
 export interface LegacyHost {

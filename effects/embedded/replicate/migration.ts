@@ -7,7 +7,8 @@ import { type Clock, wait } from "../../base/clock/clock.ts";
 import { summarizeError } from "../../base/logging/error_fields.ts";
 import { reasonOf } from "../../base/problem.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
-import { reducerError, RETRY_DELAY_MS, StoreError } from "./store_request.ts";
+import { RETRY_DELAY_MS } from "./store_request.ts";
+import { reducerError, StoreError } from "./store_error.ts";
 
 /** The state keeps changing during a rollout, so its conversion is checked this often. */
 const CHECK_INTERVAL_MS = 1_000;

@@ -12,7 +12,8 @@ import { expectClose } from "./early_exit.ts";
 import { type ClusterMember, MONITORS, type Start } from "./member.ts";
 import type { MemberOptions } from "./member_options.ts";
 import { SignalWatch } from "./signals.ts";
-import { StoreError, type StoreRequestOptions, timeoutsOf } from "./store_request.ts";
+import { type StoreRequestOptions, timeoutsOf } from "./store_request.ts";
+import { StoreError } from "./store_error.ts";
 
 type Starter<Handle> = (start: Start) => Promise<Handle>;
 

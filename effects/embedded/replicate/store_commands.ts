@@ -9,7 +9,7 @@ import type { NodeId } from "../../../core/entry.ts";
 import { jsonCodec } from "../../machine/json_codec.ts";
 import type { Codec } from "../../machine/state_machine.ts";
 import type { Patch } from "./json_patch.ts";
-import type { StoreError } from "./store_request.ts";
+import type { StoreError } from "./store_error.ts";
 
 /** The changes of one batch of actions. */
 export interface Commit {

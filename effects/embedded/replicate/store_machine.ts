@@ -16,7 +16,7 @@ import type { RaftNode } from "../../runtime/node/contract/raft_node.ts";
 import type { Batch, StateMachine } from "../../machine/state_machine.ts";
 import { HAS_FIXED_RULES } from "../../runtime/node/replica/mark_hashes.ts";
 import { FrozenJson, serialize } from "./frozen_json.ts";
-import { reducerError, type StoreError } from "./store_request.ts";
+import { reducerError, type StoreError } from "./store_error.ts";
 import type { LeadershipEvent } from "../../../core/leadership/view.ts";
 import {
   COMMAND_CODEC,

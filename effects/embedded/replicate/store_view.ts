@@ -9,7 +9,8 @@ import { errorFields } from "../../base/logging/error_fields.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { Migration } from "./migration.ts";
 import type { StoreMachine, StoreNode } from "./store_machine.ts";
-import { RETRY_DELAY_MS, StoreError } from "./store_request.ts";
+import { RETRY_DELAY_MS } from "./store_request.ts";
+import { StoreError } from "./store_error.ts";
 
 /** A running cluster confirms a resumed state well within this time. */
 const MAX_RESUME_WAIT_MS = 500;

@@ -23,14 +23,8 @@ import type { MemberOptions } from "./member_options.ts";
 import type { Migration } from "./migration.ts";
 import type { StoreNode } from "./store_machine.ts";
 import type { Part } from "./store_commands.ts";
-import {
-  isPermanent,
-  type Request,
-  RETRY_DELAY_MS,
-  type RetryContext,
-  rolloutTimeout,
-  StoreError,
-} from "./store_request.ts";
+import { isPermanent, type Request, RETRY_DELAY_MS, type RetryContext } from "./store_request.ts";
+import { rolloutTimeout, StoreError } from "./store_error.ts";
 import { Turns } from "./turns.ts";
 import { bindContext, inCallerContexts } from "../../base/async_context.ts";
 import { type ActionQueue, type Obstacle, rejection } from "./action_queue.ts";

@@ -1,30 +1,20 @@
-// Server-sent event streams with backpressure and keep-alives. `EventStreams` holds the open streams of one server and
-// enforces their limits. Each `EventStream` queues the events of one watch until its client reads them.
+// The open streams of server-sent events of one server. `EventStreams` limits their number and their memory, and sends
+// their keep-alives. Each stream carries the events of one watch (`watch_stream.ts`).
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import type { Bytes } from "../../../core/entry.ts";
-import { concatBytes } from "../../base/bytes.ts";
 import type { Cancel, Clock } from "../../base/clock/clock.ts";
-import { encodeText, EventBytes, MAX_SMALL_EVENT_BYTES, type ServerEvent } from "./event_bytes.ts";
+import { EventBytes, type ServerEvent } from "./event_bytes.ts";
 import { type HttpProblem, problem, RETRY_AFTER } from "./http_problem.ts";
 import { isCaughtUp, type ProbedNode } from "./readiness.ts";
 import { streamReply, textReply } from "./reply.ts";
 import { authorize, type Tokens } from "./token.ts";
+import { WatchStream } from "./watch_stream.ts";
 
 export type { ServerEvent };
 
 /** Well below the idle timeouts of proxies and of `Bun.serve`, whose default is 10 seconds. */
 const KEEP_ALIVE_MS = 5_000;
-
-/** The bytes that wait for a slow client before the event source is paused. */
-const MAX_BUFFERED = 16_384;
-
-/**
- * Some clients ignore an id without data, and would miss the changes during a reconnect before their first event. Its name
- * hides this event from `onmessage`, and the lack of a space hides it from parsers that look for `data: `.
- */
-const POSITION_EVENT = 'event: position\ndata:{"type":"position"}\n';
 
 /** `x-accel-buffering` stops nginx from buffering the stream. */
 const HEADERS = { "content-type": "text/event-stream", "x-accel-buffering": "no" };
@@ -55,7 +45,7 @@ export class EventStreams {
   readonly #hasRoom: () => boolean;
   readonly #maxHeldBytes: number;
   readonly #bytes = new EventBytes();
-  readonly #open = new Set<EventStream>();
+  readonly #open = new Set<WatchStream>();
   #isClosed = false;
   /** All streams share one timer: resetting a timer per event would cost more than the event. */
   #cancelTimer: Cancel | null = null;
@@ -82,7 +72,7 @@ export class EventStreams {
   ): Either<HttpProblem, Response> {
     if (request.method === "HEAD") return E.right(textReply("", HEADERS["content-type"]));
     if (this.#isClosed || this.#open.size >= this.#maxStreams || !this.#hasRoom()) return E.left(TOO_MANY_WATCHES);
-    const stream = new EventStream(startId, this.#bytes, () => O.isNone(authorize(request, this.#tokens, "read")));
+    const stream = new WatchStream(startId, this.#bytes, () => O.isNone(authorize(request, this.#tokens, "read")));
     this.#open.add(stream);
     this.#cancelTimer ??= this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
     stream.signal.addEventListener("abort", () => this.#remove(stream), { once: true });
@@ -95,6 +85,9 @@ export class EventStreams {
     for (const stream of this.#open) stream.end();
   }
 
+  /**
+   * Ends the stalled streams if memory is short, sends keep-alives, and ends all streams if the node has fallen behind.
+   */
   async #tick(): Promise<void> {
     this.#cancelTimer = this.#clock.after(KEEP_ALIVE_MS, () => void this.#tick());
     for (const stream of this.#open) {
@@ -106,7 +99,7 @@ export class EventStreams {
     for (const stream of this.#open) stream.end();
   }
 
-  #remove(stream: EventStream): void {
+  #remove(stream: WatchStream): void {
     this.#open.delete(stream);
     if (this.#open.size > 0) return;
     this.#cancelTimer?.();
@@ -117,118 +110,3 @@ export class EventStreams {
 const TOO_MANY_WATCHES = problem(429, "Overloaded", "Too many watches are open. Retry later or use another node.", {
   headers: RETRY_AFTER,
 });
-
-class EventStream {
-  readonly body: ReadableStream<Uint8Array<ArrayBuffer>>;
-  readonly #controller = new AbortController();
-  readonly #bytes: EventBytes;
-  #output: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>> | undefined;
-  #lastId: string;
-  /** The events that the HTTP server has not asked for yet, oldest first. */
-  #queue: Bytes[] = [];
-  /** The events of the chunk that the HTTP server is sending. */
-  #sending: readonly Bytes[] = [];
-  /** The bytes in `#queue` and `#sending`. */
-  #size = 0;
-  #hasReadSinceKeepAlive = true;
-  /** Resumes `#pull`, which waits for an event. */
-  #wakeClient: () => void = () => {};
-  /** Resumes `pump`, which waits for room in the queue. */
-  #wakeSource: () => void = () => {};
-
-  constructor(startId: string, bytes: EventBytes, readonly isAllowed: () => boolean) {
-    this.#lastId = startId;
-    this.#bytes = bytes;
-    this.#add(encodeText(`${POSITION_EVENT}id: ${startId}\n\n`));
-    this.body = new ReadableStream({
-      start: (output) => {
-        this.#output = output;
-      },
-      pull: (output) => this.#pull(output),
-      cancel: () => this.#discard(),
-    }, { highWaterMark: 0 });
-  }
-
-  /** Aborts when the stream ends. */
-  get signal(): AbortSignal {
-    return this.#controller.signal;
-  }
-
-  /** Whether the client has left a large event unread since the last keep-alive. */
-  get isStalled(): boolean {
-    return !this.#hasReadSinceKeepAlive && this.#size > MAX_BUFFERED;
-  }
-
-  /** Ends the stream after its queued events. They stop counting as held now, because the client may never read them. */
-  end(): void {
-    if (this.signal.aborted) return;
-    for (const event of [...this.#sending, ...this.#queue]) this.#bytes.release(event);
-    this.#controller.abort();
-    this.#wakeClient();
-    this.#wakeSource();
-  }
-
-  /** Ends the stream and drops its queued events. */
-  abort(): void {
-    this.#discard();
-    this.#output?.error(new Error("Aborted a watch that the client stopped reading."));
-  }
-
-  keepAlive(line: string): void {
-    this.#hasReadSinceKeepAlive = false;
-    if (this.#size <= MAX_BUFFERED) this.#add(encodeText(`${line}\nid: ${this.#lastId}\n\n`));
-  }
-
-  /** Queues `events` until they or the stream end, and pauses while the queue is full. */
-  async pump(events: AsyncIterable<ServerEvent>): Promise<void> {
-    try {
-      for await (const { id, data } of events) {
-        if (this.signal.aborted) break;
-        if (id !== undefined) this.#lastId = id;
-        if (data === undefined) continue;
-        this.#add(this.#bytes.encode(id, data));
-        while (this.#size > MAX_BUFFERED && !this.signal.aborted) {
-          await new Promise<void>((resolve) => this.#wakeSource = resolve);
-        }
-        if (this.signal.aborted) break;
-      }
-    } catch {
-      // The client reconnects and resumes after the last event that it received.
-    }
-    this.end();
-  }
-
-  #add(event: Bytes): void {
-    this.#queue.push(event);
-    this.#size += event.length;
-    this.#bytes.hold(event);
-    this.#wakeClient();
-  }
-
-  #discard(): void {
-    this.end();
-    this.#queue = [];
-    this.#sending = [];
-  }
-
-  /** The server asks for more once it has sent the previous chunk. */
-  async #pull(output: ReadableStreamDefaultController<Uint8Array<ArrayBuffer>>): Promise<void> {
-    this.#hasReadSinceKeepAlive = true;
-    for (const event of this.#sending) {
-      this.#size -= event.length;
-      if (!this.signal.aborted) this.#bytes.release(event);
-    }
-    this.#sending = [];
-    this.#wakeSource();
-    if (this.#queue.length === 0 && !this.signal.aborted) {
-      await new Promise<void>((resolve) => this.#wakeClient = resolve);
-    }
-    if (!this.isAllowed()) this.#discard();
-    if (this.#queue.length === 0) return output.close();
-    // Small events are joined. A large one is sent as it is, so that no stream has its own copy.
-    const firstLarge = this.#queue.findIndex(({ length }) => length > MAX_SMALL_EVENT_BYTES);
-    this.#sending = this.#queue.splice(0, firstLarge < 0 ? Infinity : Math.max(firstLarge, 1));
-    const chunk = this.#sending.length === 1 ? this.#sending[0] : concatBytes(this.#sending);
-    output.enqueue(chunk as Uint8Array<ArrayBuffer>);
-  }
-}
