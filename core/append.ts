@@ -1,4 +1,5 @@
-// The follower's side of AppendEntries (§5.3).
+// The follower's side of AppendEntries (§5.3). A message carries entries and `prev`, the position just before them. The
+// follower accepts them only if its own log has that position, and then appends those that it does not hold yet.
 import type { Option } from "fp-ts/lib/Option.js";
 import { type Draft, draftAs } from "./draft.ts";
 import { type Entry, type EntryId, idOrNone, isWhole, type NodeId } from "./entry.ts";
@@ -24,6 +25,7 @@ export function stepAppend(follower: Follower, message: Append): Handled {
   if (held < entries.length) {
     // "If an existing entry conflicts with a new one, delete the existing entry and all that follow it" (Figure 2).
     // Truncate only on a conflict: a delayed message must not remove entries that a later message appended.
+    // `skipped` equals `held` if the entries follow `prev`. etcd does not check that, and goes by the entry's own index.
     const skipped = entries[held].index - prev.index - 1;
     if (!areConsecutive(entries, skipped)) return refuse(follower, { type: "EntriesOutOfOrder" });
     const fresh = skipped === 0 ? entries : entries.slice(skipped);
@@ -64,11 +66,12 @@ function rejectAppend(follower: Follower, to: NodeId, prev: EntryId): AppendResp
   return { type: "AppendResponse", from, to, term, index: prev.index, hint };
 }
 
+/** Whether the entries begin right after `prev`, and have no gap. */
 function follows(entries: readonly Entry[], prev: EntryId): boolean {
   return entries.length === 0 || (entries[0].index === prev.index + 1 && areConsecutive(entries, 0));
 }
 
-// With etcd's trust, only the entries that will be appended must have consecutive indexes.
+/** Whether the entries after the first `skipped` have consecutive indexes. Even without `checksPeers`, new entries must. */
 function areConsecutive(entries: readonly Entry[], skipped: number): boolean {
   if (!isWhole(skipped) || skipped > entries.length) return false;
   for (let i = skipped + 1; i < entries.length; i++) if (entries[i].index !== entries[i - 1].index + 1) return false;

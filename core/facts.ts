@@ -1,12 +1,25 @@
-// Records the facts that the host reports. The rules that use them are in `vote.ts`, `campaign.ts`,
-// `early_election.ts`, `lease.ts` and `succession.ts`.
+// Records the *facts* that the host reports: what it knows about time, this node and its peers, and what no Raft
+// message carries. The rules that use them are in `vote.ts`, `campaign.ts`, `early_election.ts`, `lease.ts` and
+// `succession.ts`.
+//
+// A *promise* is the time for which a node votes for no new leader, so that the current one may rely on its lease.
+// *Lost* entries are those that a node had acknowledged, but no longer has after damage to its disk.
 import { campaignEarly, stepCampaign, withdrawIfBarred } from "./campaign.ts";
 import { hasLostVoter, reviewEarlyElection } from "./early_election.ts";
-import { isWhole } from "./entry.ts";
+import { type EntryId, isWhole } from "./entry.ts";
 import { O } from "./fp_ts.ts";
 import { type Handled, noEffects, refuse } from "./handled.ts";
 import { ageLease, agePromise, endShortPromise, forgetWaivedRounds, reviewShortLease } from "./lease.ts";
-import type { EntriesRecovered, Fact, PeerStatus, TermAnnounced, TimeElapsed } from "./message.ts";
+import type {
+  EntriesLost,
+  EntriesRecovered,
+  Fact,
+  OwnStatus,
+  PeerStatus,
+  PromiseInherited,
+  TermAnnounced,
+  TimeElapsed,
+} from "./message.ts";
 import type { ElectionState, Node } from "./node.ts";
 import { ageProbation } from "./priority.ts";
 import { reviewTransfer } from "./transfer.ts";
@@ -34,25 +47,13 @@ function learn(node: Node, fact: Exclude<Fact, EntriesRecovered>): Node {
     case "TimeElapsed":
       return passTime(node, fact);
     case "PromiseInherited":
-      if (fact.exact === true) return remember(node, { promisedMs: fact.ms, isPromiseRenewed: false });
-      return node.term === 0 ? node : remember(node, { promisedMs: Math.max(node.election.promisedMs, fact.ms) });
-    case "OwnStatus": {
-      const { corrupt, stalled, priority, needsLease, waivesLease, leaseEndsOnDisconnect, connected } = fact;
-      const flags = {
-        ...waivesLease === true && { waivesLease },
-        ...leaseEndsOnDisconnect === true && { leaseEndsOnDisconnect },
-        ...connected === true && { connected },
-        ...fact.hasLongTimeout === true && { hasLongTimeout: true },
-      };
-      const election = { ...node.election, status: { corrupt, stalled, priority, needsLease, ...flags } };
-      return forgetWaivedRounds({ ...node, election: ageProbation(election, node.options, 0) });
-    }
+      return inheritPromise(node, fact);
+    case "OwnStatus":
+      return withOwnStatus(node, fact);
     case "PeerStatus":
       return remember(endShortPromise(node, fact), { peers: withPeer(node, fact) });
-    case "EntriesLost": {
-      const isKnown = O.isSome(node.election.lost) && isAsUpToDate(node.election.lost.value, fact.last);
-      return isKnown ? node : forgetRecovered(remember(node, { lost: O.some(fact.last) }));
-    }
+    case "EntriesLost":
+      return recordLoss(node, fact);
     case "ClusterFound":
       return remember(node, { clusterExists: true });
     case "TermAnnounced":
@@ -62,6 +63,34 @@ function learn(node: Node, fact: Exclude<Fact, EntriesRecovered>): Node {
 
 function remember(node: Node, changes: Partial<ElectionState>): Node {
   return { ...node, election: { ...node.election, ...changes } };
+}
+
+/** Takes over a promise from before a restart. Unless its length is `exact`, it can only extend the current one. */
+function inheritPromise(node: Node, { exact, ms }: PromiseInherited): Node {
+  if (exact === true) return remember(node, { promisedMs: ms, isPromiseRenewed: false });
+  // A node in term 0 has never heard a leader, so it has promised nothing.
+  return node.term === 0 ? node : remember(node, { promisedMs: Math.max(node.election.promisedMs, ms) });
+}
+
+function withOwnStatus(node: Node, fact: OwnStatus): Node {
+  const { corrupt, stalled, priority, needsLease, waivesLease, leaseEndsOnDisconnect, connected } = fact;
+  // An optional flag is stored only while it is true, so that a false flag and an absent one give equal states.
+  const flags = {
+    ...waivesLease === true && { waivesLease },
+    ...leaseEndsOnDisconnect === true && { leaseEndsOnDisconnect },
+    ...connected === true && { connected },
+    ...fact.hasLongTimeout === true && { hasLongTimeout: true },
+  };
+  const election = { ...node.election, status: { corrupt, stalled, priority, needsLease, ...flags } };
+  // No time passes, but the new status may start a probation (`priority.ts`).
+  return forgetWaivedRounds({ ...node, election: ageProbation(election, node.options, 0) });
+}
+
+/** Remembers the end of the lost entries, unless a later end is already known. */
+function recordLoss(node: Node, { last }: EntriesLost): Node {
+  const { lost } = node.election;
+  const isKnown = O.isSome(lost) && isAsUpToDate(lost.value, last);
+  return isKnown ? node : forgetRecovered(remember(node, { lost: O.some(last) }));
 }
 
 function passTime(node: Node, { ms, suspendedMs }: TimeElapsed): Node {
@@ -96,12 +125,16 @@ function recover(node: Node, { previous, entries, commit }: EntriesRecovered): H
   const { election: { lost }, log } = node;
   const isAwaited = O.isSome(lost) && node.role !== "leader" && O.isNone(node.pendingSnapshot);
   if (!isAwaited || previous.index !== log.lastIndex || previous.term !== log.last.term) return noEffects(node);
-  const isInOrder = entries.every(({ index, term }, i) =>
-    index === previous.index + 1 + i && term >= (i === 0 ? previous : entries[i - 1]).term && term <= node.term
+  const isInOrder = entries.every((entry, i) =>
+    mayFollow(entries[i - 1] ?? previous, entry) && entry.term <= node.term
   );
   if (!isInOrder || !isWhole(commit)) return refuse(node, { type: "EntriesOutOfOrder" });
   const committed = Math.min(commit, previous.index + entries.length);
   return noEffects({ ...node, log: log.append(entries), commit: Math.max(node.commit, committed) });
+}
+
+function mayFollow(before: EntryId, entry: EntryId): boolean {
+  return entry.index === before.index + 1 && entry.term >= before.term;
 }
 
 function durationsIn(fact: Fact): readonly number[] {

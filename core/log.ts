@@ -134,7 +134,9 @@ export class Log {
   slice(from: number, to: number): readonly Entry[] {
     if (from > to) return [];
     const latest = this.#latest;
-    if (to === this.lastIndex && latest.length === to - from + 1 && latest[0].index === from) return latest;
+    const isLatestAppend = to === this.lastIndex && latest.length === to - from + 1 && latest[0].index === from;
+    if (isLatestAppend) return latest;
+    // The negated comparison also rejects NaN.
     if (!(from >= this.first)) throw this.missing(from);
     if (!this.knows(to)) throw this.missing(to);
     const entries = new Array<Entry>(to - from + 1);
@@ -213,9 +215,11 @@ export class Log {
     if (entries.length === 0) return this;
     const { snapshot, base } = this.body;
     const slot = first - base;
+    // If `first` lies in a full chunk, that chunk becomes the tail, and all later chunks are dropped.
     const truncated = fullChunk(this.body.blocks, slot);
     let blocks = truncated === undefined ? this.body.blocks : chunksBefore(this.body.blocks, slot);
     let tail = join(truncated ?? this.tail, slot % CHUNK_SIZE, entries);
+    // Full chunks move from the tail to the blocks.
     if (tail.length >= CHUNK_SIZE) {
       const full = tail.length - tail.length % CHUNK_SIZE;
       for (let at = 0; at < full; at += CHUNK_SIZE) blocks = withChunk(blocks, tail.slice(at, at + CHUNK_SIZE));
@@ -231,7 +235,7 @@ export class Log {
     const first = Math.max(this.first, other.first);
     const last = Math.min(this.lastIndex, other.lastIndex);
     // Logs that share a chunk also share all earlier ones, so only the chunks after it need to be compared.
-    let start = last + 1 - last % CHUNK_SIZE;
+    let start = last + 1 - last % CHUNK_SIZE; // the start of the chunk that holds the index after `last`
     while (start > first && this.chunkAt(start - 1) !== other.chunkAt(start - 1)) start -= CHUNK_SIZE;
     for (; start <= last; start += CHUNK_SIZE) {
       const ours = this.chunkAt(start);

@@ -1,4 +1,7 @@
-// The side that sends parts to one peer, as a reducer. protocol.ts has the rules.
+// Sends large messages to one peer in small *parts*, as a reducer. `protocol.ts` has the rules, which are cited as PART-n.
+//
+// A *transfer* is one text on its way. The *window* is the number of its parts that may be unacknowledged. The link's
+// *distance* is the round trip of a part that meets no queue.
 //
 // Parts share their link with heartbeats, so they must not fill its queue. But a distant link needs many parts in flight. A
 // delay alone does not tell these cases apart, so each transfer begins with a small part that measures the distance.
@@ -136,20 +139,20 @@ export function isMoving({ electionTick, ticks, transfer }: PartSender): boolean
 }
 
 function sendNext(state: PartSender): SenderStep {
-  const { electionTick, header, ticks, transfer, waiting } = state;
+  const { transfer, waiting } = state;
   if (transfer !== null) return fillWindow(state, transfer);
   if (maySendWhole(state)) return [{ ...state, waiting: [] }, waiting.map((json) => ({ type: "Whole", json }))];
+  return startTransfer(state);
+}
+
+/** Joins the oldest waiting messages into one JSON array, and sends its first parts. */
+function startTransfer(state: PartSender): SenderStep {
+  const { electionTick, header, ticks, waiting } = state;
   const count = countJoined(waiting);
-  return fillWindow(
-    { ...state, header: { ...header, number: header.number + 1 }, waiting: waiting.slice(count) },
-    {
-      text: `[${waiting.slice(0, count).join()}]`,
-      next: 0,
-      inFlight: [],
-      movedAt: ticks,
-      distance: MAX_DISTANCE * electionTick,
-    },
-  );
+  const text = `[${waiting.slice(0, count).join()}]`;
+  const transfer: Transfer = { text, next: 0, inFlight: [], movedAt: ticks, distance: MAX_DISTANCE * electionTick };
+  const started = { ...state, header: { ...header, number: header.number + 1 }, waiting: waiting.slice(count) };
+  return fillWindow(started, transfer);
 }
 
 /**
@@ -173,6 +176,7 @@ function countJoined(waiting: readonly string[]): number {
   return waiting.length;
 }
 
+/** Sends new parts of the transfer until the window is full. */
 function fillWindow(state: PartSender, transfer: Transfer): SenderStep {
   const { maxMessageBytes, ticks, windowSize } = state;
   const { inFlight, text } = transfer;
@@ -206,10 +210,12 @@ function sendParts(state: PartSender, transfer: Transfer, parts: readonly SentPa
   return [{ ...state, transfer }, parts.map(toMessage)];
 }
 
+/** Removes the parts from `start` to `end` from those in flight, and adjusts the window and the delay to their round trip. */
 function acknowledge(state: PartSender, { end, number, sender, start }: PartResponse): PartSender {
   const { delay, header, ticks, transfer } = state;
   if (transfer === null || sender !== header.sender || number !== header.number) return state;
-  if (end === 0) return { ...state, transfer: null }; // PART-5
+  const hasReceiverLostParts = end === 0; // PART-5
+  if (hasReceiverLostParts) return { ...state, transfer: null };
   const isCovered = (part: SentPart): boolean => part.start >= start && part.end <= end;
   const newest = transfer.inFlight.findLast(isCovered);
   if (newest === undefined) return state;
@@ -235,6 +241,7 @@ function nextWindow({ electionTick, windowSize }: PartSender, { inFlight }: Tran
   return inFlight.length >= windowSize ? Math.min(windowSize + 1, MAX_WINDOW) : windowSize;
 }
 
+/** Repeats the parts that seem lost, and gives up a transfer whose peer stays silent. */
 function tick(state: PartSender, receivers: number): SenderStep {
   const { delay, electionTick, maxMessageBytes, ticks, transfer } = state;
   // By the next transfer, other peers may share the link.

@@ -18,7 +18,7 @@ export const HOST_FORWARDING: readonly Mutant[] = [
   {
     name: "forward-resends-applied-commands",
     description: "FWD-6. All commands of an unanswered batch go to the next leader, also those that have appeared.",
-    file: "core/host/forwarding/sender.ts",
+    file: "core/host/forwarding/settlement.ts",
     find: "countUncertain(watch, message, applied)",
     replace: "0",
     ...BY_COMMANDS,
@@ -154,7 +154,7 @@ export const HOST_FORWARDING: readonly Mutant[] = [
   {
     name: "forward-outlasts-removal",
     description: "A removed node waits for entries that it will never receive.",
-    file: "core/host/forwarding/sender.ts",
+    file: "core/host/forwarding/settlement.ts",
     find: "andThen(unanswered, doubtAll)",
     replace: "unanswered",
     ...BY_COMMANDS,
@@ -162,7 +162,7 @@ export const HOST_FORWARDING: readonly Mutant[] = [
   {
     name: "forward-keeps-read-at-former-leader",
     description: "FWD-7. A read is not repeated at the next leader.",
-    file: "core/host/forwarding/sender.ts",
+    file: "core/host/forwarding/settlement.ts",
     find: "isCurrent(state, view, reading.message)",
     replace: "true",
     ...BY_READS,
