@@ -363,7 +363,7 @@ export class WriteLoop {
       const error = result.left;
       mayBeApplied ||= error.type !== "Rejected" && next === parts.length - 1;
       if (!mayBeApplied) this.#onNotApplied(waiting, error);
-      if (isPermanent(error)) { for (const request of waiting) this.#queue.giveUp(request, error); }
+      if (isPermanent(error)) waiting.forEach((request) => this.#queue.giveUp(request, error));
       await this.#backOff(error);
       if (!mayBeApplied || this.#retries.stopped.aborted) return;
       if (machine.revision !== base) break;

@@ -8,6 +8,8 @@ import { int, MAX_MS, parseOptions } from "./parse.ts";
 import { decodeId, formatId, MAX_ID, parseBound, parseId } from "./stream_ids.ts";
 import { counter, entries, ENTRIES_ADDED, entryReply, LAST_ID, MAX_DELETED_ID } from "./stream_storage.ts";
 
+const DEFAULT_INFO_COUNT = 10;
+
 /** `XRANGE` and `XREVRANGE`. */
 export function range(order: "ascending" | "descending"): Handler {
   const isReversed = order === "descending";
@@ -55,6 +57,7 @@ export function* read(context: Context, args: Args): Steps<RespReply> {
   // A blocked request is retried. The retry must wait for entries after the id that `$` means now.
   const retry = [...args];
   const items: RespReply[] = [];
+  // The `yield` lets other work run after each key. A retry skips a key that is no longer a stream.
   for (let i = keysAt; i < keysAt + keyCount; i++, yield) {
     if (context.call.isRetry && context.space.describe(args[i])?.type !== "stream") continue;
     const stream = context.find(args[i], "stream");
@@ -69,14 +72,25 @@ export function* read(context: Context, args: Args): Steps<RespReply> {
   return timeoutMs === undefined ? NO_LIST : context.block(timeoutMs, NO_LIST, [fromLatin1("xread"), ...retry]);
 }
 
-/** `XINFO STREAM`. A negative `COUNT` is ignored, and 0 means no limit. */
+/** The number of entries that `XINFO STREAM FULL` lists. A negative `COUNT` is ignored, and 0 means no limit. */
+function parseInfoCount(words: Args): number {
+  let count = DEFAULT_INFO_COUNT;
+  parseOptions(words, {
+    count(word) {
+      const given = int(word);
+      if (given >= 0) count = given === 0 ? Infinity : given;
+    },
+  });
+  return count;
+}
+
+/** `XINFO STREAM`. */
 export function* describeStream(context: Context, [, key, full, ...words]: Args): Steps<RespReply> {
   const stream = context.find(key, "stream");
   const { exists, size, tree } = stream;
   if (!exists) fail(FAILURES.NoKey);
   if (full !== undefined && !isWord(full, "full")) fail(SYNTAX_ERROR);
-  let count = 10;
-  parseOptions(words, { count: (word) => count = int(word) < 0 ? count : int(word) || Infinity });
+  const count = parseInfoCount(words);
   const fields = {
     "length": integer(size),
     "radix-tree-keys": ZERO,

@@ -9,9 +9,8 @@ import type { Instruction } from "./instruction.ts";
 import { Chunk, Header, type Prototype, UPVALUE_IS_LOCAL, UPVALUE_NAME_SHIFT, VARIABLE_WORDS } from "./prototype.ts";
 import { readSlot } from "./slot.ts";
 import type { Value } from "./table.ts";
+import { PackedList } from "./packed_list.ts";
 
-/** A list is swept when it has grown by this many items. */
-const SWEEP_ITEMS = 1_024;
 /** The compiler still reads or changes the last few instructions and their lines. */
 const RECENT_ITEMS = 4;
 /** Small functions share an array of up to this many words, because each array takes about 200 bytes of heap. */
@@ -74,6 +73,7 @@ class Packer {
       f.lineinfo = lines.sweep(f.lineinfo, (_, pc) => pc >= state.pc - RECENT_ITEMS);
     }
     if (constants.isDue(f.k)) f.k = constants.sweep(f.k, () => false);
+    // A variable has no `endpc` until its scope ends.
     if (variables.isDue(f.locvars)) f.locvars = variables.sweep(f.locvars, ({ endpc }) => Number.isNaN(endpc));
   }
 
@@ -118,10 +118,14 @@ class Packer {
     words[start + Header.Constants] = at;
     at = constants.finish(f.k, words, at);
     words[start + Header.Functions] = at;
-    for (const inner of f.p) words[at++] = inner;
+    for (const inner of f.p) {
+      words[at] = inner;
+      at++;
+    }
     words[start + Header.Upvalues] = at;
     for (const { idx, instack, name } of f.upvalues) {
-      words[at++] = this.#indexOf(name.text) << UPVALUE_NAME_SHIFT | (instack ? UPVALUE_IS_LOCAL : 0) | idx;
+      words[at] = this.#indexOf(name.text) << UPVALUE_NAME_SHIFT | (instack ? UPVALUE_IS_LOCAL : 0) | idx;
+      at++;
     }
     words[start + Header.Variables] = at;
     words[start + Header.End] = variables.finish(f.locvars, words, at);
@@ -142,6 +146,7 @@ class Packer {
     return this.#usedWords - count;
   }
 
+  /** The index of a constant or a name among the chunk's values. Equal values are stored once. */
   #indexOf(value: Value): number {
     let index = this.#indexes.get(value);
     if (index === undefined) {
@@ -155,7 +160,7 @@ class Packer {
 /** Returns a test for the instructions that the compiler may still read or change. Call it for the newest first. */
 function patchableIn(code: readonly (Instruction | undefined)[]): (instruction: Instruction, pc: number) => boolean {
   const tableRegisters = new Set<number>();
-  let pendingJump = -1;
+  let pendingJump: number | undefined;
   return (instruction, pc) => {
     // A table gets its size at the closing brace, and no later table can take its register until then.
     if (instruction.opcode === OPCODES.OP_NEWTABLE && !tableRegisters.has(instruction.A)) {
@@ -172,60 +177,4 @@ function patchableIn(code: readonly (Instruction | undefined)[]): (instruction: 
 
 function isJump(instruction: Instruction | undefined): boolean {
   return instruction?.opcode === OPCODES.OP_JMP || instruction?.opcode === OPCODES.OP_FORPREP;
-}
-
-/** The packed copy of an array that the compiler appends to. The array itself keeps only the items that it still needs. */
-class PackedList<A> {
-  readonly #width: number;
-  readonly #encode: (item: A, words: Int32Array, at: number) => void;
-  /** Each holds `SWEEP_ITEMS` items, so that growing copies nothing. */
-  readonly #pages: Int32Array[] = [];
-  #length = 0;
-  /** The indexes below `#length` that remain in the array, in ascending order. */
-  #kept: number[] = [];
-
-  /** `encode` writes an item as `width` words. */
-  constructor(width: number, encode: (item: A, words: Int32Array, at: number) => void) {
-    this.#width = width;
-    this.#encode = encode;
-  }
-
-  /** A sweep visits the kept items again, so it waits for as many new ones. */
-  isDue(items: readonly A[]): boolean {
-    return items.length - this.#length >= Math.max(SWEEP_ITEMS, this.#kept.length);
-  }
-
-  /** Packs the items, and returns a sparse array of those that are still needed. It asks about the newest first. */
-  sweep(items: readonly A[], isNeeded: (item: A, index: number) => boolean): A[] {
-    const indexes = this.#indexesIn(items);
-    this.#kept = [];
-    for (let i = indexes.length - 1; i >= 0; i--) {
-      const index = indexes[i];
-      const item = items[index];
-      const page = this.#pages[Math.floor(index / SWEEP_ITEMS)] ??= new Int32Array(SWEEP_ITEMS * this.#width);
-      this.#encode(item, page, index % SWEEP_ITEMS * this.#width);
-      if (isNeeded(item, index)) this.#kept.push(index);
-    }
-    this.#kept.reverse();
-    const rest: A[] = [];
-    for (const index of this.#kept) rest[index] = items[index];
-    return rest;
-  }
-
-  /** Writes the whole list to `words` from `at` on, and returns the position after it. */
-  finish(items: readonly A[], words: Int32Array, at: number): number {
-    const width = this.#width;
-    const pageWords = SWEEP_ITEMS * this.#width;
-    for (const [i, page] of this.#pages.entries()) {
-      words.set(page.subarray(0, this.#length * width - i * pageWords), at + i * pageWords);
-    }
-    for (const index of this.#indexesIn(items)) this.#encode(items[index], words, at + index * width);
-    return at + this.#length * width;
-  }
-
-  /** Takes over the new items, and returns the indexes of all that are in the array. */
-  #indexesIn(items: readonly A[]): number[] {
-    while (this.#length < items.length) this.#kept.push(this.#length++);
-    return this.#kept;
-  }
 }

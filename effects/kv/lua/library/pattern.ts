@@ -30,7 +30,7 @@ export class Matcher {
   /** The end of the match that begins at `start`, or `NO_MATCH`. */
   matchAt(start: number): number {
     this.#captures.length = 0;
-    return this.#match(start, 0, 0);
+    return this.#match(start, /* patternAt */ 0, /* depth */ 0);
   }
 
   /** The captures of the last match, or `whole` if the pattern has none. */
@@ -54,6 +54,7 @@ export class Matcher {
       if (symbol === ")") return this.#closeCapture(at, patternAt, depth + 1);
       if (symbol === "$" && patternAt + 1 === pattern.length) return at === this.#text.length ? at : NO_MATCH;
 
+      // `%bxy`, `%1` and `%f[set]` have rules of their own. Anything else is an item, which matches one character.
       const escaped = symbol === "%" ? pattern[patternAt + 1] : "";
       if (escaped === "b") {
         at = this.#balanced(at, patternAt + 2);
