@@ -105,7 +105,7 @@
  * | replication (§5.3) | `propose.ts`, `replicate.ts`, `append.ts`, `append_response.ts`, `progress.ts` |
  * | flow control (thesis §10.2.2) | `inflights.ts`, `transport_report.ts` |
  * | commits and durability (§5.4, thesis §3.8) | `commit.ts`, `durable.ts`, `start.ts` |
- * | membership (§6) | `configuration.ts`, `conf_change.ts`, `conf_change_bytes.ts`, `reconfigure.ts` |
+ * | membership (§6) | `configuration.ts`, `conf_change.ts`, `conf_change_bytes.ts`, `protobuf.ts`, `reconfigure.ts` |
  * | snapshots (§7) | `snapshot.ts`, `install_snapshot.ts`, `compact.ts` |
  * | reads, quorum checks and transfers (§8, thesis §6, §3.10) | `read_index.ts`, `check_quorum.ts`, `transfer.ts` |
  *
