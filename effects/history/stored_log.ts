@@ -7,7 +7,8 @@ import { Log } from "../../core/log.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { decodeGuard } from "../machine/marks/stored_marks.ts";
 import { loadMetadata } from "../runtime/node/state/metadata.ts";
-import { listSegments, readSegments, recoverLog } from "../runtime/storage/log/recover_log.ts";
+import { listSegments, recoverLog } from "../runtime/storage/log/recover_log.ts";
+import { readSegments } from "../runtime/storage/log/read_segments.ts";
 import { readSegmentHeader } from "../runtime/storage/log/segment.ts";
 import { folderOf } from "./read_only.ts";
 

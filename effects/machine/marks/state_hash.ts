@@ -97,32 +97,50 @@ class TreeWalk {
 
 /** Each round hashes every object with the last hashes of its members. Equal hashes count once, so sharing has no effect. */
 function* hashGraph(root: object, onForeign: OnForeign | undefined): Generator<void, number> {
-  const objects = [root];
-  const positions = new ObjectMap<number>();
+  const graph = new GraphWalk(root, onForeign);
   let hashes: readonly number[] = [];
-  let work = 0;
-  for (let round = 0; round < GRAPH_ROUNDS; round++) {
-    const next: number[] = [];
-    for (const object of objects) { // the first round also finds the objects
-      const partial = new PartialHash(object, onForeign);
+  for (let round = 0; round < GRAPH_ROUNDS; round++) hashes = yield* graph.hashAll(hashes);
+  const distinct = Int32Array.from(hashes).sort().filter((hash, i, all) => hash !== all[i - 1]);
+  return distinct.reduce(mix, mix(TAG.graph, hashes[0]));
+}
+
+class GraphWalk {
+  readonly #onForeign: OnForeign | undefined;
+  /** The first round finds the objects, and numbers them by their position in this list. */
+  readonly #objects: object[];
+  readonly #positions = new ObjectMap<number>();
+
+  constructor(root: object, onForeign: OnForeign | undefined) {
+    this.#objects = [root];
+    this.#onForeign = onForeign;
+  }
+
+  /** Returns the hash of each object. `previous` has those of the last round, and in the first round every member counts as 0. */
+  *hashAll(previous: readonly number[]): Generator<void, readonly number[]> {
+    const hashes: number[] = [];
+    let work = 0;
+    for (const object of this.#objects) {
+      const partial = new PartialHash(object, this.#onForeign);
       do {
         const workBefore = partial.work;
         const member = partial.nextObject();
+        if (member !== null) partial.add(previous[this.#positionOf(member)] ?? 0);
         work += partial.work - workBefore;
-        if (member !== null) {
-          const position = positions.get(member);
-          if (position === undefined) positions.add(member, objects.push(member) - 1);
-          partial.add(position === undefined ? 0 : hashes[position] ?? 0);
-        }
-        if (work >= WORK_PER_STEP) {
-          work = 0;
-          yield;
-        }
+        if (work < WORK_PER_STEP) continue;
+        work = 0;
+        yield;
       } while (!partial.isDone);
-      next.push(partial.result);
+      hashes.push(partial.result);
     }
-    hashes = next;
+    return hashes;
   }
-  const distinct = Int32Array.from(hashes).sort().filter((hash, i, all) => hash !== all[i - 1]);
-  return distinct.reduce(mix, mix(TAG.graph, hashes[0]));
+
+  #positionOf(object: object): number {
+    const known = this.#positions.get(object);
+    if (known !== undefined) return known;
+    const position = this.#objects.length;
+    this.#objects.push(object);
+    this.#positions.add(object, position);
+    return position;
+  }
 }

@@ -3,7 +3,7 @@
 import type { ConfigurationIds } from "../../../core/configuration.ts";
 import type { EntryId } from "../../../core/entry.ts";
 import type { Snapshot } from "../../../core/snapshot.ts";
-import type { ApplyObserver } from "./replica/apply.ts";
+import type { ApplyObserver } from "./replica/apply_observer.ts";
 import type { ApplyBatch, EntryOutcome } from "./replica/apply_batch.ts";
 import type { MachineSwitch } from "./state/cluster_record.ts";
 import type { NodeComponents } from "./components.ts";

@@ -6,7 +6,6 @@
 // Founders are a cluster's initial members. A survey probes the configured addresses, to find other processes and
 // clusters. An ephemeral member leaves the cluster when it stops, and declares its presence in its profile: whether it
 // has only just started, or is leaving. A roster is a node's list of members, which tells a leaver that it has left.
-import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -30,21 +29,25 @@ import type { Status } from "../contract/raft_node.ts";
 import type { Connections } from "../leadership/connections.ts";
 import type { HandshakeObserver } from "../peers/admission.ts";
 import type { RecordUpdates } from "../peers/record_updates.ts";
-import type { ClusterRecord } from "../state/cluster_record.ts";
 import { withStored } from "../state/metadata.ts";
 import { answerProbe, Prober } from "./discovery_probe.ts";
 import { describeMemberWait } from "./member_waits.ts";
 import type { Membership } from "./membership.ts";
 import { NodeView, type NodeViewParts } from "./node_view.ts";
 import { describeObjection, describeOwnStop } from "./wording.ts";
+import {
+  type ActionOf,
+  addDiscovered,
+  type MemberActionParts,
+  reconfigureVoters,
+  removeMember,
+} from "./member_actions.ts";
 
-interface NodeFormingParts extends NodeViewParts {
+interface NodeFormingParts extends NodeViewParts, MemberActionParts {
   readonly connections: Connections;
   readonly membership: Pick<Membership<unknown>, "addDiscovered" | "change" | "isPromotable" | "reconfigure">;
   readonly recordUpdates: Pick<RecordUpdates, "noteJoiner">;
 }
-
-type ActionOf<Type> = Extract<Action, { type: Type }>;
 
 /** The interval between `Tick` events in an ordinary member, whose rules need no finer resolution. */
 const CALM_TICK_MS = 200;
@@ -57,14 +60,6 @@ export const LONG_WAIT_MS = 30_000;
 
 /** The founders of a healthy cluster meet sooner than this. */
 const FOUNDING_WAIT_MS = 5_000;
-
-type RemovalCause = "Replaced" | "Silent" | "Leaving";
-
-const REMOVALS: Readonly<Record<RemovalCause, readonly [LogLevel, string]>> = {
-  Replaced: ["warn", "Removed a member that returned with an empty data directory."],
-  Silent: ["warn", "Removed an ephemeral member that has been silent for ten seconds."],
-  Leaving: ["info", "Removed an ephemeral member that is closing."],
-};
 
 const DEPARTURES: Readonly<Record<Exclude<ActionOf<"Close">["outcome"], "Stays">, readonly [LogLevel, string]>> = {
   Left: ["info", "This process has left its cluster."],
@@ -295,11 +290,11 @@ export class NodeForming implements HandshakeObserver {
       case "HoldVersions":
         return this.#parts.recordUpdates.noteJoiner(action.request);
       case "Reconfigure":
-        return this.#once("reconfigure", () => this.#reconfigure(action));
+        return this.#once("reconfigure", () => reconfigureVoters(this.#parts, action));
       case "Add":
-        return this.#once("change", () => this.#add(action));
+        return this.#once("change", () => addDiscovered(this.#parts, action));
       case "Remove":
-        return this.#once("change", () => this.#remove(action));
+        return this.#once("change", () => removeMember(this.#parts, action));
       case "Announce":
         return network.announced(action.id, action.address);
       case "ReportObjection":
@@ -358,31 +353,5 @@ export class NodeForming implements HandshakeObserver {
     const { transport } = this.#parts.network;
     if (transport === null) return [];
     return (await Promise.all(probes.map((probe) => this.#prober.probeAll(transport, probe).catch(() => [])))).flat();
-  }
-
-  async #add({ id, request }: ActionOf<"Add">): Promise<void> {
-    const { address, incarnation } = request;
-    if (E.isLeft(await this.#parts.membership.addDiscovered(id, request))) return;
-    this.#parts.logger.log("info", "Added a discovered node as a learner.", { id, address, incarnation });
-  }
-
-  async #remove({ cause, id }: ActionOf<"Remove">): Promise<void> {
-    const { journal, membership, system: { cluster: before } } = this.#parts;
-    journal.recordOngoing({ type: "Empty", peer: id });
-    if (E.isRight(await membership.change({ remove: [id] }, {}))) this.#logRemoval(before, id, cause);
-  }
-
-  async #reconfigure(change: ActionOf<"Reconfigure">): Promise<void> {
-    const { logger, membership, system: { cluster: before } } = this.#parts;
-    if (E.isLeft(await membership.reconfigure(change))) return;
-    for (const [id, cause] of change.remove) this.#logRemoval(before, id, cause);
-    for (const id of change.demote) {
-      logger.log("info", "Demoted a young voter, so that the established voters keep their majority.", { id });
-    }
-  }
-
-  #logRemoval({ addresses, incarnations }: ClusterRecord, id: NodeId, cause: RemovalCause): void {
-    const fields = { id, address: addresses.get(id) ?? null, formerIncarnation: incarnations.get(id) ?? null };
-    this.#parts.logger.log(...REMOVALS[cause], fields);
   }
 }

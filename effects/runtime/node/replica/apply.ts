@@ -7,9 +7,8 @@
 import * as E from "fp-ts/lib/Either.js";
 import { changeConfiguration, type ConfChange, NO_CHANGE } from "../../../../core/conf_change.ts";
 import { decodeConfChange } from "../../../../core/conf_change_bytes.ts";
-import type { ConfigurationIds } from "../../../../core/configuration.ts";
 import type { FailedLoad } from "../../../../core/disk/snapshots.ts";
-import { type Entry, type EntryId, isConfChange } from "../../../../core/entry.ts";
+import { type Entry, isConfChange } from "../../../../core/entry.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
 import { type Clock, TimeSlice } from "../../../base/clock/clock.ts";
 import { FAILING_TEST } from "../../findings/difference_advice.ts";
@@ -17,8 +16,7 @@ import type { Logger } from "../../../base/logging/logger.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { isStamped, readStamp } from "../../session/stamp.ts";
 import type { OpenStorage } from "../../storage/storage.ts";
-import { ApplyBatch, type EntryOutcome } from "./apply_batch.ts";
-import type { MachineSwitch } from "../state/cluster_record.ts";
+import { ApplyBatch } from "./apply_batch.ts";
 import { recordUpdateIn } from "../state/record_codec.ts";
 import type { Engine } from "../state/engine.ts";
 import { beginAt, type MachineVersions, managedOf, versionsFor } from "../../../machine/managed.ts";
@@ -29,6 +27,8 @@ import type { SystemState } from "../state/system_state.ts";
 import { discardOf } from "../contract/disk_reserve.ts";
 import { deleteSnapshot, loadSnapshot, type NoRoom } from "./load_snapshot.ts";
 import { QueryGate } from "./query_gate.ts";
+import { CommittedQueue } from "./committed_queue.ts";
+import type { ApplyObserver, ReplayCheck } from "./apply_observer.ts";
 
 export interface ApplierParts<Command, Reply, Query, Answer> {
   readonly engine: Pick<Engine, "node" | "deliver" | "step" | "wake" | "stop">;
@@ -63,32 +63,6 @@ export type ApplyProgress = Pick<
   | "due"
 >;
 
-/** Receives the applier's progress. `apply_listener.ts` passes it on to the other components. */
-export interface ApplyObserver<Command, Reply> {
-  /** Called before a batch that changes log time, while the state machine and the sessions are still at the previous index. */
-  timeAdvancing?(from: number, to: number): void;
-  /** Called after each batch, before `applied` is called for its entries. */
-  batchApplied?(batch: ApplyBatch<Command, Reply>): void;
-  applied(id: EntryId, outcome: EntryOutcome<Reply>): void;
-  /** Called between batches. `bytes` is the size of the entries applied since the last call. */
-  appliedUpTo(index: number, bytes: number): void;
-  /** Called when applying pauses or has caught up. The callers of the last batches get their replies only afterwards. */
-  paused?(): void;
-  reconfigured(configuration: ConfigurationIds, index: number): void;
-  switching?(index: number, change: MachineSwitch): void;
-  /** Called when the machine has migrated its state, before `reconfigured`. */
-  switched?(index: number, change: MachineSwitch): void;
-  restored(snapshot: Snapshot, isRepair: boolean): void;
-}
-
-/** A check of the state at some indexes of the replay after a start. */
-export interface ReplayCheck {
-  /** In ascending order. All are committed, so the replay reaches them without a peer. */
-  readonly indexes: readonly number[];
-  /** Called at each index. Applying waits for the result. */
-  check(): Promise<void>;
-}
-
 /** Under `stateMachineOf`, the state is rebuilt at each start, so fixed code continues without any loss. */
 const FIX_APPLY = `Fix \`apply\` so that it handles this command, and restart. ${FAILING_TEST} ` +
   "See docs/guides/service.md#turn-an-alarm-into-a-test";
@@ -103,9 +77,7 @@ export class Applier<Command, Reply, Query, Answer> {
   readonly #codec: StateMachine<Command, Reply>["codec"];
   readonly #gate: QueryGate;
   readonly #slice: TimeSlice;
-  /** The committed entries. Those before `#head` are applied already. */
-  #queue: Entry[] = [];
-  #head = 0;
+  readonly #queue = new CommittedQueue();
   /** The snapshot that is queued or being restored. */
   #snapshot: Snapshot | null = null;
   /** The callbacks of `whenAtRest` that have not run yet. */
@@ -135,8 +107,6 @@ export class Applier<Command, Reply, Query, Answer> {
   batchEnd = 0;
   /** How long the last `hold` has lasted. */
   lastHoldMs = 0;
-  /** The size of the queued entries. */
-  backlogBytes = 0;
   readonly counters = { appliedEntries: 0, applyBatches: 0, slowApplies: 0 };
 
   /** `index` is the state machine's applied index. */
@@ -198,19 +168,19 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   add(entries: readonly Entry[]): void {
-    for (const entry of entries) {
-      this.#queue.push(entry);
-      this.backlogBytes += entry.data.length;
-    }
+    this.#queue.add(entries);
+  }
+
+  /** The size of the queued entries. */
+  get backlogBytes(): number {
+    return this.#queue.bytes;
   }
 
   /** Replaces the state and all queued entries with a snapshot that the leader has installed. */
   restore(snapshot: Snapshot): void {
-    this.#queue = [];
-    this.#head = 0;
+    this.#queue.clear();
     this.#snapshot = snapshot;
     this.dequeued = snapshot.index;
-    this.backlogBytes = 0;
   }
 
   /** Whether a snapshot is queued or being restored. */
@@ -305,7 +275,7 @@ export class Applier<Command, Reply, Query, Answer> {
 
   /** Applies the queued entries, unless that is already in progress. */
   flush(): void {
-    const isIdle = this.#head >= this.#queue.length && this.#snapshot === null && this.#atRest.length === 0;
+    const isIdle = this.#queue.first === null && this.#snapshot === null && this.#atRest.length === 0;
     if (this.#busy || (isIdle && this.#replay?.indexes[0] !== this.#index)) return;
     this.#slice.restart();
     this.#run();
@@ -357,7 +327,7 @@ export class Applier<Command, Reply, Query, Answer> {
   /** The snapshot or entry to process next, or null if there is none or the state awaits a repair. */
   #nextStep(): Snapshot | Entry | null {
     if (this.#stopped || (this.corruption !== null && this.#snapshot === null)) return null;
-    return this.#snapshot?.index === this.dequeued ? this.#snapshot : this.#queue.at(this.#head) ?? null;
+    return this.#snapshot?.index === this.dequeued ? this.#snapshot : this.#queue.first;
   }
 
   /** Returns null if the step completed synchronously. */
@@ -370,9 +340,8 @@ export class Applier<Command, Reply, Query, Answer> {
       this.#advance(this.#index);
       return null;
     }
-    this.#head++;
+    this.#queue.removeFirst();
     this.dequeued = step.index;
-    this.backlogBytes -= step.data.length;
     if (this.#snapshot === null) return this.#reconfigure(step);
     // The repair snapshot covers this entry, but the reducer still has to see configuration changes.
     if (isConfChange(step)) this.#stepConfChange(step);
@@ -406,27 +375,25 @@ export class Applier<Command, Reply, Query, Answer> {
   }
 
   #nextBatch(): ApplyBatch<Command, Reply> {
-    const { machine, skip, system } = this.#parts;
+    const { skip, system } = this.#parts;
     const batch = new ApplyBatch<Command, Reply>(this.#codec, system, skip);
     const maxEntries = skip === undefined ? MAX_BATCH_ENTRIES : 1;
-    while (this.#head < this.#queue.length && batch.size < maxEntries && batch.bytes < MAX_BATCH_BYTES) {
-      const entry = this.#queue[this.#head];
+    for (let entry = this.#queue.first; entry !== null; entry = this.#queue.first) {
       if (isConfChange(entry) || !batch.takes(entry)) break;
       batch.add(entry);
-      this.#head++;
-      if (entry.index === this.#replay?.indexes[0] || entry.index === this.batchEnd) break;
-      // A codec may decode a command to undefined, so only the length shows whether there is one.
-      const { commands } = batch;
-      if (commands.length > 0 && machine.endsBatch?.(commands[commands.length - 1])) break;
+      this.#queue.removeFirst();
+      if (batch.size >= maxEntries || batch.bytes >= MAX_BATCH_BYTES || this.#mustEnd(batch)) break;
     }
-    // Under sustained load the queue never empties, and it must not keep applied entries alive.
-    if (2 * this.#head >= this.#queue.length) {
-      this.#queue = this.#queue.slice(this.#head);
-      this.#head = 0;
-    }
+    this.#queue.releaseRemoved();
     this.dequeued = batch.index;
-    this.backlogBytes -= batch.bytes;
     return batch;
+  }
+
+  /** Whether the state is hashed after the batch's last entry, or the state machine asks for a batch to end there. */
+  #mustEnd({ commands, index }: ApplyBatch<Command, Reply>): boolean {
+    if (index === this.#replay?.indexes[0] || index === this.batchEnd) return true;
+    // A codec may decode a command to undefined, so only the length shows whether there is one.
+    return commands.length > 0 && Boolean(this.#parts.machine.endsBatch?.(commands[commands.length - 1]));
   }
 
   #apply(batch: ApplyBatch<Command, Reply>): Promise<void> | null {

@@ -2,31 +2,28 @@
 //
 // A replica is overwritten only with proof: its own checksums fail, or a majority of independent voters agree against
 // it. A replica with marks is never outvoted in this way, because the majority may run changed code (`marks.ts`). Without
-// proof, the operator names the right replica.
+// proof, the operator names the right replica. The node whose snapshot replaces this one's state is the *donor*.
 import * as O from "fp-ts/lib/Option.js";
 import { type Bytes, NO_BYTES, type NodeId } from "../../../../core/entry.ts";
-import type { PeerDifference } from "../../../../core/marks/peers.ts";
 import type { InstallSnapshot } from "../../../../core/message.ts";
 import type { Snapshot } from "../../../../core/snapshot.ts";
-import { describeDifference, MARKS_ADVICE, nodeList } from "../../../machine/marks/describe_refusal.ts";
+import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import { KEEP_STATE } from "../../../machine/marks/keep_state.ts";
 import type { AnyApplier } from "./apply.ts";
 import { hasFixedRules } from "./mark_hashes.ts";
 import { wait } from "../../../base/clock/clock.ts";
-import { replicaAdvice } from "../../findings/difference_advice.ts";
-import type { AlertCode } from "../../findings/finding.ts";
-import type { LogFields } from "../../../base/logging/logger.ts";
 import { writeEntries } from "../../../wire/entry.ts";
 import { encode } from "../../../wire/writer.ts";
 import type { IntegrityStatus } from "../contract/raft_node.ts";
 import { doubtIn, withDoubt } from "../state/metadata.ts";
-import { describeDivergence, describeOtherReplies, LIKELY_CAUSE } from "./describe_difference.ts";
+import { describeDivergence } from "./describe_difference.ts";
 import { ask, decodeRequest, peersOf, REPAIR_TERM } from "./integrity_requests.ts";
 import { LogRepair } from "./log_repair.ts";
-import { ReplicaCheck, type ReplicaCheckParts } from "./replica_check.ts";
+import { ReplicaCheck } from "./replica_check.ts";
 import type { Divergence } from "./divergence.ts";
 import { ReplyCheck, type ReplyCheckParts } from "./reply_check.ts";
 import { StateRepair, type StateRepairParts } from "./state_repair.ts";
+import { type AlarmParts, DifferenceAlarms, type IntegrityAlarm, messageOf } from "./difference_alarms.ts";
 
 /** The code of each alarm in the log. */
 export const INTEGRITY_PROBLEM = "IntegrityProblem";
@@ -39,31 +36,9 @@ const CONNECT_MS = 3_000;
 
 const DISPUTED = "This node serves no requests until it is repaired, because its state differs from that of its peers.";
 
-const AWAITS_DIGESTS = {
-  what:
-    "its commands have written other rows than those of a peer, so it answers no request until the databases are compared",
-  advice: "If a release has changed what a deployed version does, halt the deploy, and roll this node back.",
-};
-
-type IntegrityParts = ReplicaCheckParts & StateRepairParts & Omit<ReplyCheckParts, "check"> & {
+type IntegrityParts = AlarmParts & StateRepairParts & Omit<ReplyCheckParts, "check"> & {
   readonly applier: Pick<AnyApplier, "awaitedIndex" | "checkReplay" | "setDispute">;
-  /** The names of this node's client addresses, which show how the operator can start a repair. */
-  readonly protocols: () => readonly string[];
 };
-
-interface IntegrityAlarm {
-  readonly problem: IntegrityStatus["problem"];
-  readonly node: NodeId;
-  /** The evidence, which `status` and `doctor` show. */
-  readonly what: string;
-  /** Lets `status` and `doctor` give the `advice` once for all nodes. */
-  readonly code?: AlertCode;
-  readonly advice?: string;
-  /** Further fields of the log line. */
-  readonly fields?: LogFields;
-  /** Successive alarms of one episode are logged once. Default: each message is an episode of its own. */
-  readonly episode?: string;
-}
 
 export class Integrity {
   readonly check: ReplicaCheck;
@@ -72,7 +47,9 @@ export class Integrity {
   readonly replies: ReplyCheck | null;
   readonly #parts: IntegrityParts;
   readonly #log: LogRepair;
+  readonly #differences: DifferenceAlarms;
   #status: IntegrityStatus | undefined;
+  /** When a majority last outvoted this replica. */
   #divergedAt = -Infinity;
   /** The episodes reported in this tick and in the previous one, so that each is logged only when it starts. */
   #alerts: { readonly current: string[]; readonly previous: readonly string[] } = { current: [], previous: [] };
@@ -84,6 +61,7 @@ export class Integrity {
     this.#log = new LogRepair(parts);
     const hasReplyCheck = parts.settings.integrityCheckMs > 0 && !hasFixedRules(parts.machine);
     this.replies = hasReplyCheck ? new ReplyCheck({ ...parts, check: this.check }) : null;
+    this.#differences = new DifferenceAlarms(parts, this.check, this.replies);
     const { local } = parts.cluster;
     if (!parts.settings.strictReplay || parts.marks !== null) local.save(withDoubt(local.metadata, null));
     // A repair that a restart has interrupted continues.
@@ -165,7 +143,7 @@ export class Integrity {
 
     this.check.tick();
     const { divergence } = this.check;
-    const difference = this.#differenceAlarm();
+    const difference = this.#differences.current();
     if (difference !== null) this.#raise(difference);
     if (divergence !== null) this.#repairIfOutvoted(divergence);
     if (marks === null && (settings.strictReplay || hasFixedRules(machine))) {
@@ -235,55 +213,6 @@ export class Integrity {
     this.#status = { problem, message: `${message}.` };
   }
 
-  /** The alarm for the strongest evidence that replicas differ: marks, then digests, then replies. */
-  #differenceAlarm(): IntegrityAlarm | null {
-    const marked = this.#parts.marks?.difference ?? null;
-    if (marked !== null) return this.#marksAlarm(marked);
-    return this.check.divergence === null ? this.#repliesAlarm() : this.#digestsAlarm(this.check.divergence);
-  }
-
-  #marksAlarm(difference: PeerDifference): IntegrityAlarm {
-    const { groups, index } = difference;
-    const smallest = groups.filter(({ length }) => length === groups[groups.length - 1].length);
-    return { ...this.#peerAlarm(smallest.flat(), index, describeDifference(difference)), advice: MARKS_ADVICE };
-  }
-
-  #digestsAlarm(divergence: Divergence): IntegrityAlarm {
-    const { engine: { node: { configuration: { voters } } }, protocols } = this.#parts;
-    const { differing, digests, index, majority } = divergence;
-    // A node that speaks the Redis protocol is RaftKV, which has no user's `apply` to suspect.
-    const cause = protocols().includes("resp") ? "" : `. ${LIKELY_CAUSE}`;
-    const alarm = this.#peerAlarm(differing, index, `at index ${index}, ${describeDivergence(divergence)}${cause}`);
-    const awaited = peersOf(this.#parts).filter((peer) => voters.includes(peer) && !digests.has(peer));
-    if (majority.length > 0 || awaited.length === 0) return alarm;
-    return { ...alarm, advice: `First wait for the digest of ${nodeList(awaited)}, which may decide. ${alarm.advice}` };
-  }
-
-  #repliesAlarm(): IntegrityAlarm | null {
-    const { id } = this.#parts.identity;
-    if (this.replies?.awaitsDigests) return { problem: "replicasDiffer", node: id, ...AWAITS_DIGESTS };
-    const replies = this.replies?.difference ?? null;
-    if (replies === null) return null;
-    const { index, majority, peers } = replies;
-    const what = `at index ${index}, ${describeOtherReplies(id, replies)}. ${LIKELY_CAUSE}`;
-    return this.#peerAlarm(majority.length > 0 ? peers : [id], index, what);
-  }
-
-  /** Names this node if it is among the `suspects`, so that no single peer gets the blame for all. */
-  #peerAlarm(suspects: readonly NodeId[], index: number, what: string): IntegrityAlarm {
-    const { identity: { id }, marks, protocols } = this.#parts;
-    return {
-      problem: "replicasDiffer",
-      node: suspects.includes(id) ? id : suspects[0],
-      what,
-      code: "ReplicasDiffer",
-      advice: replicaAdvice(protocols()),
-      fields: { check: "peers", index },
-      // Successive marks show the same mistake at different indexes.
-      episode: marks === null ? undefined : "ReplicasDiffer",
-    };
-  }
-
   #repairIfOutvoted(divergence: Divergence): void {
     const { applier, clock, cluster, engine: { node }, logger } = this.#parts;
     const { differing, digests, index, majority } = divergence;
@@ -297,11 +226,6 @@ export class Integrity {
     cluster.local.save(withDoubt(cluster.local.metadata, majority));
     this.repair.replace(`At index ${index}, ${describeDivergence(divergence)}.`, majority);
   }
-}
-
-/** Without a final period, like every log message. */
-function messageOf({ advice, node, what }: IntegrityAlarm): string {
-  return `Integrity problem on node ${node}: ${what}${advice === undefined ? "" : `. ${advice.replace(/\.$/, "")}`}`;
 }
 
 export function isRepairSnapshot({ term }: InstallSnapshot): boolean {

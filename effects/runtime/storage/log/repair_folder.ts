@@ -4,7 +4,8 @@
 // not known to be synced is therefore written again.
 import type { DiskFile } from "../../../base/disk/disk.ts";
 import type { Folder } from "../folder.ts";
-import type { RecoveredLog, RecoveredSegment } from "./recover_log.ts";
+import type { RecoveredLog } from "./recover_log.ts";
+import type { RecoveredSegment } from "./read_segments.ts";
 import { endOfData, hasSegmentFooter, segmentName, writeSegmentFooter } from "./segment.ts";
 
 const SLICE_BYTES = 1 << 20;
