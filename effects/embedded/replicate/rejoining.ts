@@ -23,11 +23,13 @@ export class Rejoining<Handle extends ClusterMember> {
   #current: Handle;
   readonly #options: Omit<MemberOptions, "id">;
   readonly #clock: Clock;
+  /** Aborts when the program or a signal asks the process to close. */
   readonly #closing: AbortController;
   /** Aborts when the current member is replaced, or never will be. */
   #ended = new AbortController();
   readonly #stopped: Promise<void>;
 
+  /** Starts the first member. With `closeOnSignal`, a signal also ends a start that is still waiting. */
   static async start<Handle extends ClusterMember>(
     options: Omit<MemberOptions, "id">,
     start: Starter<Handle>,
@@ -113,11 +115,12 @@ export class Rejoining<Handle extends ClusterMember> {
     const member = this.#current;
     const ended = this.#ended.signal;
     const startedAt = this.#clock.now();
+    // A founder may wait for the members of an earlier cluster before it leads. That must not use up the timeout.
     const delayMs = member.node instanceof NodeHandle ? member.node.forming.delayMs : 0;
     if (delayMs > 0) options = extendTimeout(options, timeoutsOf(this.#options).timeoutMs, delayMs);
     return send(member, options).catch(async (error) => {
       const { signal, timeoutMs = timeoutsOf(this.#options).timeoutMs } = options;
-      if (!this.#isLeaving(member) || !(error instanceof StoreError) || error.reason !== "Aborted") throw error;
+      if (!this.#isStartingOver(member) || !(error instanceof StoreError) || error.reason !== "Aborted") throw error;
       const remainingMs = (): number => startedAt + timeoutMs - this.#clock.now();
       await withAnySignal([ended, signal], (stop) => wait(remainingMs(), this.#clock, stop));
       if (this.#current !== member && remainingMs() > 0) {
@@ -129,6 +132,7 @@ export class Rejoining<Handle extends ClusterMember> {
     });
   }
 
+  /** Reports a program that exits before the member has closed (`early_exit.ts`). */
   #watchForEarlyExit(stopped: Promise<void>): void {
     const options = this.#options;
     const expect = (): void => expectClose(stopped, options.logger ?? defaultLogger);
@@ -137,7 +141,8 @@ export class Rejoining<Handle extends ClusterMember> {
     else this.#closing.signal.addEventListener("abort", expect);
   }
 
-  #isLeaving({ node }: Handle): boolean {
+  /** Whether the member stops in order to start over with empty data. */
+  #isStartingOver({ node }: Handle): boolean {
     return node instanceof NodeHandle && node.forming.restarts;
   }
 
@@ -148,7 +153,7 @@ export class Rejoining<Handle extends ClusterMember> {
       try {
         return await this.#current.stopped;
       } catch (error) {
-        if (!this.#isLeaving(this.#current)) throw error;
+        if (!this.#isStartingOver(this.#current)) throw error;
       }
       await this.#current.close();
       try {
@@ -160,12 +165,17 @@ export class Rejoining<Handle extends ClusterMember> {
         logger.log("error", "This process cannot join the original cluster, and stops.", { reason: reasonOf(error) });
         throw error;
       }
-      const ended = this.#ended;
-      this.#ended = new AbortController();
-      this.onReplaced(this.#current);
-      ended.abort();
+      this.#announceReplacement();
       if (signal.aborted) void this.#current.close();
     }
+  }
+
+  /** Tells the owner about the new member, and then wakes the requests that wait for it. */
+  #announceReplacement(): void {
+    const ended = this.#ended;
+    this.#ended = new AbortController();
+    this.onReplaced(this.#current);
+    ended.abort();
   }
 }
 

@@ -6,7 +6,7 @@ import type { Clock } from "../../base/clock/clock.ts";
 import { type Receiver, StallCheck } from "./stall_check.ts";
 
 /** Incomplete requests up to this size are not tracked. */
-export const SMALL_REQUEST_BYTES = 8_192;
+const SMALL_REQUEST_BYTES = 8_192;
 
 /** How long an incomplete request may hold memory that other clients wait for. */
 const REQUEST_STALL_MS = 5_000;

@@ -29,7 +29,7 @@ export const HEADER = 6;
 export const END = 255;
 
 /** The size in bytes of a pair's header, and of the end marker. */
-export const PAIR_HEADER = 9;
+const PAIR_HEADER = 9;
 
 /** The offsets of the fields in a pair's header, and in the end marker. */
 const KEY_LENGTH_AT = 1;

@@ -72,7 +72,7 @@ function describeInstant({ at, isTimeUnknown }: { readonly at: number; readonly 
 }
 
 /** Formats a time of day (`00:46:16.1`) or the seconds since the first step (`12.3 s`). */
-export function timeInWords(at: number): string {
+function timeInWords(at: number): string {
   const roundedMs = Math.round(at / 100) * 100;
   return at > MIN_UNIX_TIME_MS ? new Date(roundedMs).toISOString().slice(11, 21) : `${(roundedMs / 1000).toFixed(1)} s`;
 }

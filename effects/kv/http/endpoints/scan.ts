@@ -43,7 +43,7 @@ export function getScan(call: Call): HttpResult {
 }
 
 /** The scan parameters other than `start`. */
-export const LIST_PARAMETERS = ["limit", "encoding", "consistency", "timeoutMs"] as const;
+const LIST_PARAMETERS = ["limit", "encoding", "consistency", "timeoutMs"] as const;
 
 export interface ScanParameters {
   readonly cf: ColumnFamily;
@@ -54,7 +54,7 @@ export interface ScanParameters {
 
 const DEFAULT_SCAN_LIMIT = 100;
 
-export function parseScanParameters(call: Call, parameters: Parameters): Either<HttpProblem, ScanParameters> {
+function parseScanParameters(call: Call, parameters: Parameters): Either<HttpProblem, ScanParameters> {
   const { maxScan } = call.service.limits;
   const cf = familyOf(call.parts[0]);
   if (E.isLeft(cf)) return cf;
@@ -68,7 +68,7 @@ export function parseScanParameters(call: Call, parameters: Parameters): Either<
 }
 
 /** Responds with one page of pairs, beginning at `start`. */
-export function listFrom(call: Call, { cf, limit, encoding, options }: ScanParameters, start: Bytes): HttpResult {
+function listFrom(call: Call, { cf, limit, encoding, options }: ScanParameters, start: Bytes): HttpResult {
   return scan(call, { type: "Scan", cf, start, limit, withDeadlines: true }, options, (found) => {
     const size = found.pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
     return call.service.replies.encoded(size, () => pairsReply(call, found, encoding));

@@ -57,7 +57,7 @@ async function withExpiry(
  * Stores a value and responds with 204, or with 412 if the precondition fails. Only `If-None-Match: *` yields 201:
  * detecting creation for other writes would cost a read.
  */
-export function storeValue(
+function storeValue(
   call: Call,
   { cf, key, value, lifetime }: ValueKey & Pair & { readonly lifetime: Lifetime },
   options: RequestOptions,
