@@ -3,9 +3,10 @@
 // Every state holds the remaining count of each budget (`BUDGETS`), such as one more crash and no more proposals. Few such
 // vectors exist, so they are interned, and a state stores only the id of its vector.
 import type { Proposal } from "../../../core/entry.ts";
-import { type Budget, BUDGETS, type Disconnects, hasDisconnects, type Limits, UNLIMITED } from "./bounds.ts";
+import { type Budget, BUDGETS, type Disconnects, type Limits, UNLIMITED } from "./bounds.ts";
 import type { Input } from "./input.ts";
 import { Interner } from "./tables.ts";
+import { offersWithin } from "./offers.ts";
 
 export interface EnabledInput {
   /** The interned input. */
@@ -20,11 +21,10 @@ export interface EnabledInput {
 /** The result of spending an exhausted budget. */
 export const EXHAUSTED = -1;
 
-/** Configuration changes are numbered after this, so that their tickets differ from those of proposals. */
-const CHANGE_TICKET_BASE = 100;
 /** Interns vectors of remaining budgets. A parameter named `left` is the id of such a vector. */
 export class Budgets {
   readonly #left = new Interner<readonly number[]>((left) => left.join());
+  /** Memoized results, by the id of a vector. */
   readonly #enabledInputs: (readonly EnabledInput[] | undefined)[] = [];
   readonly #spent: (number | undefined)[][] = [];
   readonly #limits: Limits & Disconnects;
@@ -72,14 +72,15 @@ export class Budgets {
 
   /** The budgets after spending one unit of `budget`, or {@linkcode EXHAUSTED}. */
   spend(left: number, budget: Budget): number {
-    const known = (this.#spent[left] ??= [])[BUDGETS.indexOf(budget)];
-    if (known !== undefined) return known;
-    const values = [...this.#left.at(left)];
     const position = BUDGETS.indexOf(budget);
+    const results = this.#spent[left] ??= [];
+    return results[position] ??= this.#decrement(left, position);
+  }
+
+  #decrement(left: number, position: number): number {
+    const values = [...this.#left.at(left)];
     if (values[position] < UNLIMITED) values[position]--;
-    const after = values[position] < 0 ? EXHAUSTED : this.#left.intern(values);
-    this.#spent[left][position] = after;
-    return after;
+    return values[position] < 0 ? EXHAUSTED : this.#left.intern(values);
   }
 
   /** The inputs that these budgets allow. */
@@ -88,51 +89,12 @@ export class Budgets {
   }
 
   #listEnabledInputs(left: number): readonly EnabledInput[] {
-    const limits = this.#limits;
-    const enabled: EnabledInput[] = [];
-    const offer = (budget: Budget, input: Input, receivers: "leaders" | "all"): void => {
-      const read = input.type === "read" ? input.number : 0;
-      const leadersOnly = receivers === "leaders";
-      enabled.push({ input: this.#internInput(input), left: this.spend(left, budget), leadersOnly, read });
-    };
-    const has = (budget: Budget): boolean => this.leftOf(left, budget) > 0;
-    const nextNumber = (budget: Budget): number => limits[budget] - this.leftOf(left, budget) + 1;
-    const ids = Array.from({ length: limits.nodes + limits.spares }, (_, i) => i + 1);
-
-    // Requests of clients and operators.
-    const contacted = limits.forwarding ? "all" : "leaders";
-    if (has("proposals")) {
-      const number = nextNumber("proposals");
-      offer("proposals", { type: "propose", number, proposal: this.#proposals[number - 1] }, contacted);
-    }
-    if (has("changes")) {
-      const number = CHANGE_TICKET_BASE + nextNumber("changes");
-      for (const change of limits.alphabet) offer("changes", { type: "change", number, change }, contacted);
-    }
-    if (has("reads")) offer("reads", { type: "read", number: nextNumber("reads") }, contacted);
-    if (has("transfers")) {
-      for (const to of ids) offer("transfers", { type: "transfer", to }, contacted);
-    }
-
-    // Reports of the transport.
-    if (has("unreachable") && hasDisconnects(limits)) {
-      // A reset that both ends see changes two hosts, so `StateSpace` offers it.
-      if (limits.disconnects === "unseen") offer("unreachable", { type: "closed" }, "all");
-      offer("unreachable", { type: "promiseKind" }, "leaders");
-    } else if (has("unreachable") && limits.fastFailover) {
-      offer("unreachable", { type: "closed" }, "all");
-      offer("unreachable", { type: "leaseUse" }, "leaders");
-    } else if (has("unreachable")) {
-      for (const peer of ids) offer("unreachable", { type: "unreachable", peer }, "leaders");
-    }
-
-    // Timers, storage and faults.
-    if (has("beats")) offer("beats", { type: "beat" }, "leaders");
-    if (has("checks")) offer("checks", { type: "checkQuorum" }, "leaders");
-    if (has("snapshots")) offer("snapshots", { type: "snapshot" }, "all");
-    if (has("crashes")) offer("crashes", { type: "crash" }, "all");
-    if (has("corruptions")) offer("corruptions", { type: "corrupt" }, "all");
-    if (has("losses")) offer("losses", { type: "lose" }, "all");
-    return enabled;
+    const remaining = this.all(left);
+    return Array.from(offersWithin(this.#limits, remaining, this.#proposals), ({ budget, input, receivers }) => ({
+      input: this.#internInput(input),
+      left: this.spend(left, budget),
+      leadersOnly: receivers === "leaders",
+      read: input.type === "read" ? input.number : 0,
+    }));
   }
 }

@@ -1,15 +1,12 @@
 // Describes the actions of a trace in English.
-import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
-import { decodeConfChange } from "../../../core/conf_change_bytes.ts";
-import type { ConfChange } from "../../../core/conf_change.ts";
-import { type Entry, isConfChange } from "../../../core/entry.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { Input } from "./input.ts";
 import type { Mode } from "./action.ts";
 import type { Host } from "../../host/pure_host.ts";
 import type { HostOutcome } from "./host_outcome.ts";
+import { describeChange, describeMessage } from "./describe_message.ts";
 
 /** Describes one action and its consequences. */
 export function describeAction(host: Host, input: Input, mode: Mode, outcome: HostOutcome): string {
@@ -72,76 +69,23 @@ function describeInput(id: number, input: Input): string {
   }
 }
 
-/** Describes a message in a few words. */
-export function describeMessage(message: PeerMessage): string {
-  const { from, term } = message;
-  switch (message.type) {
-    case "Append":
-      return `the Append of node ${from} in term ${term} ` +
-        `(${describeEntries(message.entries)} after ${message.prev.index}, ` +
-        `commit ${message.commit})`;
-    case "AppendResponse":
-      return O.isSome(message.hint)
-        ? `the rejection of ${message.index} by node ${from} in term ${term}`
-        : `the acknowledgement of ${message.index} by node ${from} in term ${term}`;
-    case "RequestVote":
-    case "RequestPreVote":
-      return `the ${message.type} of node ${from} for term ${term}`;
-    case "RequestVoteResponse":
-    case "RequestPreVoteResponse":
-      return `the ${message.granted ? "granted" : "refused"} ` +
-        `${message.type === "RequestVoteResponse" ? "vote" : "pre-vote"} of node ${from} in term ${term}`;
-    case "Heartbeat":
-      return `the heartbeat of node ${from} in term ${term} (commit ${message.commit})`;
-    case "HeartbeatResponse":
-      return `the heartbeat response of node ${from} in term ${term}`;
-    case "InstallSnapshot":
-      return `the snapshot of node ${from} in term ${term} (up to ${message.snapshot.index})`;
-    case "ForwardedPropose":
-      return `the proposal forwarded by node ${from}`;
-    case "ForwardedReadIndex":
-      return `the read forwarded by node ${from}`;
-    case "ReadIndexResponse":
-      return `the read response of node ${from} (index ${message.index})`;
-    case "ForwardedTransferLeader":
-      return `the transfer to ${message.transferee} forwarded by node ${from}`;
-  }
-  return `the ${message.type} of node ${from} in term ${term}`;
-}
-
-function describeEntries(entries: readonly Entry[]): string {
-  if (entries.length === 0) return "nothing";
-  return entries.map((entry) => `${entry.index}/${entry.term}${describeContent(entry)}`).join(", ");
-}
-
-function describeContent(entry: Entry): string {
-  if (isConfChange(entry)) {
-    const change = decodeConfChange(entry);
-    return ` ${E.isRight(change) ? describeChange(change.right) : "?"}`;
-  }
-  return entry.data.length === 0 ? "" : ` [${entry.data}]`;
-}
-
-function describeChange({ changes, transition }: ConfChange): string {
-  const words = changes.length === 0 ? "leave the joint configuration" : changes.map(({ type, id }) => `${type} ${id}`);
-  return `${words}${transition === "auto" ? "" : ` through a joint configuration`}`;
-}
-
 function describeResponses(input: Input, { sent }: HostOutcome): readonly string[] {
   if (input.type !== "deliver" && input.type !== "flush") return [];
-  const words: string[] = [];
-  for (const message of sent) {
-    if (message.type === "RequestVoteResponse") {
-      words.push(
-        `it ${message.granted ? "grants its vote to" : "refuses its vote to"} ${message.to} in term ${message.term}`,
-      );
-    } else if (message.type === "RequestPreVoteResponse") {
-      words.push(`it ${message.granted ? "would" : "would not"} vote for ${message.to} in term ${message.term}`);
-    } else if (message.type === "AppendResponse") {
-      words.push(O.isSome(message.hint) ? `it rejects ${message.index}` : `it acknowledges ${message.index}`);
-    }
+  return sent.flatMap((message) => describeResponse(message) ?? []);
+}
+
+function describeResponse(message: PeerMessage): string | null {
+  const { term, to } = message;
+  switch (message.type) {
+    case "RequestVoteResponse":
+      return `it ${message.granted ? "grants" : "refuses"} its vote to ${to} in term ${term}`;
+    case "RequestPreVoteResponse":
+      return `it ${message.granted ? "would" : "would not"} vote for ${to} in term ${term}`;
+    case "AppendResponse":
+      return `it ${O.isSome(message.hint) ? "rejects" : "acknowledges"} ${message.index}`;
+    default:
+      return null;
   }
-  return words;
 }
 
 function describeStateChanges(before: Node, after: Node, { elected, committed }: HostOutcome): readonly string[] {
@@ -149,10 +93,10 @@ function describeStateChanges(before: Node, after: Node, { elected, committed }:
   if (after.role !== before.role || after.term !== before.term) {
     words.push(elected > 0 ? `it is elected in term ${elected}` : `${ROLE_PHRASES[after.role]} in term ${after.term}`);
   }
-  if (after.log.last.index > before.log.last.index) {
-    words.push(`its log ends at ${after.log.last.index}/${after.log.last.term}`);
-  } else if (after.log.last.index < before.log.last.index || after.log.last.term !== before.log.last.term) {
-    words.push(`its log now ends at ${after.log.last.index}/${after.log.last.term}`);
+  const { index, term } = after.log.last;
+  if (index > before.log.last.index) words.push(`its log ends at ${index}/${term}`);
+  else if (index < before.log.last.index || term !== before.log.last.term) {
+    words.push(`its log now ends at ${index}/${term}`);
   }
   for (const { entries } of committed) {
     const last = entries.at(-1);

@@ -14,60 +14,77 @@ export interface Goal {
   readonly holds: (world: WorldView) => boolean;
 }
 
-/** The goals of every exploration. */
+/** The goals of every exploration. Each applies only if the limits allow it to be reached. */
 export function builtInGoals(limits: Limits & Disconnects): readonly Goal[] {
   const { nodes, terms, proposals, snapshots, changes, reads, settings, fastFailover, disconnects } = limits;
-  const goals: Goal[] = Array.from({ length: terms }, (_, i) => ({
-    name: `a leader is elected in term ${i + 1}`,
-    holds: ({ past }) => (past.elected[i + 1] ?? 0) > 0,
-  }));
-  if (proposals > 0) {
-    goals.push({ name: "every proposal is committed", holds: (world) => countCommittedCommands(world) >= proposals });
-    goals.push({
-      name: "every proposal is applied by all nodes",
-      holds: (world) =>
-        countCommittedCommands(world) >= proposals &&
-        world.hosts.every(({ machine }) => machine.index >= world.past.committed.length),
-    });
-  }
-  if (changes > 0) {
-    const first = canonical(initialConfiguration(nodes));
-    goals.push({
-      name: "a configuration change is applied",
-      holds: ({ hosts }) => hosts.some(({ machine }) => canonical(machine.configuration) !== first),
-    });
-  }
-  if (reads > 0) {
-    goals.push({
-      name: "a read is answered",
-      holds: ({ past, left }) => left.reads < reads && past.reads.includes(NOT_PENDING),
-    });
-  }
-  if (reads > 0 && settings.every(makesPromises)) {
-    goals.push({ name: "a leader holds a lease", holds: ({ nodes }) => nodes.some((node) => leaseMs(node) > 0) });
-  }
-  if (fastFailover) {
-    goals.push({
-      name: "a node campaigns before its election timeout",
-      holds: ({ nodes }) => nodes.some((node) => node.role === "preCandidate" && node.election.early !== undefined),
-    });
-  }
-  if (disconnects === "unseen" && terms > 1 && reads > 0) {
-    goals.push({
-      name: "a successor is elected before a lease has run out",
-      holds: ({ nodes }) =>
-        nodes.some((old) => leaseMs(old) > 0 && nodes.some(({ role, term }) => role === "leader" && term > old.term)),
-    });
-  }
-  if (snapshots > 0 && nodes > 2) { // with two nodes, both have every committed entry
-    goals.push({
-      name: "a node installs another node's snapshot",
-      holds: ({ hosts }) =>
-        hosts.some(({ node, disk }) => disk.snapshot !== null && node.log.snapshot.index === disk.snapshot.index) &&
-        hosts.filter(({ disk }) => disk.snapshot !== null).length > snapshots,
-    });
-  }
+  const goals: Goal[] = Array.from({ length: terms }, (_, i) => leaderElected(i + 1));
+  if (proposals > 0) goals.push(allCommitted(proposals), allApplied(proposals));
+  if (changes > 0) goals.push(changeApplied(nodes));
+  if (reads > 0) goals.push(readAnswered(reads));
+  if (reads > 0 && settings.every(makesPromises)) goals.push(LEASE_HELD);
+  if (fastFailover) goals.push(EARLY_CAMPAIGN);
+  if (disconnects === "unseen" && terms > 1 && reads > 0) goals.push(SUCCESSOR_DURING_LEASE);
+  // With two nodes, both have every committed entry, so neither needs a snapshot.
+  if (snapshots > 0 && nodes > 2) goals.push(snapshotInstalled(snapshots));
   return goals;
+}
+
+function leaderElected(term: number): Goal {
+  return { name: `a leader is elected in term ${term}`, holds: ({ past }) => (past.elected[term] ?? 0) > 0 };
+}
+
+function allCommitted(proposals: number): Goal {
+  return { name: "every proposal is committed", holds: (world) => countCommittedCommands(world) >= proposals };
+}
+
+function allApplied(proposals: number): Goal {
+  return {
+    name: "every proposal is applied by all nodes",
+    holds: (world) =>
+      countCommittedCommands(world) >= proposals &&
+      world.hosts.every(({ machine }) => machine.index >= world.past.committed.length),
+  };
+}
+
+function changeApplied(nodes: number): Goal {
+  const first = canonical(initialConfiguration(nodes));
+  return {
+    name: "a configuration change is applied",
+    holds: ({ hosts }) => hosts.some(({ machine }) => canonical(machine.configuration) !== first),
+  };
+}
+
+function readAnswered(reads: number): Goal {
+  return {
+    name: "a read is answered",
+    holds: ({ past, left }) => left.reads < reads && past.reads.includes(NOT_PENDING),
+  };
+}
+
+const LEASE_HELD: Goal = {
+  name: "a leader holds a lease",
+  holds: ({ nodes }) => nodes.some((node) => leaseMs(node) > 0),
+};
+
+const EARLY_CAMPAIGN: Goal = {
+  name: "a node campaigns before its election timeout",
+  holds: ({ nodes }) => nodes.some((node) => node.role === "preCandidate" && node.election.early !== undefined),
+};
+
+const SUCCESSOR_DURING_LEASE: Goal = {
+  name: "a successor is elected before a lease has run out",
+  holds: ({ nodes }) =>
+    nodes.some((old) => leaseMs(old) > 0 && nodes.some(({ role, term }) => role === "leader" && term > old.term)),
+};
+
+/** If more nodes have a snapshot than may take one, some node has received its snapshot. */
+function snapshotInstalled(snapshots: number): Goal {
+  return {
+    name: "a node installs another node's snapshot",
+    holds: ({ hosts }) =>
+      hosts.some(({ node, disk }) => disk.snapshot !== null && node.log.snapshot.index === disk.snapshot.index) &&
+      hosts.filter(({ disk }) => disk.snapshot !== null).length > snapshots,
+  };
 }
 
 function countCommittedCommands({ past }: WorldView): number {

@@ -1,51 +1,21 @@
-// Applies one input of the model checker to a host from `effects/host/pure_host.ts`, and checks invariants after each
-// reducer step.
+// Applies one input of the model checker to a host. `checked_host.ts` runs that host, and checks invariants after each step.
 //
 // An input is coarser than a message of the reducer, which keeps the state space small. A "timeout", for example, is as many
 // ticks as it takes to campaign. Where a real host has a choice, such as how fast its clock runs, the input takes the one
 // that is worst for safety. A "promise" is a follower's promise to a leaseholder not to vote for some time.
-import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { proposeConfChange } from "../../../core/conf_change_bytes.ts";
-import type { Entry, EntryId, NodeId } from "../../../core/entry.ts";
-import { isPromised, isPromisedBeyondRestart, makesPromises } from "../../../core/lease.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import { isPromised, makesPromises } from "../../../core/lease.ts";
 import { Log } from "../../../core/log.ts";
-import type { Message, PeerMessage } from "../../../core/message.ts";
-import type { ElectionState, Node } from "../../../core/node.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
-import {
-  assertDurableLog,
-  assertDurablePromise,
-  assertValidWrite,
-  type ClusterView,
-  DISK_INVARIANTS,
-  STEP_CHECKS,
-  violated,
-  Violation,
-} from "../../checks/invariants/mod.ts";
-import {
-  apply,
-  bootHost,
-  type DurableState,
-  EMPTY_DISK,
-  flush,
-  type Host,
-  type HostStep,
-  isForPeer,
-  type Machine,
-  machineOf,
-  makeSnapshot,
-  runEffects,
-} from "../../host/pure_host.ts";
-import { initialConfiguration, normalizeCounters } from "./host_key.ts";
-import type { Committed, HostOutcome, HostRules, MachineOperation, ReadAnswer, StepListener } from "./host_outcome.ts";
+import { Violation } from "../../checks/invariants/mod.ts";
+import { EMPTY_DISK, type Host } from "../../host/pure_host.ts";
+import type { HostOutcome, HostRules, StepListener } from "./host_outcome.ts";
 import type { Input } from "./input.ts";
-import {
-  assertCampaignIsDue,
-  assertFullPromiseIsKept,
-  assertFullPromiseSurvives,
-  assertLeaseStaysRevoked,
-} from "./promise_checks.ts";
+import { CheckedHost, lostIn, startFromDisk } from "./checked_host.ts";
 
 interface RunOptions {
   readonly interrupted?: boolean;
@@ -62,7 +32,7 @@ export function runInput(host: Host, input: Input, rules: HostRules, options: Ru
   const run = new InputRun(host, rules, options.listener, options.restarted);
   try {
     run.handle(input);
-    if (options.interrupted) run.interrupt();
+    if (options.interrupted) run.restart();
     else run.settle();
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
@@ -74,33 +44,8 @@ export function runInput(host: Host, input: Input, rules: HostRules, options: Ru
 /** The rate of the slowest clock that leases tolerate, relative to the fastest. */
 const SLOWEST_RATE = 0.9;
 
-function lostIn({ lost }: ElectionState): readonly EntryId[] {
-  return O.isSome(lost) ? [lost.value] : [];
-}
-
-/** Per-step checks do not inspect other nodes. */
-const EMPTY_CLUSTER: ClusterView = { hosts: [] };
-
-/** Accumulates the effects of one input. */
-class InputRun {
-  #host: Host;
-  readonly #sent: PeerMessage[] = [];
-  readonly #committed: Committed[] = [];
-  readonly #reads: ReadAnswer[] = [];
-  readonly #applied: MachineOperation[] = [];
-  /** The term in which the node was elected during this input, or 0. */
-  #electedTerm = 0;
-  violation: Violation | null = null;
-
-  constructor(
-    host: Host,
-    readonly rules: HostRules,
-    readonly listener: StepListener | undefined,
-    readonly restarted: ((node: Node, outbox: Outbox) => void) | undefined,
-  ) {
-    this.#host = host;
-  }
-
+/** Translates an input of the model checker into the messages that a real host would give its reducer. */
+class InputRun extends CheckedHost {
   handle(input: Input): void {
     switch (input.type) {
       case "deliver":
@@ -112,203 +57,120 @@ class InputRun {
       case "time":
         return this.#passTime();
       case "corrupt":
-        return this.#step({ type: "OwnStatus", ...this.#host.node.election.status, corrupt: true });
+        return this.step({ type: "OwnStatus", ...this.host.node.election.status, corrupt: true });
       case "lose":
         return this.#loseLastEntry();
       case "crash":
-        return this.#restart();
+        return this.restart();
       case "flush":
-        return this.#flush();
+        return this.flush();
       case "apply":
-        return this.#apply(1);
+        return this.apply(1);
       case "beat":
-        return this.#step({ type: "Beat" });
+        return this.step({ type: "Beat" });
       case "checkQuorum":
-        return this.#step({ type: "CheckQuorum" });
+        return this.step({ type: "CheckQuorum" });
       case "leaderTimeout":
         return this.#leaderTimeout();
       case "propose":
-        return this.#step({ type: "Propose", ticket: input.number, entries: [input.proposal] });
+        return this.step({ type: "Propose", ticket: input.number, entries: [input.proposal] });
       case "change":
-        return this.#step({ type: "Propose", ticket: input.number, entries: [proposeConfChange(input.change)] });
+        return this.step({ type: "Propose", ticket: input.number, entries: [proposeConfChange(input.change)] });
       case "snapshot":
-        return this.#snapshot();
+        return this.snapshot();
       case "read":
         return this.#read(input.number);
       case "transfer":
-        return this.#step({ type: "TransferLeader", ticket: 0, transferee: input.to });
+        return this.step({ type: "TransferLeader", ticket: 0, transferee: input.to });
       case "closed":
         return this.#reportClosed();
       case "leaseUse": {
-        const { status } = this.#host.node.election;
-        return this.#step({ type: "OwnStatus", ...status, waivesLease: !status.waivesLease });
+        const { status } = this.host.node.election;
+        return this.step({ type: "OwnStatus", ...status, waivesLease: !status.waivesLease });
       }
       case "promiseKind":
         return this.#switchPromiseKind();
       case "reset":
-        return this.#disconnect(input.leader === this.#host.id ? input.follower : input.leader);
+        return this.#disconnect(input.leader === this.host.id ? input.follower : input.leader);
       case "unreachable":
-        return this.#step({ type: "Unreachable", peer: input.peer });
+        return this.step({ type: "Unreachable", peer: input.peer });
     }
-  }
-
-  /** Completes pending writes and applies, unless the rules delay them. */
-  settle(): void {
-    const { delayedWrites, delayedApplies } = this.rules;
-    do {
-      while (!delayedWrites && this.#host.queue.length > 0) this.#flush();
-      if (!delayedApplies && this.#host.pending.length > 0) this.#apply(this.#host.pending.length);
-    } while (!delayedWrites && this.#host.queue.length > 0);
-  }
-
-  /** Crashes and restarts the host. */
-  interrupt(): void {
-    this.#restart();
-  }
-
-  outcome(): HostOutcome {
-    const host = this.rules.keepsCounters ? this.#host : { ...this.#host, node: normalizeCounters(this.#host.node) };
-    return {
-      host,
-      sent: this.#sent,
-      elected: this.#electedTerm,
-      committed: this.#committed,
-      reads: this.#reads,
-      applied: this.#applied,
-      violation: this.violation,
-    };
-  }
-
-  #step(message: Message): void {
-    const { node: before, disk } = this.#host;
-    const [after, outbox] = this.rules.step(before, message);
-    this.#host = { ...this.#host, node: after };
-    this.listener?.(message, after, outbox);
-    const { id, log } = after;
-    const stepped = { host: { id, incarnation: 1, node: after, log: () => log }, before, message, after, outbox };
-    for (const check of STEP_CHECKS) check.stepped?.(stepped, EMPTY_CLUSTER);
-    assertDurableLog(before, after, disk);
-    if (this.rules.hasShortPromises) assertFullPromiseIsKept(before, message, after);
-    if (this.rules.hasLongTimeout) {
-      assertCampaignIsDue(before, message, after);
-      assertLeaseStaysRevoked(before, message, after);
-    }
-    if (after.commit > before.commit) this.#noteCommits(before, after);
-    if (after.role === "leader" && (before.role !== "leader" || before.term !== after.term)) {
-      this.#electedTerm = after.term;
-    }
-    this.#route(runEffects(this.#host, outbox));
-  }
-
-  /** Adopts the new host state and routes its messages to peers or back to its own node. */
-  #route([host, messages, notices]: HostStep): void {
-    this.#host = host;
-    for (const message of messages) {
-      if ("to" in message) assertDurablePromise(message, host.disk);
-      if (isForPeer(message, host.id)) this.#sent.push(message);
-      else this.#step(message);
-    }
-    for (const notice of notices) {
-      if (notice.type === "SnapshotWanted") this.#route(makeSnapshot(this.#host, { keep: Infinity }));
-      if (notice.type === "ReadReady") this.#reads.push({ number: notice.ticket, index: notice.index });
-      if (notice.type === "ForwardedReadReady") this.#reads.push({ number: notice.context[0], index: notice.index });
-    }
-  }
-
-  #noteCommits(before: Node, { term, log, commit, configuration, role }: Node): void {
-    const entries: (Entry | EntryId)[] = [];
-    for (let index = before.commit + 1; index <= commit; index++) {
-      if (index >= log.first && index <= log.last.index) entries.push(log.at(index));
-      else if (log.knows(index)) entries.push(log.idAt(index));
-    }
-    this.#committed.push({ term, entries, configuration, leads: role === "leader" });
   }
 
   #deliver(message: PeerMessage): void {
-    if (message.type === "HeartbeatResponse" && this.#host.node.role === "leader") this.#reportPromiseOf(message.from);
+    if (message.type === "HeartbeatResponse" && this.host.node.role === "leader") this.#reportPromiseOf(message.from);
     // The worst case for a lease is that ticks outrun time, so that only the node's promise still stops its vote. The ticks
     // can always come first, because a request that the node would ignore without them equals one that is never delivered.
     const isVoteRequest = message.type === "RequestVote" || message.type === "RequestPreVote";
-    const { election: { early }, lead, options } = this.#host.node;
+    const { election: { early }, lead, options } = this.host.node;
     // A node that has forgotten its leader needs no ticks, and they would end its early election or start a campaign.
     const mayCampaign = O.isNone(lead) && (early !== undefined || this.rules.hasLongTimeout);
     if (isVoteRequest && makesPromises(options) && !mayCampaign) this.#idle();
-    this.#step(message);
+    this.step(message);
   }
 
   #reportClosed(): void {
-    const { lead, role } = this.#host.node;
+    const { lead, role } = this.host.node;
     if (role === "follower" && O.isSome(lead)) this.#disconnect(lead.value);
   }
 
   #disconnect(peer: NodeId): void {
-    this.#step({ type: "PeerStatus", peer, healthy: false, priority: 0, promiseMs: 0, connected: false });
+    this.step({ type: "PeerStatus", peer, healthy: false, priority: 0, promiseMs: 0, connected: false });
     // The worst case for a short promise is that the peer is back while older messages are still in flight.
     if (this.rules.hasShortPromises) this.#reportPromiseOf(peer);
   }
 
   #reportPromiseOf(peer: NodeId): void {
     const { promiseMs = 0 } = this.rules.settings[peer - 1] ?? {};
-    if (promiseMs > 0) this.#step({ type: "PeerStatus", peer, healthy: true, priority: 0, promiseMs });
+    if (promiseMs > 0) this.step({ type: "PeerStatus", peer, healthy: true, priority: 0, promiseMs });
   }
 
   #switchPromiseKind(): void {
-    const { configuration: { members }, election: { status }, id } = this.#host.node;
+    const { configuration: { members }, election: { status }, id } = this.host.node;
     for (const peer of members) if (peer !== id) this.#reportPromiseOf(peer);
-    this.#step({ type: "OwnStatus", ...status, leaseEndsOnDisconnect: !status.leaseEndsOnDisconnect });
-    if (this.rules.hasLongTimeout) this.#reportLongTimeout();
-  }
-
-  #reportLongTimeout(): void {
-    this.#step({ type: "OwnStatus", ...this.#host.node.election.status, connected: true, hasLongTimeout: true });
-  }
-
-  /** Acts as a host with a durable record of its promises. */
-  #inheritPromise(crashed: Node): void {
-    if (!isPromisedBeyondRestart(crashed)) this.#step({ type: "PromiseInherited", ms: 0, exact: true });
-    assertFullPromiseSurvives(crashed, this.#host.node);
-    this.#reportLongTimeout();
+    this.step({ type: "OwnStatus", ...status, leaseEndsOnDisconnect: !status.leaseEndsOnDisconnect });
+    if (this.rules.hasLongTimeout) this.reportLongTimeout();
   }
 
   /** Reads under the lease if there is one. Otherwise the read's round may start one. */
   #read(ticket: number): void {
-    if (makesPromises(this.#host.node.options) && this.#host.node.role === "leader") {
-      this.#step({ type: "LeaseRead", ticket, elapsedMs: 0 });
-      if (this.#reads.length > 0) return;
-      this.#step({ type: "TimeElapsed", ms: 0, suspendedMs: 0 });
+    if (makesPromises(this.host.node.options) && this.host.node.role === "leader") {
+      this.step({ type: "LeaseRead", ticket, elapsedMs: 0 });
+      if (this.reads.length > 0) return;
+      this.step({ type: "TimeElapsed", ms: 0, suspendedMs: 0 });
     }
-    this.#step({ type: "ReadIndex", ticket, context: Uint8Array.of(ticket) });
+    this.step({ type: "ReadIndex", ticket, context: Uint8Array.of(ticket) });
   }
 
   /** The worst case for a lease: promises start as early as possible, and the leader's clock is the slowest. */
   #passTime(): void {
-    const { options, role } = this.#host.node;
+    const { options, role } = this.host.node;
     if (!makesPromises(options)) return;
     const ms = Math.min(...this.rules.settings.map(({ promiseMs }) => promiseMs || Infinity));
-    this.#step({ type: "TimeElapsed", ms: 0, suspendedMs: 0 });
-    this.#step({ type: "TimeElapsed", ms: role === "leader" ? SLOWEST_RATE * ms : ms, suspendedMs: 0 });
+    this.step({ type: "TimeElapsed", ms: 0, suspendedMs: 0 });
+    this.step({ type: "TimeElapsed", ms: role === "leader" ? SLOWEST_RATE * ms : ms, suspendedMs: 0 });
   }
 
   /** Repairs the log as the storage does: a new term makes the leader forget what the node has acknowledged. */
   #loseLastEntry(): void {
-    const { disk: { hardState, log, snapshot }, node: { election } } = this.#host;
+    const { disk: { hardState, log, snapshot }, node: { election } } = this.host;
     if (hardState === null || log.lastIndex <= (snapshot?.index ?? 0)) return;
     const disk = {
       hardState: { term: hardState.term + 1, vote: O.none, commit: Math.min(hardState.commit, log.lastIndex - 1) },
       log: Log.of(log.snapshot, log.slice(log.first, log.lastIndex - 1)),
       snapshot,
     };
-    this.#host = { ...this.#host, disk };
-    this.#restart([...lostIn(election), log.last]);
+    this.host = { ...this.host, disk };
+    this.restart([...lostIn(election), log.last]);
   }
 
   #timeout(): void {
-    const { options: { electionTick }, term, role } = this.#host.node;
+    const { options: { electionTick }, term, role } = this.host.node;
     if (role === "leader") return; // the `beat` and `checkQuorum` inputs cover a leader's ticks
-    if (isPromised(this.#host.node)) return; // ticks alone start no campaign
+    if (isPromised(this.host.node)) return; // ticks alone start no campaign
     for (let tick = 0; tick < 2 * electionTick; tick++) {
-      this.#step({ type: "Tick", random: 0 });
-      const node: Node = this.#host.node;
+      this.step({ type: "Tick", random: 0 });
+      const node: Node = this.host.node;
       // Stop ticking as soon as the node campaigns.
       if (node.term !== term || node.role !== role || node.electionElapsed === 0) return;
     }
@@ -316,78 +178,26 @@ class InputRun {
 
   /** Lets an election timeout pass on a leader. Its snapshots in flight fail. */
   #leaderTimeout(): void {
-    const { node } = this.#host;
+    const { node } = this.host;
     if (node.role !== "leader") return;
     const waiting = node.configuration.members.filter((_, i) => node.own.progress[i].state === "snapshot");
-    for (const peer of waiting) this.#step({ type: "SnapshotStatus", peer, arrived: false });
-    for (let tick = 0; tick < node.options.electionTick; tick++) this.#step({ type: "Tick", random: 0 });
+    for (const peer of waiting) this.step({ type: "SnapshotStatus", peer, arrived: false });
+    for (let tick = 0; tick < node.options.electionTick; tick++) this.step({ type: "Tick", random: 0 });
   }
 
   /** Lets an election timeout pass without a campaign, so that the node no longer counts on its leader. */
   #idle(): void {
-    const { options: { electionTick, checkQuorum }, role } = this.#host.node;
+    const { options: { electionTick, checkQuorum }, role } = this.host.node;
     if (!checkQuorum || role === "leader") return;
-    while (this.#host.node.electionElapsed < electionTick) {
-      const { electionElapsed } = this.#host.node;
-      this.#step({ type: "Tick", random: 1 - 1 / (2 * electionTick) });
-      if (this.#host.node.electionElapsed <= electionElapsed) return;
+    while (this.host.node.electionElapsed < electionTick) {
+      const { electionElapsed } = this.host.node;
+      this.step({ type: "Tick", random: 1 - 1 / (2 * electionTick) });
+      if (this.host.node.electionElapsed <= electionElapsed) return;
     }
-  }
-
-  /** `lost` lists the former ends of the log, which the storage remembers across restarts. */
-  #restart(lost: readonly EntryId[] = lostIn(this.#host.node.election)): void {
-    const { id, disk, node: crashed } = this.#host;
-    const { snapshot } = disk;
-    const machine: Machine = snapshot === null
-      ? { index: 0, term: 0, configuration: initialConfiguration(this.rules.nodes) }
-      : machineOf(snapshot);
-    const [host, outbox] = startFromDisk(id, disk, machine, this.rules);
-    if (snapshot !== null) this.#applied.push({ type: "restore", at: { index: snapshot.index, term: snapshot.term } });
-    this.restarted?.(host.node, outbox);
-    this.#route(runEffects(host, outbox));
-    for (const last of lost) this.#step({ type: "EntriesLost", last });
-    if (this.rules.hasLongTimeout) this.#inheritPromise(crashed);
-    this.settle();
-  }
-
-  #flush(): void {
-    const { disk, queue: [persist], id } = this.#host;
-    if (persist === undefined) return;
-    assertValidWrite(id, disk, persist);
-    this.#route(flush(this.#host));
-  }
-
-  #apply(count: number): void {
-    const { pending, machine: { index, term } } = this.#host;
-    const entries: Entry[] = [];
-    for (const work of pending.slice(0, count)) {
-      if ("entry" in work) entries.push(work.entry);
-      else this.#applied.push({ type: "restore", at: { index: work.snapshot.index, term: work.snapshot.term } });
-    }
-    if (entries.length > 0) this.#applied.push({ type: "apply", after: { index, term }, entries });
-    this.#route(apply(this.#host, count));
-  }
-
-  #snapshot(): void {
-    const { machine, disk: { snapshot } } = this.#host;
-    if (snapshot === null || machine.index > snapshot.index) this.#route(makeSnapshot(this.#host));
   }
 }
 
 export function initialHost(id: NodeId, rules: HostRules): Host {
-  const machine: Machine = { index: 0, term: 0, configuration: initialConfiguration(rules.nodes) };
-  const [host] = startFromDisk(id, EMPTY_DISK, machine, rules);
+  const [host] = startFromDisk(id, EMPTY_DISK, rules);
   return rules.hasShortPromises ? runInput(host, { type: "promiseKind" }, rules).host : host;
-}
-
-/** Starts host `id` from its durable state and returns it with the initial outbox. */
-function startFromDisk(
-  id: NodeId,
-  disk: DurableState,
-  machine: Machine,
-  rules: HostRules,
-): readonly [Host, Outbox] {
-  const booted = bootHost({ id, options: rules.settings[id - 1] }, disk, machine, rules.start);
-  if (E.isLeft(booted)) violated(DISK_INVARIANTS.start, `node ${id}: ${JSON.stringify(booted.left)}`);
-  return booted.right;
 }

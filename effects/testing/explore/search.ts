@@ -14,14 +14,12 @@ import {
   WHOLE_LOGS_MATCH,
 } from "../../checks/invariants/mod.ts";
 import type { Host } from "../../host/pure_host.ts";
-import { decodeAction, encodeAction, MODE } from "./action.ts";
 import { ApplyGraph } from "./apply_graph.ts";
 import { hasDisconnects, hasLongTimeout, type Limits } from "./bounds.ts";
 import type { Counterexample, Exploration, ExploreOptions, ReachedGoal, Trace } from "./exploration.ts";
 import { Fingerprints, IntList } from "./tables.ts";
 import { builtInGoals, type Goal } from "./goals.ts";
 import { type HostRules, PRODUCTION_REDUCER } from "./host_outcome.ts";
-import { type Permutation, permuteInput } from "./permute.ts";
 import { RecoveryCheck } from "./recovery.ts";
 import { initialHost } from "./run_input.ts";
 import { whyDiscardIsUnsound, whyNotSymmetric } from "./soundness.ts";
@@ -29,7 +27,9 @@ import { StateSpace } from "./space.ts";
 import { Symmetry } from "./symmetry.ts";
 import { Transitions } from "./transitions.ts";
 import { viewOf } from "./view.ts";
-import { type TracedAction, traceOf } from "./trace.ts";
+import { traceOf } from "./trace.ts";
+import { StateChecks } from "./state_checks.ts";
+import { replayPath } from "./replay_path.ts";
 
 /** The name under which the `invariant` option is reported. */
 const CUSTOM_INVARIANT = "The given invariant";
@@ -46,15 +46,11 @@ const NO_PARENT = -1;
 /** The number of states between progress reports and memory checks. */
 const PROGRESS_INTERVAL = 1 << 15;
 
-/** A copy of what `StateSpace` exposes about the successor that it is visiting. */
-interface Successor extends Pick<StateSpace, "changed" | "violation"> {
-  readonly words: Int32Array;
-}
-
 export class Search {
   readonly #rules: HostRules;
   readonly #transitions: Transitions;
   readonly #space: StateSpace;
+  readonly #checks: StateChecks;
   readonly #initialHosts: readonly Host[];
   readonly #symmetry: Symmetry;
   readonly applications = new ApplyGraph();
@@ -66,6 +62,7 @@ export class Search {
   readonly #goals: Goal[];
   readonly #stateOfGoal = new Map<string, number>();
   readonly #recovery: RecoveryCheck | null;
+  /** The combinations of hosts whose recovery has been checked. */
   readonly #recovered = new Fingerprints();
   #level = new IntList();
   #nextLevel = new IntList();
@@ -76,19 +73,10 @@ export class Search {
   #failure: { readonly state: number; readonly action: number; readonly violation: Violation } | null = null;
 
   constructor(readonly limits: Limits, readonly options: ExploreOptions) {
-    const { nodes, spares, settings, delayedWrites, delayedApplies } = limits;
+    const { nodes, spares } = limits;
     this.#maxStates = options.maxStates ?? DEFAULT_MAX_STATES;
     this.#maxBytes = options.maxBytes ?? DEFAULT_MAX_BYTES;
-    this.#rules = {
-      step: options.step ?? PRODUCTION_REDUCER.step,
-      start: options.start ?? PRODUCTION_REDUCER.start,
-      nodes,
-      settings,
-      delayedWrites,
-      delayedApplies,
-      hasShortPromises: hasDisconnects(limits),
-      hasLongTimeout: hasLongTimeout(limits),
-    };
+    this.#rules = rulesOf(limits, options);
     this.#transitions = new Transitions(this.#rules, {
       discardsStale: !options.keepUseless,
       onTransition: (outcome) => this.applications.record(outcome),
@@ -99,6 +87,7 @@ export class Search {
       (_, i) => options.proposals?.[i] ?? proposal(Uint8Array.of(i + 1)),
     );
     this.#space = new StateSpace(limits, proposals, this.#transitions);
+    this.#checks = new StateChecks(this.#space);
     this.#initialHosts = Array.from({ length: nodes + spares }, (_, i) => initialHost(i + 1, this.#rules));
     this.#symmetry = new Symmetry(
       this.#initialHosts,
@@ -126,12 +115,7 @@ export class Search {
         at = this.#expand(at, state);
         if (this.#stateCount - countAtLastReport < PROGRESS_INTERVAL) continue;
         countAtLastReport = this.#stateCount;
-        await this.options.progress?.({
-          states: this.#stateCount,
-          frontier: this.#stateCount - state,
-          depth: this.#depth,
-        });
-        this.#isAtLimit ||= this.#bytes() >= this.#maxBytes;
+        await this.#reportProgress(state);
       }
       if (this.#nextLevel.length > 0) this.#depth++;
     }
@@ -144,6 +128,12 @@ export class Search {
     if (!keepUseless && whyDiscardIsUnsound(this.#transitions) !== null) return { keepUseless: true };
     if (symmetry && whyNotSymmetric(this.#transitions, this.#symmetry.renamings) !== null) return { symmetry: false };
     return null;
+  }
+
+  /** Also checks the memory limit. `state` is the one that was expanded last. */
+  async #reportProgress(state: number): Promise<void> {
+    await this.options.progress?.({ states: this.#stateCount, frontier: this.#stateCount - state, depth: this.#depth });
+    this.#isAtLimit ||= this.#bytes() >= this.#maxBytes;
   }
 
   // A level stores each state as its length followed by its words. Returns the offset of the next state.
@@ -171,11 +161,12 @@ export class Search {
       }
       this.#parents.push(parent);
       this.#actions.push(action);
-      const number = this.#stateCount++;
+      const number = this.#stateCount;
+      this.#stateCount++;
       this.#nextLevel.push(space.length);
       this.#nextLevel.append(space.next, space.length);
-      space.checkLogs(this.#symmetry.renamings[renaming]);
-      space.checkLeases();
+      this.#checks.checkLogs(this.#symmetry.renamings[renaming]);
+      this.#checks.checkLeases();
       this.#checkGoalsAndInvariant(number);
       this.#checkRecovery();
     }
@@ -250,8 +241,8 @@ export class Search {
   // The violation in the state `space.next`, or null.
   #currentViolation(): Violation | null {
     const space = this.#space;
-    space.checkLogs(this.#symmetry.renamings[0]);
-    space.checkLeases();
+    this.#checks.checkLogs(this.#symmetry.renamings[0]);
+    this.#checks.checkLeases();
     const found = space.violation;
     space.violation = null;
     const sentence = this.options.invariant?.(viewOf(space, space.next, space.length)) ?? null;
@@ -264,55 +255,27 @@ export class Search {
     for (let at = state; at > INITIAL_STATE; at = this.#parents.items[at]) {
       actions.push(this.#actions.items[at]);
     }
-    const space = this.#space;
-    const symmetry = this.#symmetry;
-    space.begin(this.#initialHosts);
-    // The search has stored each action under the node IDs of a canonical state. So this follows two paths at once: the
-    // canonical one, and a concrete one in which every node keeps its ID.
-    let canonical = space.next.slice(0, space.length);
-    let concrete = canonical;
-    let names = symmetry.renamings[0]; // maps IDs in the canonical state to IDs in the trace
-    const traced = actions.reverse().map((action): TracedAction => {
-      const { node, input, mode } = decodeAction(action);
-      const permuted = permuteInput(names, this.#transitions.inputs.at(input));
-      const tracedAction = { node: permuted.type === "time" ? 0 : names[node] - 1, input: permuted, mode };
-      this.#follow(canonical, action);
-      names = composePermutations(names, symmetry.renamings[symmetry.choose(space.next, space.length)]);
-      canonical = space.next.slice(0, space.length);
-      this.#follow(concrete, encodeAction(this.#transitions.inputNumber(permuted), tracedAction.node, MODE[mode]));
-      concrete = space.next.slice(0, space.length);
-      return tracedAction;
-    });
+    const traced = replayPath(this.#space, this.#symmetry, this.#initialHosts, actions.reverse());
     return traceOf(this.#initialHosts, traced, this.#rules);
-  }
-
-  // Makes `space.next` the successor of the state `words` by one action.
-  #follow(words: Int32Array, action: number): void {
-    const space = this.#space;
-    space.violation = null;
-    const matches: Successor[] = [];
-    space.expand(words, words.length, (other) => {
-      if (other === action) {
-        matches.push({ words: space.next.slice(0, space.length), violation: space.violation, changed: space.changed });
-      }
-      space.violation = null;
-    });
-    const successor = matches.at(0);
-    if (successor === undefined) {
-      throw new Error("Cannot replay the path that the search found: the reducer is not deterministic.");
-    }
-    space.next.set(successor.words);
-    space.length = successor.words.length;
-    space.violation = successor.violation;
-    space.changed = successor.changed;
   }
 }
 
-// Updates the mapping to trace IDs after `renaming` has permuted the state.
-function composePermutations(names: Permutation, renaming: Permutation): Permutation {
-  const after = new Array<number>(names.length);
-  for (let i = 0; i < names.length; i++) after[renaming[i] - 1] = names[i];
-  return after;
+function rulesOf(
+  limits: Limits,
+  { start = PRODUCTION_REDUCER.start, step = PRODUCTION_REDUCER.step }: ExploreOptions,
+): HostRules {
+  const { nodes, settings, delayedWrites, delayedApplies } = limits;
+  const hasShortPromises = hasDisconnects(limits);
+  return {
+    step,
+    start,
+    nodes,
+    settings,
+    delayedWrites,
+    delayedApplies,
+    hasShortPromises,
+    hasLongTimeout: hasLongTimeout(limits),
+  };
 }
 
 /** The names of all invariants that every exploration checks. */

@@ -6,6 +6,10 @@ import { canonical } from "./canonical.ts";
 import { type Permutation, permuteHost, permuteInput, permuteMessage } from "./permute.ts";
 import { runInput } from "./run_input.ts";
 import type { Transitions } from "./transitions.ts";
+import type { NodeId } from "../../../core/entry.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
+import type { Host } from "../../host/pure_host.ts";
+import type { HostRules } from "./host_outcome.ts";
 
 /** Returns why discarding stale messages is unsound, or null if it is sound. */
 export function whyDiscardIsUnsound(transitions: Transitions): string | null {
@@ -21,41 +25,49 @@ export function whyDiscardIsUnsound(transitions: Transitions): string | null {
   return findReactionToStale(transitions);
 }
 
-// A discarded message must have no effect on its receiver.
+/** A discarded message must have no effect on its receiver. */
 function findReactionToStale(transitions: Transitions): string | null {
-  const { hosts, inputs, rules, to } = transitions;
-  const byNode: number[][] = [];
-  for (let input = 0; input < inputs.size; input++) {
-    if (to.items[input] >= 0) (byNode[to.items[input]] ??= []).push(input);
-  }
-  const { size } = hosts; // the loop itself adds hosts
-  for (let number = 0; number < size; number++) {
+  const { hosts, inputs, rules } = transitions;
+  const byReceiver = messagesByReceiver(transitions);
+  for (let number = 0; number < hosts.size; number++) {
     const host = hosts.at(number);
-    for (const message of byNode[host.id - 1] ?? []) {
+    for (const message of byReceiver.get(host.id) ?? []) {
       if (!transitions.isStale(message, number)) continue;
       const input = inputs.at(message);
-      if (input.type !== "deliver") continue;
-      const [after, outbox] = rules.step(host.node, input.message);
-      if (after === host.node && outbox.length === 0) continue;
-      const { host: outcome, sent } = runInput(host, input, rules);
-      if (sent.length > 0 || hostKey(outcome) !== hostKey(host)) {
-        return `node ${host.id} reacts to a ${input.message.type} of term ${input.message.term} in term ${host.node.term}`;
-      }
+      if (input.type !== "deliver" || !reactsTo(host, input.message, rules)) continue;
+      return `node ${host.id} reacts to a ${input.message.type} of term ${input.message.term} in term ${host.node.term}`;
     }
   }
   return null;
 }
 
+/** The numbers of the inputs that are messages. */
+function messagesByReceiver({ inputs }: Transitions): ReadonlyMap<NodeId, readonly number[]> {
+  const byReceiver = new Map<NodeId, number[]>();
+  for (let number = 0; number < inputs.size; number++) {
+    const input = inputs.at(number);
+    if (input.type === "deliver") pushTo(byReceiver, input.message.to, number);
+  }
+  return byReceiver;
+}
+
+function reactsTo(host: Host, message: PeerMessage, rules: HostRules): boolean {
+  // Running the reducer alone is much cheaper, and settles nearly every case.
+  const [after, outbox] = rules.step(host.node, message);
+  if (after === host.node && outbox.length === 0) return false;
+  const outcome = runInput(host, { type: "deliver", message }, rules);
+  return outcome.sent.length > 0 || hostKey(outcome.host) !== hostKey(host);
+}
+
 /** Returns why nodes are not interchangeable, or null if they are. */
 export function whyNotSymmetric(transitions: Transitions, renamings: readonly Permutation[]): string | null {
-  const { hosts, inputs, from, by, next, rules } = transitions;
-  const { size } = transitions;
-  for (let i = 0; i < size && renamings.length > 1; i++) {
-    // Each transition is checked under one renaming other than the identity, taken in rotation.
-    const names = renamings[1 + i % (renamings.length - 1)];
-    const interrupted = by.items[i] < 0;
-    // See `Transitions.by` for the encoding.
-    const input = inputs.at(interrupted ? -1 - by.items[i] : by.items[i]);
+  const { hosts, from, next, rules } = transitions;
+  const others = renamings.slice(1); // the first one is the identity
+  if (others.length === 0) return null;
+  for (let i = 0; i < transitions.size; i++) {
+    // Each transition is checked under one renaming, taken in rotation.
+    const names = others[i % others.length];
+    const { input, interrupted } = transitions.inputOf(i);
     const outcome = runInput(permuteHost(names, hosts.at(from.items[i])), permuteInput(names, input), rules, {
       interrupted,
     });

@@ -10,36 +10,7 @@ import type { Host } from "../../host/pure_host.ts";
 import type { Interner } from "./tables.ts";
 import { type Permutation, permuteChange, permuteGhost, permuteHost, permuteMessage } from "./permute.ts";
 import type { Transitions } from "./transitions.ts";
-
-const UNKNOWN = -1;
-
-/** Memoizes the interned ID of each value under each permutation. */
-class PermutedIdCache {
-  #images = new Int32Array(1024).fill(UNKNOWN);
-  readonly #count: number;
-  readonly #rename: (renaming: number, number: number) => number;
-
-  constructor(count: number, rename: (renaming: number, number: number) => number) {
-    this.#count = count;
-    this.#rename = rename;
-  }
-
-  of(renaming: number, number: number): number {
-    const at = number * this.#count + renaming;
-    if (at >= this.#images.length) this.#grow(at);
-    const known = this.#images[at];
-    if (known !== UNKNOWN) return known;
-    const image = this.#rename(renaming, number);
-    this.#images[at] = image;
-    return image;
-  }
-
-  #grow(at: number): void {
-    const images = new Int32Array(2 * at).fill(UNKNOWN);
-    images.set(this.#images);
-    this.#images = images;
-  }
-}
+import { PermutedIdCache } from "./permuted_ids.ts";
 
 export class Symmetry {
   /** The permutations that preserve the initial state, starting with the identity. */
@@ -77,40 +48,52 @@ export class Symmetry {
     );
   }
 
-  /** Canonicalizes the state in place and returns the index of the permutation used. */
+  /**
+   * Canonicalizes the state in place and returns the index of the permutation used. The state is the first `length` words:
+   * one for each host, then the history, the budgets, and the messages in flight.
+   */
   choose(words: Int32Array, length: number): number {
-    const { renamings } = this;
-    const nodes = renamings[0].length;
-    let chosen = 0;
-    let isBestComplete = false; // whether `#best` holds more than the hosts
+    const nodes = this.renamings[0].length;
     const best = this.#best;
-    for (let i = 0; i < nodes; i++) best[i] = words[i];
-    for (let renaming = 1; renaming < renamings.length; renaming++) {
-      const names = renamings[renaming];
-      const other = this.#other;
-      for (let i = 0; i < nodes; i++) other[names[i] - 1] = this.#hosts.of(renaming, words[i]);
-      let order = compareWords(other, best, 0, nodes);
-      if (order > 0) continue;
-      if (order === 0) { // equal hosts, so compare the rest of the state
+    const other = this.#other;
+    let chosen = 0;
+    /** Whether `best` holds the rest of the state under the chosen renaming, and not only its hosts. */
+    let isBestComplete = false;
+    copyWords(words, best, 0, nodes);
+    for (let renaming = 1; renaming < this.renamings.length; renaming++) {
+      this.#permuteHosts(renaming, words, other);
+      const order = compareWords(other, best, 0, nodes);
+      if (order < 0) {
+        copyWords(other, best, 0, nodes);
+        isBestComplete = false;
+        chosen = renaming;
+      } else if (order === 0) {
         if (!isBestComplete) this.#permuteRest(chosen, words, length, best);
         isBestComplete = true;
-        this.#permuteRest(renaming, words, length, other);
-        order = compareWords(other, best, nodes, length);
-        if (order >= 0) continue;
-        for (let i = nodes; i < length; i++) best[i] = other[i];
-      } else {
-        for (let i = 0; i < nodes; i++) best[i] = other[i];
-        isBestComplete = false;
+        if (this.#winsTie(renaming, words, length)) chosen = renaming;
       }
-      chosen = renaming;
     }
     if (chosen === 0) return 0;
     if (!isBestComplete) this.#permuteRest(chosen, words, length, best);
-    for (let i = 0; i < length; i++) words[i] = best[i];
+    copyWords(best, words, 0, length);
     return chosen;
   }
 
-  // Writes the permuted history, budgets and messages to `into`.
+  /** Compares the rest of the state under `renaming` with `#best`, which it replaces if it is smaller. */
+  #winsTie(renaming: number, words: Int32Array, length: number): boolean {
+    const nodes = this.renamings[0].length;
+    this.#permuteRest(renaming, words, length, this.#other);
+    const isSmaller = compareWords(this.#other, this.#best, nodes, length) < 0;
+    if (isSmaller) copyWords(this.#other, this.#best, nodes, length);
+    return isSmaller;
+  }
+
+  #permuteHosts(renaming: number, words: Int32Array, into: Int32Array): void {
+    const names = this.renamings[renaming];
+    for (let i = 0; i < names.length; i++) into[names[i] - 1] = this.#hosts.of(renaming, words[i]);
+  }
+
+  /** Writes the permuted history, budgets and messages to `into`. An insertion sort restores the order of the messages. */
   #permuteRest(renaming: number, words: Int32Array, length: number, into: Int32Array): void {
     const nodes = this.renamings[0].length;
     into[nodes] = this.#ghosts.of(renaming, words[nodes]);
@@ -130,6 +113,11 @@ export class Symmetry {
 function compareWords(a: Int32Array, b: Int32Array, from: number, to: number): number {
   for (let i = from; i < to; i++) if (a[i] !== b[i]) return a[i] - b[i];
   return 0;
+}
+
+/** A loop, because `set` with `subarray` would allocate for every state. */
+function copyWords(source: Int32Array, target: Int32Array, from: number, to: number): void {
+  for (let i = from; i < to; i++) target[i] = source[i];
 }
 
 function symmetriesOf(first: readonly Host[], alphabet: readonly ConfChange[]): readonly Permutation[] {

@@ -23,6 +23,7 @@ interface TableOptions {
 
 /** Whether a host completes an input, or crashes before its write is durable. */
 export type RunMode = typeof MODE["plain" | "interrupted"];
+
 /** All hosts, inputs and transitions encountered so far, each identified by an integer. */
 export class Transitions {
   readonly hosts = new Interner<Host>(hostKey);
@@ -48,7 +49,7 @@ export class Transitions {
   readonly leads = new IntList();
   /** For each host, its interned log. */
   readonly log = new IntList();
-  /** For each input, the index of the receiving host, or -1 if the input is not a message. */
+  /** For each input, the index of the receiving host, or `NOT_A_MESSAGE`. */
   readonly to = new IntList();
   /** For each message, its sender and receiver packed into one integer. */
   readonly link = new IntList();
@@ -76,30 +77,48 @@ export class Transitions {
 
   hostNumber(host: Host): number {
     const number = this.hosts.intern(host);
-    if (number === this.term.length) {
-      const { node, disk: { hardState } } = host;
-      const term = hardState === null ? 0 : hardState.term;
-      this.term.push(term);
-      this.nodeTerm.push(node.term);
-      this.campaigns.push(node.role === "candidate" && node.term === term ? 1 : 0);
-      this.leads.push(node.role === "leader" ? 1 : 0);
-      this.log.push(this.#logs.intern(memoizedCanonical(node.log)));
-    }
+    const isNew = number === this.term.length;
+    if (isNew) this.#addHost(host);
     return number;
   }
 
   inputNumber(input: Input): number {
     const number = this.inputs.intern(input);
-    if (number === this.to.length) {
-      const message = input.type === "deliver" ? input.message : null;
-      this.to.push(message === null ? -1 : message.to - 1);
-      this.link.push(message === null ? -1 : message.from * 16 + message.to);
-      this.staleAfterTerm.push(message === null ? NEVER_STALE : this.#staleAfterTerm(message));
-      this.forCandidates.push(
-        this.#discardsStale && message !== null && message.type === "RequestVoteResponse" ? 1 : 0,
-      );
-    }
+    const isNew = number === this.to.length;
+    if (!isNew) return number;
+    if (input.type === "deliver") this.#addMessage(input.message);
+    else this.#addLocalInput();
     return number;
+  }
+
+  #addHost({ node, disk: { hardState } }: Host): void {
+    const term = hardState?.term ?? 0;
+    this.term.push(term);
+    this.nodeTerm.push(node.term);
+    this.campaigns.push(Number(node.role === "candidate" && node.term === term));
+    this.leads.push(Number(node.role === "leader"));
+    this.log.push(this.#logs.intern(memoizedCanonical(node.log)));
+  }
+
+  #addMessage(message: PeerMessage): void {
+    this.to.push(message.to - 1);
+    this.link.push(message.from * ID_LIMIT + message.to);
+    this.staleAfterTerm.push(this.#staleAfterTerm(message));
+    this.forCandidates.push(Number(this.#discardsStale && message.type === "RequestVoteResponse"));
+  }
+
+  #addLocalInput(): void {
+    this.to.push(NOT_A_MESSAGE);
+    this.link.push(NOT_A_MESSAGE);
+    this.staleAfterTerm.push(NEVER_STALE);
+    this.forCandidates.push(0);
+  }
+
+  /** The input of a transition, and whether the host crashed before its write was durable. */
+  inputOf(transition: number): { readonly input: Input; readonly interrupted: boolean } {
+    const encoded = this.by.items[transition];
+    const interrupted = encoded < 0;
+    return { input: this.inputs.at(interrupted ? -1 - encoded : encoded), interrupted };
   }
 
   /** The ID of the transition for this host and input, computed on first use. */
@@ -154,12 +173,16 @@ export class Transitions {
     const { checkQuorum, preVote } = this.rules.settings[message.to - 1] ?? this.rules.settings[0];
     if (!this.#discardsStale || message.term === 0 || message.type === "RequestPreVote") return NEVER_STALE;
     // The receiver answers a stale leader with the new term.
-    if ((message.type === "Append" || message.type === "Heartbeat") && (checkQuorum || preVote)) return NEVER_STALE;
-    return message.term;
+    const isFromLeader = message.type === "Append" || message.type === "Heartbeat";
+    return isFromLeader && (checkQuorum || preVote) ? NEVER_STALE : message.term;
   }
 }
 
+/** The largest value that an integer list can hold. No term exceeds it. */
 const NEVER_STALE = 0x7fffffff;
+const NOT_A_MESSAGE = -1;
+/** Node ids are below this. */
+const ID_LIMIT = 16;
 
 function affectsHistory({ elected, committed, reads, violation }: HostOutcome): boolean {
   return elected > 0 || committed.length > 0 || reads.length > 0 || violation !== null;

@@ -8,33 +8,14 @@ import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import { isInstance } from "../../base/realm.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { catchRejections, replaceGlobals } from "./globals.ts";
-import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
+import type { FuzzedNode, RaftHost } from "./host.ts";
 import type { MessageReader } from "./messages.ts";
 import { Network } from "./network.ts";
 import { StateMachines } from "./state_machines.ts";
-import { type Delivery, type Envelope, lineOf, Transcript } from "./transcript.ts";
+import { Transcript } from "./transcript.ts";
+import { type Delivery, type Envelope, lineOf } from "./envelope.ts";
 import { copyOf, jsonOf } from "./values.ts";
-
-export interface RunSettings {
-  readonly subject: Subject;
-  readonly seed: number;
-  readonly size: number;
-  readonly electionMs: number;
-  readonly tickMs: number;
-  readonly globals: boolean;
-  /** Whether progress means a leader that reaches every node, instead of an applied command. */
-  readonly electionsOnly?: boolean;
-  /** Whether the nodes compact on request, and report the snapshots that they restore. */
-  readonly snapshots?: boolean;
-  /** The types of event that the run must not use. */
-  readonly omitted?: ReadonlySet<string>;
-  /** Whether the size is even although the user did not ask for that. */
-  readonly hasUnrequestedEvenSize?: boolean;
-}
-
-export function allows({ omitted }: RunSettings, fault: string): boolean {
-  return omitted?.has(fault) !== true;
-}
+import { canCompact, requireMethods, type RunSettings } from "./run_settings.ts";
 
 export interface Thrown {
   readonly node: number;
@@ -64,10 +45,6 @@ const CALL_TIMEOUT = 8;
 
 class LostCall extends Error {}
 
-function canCompact(node: FuzzedNode | null): node is CompactingNode {
-  return node !== null && "compact" in node && typeof node.compact === "function";
-}
-
 export class Cluster {
   readonly clock: SimulatedClock = new SimulatedClock();
   readonly reader: MessageReader;
@@ -94,9 +71,11 @@ export class Cluster {
   route: ((envelope: Envelope, deliver: () => void, lose?: () => void) => void) | null = null;
   readonly #transcript: Transcript;
   readonly #instances = new Map<number, Instance>();
+  /** What each node keeps across its crashes. */
   readonly #servers = new Map<number, { readonly disk: Map<string, unknown>; readonly random: () => number }>();
   readonly #timers = new Map<unknown, Cancel>();
   #timerCount = 0;
+  /** The node whose step has begun last, and the delivery that caused that step, if any. */
   #running: RaftHost;
   #delivery: Delivery | null = null;
 
@@ -120,7 +99,8 @@ export class Cluster {
     const stopCatching = catchRejections((error) => this.#fail(this.#running, error));
     const restoreGlobals = globals ? replaceGlobals(() => this.#running) : null;
     try {
-      for (;;) {
+      // While a child process computes a step, `pending` returns its promise, and simulated time must stand still.
+      while (true) {
         await this.clock.runUntil(() => pending() !== null || this.thrown !== null || isDone(), end - this.clock.now());
         if (pending() === null) return;
         await pending();
@@ -146,12 +126,7 @@ export class Cluster {
     this.clock.soon(() =>
       this.#step(host, async () => {
         const node = await this.settings.subject.create(host, (error) => this.#fail(host, error));
-        if (typeof node?.receive !== "function" || typeof node.propose !== "function") {
-          throw new TypeError("createNode must return an object with the methods receive and propose.");
-        }
-        if (this.settings.snapshots && !canCompact(node)) {
-          throw new TypeError("With the option exerciseSnapshots, createNode must also return the method compact.");
-        }
+        requireMethods(node, this.settings);
         instance.node = node;
         if (node.tick !== undefined) host.clock.setInterval(() => node.tick?.(), this.settings.tickMs);
       })
@@ -181,16 +156,18 @@ export class Cluster {
   propose(only?: number): void {
     for (const [id, instance] of this.#instances) {
       if (only !== undefined && id !== only) continue;
-      const command = `cmd${++this.proposed}`;
-      this.clock.soon(() =>
-        this.#step(instance.host, async () => {
-          try {
-            await instance.node?.propose(command);
-          } catch (error) {
-            this.refusals.set(instance.host.id, error);
-          }
-        })
-      );
+      this.proposed++;
+      const command = `cmd${this.proposed}`;
+      this.clock.soon(() => this.#step(instance.host, () => this.#offer(instance, command)));
+    }
+  }
+
+  /** A node may refuse a command by throwing, for example because it is not the leader. */
+  async #offer({ host, node }: Instance, command: string): Promise<void> {
+    try {
+      await node?.propose(command);
+    } catch (error) {
+      this.refusals.set(host.id, error);
     }
   }
 
@@ -253,7 +230,8 @@ export class Cluster {
   }
 
   #setTimer(host: RaftHost, callback: () => unknown, ms: number | undefined, kind: "once" | "repeating"): number {
-    const timer = ++this.#timerCount;
+    this.#timerCount++;
+    const timer = this.#timerCount;
     // A loop of immediate timers must not stop time.
     const arm = (): unknown => this.#timers.set(timer, this.clock.after(Math.max(1, Math.ceil(ms || 0)), fire));
     const fire = (): void => {
@@ -277,6 +255,7 @@ export class Cluster {
     this.#post(host, to, message, { cause, handle: ({ node }, copy) => node?.receive(copy, host.id) });
   }
 
+  /** An RPC: the receiver's return value travels back as a message of its own. It rejects if either message is lost. */
   #call(host: RaftHost, to: number, request: unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const failAfter = (timeouts: number): number =>
@@ -312,12 +291,13 @@ export class Cluster {
     const step = this.#delivery?.envelope.to === from ? this.#delivery : undefined;
     const envelope = { from, to, body: jsonOf(message), cause, step, isCall: lose !== undefined };
     this.#transcript.addSend(envelope);
-    let copies = 0;
+    let hasArrived = false;
     const deliver = (): void => {
       const receiver = this.#instances.get(to);
       if (!receiver?.node) return lose?.();
       if (!this.#isUp(sender)) this.#transcript.addFact("sentBeforeCrash", from);
-      const delivery = this.#transcript.addDelivery(envelope, copies++ > 0);
+      const delivery = this.#transcript.addDelivery(envelope, hasArrived);
+      hasArrived = true;
       this.#step(receiver.host, () => handle(receiver, copyOf(sent), delivery), delivery);
       this.onDelivery(lineOf(delivery), from, to, deliver);
     };

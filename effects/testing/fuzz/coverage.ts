@@ -4,7 +4,7 @@ import { many } from "../../describe/describe.ts";
 import { type Situation, SITUATIONS } from "./directed/director.ts";
 import { isDirected } from "./directed/moves.ts";
 import { isScripted, SCRIPTED_SIZE } from "./directed/scripts.ts";
-import type { Warning } from "./directed/warnings.ts";
+import type { Warning } from "./directed/warning.ts";
 import { describeWarning } from "./directed/describe_warning.ts";
 import type { Run } from "./run.ts";
 import { FUZZ_FAULTS } from "./schedule.ts";

@@ -5,7 +5,8 @@ import type { Cluster } from "./cluster.ts";
 import { Hang } from "./host.ts";
 import { readable, storyOf } from "./readable.ts";
 import { type Run, runSchedule, type Schedule } from "./run.ts";
-import type { Explanation, Verdict } from "./verdict.ts";
+import type { Verdict } from "./verdict.ts";
+import type { Explanation } from "./explain_failure.ts";
 
 /** Shrinking is limited by the nodes' steps and not by time, so that its result repeats. */
 const MAX_SHRINK_STEPS = 80_000;

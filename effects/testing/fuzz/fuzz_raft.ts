@@ -7,20 +7,18 @@
 import type { OptionTable } from "../../base/options/decode.ts";
 import { arrayOf, BOOLEAN, oneOf, POSITIVE_INTEGER } from "../../base/options/types.ts";
 import { checkedOptions, integerIn, SEEDS } from "../options.ts";
-import { many } from "../../describe/describe.ts";
 import { countSeeds, type SeedRange, seedRanges, type Seeds, seedsIn } from "../sim/plan/seeds.ts";
-import type { RunSettings } from "./cluster.ts";
-import { Coverage } from "./coverage.ts";
-import { DIRECTED_SEEDS, directedSize, isDirected } from "./directed/moves.ts";
-import { movesOf } from "./directed/plan.ts";
-import { isScripted, SCRIPT_COUNT, SCRIPTED_SEEDS, SCRIPTED_SIZE, scriptedMoves } from "./directed/scripts.ts";
-import type { Warning } from "./directed/warnings.ts";
+import { DIRECTED_SEEDS } from "./directed/moves.ts";
+import { SCRIPT_COUNT, SCRIPTED_SEEDS } from "./directed/scripts.ts";
+import type { Warning } from "./directed/warning.ts";
 import { failsBy, failureOf, investigate } from "./failure.ts";
 import type { CompactingNode, FuzzedNode, RaftHost, Subject } from "./host.ts";
-import { type Run, runSchedule, type Schedule } from "./run.ts";
-import { FUZZ_FAULTS, scheduleOf } from "./schedule.ts";
+import { type Run, runSchedule } from "./run.ts";
+import { FUZZ_FAULTS } from "./schedule.ts";
 import { type Verdict, verdictOn } from "./verdict.ts";
-import { chooseScriptedSize, measure } from "./trials.ts";
+import { measure } from "./trials.ts";
+import { PassedRuns } from "./passed_runs.ts";
+import { scheduleFor, SeedSettings } from "./seed_settings.ts";
 
 /** @ignore */
 export interface FuzzOptions {
@@ -160,70 +158,31 @@ export async function fuzzSubject(
   const { globals = false, nodes, tickMs = 10, without = [] } = options;
   const stage = { electionsOnly: options.electionsOnly === true, snapshots: options.exerciseSnapshots === true };
   const base = { ...stage, subject, globals, tickMs, seed: listed[0].from, size: nodes ?? 3 };
-  const { electionMs, measuredMs, trustsResponses, unapplied, usesStore } = await measure(base, options.electionMs);
-  const electionsOnly = stage.electionsOnly || unapplied !== null;
-  const snapshots = stage.snapshots || subject.wantsSnapshots === true;
-  const omitted = new Set<string>(without);
-  if (!usesStore) omitted.add("restarts");
-  if (!snapshots || electionsOnly) omitted.add("snapshots");
-  if (stage.electionsOnly) omitted.add("proposal");
+  const measured = await measure(base, options.electionMs);
+  const { electionMs, trustsResponses, unapplied, usesStore } = measured;
   const check = (run: Run): Verdict => verdictOn(run, trustsResponses);
-
-  const gaps: { listed: string[]; added: string[] } = { listed: [], added: [] };
-  let messages = 0;
-  let passed = 0;
-  let scriptedSize = nodes;
-  const coverage = new Coverage();
-  const seeds = countSeeds(listed);
-  // A stated duration may be too short for the nodes to react, which a warning would take for a bug.
-  const scriptedMs = Math.max(electionMs, measuredMs);
-  const settingsOf = async (seed: number): Promise<RunSettings> => {
-    const common = { ...base, seed, electionsOnly, snapshots, omitted };
-    if (!isScripted(seed)) return { ...common, electionMs, size: nodes ?? oddSizeOf(seed) };
-    scriptedSize ??= await chooseScriptedSize({ ...common, electionMs: scriptedMs }, coverage);
-    const hasUnrequestedEvenSize = nodes === undefined && scriptedSize === SCRIPTED_SIZE;
-    return { ...common, electionMs: scriptedMs, size: scriptedSize, hasUnrequestedEvenSize };
-  };
+  const results = new PassedRuns(countSeeds(listed));
+  const settings = new SeedSettings(base, options, measured, results.coverage);
 
   for (const seed of seedsIn([...listed, ...added])) {
-    const settings = await settingsOf(seed);
-    const schedule = scheduleFor(seed, settings.size, omitted);
-    const run = await runSchedule(settings, schedule, failsBy(check));
+    const ofSeed = await settings.of(seed);
+    const schedule = scheduleFor(seed, ofSeed.size, settings.omitted);
+    const run = await runSchedule(ofSeed, schedule, failsBy(check));
     const { gap, rule } = check(run);
     if (rule !== null) {
-      await onRun?.(passed, seed);
-      throw await investigate(run, schedule, check, () => onRun?.(passed, seed));
+      await onRun?.(results.count, seed);
+      throw await investigate(run, schedule, check, () => onRun?.(results.count, seed));
     }
-    const isListed = passed < seeds;
-    // Users' tests assert that `unchecked` is empty, so a schedule that a later release adds must not fill it.
-    if (gap !== null && !isListed && isScripted(seed)) coverage.addPartialCheck(seed);
-    else if (gap !== null) gaps[isListed ? "listed" : "added"].push(`first in seed ${seed}: ${gap}`);
-    if (isListed) messages += run.cluster.network.sent;
-    coverage.add(run);
-    passed++;
-    await onRun?.(passed);
+    results.add(seed, run, gap);
+    await onRun?.(results.count);
   }
 
   if (unapplied !== null) throw failureOf(base.seed, unapplied, check(unapplied), [NOTHING_APPLIED]);
+  const { coverage, messages, seeds } = results;
   const unchecked = usesStore || without.includes("restarts") ? [] : [NO_STORE];
-  const firstGap = describeGaps(gaps.listed, `${seeds} seeds`) ??
-    describeGaps(gaps.added, many(coverage.directedRuns, "directed schedule"));
+  const firstGap = results.describeFirstGap();
   if (firstGap !== null) unchecked.push(firstGap);
   const summary = { seeds, messages, electionMs, unchecked, coverage: coverage.describe() };
   WARNINGS.set(summary, coverage.warnings);
   return summary;
-}
-
-function oddSizeOf(seed: number): number {
-  if (isDirected(seed)) return directedSize(seed);
-  return seed % 3 === 0 ? 5 : 3;
-}
-
-function scheduleFor(seed: number, size: number, omitted: ReadonlySet<string>): Schedule {
-  if (isScripted(seed)) return scriptedMoves(seed, size, omitted);
-  return isDirected(seed) ? movesOf(seed, size, omitted) : scheduleOf(seed, size, omitted);
-}
-
-function describeGaps(gaps: readonly string[], runs: string): string | null {
-  return gaps.length === 0 ? null : `In ${gaps.length} of ${runs}, ${gaps[0]}`;
 }

@@ -5,7 +5,8 @@ import type { PeerMessage } from "../../../core/message.ts";
 import { History, isCampaign, isFromLeader, type LoggedMessage, type Transit } from "../../checks/mod.ts";
 import { majorityOf } from "../../logs/mod.ts";
 import type { Cluster } from "./cluster.ts";
-import { ANSWERS, TranscriptReader } from "./transcript_reader.ts";
+import { TranscriptReader } from "./transcript_reader.ts";
+import { ANSWERS } from "./envelope_content.ts";
 
 export class ObservedRun extends History {
   /** In the order of sending, and without the network's duplicates. */

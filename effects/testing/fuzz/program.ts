@@ -1,34 +1,15 @@
 // Runs the nodes in a child process, which answers each JSON line on its standard input with one on its output.
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import * as E from "fp-ts/lib/Either.js";
-import * as t from "io-ts";
+import type * as t from "io-ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { isInstance } from "../../base/realm.ts";
 import { type Language, languageOf } from "./field_advice.ts";
 import { type CompactingNode, Hang, type RaftHost, type Subject } from "./host.ts";
-import { parseExactly } from "./values.ts";
 import { killDescendants } from "./kill_descendants.ts";
+import { type Answer, ANSWER_FORM, describeSilence, parseAnswer, quote } from "./program_output.ts";
 
-/** Go encodes an empty list as null. */
-const Answer = t.partial({
-  send: t.union([
-    t.null,
-    t.array(t.type({ to: t.number, message: t.union([t.UnknownRecord, t.UnknownArray, t.string]) })),
-  ]),
-  apply: t.union([t.null, t.array(t.type({ index: t.number, command: t.unknown }))]),
-  store: t.unknown,
-  snapshots: t.boolean,
-});
-
-const ANSWER_FORM = 'Answer each line with one line such as {} or {"send":[{"to":2,"message":{…}}],' +
-  '"apply":[{"index":1,"command":"cmd1"}],"store":…}, and print anything else to standard error.';
 const MAX_ANSWER_CHARS = 1 << 24;
-const MAX_QUOTED_CHARS = 300;
-const MAX_STDERR_CHARS = 2_500;
-const LINES_BEFORE_PANIC = 2;
-/** The two lines of a call in Go's runtime, in its test runner or in an adapter for a course. */
-const FOREIGN_GO_FRAME =
-  /^.*\n\t.*(?:\/src\/(?:runtime|testing|reflect|internal)\/(?:synctest\/)?\w+\.go|\/(?:mit|tinykv)_fuzz_test\.go):\d+.*\n/gm;
 /** Of a longer output of one run, the end is kept. */
 const MAX_OUTPUT_CHARS = 1 << 24;
 /** The number of turns in which the rest of that output is read. A program may print without end. */
@@ -82,9 +63,10 @@ export class Program implements Subject {
 
   readonly takeOutput = async (): Promise<string> => {
     // Standard error is another pipe, so it may lag behind the last answer.
-    for (let reads = 0, length = -1; length !== this.#stderr.length && reads < MAX_OUTPUT_READS; reads++) {
-      length = this.#stderr.length;
+    for (let reads = 0; reads < MAX_OUTPUT_READS; reads++) {
+      const { length } = this.#stderr;
       await new Promise((resolve) => setTimeout(resolve, 1));
+      if (this.#stderr.length === length) break;
     }
     const output = this.#stderr;
     this.#stderr = "";
@@ -159,8 +141,7 @@ export class Program implements Subject {
     const length = this.#stdout.length < MAX_ANSWER_CHARS ? this.#stdout.indexOf("\n") + 1 : MAX_ANSWER_CHARS;
     if (length === 0) return await this.#giveUp(input, limitMs);
     const answer = this.#stdout.slice(0, length);
-    if ((this.#answers > 0 || answer.startsWith("--- FAIL")) && !answer.trimStart().startsWith("{")) {
-      // A test runner such as Go's reports a panic on standard output before it exits.
+    if (this.#mayBeCrashReport(answer)) {
       await this.#waitFor(() => this.#stdout.length >= MAX_ANSWER_CHARS, EXIT_WAIT_MS);
       if (this.#exitReason !== null) {
         this.#stderr += quote(this.#stdout);
@@ -168,8 +149,15 @@ export class Program implements Subject {
       }
     }
     this.#stdout = this.#stdout.slice(length);
-    this.onAnswer(++this.#answers);
+    this.#answers++;
+    this.onAnswer(this.#answers);
     return answer;
+  }
+
+  /** A test runner such as Go's reports a panic on standard output before it exits. */
+  #mayBeCrashReport(line: string): boolean {
+    const isJson = line.trimStart().startsWith("{");
+    return !isJson && (this.#answers > 0 || line.startsWith("--- FAIL"));
   }
 
   /** Resolves once `isDone` holds, the process has ended or the time is up. */
@@ -185,43 +173,12 @@ export class Program implements Subject {
     });
   }
 
+  /** Stops a program that has not answered. One that has never answered is the user's mistake, and not a finding. */
   async #giveUp(input: string, limitMs: number): Promise<Error> {
-    const end = this.#exitReason;
-    const stderr = endOf(this.#stderr).trimEnd().replace(/[^\P{C}\n\t]/gu, " ");
+    const exitReason = this.#exitReason;
+    const message = describeSilence(exitReason, input, limitMs, this.#stderr);
     await this.stop();
-    const message = [
-      `The program ${end ?? `did not answer within ${limitMs} ms`}. Its input was ${quote(input)}`,
-      ...end === null
-        ? ["End each answer with a newline and flush it. If the program is only slow, raise --timeout-ms."]
-        : [],
-      ...stderr === "" ? [] : ["Its output ends with:", stderr.replace(/^/gm, "  ")],
-    ].join("\n");
     if (this.#answers === 0) throw new BadInput(message);
-    return end === null ? new Hang(message) : new Error(message);
+    return exitReason === null ? new Hang(message) : new Error(message);
   }
-}
-
-export function parseAnswer(line: string, input: string): t.TypeOf<typeof Answer> {
-  const json = E.tryCatch((): unknown => parseExactly(line.trim()), String);
-  if (
-    E.isRight(json) && Answer.is(json.right) && Object.keys(json.right).every((key) => Object.hasOwn(Answer.props, key))
-  ) {
-    return json.right;
-  }
-  throw new BadInput(
-    `The program printed ${quote(line) || "an empty line"} in answer to ${quote(input)}\n${ANSWER_FORM}`,
-  );
-}
-
-/** Go prints the reason of a panic first, and then a stack that may be longer than the excerpt. */
-export function endOf(output: string): string {
-  const panic = output.search(/^(?:panic|fatal error): /m);
-  if (panic < 0) return output.slice(-MAX_STDERR_CHARS);
-  const before = output.slice(Math.max(0, panic - MAX_QUOTED_CHARS), panic).split("\n").slice(-1 - LINES_BEFORE_PANIC);
-  const excerpt = before.join("\n") + output.slice(panic, panic + 8 * MAX_STDERR_CHARS).replace(FOREIGN_GO_FRAME, "");
-  return excerpt.length > MAX_STDERR_CHARS ? `${excerpt.slice(0, MAX_STDERR_CHARS)}…` : excerpt;
-}
-
-function quote(text: string): string {
-  return text.slice(0, MAX_QUOTED_CHARS).trim().replace(/\p{C}/gu, " ") + (text.length > MAX_QUOTED_CHARS ? "…" : "");
 }

@@ -1,9 +1,12 @@
 // Drives one cluster: through a schedule and the recovery after it, or through a trial that measures its pace.
-import { Cluster, type RunSettings } from "./cluster.ts";
+import { Cluster } from "./cluster.ts";
+import type { RunSettings } from "./run_settings.ts";
 import { Director, type Situation } from "./directed/director.ts";
 import { isDirected, type Move } from "./directed/moves.ts";
 import { checkOf } from "./directed/scripts.ts";
-import { checkObservation, findFollowerBehind, findWrongRefusal, type Warning } from "./directed/warnings.ts";
+import { findFollowerBehind, findWrongRefusal } from "./directed/warnings.ts";
+import { checkObservation } from "./directed/role_warnings.ts";
+import type { Warning } from "./directed/warning.ts";
 import { inject, MAX_WAIT } from "./inject.ts";
 import type { ScheduledEvent } from "./schedule.ts";
 

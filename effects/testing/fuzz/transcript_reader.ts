@@ -1,40 +1,27 @@
-// Parses the envelopes in a fuzz run's transcript into Raft messages, and links each response to its request.
-//
-// The nodes either run raftfold's reducer (`transcript.isOwn`), whose messages are complete, or another Raft. Such a Raft's
-// response may be as little as a term and a flag, so its type and its index are taken from its request.
+// Turns a fuzz run's transcript into a list of Raft messages, and links each response to its request. An envelope is whatever
+// a node has passed to `send`, and `envelope_content.ts` parses it.
 import * as O from "fp-ts/lib/Option.js";
-import type { AppendResponse, PeerMessage } from "../../../core/message.ts";
-import { highest, isReplication, isResponse, type LoggedMessage, type NodeEvent, summaryOf } from "../../checks/mod.ts";
+import type { PeerMessage } from "../../../core/message.ts";
+import { isReplication, isResponse, type LoggedMessage, type NodeEvent, summaryOf } from "../../checks/mod.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
-import { COMMAND, type RpcResponse } from "../../logs/mod.ts";
+import type { RpcResponse } from "../../logs/mod.ts";
 import type { Cluster } from "./cluster.ts";
-import { readable } from "./readable.ts";
-import type { Envelope } from "./transcript.ts";
-
-type MessageType = PeerMessage["type"];
-
-/** What one envelope holds. */
-type Content = { readonly messages: readonly PeerMessage[] } | { readonly response: RpcResponse } | "unknown";
-
-/** The requests that each kind of response may answer. Some formats do not tell votes from pre-votes. */
-export const ANSWERS: Partial<Record<MessageType | NonNullable<RpcResponse["answers"]>, readonly MessageType[]>> = {
-  RequestVoteResponse: ["RequestVote"],
-  RequestPreVoteResponse: ["RequestPreVote"],
-  AppendResponse: ["Append", "InstallSnapshot"],
-  HeartbeatResponse: ["Heartbeat"],
-  vote: ["RequestVote", "RequestPreVote"],
-  preVote: ["RequestPreVote"],
-  append: ["Append", "Heartbeat", "InstallSnapshot"],
-};
+import type { Envelope } from "./envelope.ts";
+import {
+  ANSWERS,
+  completeResponse,
+  type Content,
+  hasHint,
+  lastCommandIn,
+  type MessageType,
+  parseEnvelope,
+  showsCommit,
+} from "./envelope_content.ts";
 
 const REQUEST_TYPES: readonly MessageType[] = Object.values(ANSWERS).flat();
 
 /** A response that leaves in a later step answers one of the latest requests on its link. */
 const MAX_OPEN_REQUESTS = 16;
-/** The names that implementations give to the hint in a rejection. */
-const CONFLICT_FIELD = /conflict|hint|xlen|xindex|xterm|next|first|last/i;
-/** The formats of etcd and TinyKV omit a commit index of 0. */
-const SHOWS_COMMIT = /commit|msg_?type|"type":(?:\d|"Msg)/i;
 /** A message that has been sent, before any copy of it has arrived. */
 type Sending = Omit<LoggedMessage, "at" | "line">;
 
@@ -42,7 +29,9 @@ export class TranscriptReader {
   /** In the order of arrival, and the lost ones last. */
   readonly messages: LoggedMessage[] = [];
   readonly events: NodeEvent[] = [];
+  /** When each envelope was sent that could not be parsed. */
   readonly unknown: number[] = [];
+  /** The reducer's messages that a host has sent to another node than their receiver, and the responses to them. */
   readonly strays: { readonly message: PeerMessage; readonly sentTo: number }[] = [];
   readonly strayAnswers: LoggedMessage[] = [];
   readonly #sendings = new Map<Envelope, readonly Sending[]>();
@@ -95,7 +84,11 @@ export class TranscriptReader {
   #addSend(envelope: Envelope, sentAt: number, sentMs: number): void {
     const { body, cause, from, step, to } = envelope;
     if (from === to) return;
-    const content = entryOf(this.#contents, `${from} ${to} ${cause === null} ${body}`, () => this.#parse(envelope));
+    const content = entryOf(
+      this.#contents,
+      `${from} ${to} ${cause === null} ${body}`,
+      () => parseEnvelope(this.cluster, envelope),
+    );
     const isRepeat = this.#bodies.has(`${from} ${to} ${body}`);
     this.#bodies.add(`${from} ${to} ${body}`);
     if (content === "unknown") {
@@ -111,23 +104,6 @@ export class TranscriptReader {
     );
   }
 
-  #parse(envelope: Envelope): Content {
-    const { machines: { transcript }, reader } = this.cluster;
-    if (transcript.isOwn) {
-      const parts = transcript.partsOf(envelope);
-      const messages = parts.flatMap((part) => "message" in part ? [part.message] : []);
-      return messages.length < parts.length ? "unknown" : { messages };
-    }
-    const line = transcript.previewOf(envelope);
-    if (!reader.recognizes(line)) {
-      const isForwarded = COMMAND.test(envelope.body) && !/term/i.test(envelope.body);
-      return isForwarded ? { messages: [] } : "unknown";
-    }
-    const response = reader.responseIn(line);
-    if (response === null) return { messages: reader.messagesIn(line) };
-    return reader.hidesVerdict(line) ? "unknown" : { response };
-  }
-
   #readMessage(message: PeerMessage, envelope: Envelope): Sending | null {
     const { body, to } = envelope;
     if (this.cluster.machines.transcript.isOwn && message.to !== to) {
@@ -136,34 +112,19 @@ export class TranscriptReader {
       return null;
     }
     const types = ANSWERS[message.type];
-    if (types === undefined) {
-      const command = highest([...readable(body).matchAll(/cmd(\d+)/g)].map(([, number]) => Number(number)));
-      return { message, command, showsCommit: "commit" in message && (message.commit > 0 || SHOWS_COMMIT.test(body)) };
-    }
+    if (types === undefined) return { message, command: lastCommandIn(body), showsCommit: showsCommit(message, body) };
     const isAck = message.type === "AppendResponse";
     const request = this.#takeRequest(envelope, types, isAck && O.isNone(message.hint) ? message.index : null);
     return { message, request, hasHint: isAck && hasHint(message, request) };
   }
 
   /** A response with the paper's fields takes its type and its index from its request. */
-  #readResponse({ answers, index, term, verdict }: RpcResponse, envelope: Envelope): Sending {
-    const { body, from, to } = envelope;
+  #readResponse(response: RpcResponse, envelope: Envelope): Sending {
+    const { answers } = response;
     // A field such as `success` may also hold a vote.
     const request = this.#takeRequest(envelope, (answers && ANSWERS[answers]) ?? [], null) ??
       this.#takeRequest(envelope, REQUEST_TYPES, null);
-    const summary = request && summaryOf(request.message);
-    const granted = verdict ?? term <= (summary?.term ?? 0); // without a verdict, only a higher term refuses
-    const type = summary?.type ?? (answers && ANSWERS[answers]?.[0]);
-    const header = { from, to, term };
-    const message: PeerMessage = type === "RequestVote" || type === "RequestPreVote"
-      ? { ...header, type: `${type}Response`, granted }
-      : {
-        ...header,
-        type: "AppendResponse",
-        index: summary?.end.index ?? 0,
-        hint: granted ? O.none : O.some({ index: 0, term: 0 }),
-      };
-    return { message, request, hasHint: !granted && (index !== null || CONFLICT_FIELD.test(body)) };
+    return { ...completeResponse(response, envelope, request), request };
   }
 
   /** The request in whose step the response was sent, or else the oldest unanswered one of the latest term. */
@@ -186,12 +147,4 @@ export class TranscriptReader {
     this.#answered.add(request);
     return request;
   }
-}
-
-/** Some implementations put their hint in the index of a rejection, and others only repeat that of the append. */
-function hasHint({ hint, index }: AppendResponse, request: LoggedMessage | null): boolean {
-  if (O.isNone(hint)) return false;
-  const summary = request && summaryOf(request.message);
-  return hint.value.index > 0 || hint.value.term > 0 ||
-    ![0, summary?.position.index, summary?.end.index].includes(index);
 }

@@ -1,7 +1,7 @@
 // Short runs with few or no faults that precede the seeds of `fuzzRaft`. They measure how long an election takes, which scales
 // every schedule, and find out what the implementation supports.
 import { BadInput } from "../../base/input/bad_input.ts";
-import type { RunSettings } from "./cluster.ts";
+import type { RunSettings } from "./run_settings.ts";
 import type { Coverage } from "./coverage.ts";
 import { SCRIPTED_SIZE } from "./directed/scripts.ts";
 import { failureOf } from "./failure.ts";

@@ -3,12 +3,15 @@
 //
 // Three rules prune the search. A read that matches the current value is linearized at once. A value that is still to
 // be observed is not overwritten unless it can be written again. An operation with an unknown outcome is used only if a
-// completed one needs it, and a state that used fewer of them subsumes one that used more.
+// completed one needs it, and a state that used fewer of them subsumes one that used more. Such an
+// operation is called open, and equal ones form a class (`open_operations.ts`).
 import { after, byteLength, isBlindWrite, isReadOnly, observedValue, type Value } from "./model.ts";
 import { isDone, isOpen, type Operation } from "./operation.ts";
 import { OpenOperations, type TargetValues } from "./open_operations.ts";
 import { LookAhead } from "./look_ahead.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
+import { RemainingOperations } from "./remaining_operations.ts";
+import { VisitedSet } from "./visited_set.ts";
 
 export type SearchResult =
   | { readonly type: "Ordered"; readonly steps: number }
@@ -72,10 +75,7 @@ class Search {
   readonly #writtenByOpen: readonly (readonly number[])[];
   /** Short stand-ins for the values, which keep the memoization keys small. */
   readonly #valueIds = new Map<Value, number>();
-  // A circular linked list of the operations not yet linearized, in invocation order. The last index is the sentinel.
-  readonly #next: Int32Array;
-  readonly #previous: Int32Array;
-  readonly #head: number;
+  readonly #remaining: RemainingOperations;
   /** The highest index that is linearized, or −1 if none is. */
   #furthest = -1;
   #steps = 0;
@@ -97,22 +97,20 @@ class Search {
     for (const [index, { count }] of this.#open.classes().entries()) {
       for (let i = 0; i < count; i++) this.#lookAhead.addWriters(this.#writtenByOpen[index], 1);
     }
-    this.#head = this.#completed.length;
-    const size = this.#head + 1;
-    this.#next = Int32Array.from({ length: size }, (_, i) => (i + 1) % size);
-    this.#previous = Int32Array.from({ length: size }, (_, i) => (i + size - 1) % size);
+    this.#remaining = new RemainingOperations(this.#completed);
   }
 
   run(): SearchResult {
     const stack: Frame[] = [];
     let entered = this.#enter(null);
-    while (!this.#isEmpty()) {
+    while (!this.#remaining.isEmpty()) {
       if (entered !== undefined) stack.push(entered);
       const frame = stack.at(-1);
       if (frame === undefined) return this.#stuck();
       if (this.#steps >= this.#limit) return { type: "GaveUp", steps: this.#steps };
       if (frame.next < frame.moves.length) {
-        const move = frame.moves[frame.next++];
+        const move = frame.moves[frame.next];
+        frame.next++;
         entered = this.#enter(move.value, { move, from: frame.value });
       } else {
         stack.pop();
@@ -140,7 +138,7 @@ class Search {
       this.#order(step.move.index, frame);
     }
     this.#orderReads(frame);
-    if (this.#isEmpty()) return frame;
+    if (this.#remaining.isEmpty()) return frame;
     const isDeadEnd = step !== undefined && this.#isLost(step.move, step.from, value);
     if (isDeadEnd || !this.#visited.add(this.#stateKey(value), this.#open.used())) {
       this.#leave(frame);
@@ -154,8 +152,7 @@ class Search {
   #leave({ ordered, usedOpen, furthestBefore }: Frame): void {
     for (let i = ordered.length - 1; i >= 0; i--) {
       const index = ordered[i];
-      this.#next[this.#previous[index]] = index;
-      this.#previous[this.#next[index]] = index;
+      this.#remaining.restore(index);
       this.#lookAhead.addObservers(this.#observedBy[index], 1);
       this.#lookAhead.addWriters(this.#writtenBy[index], 1);
     }
@@ -168,8 +165,7 @@ class Search {
 
   /** Linearizes a completed operation. */
   #order(index: number, { ordered }: Frame): void {
-    this.#next[this.#previous[index]] = this.#next[index];
-    this.#previous[this.#next[index]] = this.#previous[index];
+    this.#remaining.remove(index);
     this.#lookAhead.addObservers(this.#observedBy[index], -1);
     this.#lookAhead.addWriters(this.#writtenBy[index], -1);
     this.#furthest = Math.max(this.#furthest, index);
@@ -187,45 +183,26 @@ class Search {
     return written.some((id) => id !== current && this.#lookAhead.isLost(id));
   }
 
+  /** Linearizes every read that matches the frame's value. Each one may allow further reads to come next. */
   #orderReads(frame: Frame): void {
-    for (let found = true; found;) {
-      found = false;
-      for (const index of this.#candidates()) {
+    let orderedBefore: number;
+    do {
+      orderedBefore = frame.ordered.length;
+      for (const index of this.#remaining.candidates()) {
         const operation = this.#completed[index];
-        if (!isReadOnly(operation) || after(operation, frame.value) === undefined) continue;
-        this.#order(index, frame);
-        found = true;
+        if (isReadOnly(operation) && after(operation, frame.value) !== undefined) this.#order(index, frame);
       }
-    }
-  }
-
-  #isEmpty(): boolean {
-    return this.#next[this.#head] === this.#head;
-  }
-
-  /** The operations that can come next: those invoked before the earliest return of any remaining operation. */
-  #candidates(): readonly number[] {
-    const candidates: number[] = [];
-    let deadline = Infinity;
-    for (let index = this.#next[this.#head]; index !== this.#head; index = this.#next[index]) {
-      const { call } = this.#completed[index];
-      if (call > deadline) break;
-      deadline = Math.min(deadline, this.#returnOf(index));
-      candidates.push(index);
-    }
-    return candidates;
+    } while (frame.ordered.length > orderedBefore);
   }
 
   /** The memoization key: the value, the highest linearized index and the few gaps below it. */
   #stateKey(value: Value): string {
     const valueId = entryOf(this.#valueIds, value, () => this.#valueIds.size);
-    let key = `${valueId} ${this.#furthest}`;
-    for (let index = this.#next[this.#head]; index < this.#furthest; index = this.#next[index]) key += ` ${index}`;
-    return key;
+    return `${valueId} ${this.#furthest}${this.#remaining.listBelow(this.#furthest)}`;
   }
 
   #moves({ value, usedOpen, ordered }: Frame): readonly Move[] {
-    const candidates = this.#candidates().toSorted((a, b) => this.#returnOf(a) - this.#returnOf(b));
+    const candidates = this.#remaining.candidates().toSorted((a, b) => this.#returnOf(a) - this.#returnOf(b));
     this.#noteStuck(candidates[0], value);
     const moves: Move[] = [];
     for (const index of candidates) {
@@ -273,35 +250,4 @@ function addTargetValue(goals: TargetValues, operation: Operation, value: Value)
   } else if (operation.op === "append" || operation.op === "incr" || after(operation, value) === undefined) {
     goals.any = true;
   }
-}
-
-/**
- * A search state is a key and the sorted list of open operations used to reach it. A state that used a subset of them
- * subsumes it.
- */
-export class VisitedSet {
-  readonly #minimalSets = new Map<string, readonly (readonly number[])[]>();
-
-  /** Adds a state. Returns false if a visited state subsumes it. */
-  add(key: string, spent: readonly number[]): boolean {
-    const before = this.#minimalSets.get(key);
-    if (before === undefined) {
-      this.#minimalSets.set(key, [spent]);
-      return true;
-    }
-    if (before.some((less) => isSubset(less, spent))) return false;
-    this.#minimalSets.set(key, [...before.filter((more) => !isSubset(spent, more)), spent]);
-    return true;
-  }
-}
-
-/** Whether the sorted multiset `part` is contained in the sorted multiset `whole`. */
-function isSubset(part: readonly number[], whole: readonly number[]): boolean {
-  let at = 0;
-  for (const number of part) {
-    while (at < whole.length && whole[at] < number) at++;
-    if (whole[at] !== number) return false;
-    at++;
-  }
-  return true;
 }

@@ -8,21 +8,15 @@
 // The host need not take the recorded steps. It may have been fixed, and its queue may order inputs and reports
 // differently. So the two runs are never compared: only the new one can prove a mistake.
 import * as E from "fp-ts/lib/Either.js";
-import { DEFAULT_OPTIONS, isConfChange, type Node, type Outbox, type Step, step } from "../../../core/mod.ts";
+import { type Outbox, step } from "../../../core/mod.ts";
 import { isFromPeer, isSelfAddressed } from "../../../core/message_origin.ts";
-import { Message, recordLog } from "../../recorder/mod.ts";
-import {
-  type Findings,
-  findingsIn,
-  type HostHint,
-  isHostHint,
-  PATIENT_TICK,
-  type ScannedStep,
-} from "../../logs/mod.ts";
-import { orThrow } from "../../base/problem.ts";
+import { Message } from "../../recorder/mod.ts";
+import { PATIENT_TICK, type ScannedStep } from "../../logs/mod.ts";
 import { HostProcess, keyOf, remove } from "./host_process.ts";
 import { type Pace, pollUntil } from "./pace.ts";
 import type { StartHost, Surroundings } from "./surroundings.ts";
+import { hasObjection, HostRecord } from "./host_record.ts";
+import { isReport, overtakes } from "./reports.ts";
 
 /** What all runs of one call of `rerun` share. */
 export interface Trial {
@@ -33,9 +27,6 @@ export interface Trial {
   readonly changes: Map<string, string>;
   readonly pace: Pace;
 }
-
-/** The inputs that a host produces by itself, besides the messages that wait for its writes. */
-const REPORTS: readonly Message["type"][] = ["Applied", "ApplyConfChange", "SnapshotStatus", "SnapshotUnavailable"];
 
 /** How far ahead to look for a report that the recorded disk has finished out of order. */
 const LOOKAHEAD_STEPS = 20;
@@ -52,30 +43,17 @@ const USE_DELAY = "Replace its timers and its I/O by delay() and store.";
 const QUEUE_INPUTS = "The host was given an input before it had handled the previous one. " +
   "If its real caller awaits each input, queue the inputs in the function that start returns.";
 
-export function hostHintsIn({ hints }: Findings): readonly HostHint[] {
-  return hints.filter(isHostHint);
-}
-
 export class NodeRun {
-  readonly #log = recordLog();
-  readonly #store = new Map<string, unknown>();
+  readonly #record: HostRecord;
   readonly #errors: unknown[] = [];
-  /** The keys of the peers' messages that the recorded node has accepted, and that the host was given. */
-  readonly #accepted = new Set<string>();
-  /** The broken rules that the log of one node cannot show. */
-  #earlyMessage: string | null = null;
-  #divergentChange: string | null = null;
-  /** The host's first state, and its latest. */
-  #states: { readonly first: Node; readonly latest: Node } | null = null;
-  #needsStore = false;
-  #usesStore = false;
-  #hearsPeers = false;
   #hasOverlappedInputs = false;
   #process = new HostProcess();
   /** The key of the latest report that the recorded node waits for, until the log has it. */
   #awaitedReport: string | null = null;
 
-  constructor(readonly steps: readonly ScannedStep[], readonly trial: Trial) {}
+  constructor(readonly steps: readonly ScannedStep[], readonly trial: Trial) {
+    this.#record = new HostRecord(trial.changes);
+  }
 
   /** Ends with a crash after at most `maxWrites` of the writes that are still in flight. Returns how many have finished. */
   async run(maxWrites: number): Promise<number> {
@@ -89,14 +67,19 @@ export class NodeRun {
         await this.#repeat(step, this.steps.slice(i + 1, i + LOOKAHEAD_STEPS));
       }
       let finished = 0;
-      await this.#finishDelays(() => finished++ < maxWrites);
-      const latest = this.#states?.latest;
+      await this.#finishDelays(() => {
+        finished++;
+        return finished <= maxWrites;
+      });
+      const latest = this.#record.latestState;
       const hasFinishedAllWrites = maxWrites === Infinity;
       // A host that is about to crash may still owe reports, so only the restart is checked.
       if (hasFinishedAllWrites) await this.#check();
       await this.#restart();
       await this.#check();
-      if (hasFinishedAllWrites) this.#requireFollowed(latest);
+      if (hasFinishedAllWrites) {
+        this.#require(this.#record.whyNotFollowed(latest, this.steps[this.steps.length - 1].after));
+      }
       return Math.min(finished, maxWrites);
     } finally {
       this.#process.hasCrashed = true;
@@ -109,16 +92,14 @@ export class NodeRun {
     const process = this.#process;
     const { delays, produced } = process;
     const key = keyOf(message);
-    const isRestore = message.type === "SnapshotAvailable" && message.index === before.log.snapshot.index;
-    const isReport = isSelfAddressed(message) || isRestore || REPORTS.includes(message.type);
-    if (isReport) {
+    if (isReport(message, before)) {
       // The disk is as slow as it was in the log, and finishes writes in the same order.
       const isEarly = this.trial.hasMistake && later.some((step) => overtakes(message, step.message));
       if (isEarly && !produced.includes(key)) delays.reverse();
       await this.#waitUntil(() => produced.includes(key));
       remove(produced, key);
     } else if (!remove(produced, key)) {
-      if (isFromPeer(message) && !hasObjection(outbox)) this.#accepted.add(key);
+      if (isFromPeer(message) && !hasObjection(outbox)) this.#record.accepted.add(key);
       await this.#give(message);
     }
     // The real caller may await each input. Only a report that the log still lacks shows that the next input came during
@@ -214,13 +195,13 @@ export class NodeRun {
     return {
       id,
       voters,
-      step: (node, message) => unlessCrashed(() => this.#step(node, message)) ?? step(node, message),
+      step: (node, message) => unlessCrashed(() => this.#record.step(process, node, message)) ?? step(node, message),
       store: {
-        get: <Value>(key: string) => this.#store.get(key) as Value | undefined,
+        get: <Value>(key: string) => this.#record.store.get(key) as Value | undefined,
         set: (key, value) =>
           unlessCrashed(() => {
-            this.#store.set(key, value);
-            this.#usesStore ||= process.give !== null;
+            this.#record.store.set(key, value);
+            this.#record.usesStore ||= process.give !== null;
             process.stored();
           }),
       },
@@ -231,36 +212,13 @@ export class NodeRun {
     };
   }
 
-  #step(before: Node, message: Message): Step {
-    // A peer's message can answer something that only the recorded node has sent. The network then loses it.
-    const isLost = isFromPeer(message) && this.#accepted.has(keyOf(message)) && hasObjection(step(before, message)[1]);
-    const [after, outbox]: Step = isLost ? [before, []] : this.#log.step(before, message);
-    this.#process.stepped(message, outbox);
-    this.#states = { first: this.#states?.first ?? before, latest: after };
-    this.#hearsPeers ||= isFromPeer(message);
-    this.#needsStore ||= outbox.some((effect) => effect.type === "Persist" && effect.sync);
-    if (message.type === "ApplyConfChange") this.#checkChange(before, after);
-    return [after, outbox];
-  }
-
   #checkSent(json: unknown): void {
     const message = Message.is(json) ? E.right(json) : Message.decode(json);
     if (E.isLeft(message)) {
       this.#errors.push(this.#cannotDrive(`send needs one message as JSON, got ${JSON.stringify(json)}.`));
-    } else if (this.#process.waitsForWrite(message.right)) {
-      this.#earlyMessage ??= `host-rule-2: the host sends ${keyOf(message.right)} before the write that it waits for.`;
+    } else {
+      this.#record.sent(this.#process, message.right);
     }
-  }
-
-  #checkChange({ applied, commit, configuration, log }: Node, after: Node): void {
-    const { changes } = this.trial;
-    const entry = log.slice(Math.max(applied + 1, log.first), commit).find(isConfChange);
-    const key = JSON.stringify([entry?.index, entry?.term, entry?.data.join(), configuration]);
-    const result = JSON.stringify(after.configuration);
-    if ((changes.get(key) ?? result) !== result) {
-      this.#divergentChange ??= `host-rule-4: the change at index ${entry?.index} has different results on two nodes.`;
-    }
-    changes.set(key, result);
   }
 
   // ---- The verdict ----
@@ -272,70 +230,29 @@ export class NodeRun {
     const { ticksStepped } = process;
     await this.#give(PATIENT_TICK);
     await this.#waitUntil(() => process.ticksStepped > ticksStepped);
-    const hint = this.#firstHint();
+    const hint = this.#record.firstHint();
     if (hint === undefined && this.#errors.length > 0) throw this.#errors[0];
-    const breach = hint === undefined ? this.#breachOutsideLog() : `${hint.kind}: ${hint.message}. ${hint.cause}`;
+    const breach = hint === undefined
+      ? this.#record.breachOutsideLog()
+      : `${hint.kind}: ${hint.message}. ${hint.cause}`;
     if (breach === null && process.ticksStepped > ticksStepped) return;
 
     const { pace } = this.trial;
     if (pace.usesRealTime || await pace.actsLater()) throw this.#cannotDrive(`it waits in real time. ${USE_DELAY}`);
-    this.#requireEmptyStart();
-    if (this.#needsStore && this.#store.size === 0) {
+    this.#require(this.#record.whyStartIsNotEmpty());
+    if (this.#record.hidesWrites) {
       throw this.#cannotDrive(`it never calls store.set, so its writes cannot be seen. ${USE_DELAY}`);
     }
     if (breach !== null) throw new Error(this.#hasOverlappedInputs ? `${breach} ${QUEUE_INPUTS}` : breach);
     throw this.#cannotDrive(`it does not pass a Tick to the given step. Call that step for each input. ${USE_DELAY}`);
   }
 
-  /** The first mistake in the host's new log. The timing of ticks is not the host's, because they come from the old log. */
-  #firstHint(): HostHint | undefined {
-    if (this.#log.lines.length === 0) return undefined;
-    const hints = hostHintsIn(orThrow(findingsIn(this.#log.lines)));
-    return hints.find(({ finding, kind }) => kind !== "host-rule-6" || finding.mistake.kind === "objection");
-  }
-
-  #breachOutsideLog(): string | null {
-    return this.#divergentChange ?? (this.#usesStore ? this.#earlyMessage : null);
-  }
-
-  #requireEmptyStart(): void {
-    if ((this.#states?.first.term ?? 0) === 0) return;
-    throw this.#cannotDrive("it starts with the data of an earlier run. Keep all its data in store.");
-  }
-
-  /** A host that has not followed the log has not been tested. `latest` is its state at the end of the log. */
-  #requireFollowed(latest: Node | undefined): void {
-    this.#requireEmptyStart();
-    if (this.#accepted.size > 0 && !this.#hearsPeers) {
-      throw this.#cannotDrive("it steps no message of a peer. If it expects JSON, encode each with peerMessageFor.");
-    }
-    const { after: recorded } = this.steps[this.steps.length - 1];
-    if (latest === undefined || (latest.term >= recorded.term && latest.log.lastIndex >= recorded.log.lastIndex)) {
-      return;
-    }
-    const actual = new Map(Object.entries(latest.options));
-    for (const [name, value] of Object.entries(recorded.options)) {
-      if (name in DEFAULT_OPTIONS && actual.get(name) !== value) {
-        throw this.#cannotDrive(`its option ${name} must be ${value} as in the log, got ${actual.get(name)}.`);
-      }
-    }
+  /** Throws if there is a reason why the host cannot be tested. */
+  #require(obstacle: string | null): void {
+    if (obstacle !== null) throw this.#cannotDrive(obstacle);
   }
 
   #cannotDrive(reason: string): Error {
     return new Error(`rerun cannot drive the host of node ${this.steps[0].node}: ${reason}`);
   }
-}
-
-function hasObjection(outbox: Outbox): boolean {
-  return outbox.some(({ type }) => type === "Refused" || type === "Fault");
-}
-
-/** Whether `message` reports a later write than one that follows it. */
-function overtakes(message: Message, following: Message): boolean {
-  if (message.type === "Persisted" && following.type === "Persisted") {
-    return following.term <= message.term && following.last.term <= message.last.term &&
-      following.last.index < message.last.index;
-  }
-  return message.type === "AppendResponse" && following.type === "AppendResponse" && isSelfAddressed(following) &&
-    following.term === message.term && following.index < message.index;
 }

@@ -5,7 +5,8 @@ import { type Findings, type HostHint, type ScannedStep, scanWithFindings } from
 import { isSameState } from "../../recorder/mod.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { reasonOf } from "../../base/problem.ts";
-import { hostHintsIn, NodeRun, type Trial } from "./node_run.ts";
+import { NodeRun, type Trial } from "./node_run.ts";
+import { hostHintsIn } from "./host_record.ts";
 import { Pace } from "./pace.ts";
 import type { StartHost } from "./surroundings.ts";
 

@@ -9,7 +9,8 @@ import { kvStateMachine } from "../../kv/machine/kv_state_machine.ts";
 import type { StateMachine } from "../../machine/state_machine.ts";
 import type { Random } from "../../base/random/random.ts";
 import type { App, MachineContext } from "./app.ts";
-import { asTransaction, commandOf, kvHistory, queryOf } from "./clients/kv_history.ts";
+import { kvHistory } from "./clients/kv_history.ts";
+import { asTransaction, commandOf, queryOf } from "./clients/kv_requests.ts";
 
 /** RaftKV as an {@linkcode App}. */
 export type KvApp = App<KvCommand, KvReply, KvQuery, KvAnswer>;

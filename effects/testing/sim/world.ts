@@ -30,18 +30,14 @@ import { ChangePauses } from "./checks/change_pauses.ts";
 import { ConfirmedChanges } from "./checks/confirmed_changes.ts";
 import { Observer } from "./observe/observer.ts";
 import type { RunHooks, SimWorld, Workload } from "./workload.ts";
-
-/** These delay no member. Writes are lost in a crash, which is counted too, or when a removed node is switched off. */
-const HARMLESS_FAULTS: readonly string[] = ["memberChanges", "clientRetries", "lostWrites"] satisfies FaultName[];
-
-/** A crash or a partition no longer disturbs a cluster this many election timeouts after its end. */
-const SETTLING_TIMEOUTS = 20;
+import { type FaultHistory, hasHadFaults, isDisturbed } from "./fault_history.ts";
 
 /** The share of runs whose transport reports closed connections. The others stand for transports that report nothing. */
 const CONNECTION_REPORTS_PROBABILITY = 0.75;
 
-/** A node that has lost its disk runs three times, for these shares of its time. Its refusal must survive the restarts. */
+/** An outcast is a node that has lost its disk. It runs three times, for these shares of its time. Its refusal must survive the restarts. */
 const OUTCAST_RUN_SHARES = [0.7, 0.15, 0.15];
+
 export class World<Command, Reply, Query, Answer> implements SimWorld<Command, Reply, Query, Answer>, FaultyWorld {
   readonly clock: SimulatedClock = new SimulatedClock();
   readonly network: MemoryNetwork;
@@ -125,28 +121,15 @@ export class World<Command, Reply, Query, Answer> implements SimWorld<Command, R
   }
 
   get hasHadFaults(): boolean {
-    return this.#hasHadFaultsBesides(() => 0);
+    return hasHadFaults(this.#faultHistory);
   }
 
   get isDisturbed(): boolean {
-    const { electionMs, events } = this.plan;
-    const settledAt = this.clock.now() - SETTLING_TIMEOUTS * electionMs;
-    const settled = events.filter((event) =>
-      (event.type === "crashes" || event.type === "partitions") && event.at + event.forMs < settledAt
-    );
-    const hasUnsettledFault = events.some((event) =>
-      event.type !== "memberChanges" && event.at <= this.clock.now() && !settled.includes(event)
-    );
-    return hasUnsettledFault
-      ? this.hasHadFaults
-      : this.#hasHadFaultsBesides((name) => settled.filter(({ type }) => type === name).length);
+    return isDisturbed(this.#faultHistory, this.clock.now());
   }
 
-  #hasHadFaultsBesides(ignoredCount: (name: string) => number): boolean {
-    const { loss, reordering } = this.plan.faults;
-    const counts = Object.entries(this.observer.counted.faults);
-    return this.hasLastingFaults || loss + reordering > 0 ||
-      counts.some(([name, count]) => count > ignoredCount(name) && !HARMLESS_FAULTS.includes(name));
+  get #faultHistory(): FaultHistory {
+    return { plan: this.plan, counts: this.observer.counted.faults, hasLastingFaults: this.hasLastingFaults };
   }
 
   chance(name: string): Random {

@@ -7,7 +7,7 @@
 // cluster has 30 election timeouts.
 import type { Leader, Node, NodeId, PeerMessage } from "../../../core/mod.ts";
 import { seededRandom } from "../../../effects/base/random/random.ts";
-import { hasIntactQuorum, unfinishedWork } from "../../../effects/testing/explore/recovery.ts";
+import { hasIntactQuorum, unfinishedWork } from "../../../effects/testing/explore/progress_rules.ts";
 import { type Check, violated } from "./check.ts";
 import type { World } from "./world.ts";
 

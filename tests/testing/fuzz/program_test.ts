@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { BadInput } from "../../../effects/base/input/bad_input.ts";
 import { attemptNow } from "../../../effects/base/problem.ts";
-import { parseAnswer } from "../../../effects/testing/fuzz/program.ts";
+import { parseAnswer } from "../../../effects/testing/fuzz/program_output.ts";
 import { copyOf, jsonOf } from "../../../effects/testing/fuzz/values.ts";
 import { waitFor } from "../../support/wait.ts";
 import { ROOT, run, runWith } from "../../cli/replay/command_line.ts";

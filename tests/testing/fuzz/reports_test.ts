@@ -5,7 +5,7 @@ import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";
 import { MessageReader } from "../../../effects/testing/fuzz/messages.ts";
-import { endOf } from "../../../effects/testing/fuzz/program.ts";
+import { endOf } from "../../../effects/testing/fuzz/program_output.ts";
 import { readable } from "../../../effects/testing/fuzz/readable.ts";
 import { landingTest, releaseTest } from "../../support/tiers.ts";
 import { withCalls, withMessages, withTinyKvMessages } from "./paper_raft.ts";

@@ -1,6 +1,6 @@
 // Subsumption in the visited set of the linearizability search.
 import { assertEquals } from "@std/assert";
-import { VisitedSet } from "../../../effects/testing/history/search.ts";
+import { VisitedSet } from "../../../effects/testing/history/visited_set.ts";
 
 Deno.test("a state is added only once", () => {
   const visited = new VisitedSet();

@@ -13,7 +13,8 @@ import type { OperationOutcome, OperationRequest } from "../../../effects/testin
 import { type Connection, startAll, type TrialCluster } from "../../tools/trials/cluster.ts";
 import type { Links } from "../../../effects/testing/trials/links.ts";
 import { poll } from "../../tools/trials/poll.ts";
-import { commandOf, outputOf, queryOf, valueFromAnswer } from "../../../effects/testing/sim/clients/kv_history.ts";
+import { outputOf, valueFromAnswer } from "../../../effects/testing/sim/clients/kv_history.ts";
+import { commandOf, queryOf } from "../../../effects/testing/sim/clients/kv_requests.ts";
 import type { Requests } from "../../../effects/testing/sim/clients/requests.ts";
 import { Checker } from "../../../effects/testing/sim/checks/checker.ts";
 import { kvApp, type KvAppOptions } from "../../../effects/testing/sim/kv_app.ts";

@@ -2,7 +2,7 @@
 import { causeLine, describeDiagnosis } from "../../../checks/mod.ts";
 import { readable } from "../readable.ts";
 import type { Sent } from "./traffic.ts";
-import type { Warning, WarningFacts } from "./warnings.ts";
+import type { Warning, WarningFacts } from "./warning.ts";
 
 const MAX_QUOTED_CHARS = 300;
 

@@ -8,14 +8,16 @@
 // Each move is a generator that yields what it waits for. The director resumes it when that happens, or after a timeout.
 import { many } from "../../../describe/describe.ts";
 import type { Cancel } from "../../../base/clock/clock.ts";
-import { nodesInWords } from "../../../base/words.ts";
-import { allows, type Cluster } from "../cluster.ts";
+import type { Cluster } from "../cluster.ts";
+import { allows } from "../run_settings.ts";
 import type { MessageKind, Move } from "./moves.ts";
 import { isScripted } from "./scripts.ts";
 import { type Sent, Traffic } from "./traffic.ts";
-import type { Observation } from "./warnings.ts";
+import type { Observation } from "./role_warnings.ts";
 import { MAX_SILENCE, Router, type Star } from "./router.ts";
 import { chooseLateMessages } from "./late_messages.ts";
+import { describeReach, MAX_CAMPAIGN_WAIT, peersOf, ROUND_TRIP, type Script, type Wait } from "./waits.ts";
+import { Elections } from "./elections.ts";
 
 /** What a directed run can reach, in the words of a summary. */
 export const SITUATIONS = [
@@ -34,21 +36,9 @@ export type Situation = typeof SITUATIONS[number];
 
 /** In election timeouts: how long a move waits for the first leader, for a campaign and for replication. */
 const MAX_START_WAIT = 6;
-const MAX_CAMPAIGN_WAIT = 3;
 const MAX_REPLICATION_WAIT = 1;
 /** In election timeouts: how long a move observes a node. That is enough for any node's timer to expire. */
 const OBSERVATION = 2.5;
-/** In election timeouts: the time for a message and its answer. */
-const ROUND_TRIP = 0.1;
-const MAX_ELECTION_ATTEMPTS = 3;
-
-/** A move continues once `until` holds, or after this many election timeouts. */
-interface Wait {
-  readonly timeouts: number;
-  readonly until?: () => boolean;
-}
-
-type Script = Generator<Wait, void, void>;
 
 export class Director {
   isDone = false;
@@ -61,12 +51,12 @@ export class Director {
   readonly #reached = new Set<Situation>();
   readonly #cluster: Cluster;
   readonly #router: Router;
+  readonly #elections: Elections;
   readonly #script: Script;
   #wait: Wait | null = null;
   #cancelWait: Cancel = () => {};
+  /** Moves name nodes by their position, counted from the first leader. */
   #firstLeader = 1;
-  /** The candidates whose vote requests are held back for a later move, each with the term of those requests. */
-  readonly #timedOut = new Map<number, number>();
 
   constructor(cluster: Cluster, moves: readonly Move[]) {
     this.#cluster = cluster;
@@ -79,6 +69,7 @@ export class Director {
       onFault: (fault) => this.used.add(fault),
       onRestart: () => this.#reached.add("a restart right after an answer"),
     });
+    this.#elections = new Elections(cluster, this.traffic, this.#router);
     this.#script = this.#play(moves);
     cluster.route = (envelope, deliver, lose) => this.#router.route(envelope, deliver, lose);
     if (!isScripted(cluster.settings.seed)) cluster.network.slowDown();
@@ -124,8 +115,6 @@ export class Director {
     else this.#cancelWait = this.#after(this.#wait.timeouts, () => this.#resume());
   }
 
-  // ---- Moves ----
-
   *#play(moves: readonly Move[]): Script {
     yield { timeouts: MAX_START_WAIT, until: () => this.traffic.leader !== null };
     yield { timeouts: ROUND_TRIP };
@@ -150,16 +139,15 @@ export class Director {
     const peers = "peers" in move ? move.peers.map(idOf) : [];
     switch (move.type) {
       case "timeout":
-        return yield* this.#timeOut(move.nodes.map(idOf));
+        return yield* this.#elections.timeOut(move.nodes.map(idOf));
       case "campaign":
-        if (!this.#timedOut.has(idOf(move.node))) yield* this.#awaitCampaign(idOf(move.node), "candidate");
-        return yield* this.#collectVotes({ center: idOf(move.node), peers, isAnswered: move.isAnswered });
+        return yield* this.#elections.campaign({ center: idOf(move.node), peers, isAnswered: move.isAnswered });
       case "elect":
-        return yield* this.#elect(idOf(move.node), peers);
+        return yield* this.#elections.elect(idOf(move.node), peers);
       case "replicate":
         return yield* this.#replicate({ ...move, peers });
       case "observe":
-        if (move.asCandidate) yield* this.#awaitCampaign(idOf(move.node), "candidate");
+        if (move.asCandidate) yield* this.#elections.awaitCampaign(idOf(move.node), "candidate");
         return yield* this.#observe(idOf(move.node), move.hears);
       case "late":
         return yield* this.#deliverLate(move.kind);
@@ -171,94 +159,11 @@ export class Director {
     }
   }
 
-  #peersOf(id: number): readonly number[] {
-    return this.#cluster.ids.filter((other) => other !== id);
-  }
-
-  #isLeader(id: number): boolean {
-    return this.traffic.leader?.node === id && this.traffic.node(id).role === "leader";
-  }
-
-  /** The nodes that still hear from the leader during a campaign. With pre-votes, they would refuse the candidate. */
-  #followersOf(leader: number): readonly number[] {
-    return this.#router.star?.center === leader && !this.traffic.usesPreVote ? this.#router.star.peers : [];
-  }
-
-  /** Cuts these nodes off from the leader until each has begun a campaign. Their requests are held back. */
-  *#timeOut(nodes: readonly number[]): Script {
-    const { leader } = this.traffic;
-    const ids = nodes.filter((id) => id !== leader?.node);
-    if (leader === null) return;
-    this.#cluster.note(`${nodesInWords(ids.toSorted())} hear from no leader`);
-    this.#router.mayTimeOut = ids;
-    const peers = this.#followersOf(leader.node).filter((peer) => !ids.includes(peer));
-    this.#router.connect({ center: leader.node, peers, isAnswered: false });
-    yield { timeouts: MAX_CAMPAIGN_WAIT, until: () => ids.every((id) => this.traffic.node(id).term > leader.term) };
-    for (const id of ids) this.#timedOut.set(id, leader.term + 1);
-  }
-
-  /**
-   * Cuts node `id` off from the leader until it campaigns. With `cutOff` set to "all", the other nodes hear from no leader
-   * either, because some implementations refuse to vote while they do.
-   */
-  *#awaitCampaign(id: number, cutOff: "candidate" | "all"): Script {
-    const silencesAll = cutOff === "all";
-    const node = this.traffic.node(id);
-    const { campaigns } = node;
-    if (this.#isLeader(id)) return;
-    const step = node.role === "leader" ? "learns of the later term, and then " : "";
-    this.#cluster.note(`node ${id} ${step}hears from no leader${silencesAll ? ", nor do the others" : ""}`);
-    this.#router.mayTimeOut = silencesAll && !this.traffic.usesPreVote ? this.#cluster.ids : [id];
-    const leader = this.traffic.leader?.node ?? id;
-    const followers = silencesAll ? [] : this.#followersOf(leader);
-    // A deposed leader must first learn of the later term.
-    if (node.role === "leader") {
-      this.#router.connect({ center: id, peers: [leader], isAnswered: true });
-      yield { timeouts: 2 * MAX_SILENCE, until: () => node.role !== "leader" };
-    }
-    // The answers to the leader's last appends are held back for its next term.
-    this.#router.connect({ center: leader, peers: followers.filter((peer) => peer !== id), isAnswered: false });
-    yield { timeouts: MAX_CAMPAIGN_WAIT, until: () => node.campaigns > campaigns };
-  }
-
-  /** Connects a candidate, and delivers those requests and votes of its term that were held back. */
-  *#collectVotes(star: Star): Script {
-    const { center } = star;
-    const node = this.traffic.node(center);
-    this.#router.connect(star);
-    this.#router.mayTimeOut = [];
-    const term = this.#timedOut.get(center) ?? node.term;
-    this.#timedOut.delete(center);
-    this.#cluster.note(`${node.role === "candidate" ? "candidate" : "node"} ${center} ${describeReach(star)}`);
-    if (allows(this.#cluster.settings, "delays")) this.#router.releaseCampaign(term);
-    yield { timeouts: 2 * ROUND_TRIP, until: () => node.role === "leader" && star.isAnswered };
-  }
-
-  /** Lets node `id` campaign until it leads. The first attempt reaches only `peers`, and later ones reach all nodes. */
-  *#elect(id: number, peers: readonly number[]): Script {
-    const node = this.traffic.node(id);
-    for (let attempt = 0; attempt < MAX_ELECTION_ATTEMPTS && !this.#isLeader(id); attempt++) {
-      const isCampaigning = attempt === 0 && node.role === "candidate" && this.#router.star?.center === id;
-      if (!isCampaigning) yield* this.#awaitCampaign(id, attempt === MAX_ELECTION_ATTEMPTS - 1 ? "all" : "candidate");
-      yield* this.#collectVotes({ center: id, peers: attempt === 0 ? peers : this.#peersOf(id), isAnswered: true });
-      // A winner may send nothing until its next heartbeat.
-      if (node.role === "candidate") yield { timeouts: MAX_SILENCE, until: () => node.role !== "candidate" };
-    }
-  }
-
   *#replicate({ commands, isAnswered, peers }: Extract<Move, { readonly type: "replicate" }>): Script {
     const { leader, sent } = this.traffic;
     if (leader === null) return;
     const star = { center: leader.node, peers: peers.filter((id) => id !== leader.node), isAnswered };
-    const actions: string[] = [];
-    if (allows(this.#cluster.settings, "partitions")) {
-      this.#router.connect(star);
-      actions.push(describeReach(star));
-    }
-    if (commands > 0) actions.push(`is offered ${many(commands, "command")}`);
-    if (actions.length > 0) this.#cluster.note(`leader ${leader.node} ${actions.join(", and ")}`);
-    if (commands > 0) this.used.add("proposal");
-    for (let i = 0; i < commands; i++) this.#cluster.propose(leader.node);
+    this.#offerCommands(star, commands);
     const start = sent.length;
     // If the leader gets the answers, it retries after a rejection, so wait for the acknowledgement or a later term.
     const isFinal = ({ isAnswer, kind, term }: Sent): boolean =>
@@ -273,6 +178,19 @@ export class Director {
     if (isAnswered) yield* this.#awaitAnnouncement();
   }
 
+  /** Connects the leader at the center of `star`, and proposes commands to it. */
+  #offerCommands(star: Star, commands: number): void {
+    const actions: string[] = [];
+    if (allows(this.#cluster.settings, "partitions")) {
+      this.#router.connect(star);
+      actions.push(describeReach(star));
+    }
+    if (commands > 0) actions.push(`is offered ${many(commands, "command")}`);
+    if (actions.length > 0) this.#cluster.note(`leader ${star.center} ${actions.join(", and ")}`);
+    if (commands > 0) this.used.add("proposal");
+    for (let i = 0; i < commands; i++) this.#cluster.propose(star.center);
+  }
+
   /** Waits until the messages in flight have arrived, and the leader has sent its commit index. */
   *#awaitAnnouncement(): Script {
     const { sent } = this.traffic;
@@ -282,14 +200,14 @@ export class Director {
     yield { timeouts: ROUND_TRIP / 2 };
   }
 
-  /** Limits what node `id` hears, and records its reaction for `warnings.ts`. */
+  /** Limits what node `id` hears, and records its reaction for `role_warnings.ts`. */
   *#observe(id: number, hears: "answers" | "leader"): Script {
     const { leader, sent } = this.traffic;
     if (leader === null || leader.node === id) return;
     const center = hears === "answers" ? id : leader.node;
     const role = hears === "answers" ? "node" : "leader";
     this.#cluster.note(`${role} ${center} reaches all nodes, but gets only their answers`);
-    this.#router.connect({ center, peers: this.#peersOf(center), isAnswered: true, cutsRequests: true });
+    this.#router.connect({ center, peers: peersOf(this.#cluster, center), isAnswered: true, cutsRequests: true });
     this.#router.mayTimeOut = [id];
     const node = this.traffic.node(id);
     const { campaigns } = node;
@@ -326,9 +244,4 @@ export class Director {
       this.#reached.add("uneven compaction");
     }
   }
-}
-
-function describeReach({ isAnswered, peers }: Star): string {
-  if (peers.length === 0) return "reaches no node";
-  return `reaches ${nodesInWords(peers.toSorted())}${isAnswered ? "" : " but gets no answers"}`;
 }

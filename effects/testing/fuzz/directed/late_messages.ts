@@ -4,7 +4,7 @@
 // A message's rank is the sum of the weights that apply to it, plus a random number below 1. Changing a weight changes the
 // events of released schedules.
 import { groupBy } from "../../../base/group_by.ts";
-import { allows, type RunSettings } from "../cluster.ts";
+import { allows, type RunSettings } from "../run_settings.ts";
 import { choices } from "../schedule.ts";
 import type { MessageKind } from "./moves.ts";
 import type { Sent, Traffic } from "./traffic.ts";

@@ -89,6 +89,15 @@ class Plan {
     return this.#peersOf(node).filter((peer) => this.#compareLogs(node, peer) >= 0);
   }
 
+  #isElectable(node: number): boolean {
+    return this.#supportersOf(node).length >= this.#quorum;
+  }
+
+  /** Random peers of the leader, too few for a majority with it, but at least one. */
+  #minority(): number[] {
+    return this.#peersOf(this.#leader).slice(0, Math.max(1, this.#quorum - 1));
+  }
+
   #deliverLate(...kinds: readonly MessageKind[]): void {
     for (const kind of this.#shuffled(kinds)) this.moves.push({ type: "late", kind });
   }
@@ -100,36 +109,51 @@ class Plan {
 
   /** Adds the moves of one term. Returns the next candidate. */
   #lead(): number {
-    const { oneOf } = this.#random;
     const peers = this.#peersOf(this.#leader);
     const former = this.#leaders.at(-2);
-    const minority = (): number[] => this.#peersOf(this.#leader).slice(0, Math.max(1, this.#quorum - 1));
-    if (!this.#uses.commands) {
-      this.#replicate(peers.slice(0, oneOf([1, peers.length])), 0, this.#withProbability(0.5));
-      return former !== undefined && this.#withProbability(0.5) ? former : peers[0];
+    if (!this.#uses.commands) return this.#leadWithoutCommands(peers, former);
+    const returning = former !== undefined && this.#withProbability(0.6) ? former : undefined;
+    const compacts = this.#uses.snapshots && this.#withProbability(former === undefined ? 0.4 : 0.8);
+    const candidate = compacts ? this.#leaveBehind(peers, former) : this.#replicatePartly(peers, returning);
+    return candidate ?? this.#endTermWithUncommitted(peers);
+  }
+
+  #leadWithoutCommands(peers: readonly number[], former: number | undefined): number {
+    this.#replicate(peers.slice(0, this.#random.oneOf([1, peers.length])), 0, this.#withProbability(0.5));
+    return former !== undefined && this.#withProbability(0.5) ? former : peers[0];
+  }
+
+  /** Makes one node need a snapshot. Usually returns it as the next candidate, because only a campaign shows its log. */
+  #leaveBehind(peers: readonly number[], former: number | undefined): number | null {
+    const behind = former !== undefined && this.#withProbability(0.7) ? former : peers[0];
+    this.#compactWithout(behind);
+    return this.#withProbability(0.7) ? behind : null;
+  }
+
+  /** `returning` is the former leader if it should lead again. It is returned if it can be elected. */
+  #replicatePartly(peers: readonly number[], returning: number | undefined): number | null {
+    const { oneOf } = this.#random;
+    // A leader that commits too early shows it only while a majority still lacks its entries.
+    if (this.#leaders.length > 1) this.#replicate(this.#minority(), oneOf([0, 1, 1]));
+    const majority = peers.slice(0, oneOf([this.#quorum, this.#quorum, peers.length]));
+    if (returning === undefined) {
+      if (this.#withProbability(0.3)) this.#replicate(majority, 1);
+      return null;
     }
-    const formerReturns = former !== undefined && this.#withProbability(0.6);
-    if (this.#uses.snapshots && this.#withProbability(former === undefined ? 0.4 : 0.8)) {
-      const behind = former !== undefined && this.#withProbability(0.7) ? former : peers[0];
-      this.#compactWithout(behind);
-      // Only a campaign shows what a snapshot has left of its log.
-      if (this.#withProbability(0.7)) return behind;
-    } else {
-      // A leader that commits too early shows it only while a majority still lacks its entries.
-      if (former !== undefined) this.#replicate(minority(), oneOf([0, 1, 1]));
-      const majority = peers.slice(0, oneOf([this.#quorum, this.#quorum, peers.length]));
-      if (formerReturns || this.#withProbability(0.3)) {
-        this.#replicate(formerReturns ? [...new Set([former, ...majority.slice(1)])] : majority, 1);
-      }
-      if (formerReturns && this.#supportersOf(former).length >= this.#quorum) return former;
-    }
-    // These entries are left for the next leader to overwrite or to inherit.
-    this.#replicate(this.#quorum > 1 || this.#withProbability(0.3) ? minority() : [], oneOf([2, 6, 6]));
-    const electable = peers.filter((node) => this.#supportersOf(node).length >= this.#quorum);
+    this.#replicate([...new Set([returning, ...majority.slice(1)])], 1);
+    return this.#isElectable(returning) ? returning : null;
+  }
+
+  /** Leaves entries for the next leader to overwrite or to inherit. Returns the next candidate. */
+  #endTermWithUncommitted(peers: readonly number[]): number {
+    const receivers = this.#quorum > 1 || this.#withProbability(0.3) ? this.#minority() : [];
+    this.#replicate(receivers, this.#random.oneOf([2, 6, 6]));
+    const electable = peers.filter((node) => this.#isElectable(node));
     if (this.#withProbability(0.7)) electable.sort((a, b) => this.#compareLogs(a, b));
     return electable[0] ?? peers[0];
   }
 
+  /** The leader appends `commands` entries and sends its log to `peers`. Their responses arrive only if `isAnswered`. */
   #replicate(peers: readonly number[], commands: number, isAnswered: boolean = this.#withProbability(0.9)): void {
     const leader = this.#leader;
     this.#maybeRestart(peers);
@@ -174,32 +198,36 @@ class Plan {
 
   /** Adds the election of `node`, and the campaigns that fail around it. */
   #elect(node: number): void {
-    const { oneOf } = this.#random;
     const supporters = this.#supportersOf(node);
-    const campaign = (node: number, peers: readonly number[], isAnswered: boolean): void => {
-      this.#campaigns++;
-      this.moves.push({ type: "campaign", node, peers, isAnswered });
-      this.#deliverLate("vote", "vote request");
-    };
-    // Either too few voters answer, or their answers are held back.
-    const lose = (): void => {
-      const isAnswered = this.#quorum > 1 && this.#withProbability(0.6);
-      campaign(node, this.#peersOf(node).slice(0, isAnswered ? this.#quorum - 1 : this.#quorum), isAnswered);
-    };
-    const losses = this.#withProbability(this.#contestRate) ? oneOf([1, 2, 2]) : 0;
-    for (let i = 0; i < losses; i++) lose();
+    const losses = this.#withProbability(this.#contestRate) ? this.#random.oneOf([1, 2, 2]) : 0;
+    for (let i = 0; i < losses; i++) this.#loseCampaign(node);
     if (losses === 0) this.#campaigns++;
     const hasRival = losses < 2 && this.#withProbability(this.#contestRate);
     const peers = hasRival ? supporters.slice(0, this.#quorum) : supporters;
     this.#maybeRestart(peers);
     this.moves.push({ type: "elect", node, peers });
     this.#leaders.push(node);
-    // A node that has missed the election campaigns in the same term.
     const rival = this.#peersOf(node).find((other) => !peers.includes(other) && other !== this.#leaders.at(-2));
-    if (!hasRival || rival === undefined) return;
-    this.moves.push({ type: "replicate", peers, commands: 0, isAnswered: false });
-    campaign(rival, this.#peersOf(rival), this.#withProbability(0.5));
+    if (hasRival && rival !== undefined) this.#campaignLate(rival, peers);
+  }
+
+  /** Either too few voters answer, or their answers are held back. */
+  #loseCampaign(node: number): void {
+    const isAnswered = this.#quorum > 1 && this.#withProbability(0.6);
+    this.#campaign(node, this.#peersOf(node).slice(0, isAnswered ? this.#quorum - 1 : this.#quorum), isAnswered);
+  }
+
+  /** A node that has missed the election campaigns in the same term. */
+  #campaignLate(rival: number, voters: readonly number[]): void {
+    this.moves.push({ type: "replicate", peers: voters, commands: 0, isAnswered: false });
+    this.#campaign(rival, this.#peersOf(rival), this.#withProbability(0.5));
     this.moves.push({ type: "replicate", peers: [rival], commands: 0, isAnswered: false });
     this.#deliverLate("vote request");
+  }
+
+  #campaign(node: number, peers: readonly number[], isAnswered: boolean): void {
+    this.#campaigns++;
+    this.moves.push({ type: "campaign", node, peers, isAnswered });
+    this.#deliverLate("vote", "vote request");
   }
 }

@@ -2,8 +2,9 @@
 //
 // The director connects one node at a time, a candidate or a leader, to some of its peers: a "star". The router holds back
 // every message outside the star. Such a message stays in `Traffic.sent`, from where a later move may deliver it.
-import { allows, type Cluster } from "../cluster.ts";
-import type { Envelope } from "../transcript.ts";
+import type { Cluster } from "../cluster.ts";
+import { allows } from "../run_settings.ts";
+import type { Envelope } from "../envelope.ts";
 import type { Sent, Traffic } from "./traffic.ts";
 
 /** In election timeouts: the silence after which an idle node gets its last heartbeat again. */

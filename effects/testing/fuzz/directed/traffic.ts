@@ -7,7 +7,8 @@ import type { EntryId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
 import type { MessageReader } from "../messages.ts";
-import type { Envelope, Transcript } from "../transcript.ts";
+import type { Transcript } from "../transcript.ts";
+import type { Envelope } from "../envelope.ts";
 import type { MessageKind } from "./moves.ts";
 
 /** A message, as far as a move depends on it. */

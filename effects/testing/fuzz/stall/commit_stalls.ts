@@ -5,7 +5,7 @@ import type { FoundHint, HintFacts } from "../../../logs/mod.ts";
 import { lineOf } from "../observed_run.ts";
 import { MIN_REPEATS } from "./healthy_period.ts";
 import { commitIn, type Leadership, matchOf } from "./leadership.ts";
-import { findRepeatedAppend, hasOtherTerm } from "./follower_stalls.ts";
+import { findRepeatedAppend, hasOtherTerm } from "./repeated_requests.ts";
 
 /** The highest index that a majority has acknowledged, up to the settled end of the leader's log. */
 function replicatedOf(leadership: Leadership): number {

@@ -8,13 +8,8 @@ import type { FoundHint } from "../../../logs/mod.ts";
 import { findIn, withFacts } from "./healthy_period.ts";
 import { type Leadership, matchOf } from "./leadership.ts";
 import { factsOfCommit, findMissingEntries, findUnappliedCommit } from "./commit_stalls.ts";
-import {
-  factsOfLag,
-  factsOfRejections,
-  factsOfSilence,
-  factsOfSnapshots,
-  findRepeatedAppend,
-} from "./follower_stalls.ts";
+import { factsOfLag, factsOfRejections, factsOfSilence } from "./follower_stalls.ts";
+import { factsOfSnapshots, findRepeatedAppend } from "./repeated_requests.ts";
 
 /** The time in which a working cluster commits and applies a command, in election timeouts. */
 const MIN_COMMIT_TIMEOUTS = 4;

@@ -2,28 +2,11 @@
 // date, and the voter has neither seen a later term nor voted for another node. It is one of the finders of `elections.ts`.
 import type { EntryId } from "../../../../core/entry.ts";
 import { highest, isCampaign, isFromLeader, isNewer, isReplication, type Transit } from "../../../checks/mod.ts";
-import { pushTo } from "../../../base/collections/push_to.ts";
 import type { FoundHint, HintFacts } from "../../../logs/mod.ts";
 import { lineOf, type ObservedRun } from "../observed_run.ts";
 import { type HealthyPeriod, MIN_REPEATS } from "./healthy_period.ts";
-import { type Campaign, highestTermHeard } from "./campaigns.ts";
-
-interface Vote {
-  readonly term: number;
-  readonly candidate: number;
-  readonly at: number;
-}
-
-/** By voter, the votes that the run shows. Asking for votes is a vote for oneself. */
-function votesIn({ requests }: ObservedRun): ReadonlyMap<number, readonly Vote[]> {
-  const votes = new Map<number, Vote[]>();
-  for (const { from: candidate, response, sentBy, term, to, type } of requests) {
-    if (type !== "RequestVote") continue;
-    pushTo(votes, candidate, { term, candidate, at: sentBy });
-    if (response?.isPositive) pushTo(votes, to, { term, candidate, at: response.sentBy });
-  }
-  return votes;
-}
+import type { Campaign } from "./campaigns.ts";
+import { VoteRecord } from "./vote_record.ts";
 
 /** The last entry of the latest append or snapshot that the node has accepted. Null if the run does not give its term. */
 function acceptedBy({ requests }: ObservedRun, node: number): EntryId | null {
@@ -100,43 +83,4 @@ function factsOfWithheldVotes(votes: VoteRecord, withheld: readonly Transit[], l
     changesVote: run.requests.some((request) => votes.isGrantedToNewCandidate(request)),
     hasHadLeader,
   };
-}
-
-/** The votes that a run shows. Each method judges what the receiver of a vote request has done with it. */
-class VoteRecord {
-  readonly #votes: ReadonlyMap<number, readonly Vote[]>;
-
-  constructor(readonly run: ObservedRun) {
-    this.#votes = votesIn(run);
-  }
-
-  /** Whether the voter withholds its vote, although neither a later term nor another vote binds it. */
-  isWithheldFreely({ at, from, response, term, to, type }: Transit): boolean {
-    if (at === Infinity || response?.isPositive || (response?.term ?? 0) > term) return false;
-    // A pre-vote asks for the term after the voter's.
-    const maxTerm = type === "RequestVote" ? term : term - 1;
-    const isBinding = (vote: Vote): boolean =>
-      vote.at < (response?.sentBy ?? at) && (vote.term > maxTerm || (vote.term === term && vote.candidate !== from));
-    return !this.#votesOf(to).some(isBinding) && highestTermHeard(this.run, to, at) <= maxTerm;
-  }
-
-  /** Whether the voter shows a lower term than the request's afterwards, in its response or by campaigning in that term. */
-  keepsTerm({ response, term, to }: Transit): boolean {
-    const answersInLowerTerm = response !== null && response.term > 0 && response.term < term;
-    return answersInLowerTerm || this.#votesOf(to).some((vote) => vote.candidate === to && vote.term === term);
-  }
-
-  hasNotVotedYet({ term, to }: Transit): boolean {
-    return (this.#votesOf(to).at(0)?.term ?? Infinity) > term;
-  }
-
-  /** Whether the voter grants this vote after it has voted for another node in an earlier term. */
-  isGrantedToNewCandidate({ from, response, term, to, type }: Transit): boolean {
-    if (type !== "RequestVote" || !response?.isPositive) return false;
-    return this.#votesOf(to).some((earlier) => earlier.term < term && earlier.candidate !== from);
-  }
-
-  #votesOf(voter: number): readonly Vote[] {
-    return this.#votes.get(voter) ?? [];
-  }
 }

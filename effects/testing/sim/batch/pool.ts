@@ -18,34 +18,55 @@ export interface SeedBatch {
 }
 
 /** Runs the seeds, and resolves when every started seed has been passed to `take`. */
-export async function runSeeds({ workers, job, seeds, take, shouldContinue }: SeedBatch): Promise<void> {
+export async function runSeeds(batch: SeedBatch): Promise<void> {
   // Bundles and compiled executables may lack the worker's file. Seeds then run on this thread, one at a time.
   const canUseWorkers = WORKER_URL.protocol !== "file:" || existsSync(WORKER_URL);
-  const results = new OrderedResults(take);
-  let startedSeeds = 0;
-  let hasFailed = false;
-
-  async function runOneAfterAnother(): Promise<void> {
-    const worker = canUseWorkers ? new SeedWorker(job) : null;
-    try {
-      while (!hasFailed && shouldContinue()) {
-        const next = seeds.next();
-        if (next.done) return;
-        const position = startedSeeds++;
-        const result = await (worker?.run(next.value) ?? runSeed(job, next.value));
-        await results.add(position, result);
-      }
-    } catch (error) {
-      hasFailed = true;
-      throw error;
-    } finally {
-      worker?.close();
-    }
-  }
-
-  const loops = Array.from({ length: canUseWorkers ? workers : 1 }, runOneAfterAnother);
+  const queue = new SeedQueue(batch);
+  const loops = canUseWorkers
+    ? Array.from({ length: batch.workers }, () => runOnWorker(queue, batch.job))
+    : [queue.drain((seed) => runSeed(batch.job, seed))];
   for (const outcome of await Promise.allSettled(loops)) {
     if (outcome.status === "rejected") throw outcome.reason;
+  }
+}
+
+async function runOnWorker(queue: SeedQueue, job: Job): Promise<void> {
+  const worker = new SeedWorker(job);
+  try {
+    await queue.drain((seed) => worker.run(seed));
+  } finally {
+    worker.close();
+  }
+}
+
+/** The seeds that have not started yet. Several loops may drain it at once. */
+class SeedQueue {
+  readonly #batch: SeedBatch;
+  readonly #results: OrderedResults;
+  #startedSeeds = 0;
+  /** After an error in one loop, the others start no more seeds. */
+  #hasFailed = false;
+
+  constructor(batch: SeedBatch) {
+    this.#batch = batch;
+    this.#results = new OrderedResults(batch.take);
+  }
+
+  /** Runs one seed after another with `run`. */
+  async drain(run: (seed: number) => Promise<SeedResult>): Promise<void> {
+    const { seeds, shouldContinue } = this.#batch;
+    try {
+      while (!this.#hasFailed && shouldContinue()) {
+        const next = seeds.next();
+        if (next.done) return;
+        const position = this.#startedSeeds;
+        this.#startedSeeds++;
+        await this.#results.add(position, await run(next.value));
+      }
+    } catch (error) {
+      this.#hasFailed = true;
+      throw error;
+    }
   }
 }
 
@@ -71,7 +92,8 @@ class OrderedResults {
     while (true) {
       const result = this.#waiting.get(this.#nextPosition);
       if (result === undefined) return;
-      this.#waiting.delete(this.#nextPosition++);
+      this.#waiting.delete(this.#nextPosition);
+      this.#nextPosition++;
       await this.#take(result);
     }
   }

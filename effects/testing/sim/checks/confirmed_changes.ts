@@ -35,6 +35,14 @@ interface AppliedChange {
   readonly term: number;
 }
 
+/** A call of `changeMembers` that has succeeded. */
+interface Success {
+  readonly host: SimulatedHost;
+  /** The voters that the call has returned, in ascending order. */
+  readonly voters: readonly NodeId[];
+  readonly mayExcuse: boolean;
+}
+
 export class ConfirmedChanges implements Check {
   readonly name: string = CHANGE_SURVIVES;
   readonly counted = { excused: 0, verified: 0 };
@@ -74,36 +82,61 @@ export class ConfirmedChanges implements Check {
     const voters = outcome.right.voters.toSorted((a, b) => a - b);
     const change = this.#applied.findLast((applied) => areSameVoters(applied.voters, voters));
     const mayExcuse = world.hasHadFaults || !(STRICT_CHANGES in world.plan);
-    const fail = (what: string): void =>
-      world.fail(CHANGE_SURVIVES, `node ${host.id} confirmed the voters ${voters.join(", ")}, but ${what}`);
-    if (change === undefined) {
-      const areFirstVoters = voters.length === world.plan.nodes && voters.at(-1) === world.plan.nodes;
-      if (areFirstVoters) return;
-      if (!mayExcuse) return fail("no leader has applied that change");
-      this.counted.excused++;
-      return;
-    }
+    if (change === undefined) return this.#checkUnapplied({ host, voters, mayExcuse });
 
     // The excuse describes this moment, so it is chosen before the disks are read.
-    let excuse: string | null = null;
-    if (hasStopped || host.isClosing || host.raft !== raft) excuse = "its node has stopped";
-    else if ((world.clock.now() - startedAt) * host.rate >= timeoutMs - 1) excuse = "its deadline has passed";
-    else if (this.#hasLostLeaderOf(Math.max(change.term, termAtStart))) excuse = "its leader is lost";
-
+    const excuse = this.#excuseFor({
+      hasStopped: hasStopped || host.isClosing || host.raft !== raft,
+      // The host's clock runs at its own rate, and one millisecond is allowed for rounding.
+      isPastDeadline: (world.clock.now() - startedAt) * host.rate >= timeoutMs - 1,
+      term: Math.max(change.term, termAtStart),
+    });
     const informed = await this.#informedVoters(change);
+    const removesNobody = (changes.remove ?? []).length === 0;
+    this.#checkMajority({ host, voters, mayExcuse: mayExcuse && removesNobody }, change, informed, excuse);
+  }
+
+  /** The first voters need no change. Any others must have been applied by some leader. */
+  #checkUnapplied(success: Success): void {
+    const { mayExcuse, voters } = success;
+    const { nodes } = this.#world.plan;
+    const areFirstVoters = voters.length === nodes && voters.at(-1) === nodes;
+    if (areFirstVoters) return;
+    if (mayExcuse) this.counted.excused++;
+    else this.#fail(success, "no leader has applied that change");
+  }
+
+  #checkMajority(success: Success, { index }: AppliedChange, informed: readonly NodeId[], excuse: string | null): void {
+    const { mayExcuse, voters } = success;
+    const world = this.#world;
     const corrupt = voters.filter((id) => !informed.includes(id) && world.hosts[id - 1].diskFaults.has("flippedBits"));
     const isMajority = (count: number): boolean => 2 * count > voters.length;
-    const removesNobody = (changes.remove ?? []).length === 0;
     if (isMajority(informed.length)) {
       this.counted.verified++;
     } else if (isMajority(informed.length + corrupt.length)) {
       this.counted.excused++;
-    } else if (excuse !== null && mayExcuse && removesNobody) {
+    } else if (excuse !== null && mayExcuse) {
       this.counted.excused++;
       world.tell(`The change has succeeded without a confirmation, because ${excuse}.`);
     } else {
-      fail(`only [${informed.join(", ")}] have stored that entry ${change.index} is committed`);
+      this.#fail(success, `only [${informed.join(", ")}] have stored that entry ${index} is committed`);
     }
+  }
+
+  #fail({ host, voters }: Success, what: string): void {
+    this.#world.fail(CHANGE_SURVIVES, `node ${host.id} confirmed the voters ${voters.join(", ")}, but ${what}`);
+  }
+
+  #excuseFor(
+    { hasStopped, isPastDeadline, term }: {
+      readonly hasStopped: boolean;
+      readonly isPastDeadline: boolean;
+      readonly term: number;
+    },
+  ): string | null {
+    if (hasStopped) return "its node has stopped";
+    if (isPastDeadline) return "its deadline has passed";
+    return this.#hasLostLeaderOf(term) ? "its leader is lost" : null;
   }
 
   #hasLostLeaderOf(term: number): boolean {

@@ -1,8 +1,5 @@
-// Instruments every node's state machine to observe commands, replies and query answers.
-//
-// The instrumented codec prefixes each command with its operation number, which distinguishes equal commands without
-// inspecting the node.
-import * as E from "fp-ts/lib/Either.js";
+// Instruments every node's state machine to observe commands, replies and query answers. Each command carries the number of its
+// client operation (`operation_numbers.ts`), and each snapshot the number of commands that it contains.
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import { MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import type { Batch, Codec, QueriedAt, StateMachine } from "../../../machine/state_machine.ts";
@@ -10,10 +7,11 @@ import { isInstance } from "../../../base/realm.ts";
 import { HAS_FIXED_RULES, hasFixedRules } from "../../../runtime/node/replica/mark_hashes.ts";
 import type { ReportViolation } from "./guarantees.ts";
 import type { ObservedAnswer } from "../../history/client_operation.ts";
-import { tagCommand, untagCommand } from "./tagged_command.ts";
+import { untagCommand } from "./tagged_command.ts";
 import { tryClone } from "./values.ts";
-import { Sequence, UNTRACKED } from "./sequence.ts";
+import { Sequence } from "./sequence.ts";
 import { overriding } from "../overriding.ts";
+import { OperationNumbers, prefixNumber, readNumberPrefix } from "./operation_numbers.ts";
 
 /** A read in flight, with the state machine's answer once there is one. */
 export interface PendingRead<Query, Answer> {
@@ -24,13 +22,6 @@ export interface PendingRead<Query, Answer> {
   seen: ObservedAnswer<Answer> | null;
   /** The state machine's next deadline when it answered. */
   due?: number | null;
-}
-
-/** A proposed command that the node has not encoded yet. */
-interface PendingProposal<Command> {
-  readonly node: NodeId;
-  readonly command: Command;
-  readonly operation: number;
 }
 
 export interface InstrumentedMachine<Command, Reply, Query, Answer> {
@@ -51,7 +42,7 @@ export class Replicas<Command, Reply, Query, Answer> {
   readonly #report: ReportViolation;
   readonly #newest = new Map<NodeId, InstrumentedMachine<Command, Reply, Query, Answer>>();
   readonly #pendingReads = new Set<PendingRead<Query, Answer>>();
-  readonly #proposals = new Set<PendingProposal<Command>>();
+  readonly #numbers = new OperationNumbers<Command>();
   /** The latest result of `due` on any replica, by command count and log time. */
   readonly #deadlines = new Map<string, number>();
   #paused: Promise<void> | null = null;
@@ -80,19 +71,12 @@ export class Replicas<Command, Reply, Query, Answer> {
    * false if an identical command of another operation is still waiting to be encoded.
    */
   propose(node: NodeId, command: Command, operation: number): boolean {
-    for (const other of this.#proposals) {
-      if (other.node !== node || !Object.is(other.command, command)) continue;
-      if (other.operation !== operation) return false;
-    }
-    this.#proposals.add({ node, command, operation });
-    return true;
+    return this.#numbers.add(node, command, operation);
   }
 
   /** Undoes `propose` when the request ends. */
   withdraw(node: NodeId, operation: number): void {
-    for (const proposal of this.#proposals) {
-      if (proposal.node === node && proposal.operation === operation) this.#proposals.delete(proposal);
-    }
+    this.#numbers.remove(node, operation);
   }
 
   encodeReply(node: NodeId, reply: Reply): Bytes {
@@ -101,8 +85,7 @@ export class Replicas<Command, Reply, Query, Answer> {
 
   /** Whether a read with this query is in flight on this node. */
   isReadPending(node: NodeId, query: Query): boolean {
-    for (const pending of this.#pendingReads) if (pending.node === node && Object.is(pending.query, query)) return true;
-    return false;
+    return this.#findRead(node, query) !== undefined;
   }
 
   /** Registers a read until `finish` is called. */
@@ -133,7 +116,7 @@ export class Replicas<Command, Reply, Query, Answer> {
     this.#newest.set(id, replica);
     const managed = managedOf(machine);
     return {
-      codec: { command: this.#numberingCodec(id, machine.codec.command), reply: machine.codec.reply },
+      codec: { command: this.#numbers.codecFor(id, machine.codec.command), reply: machine.codec.reply },
       apply: (batch) => this.#paused?.then(() => this.#apply(id, replica, batch)) ?? this.#apply(id, replica, batch),
       query: (query, at) => this.#query(id, replica, { query, at }),
       snapshot: () => prefixCommandCount(replica.done, machine.snapshot()),
@@ -148,7 +131,7 @@ export class Replicas<Command, Reply, Query, Answer> {
       [MANAGED]: managed === null ? undefined : this.#watchManaged(id, replica, managed),
       due: machine.due === undefined ? undefined : () => {
         const due = machine.due?.() ?? null;
-        this.#bestDeadline(replica, due);
+        this.#noteDeadline(replica, due);
         return due;
       },
     };
@@ -160,28 +143,26 @@ export class Replicas<Command, Reply, Query, Answer> {
     managed: ManagedMachine,
   ): ManagedMachine {
     const { versions } = managed;
-    const isProposed = (value: unknown): boolean =>
-      [...this.#proposals].some(({ command }) => Object.is(command, value));
     return overriding(managed, {
       // The machine must see the program's wrapper, and not those of the simulator.
       whyUnusable: () => managed.whyUnusable(replica.machine),
       // A node that holds a command back copies it, which would lose its operation number.
-      copy: (value) => isProposed(value) ? value : managed.copy(value),
+      copy: (value) => this.#numbers.has(value) ? value : managed.copy(value),
       versions: versions && overriding(versions, {
         switchTo: (change, entry) => {
           this.sequence.switched(id, replica.done, change);
           return versions.switchTo(change, entry);
         },
-        codec: () => this.#numberingCodec(id, versions.codec() as Codec<Command>),
+        codec: () => this.#numbers.codecFor(id, versions.codec() as Codec<Command>),
       }),
     });
   }
 
   /**
    * `due` may be earlier than the true deadline, for example after a TTL was removed, and replicas need not agree on it.
-   * The latest one that any replica has reported for the same state is the closest.
+   * The latest one that any replica has reported for the same state is the closest, so this returns that one.
    */
-  #bestDeadline({ done, time }: InstrumentedMachine<Command, Reply, Query, Answer>, due: number | null): number {
+  #noteDeadline({ done, time }: InstrumentedMachine<Command, Reply, Query, Answer>, due: number | null): number {
     if (time === null) return due ?? Infinity;
     const state = `${done} ${time}`;
     const best = Math.max(due ?? Infinity, this.#deadlines.get(state) ?? 0);
@@ -189,29 +170,8 @@ export class Replicas<Command, Reply, Query, Answer> {
     return best;
   }
 
-  /** Wraps a codec, so that a command's operation number travels through the log with it. */
-  #numberingCodec(id: NodeId, codec: Codec<Command>): Codec<Command> {
-    return {
-      encode: (command) => prefixNumber(this.#takeOperationNumber(id, command), codec.encode(command)),
-      decode: (bytes) => {
-        if (bytes.length < NUMBER_BYTES) return E.left("The command lacks its operation number.");
-        const data = bytes.subarray(NUMBER_BYTES);
-        const decoded = codec.decode(data);
-        if (E.isLeft(decoded)) return decoded;
-        const decodeAgain = (): Command => E.getOrElse(() => decoded.right)(codec.decode(data));
-        return E.right(tagCommand(decoded.right, readNumberPrefix(bytes), decodeAgain));
-      },
-      readsWhatItWrites: true,
-    };
-  }
-
-  #takeOperationNumber(id: NodeId, command: Command): number {
-    for (const proposal of this.#proposals) {
-      if (proposal.node !== id || !Object.is(proposal.command, command)) continue;
-      this.#proposals.delete(proposal);
-      return proposal.operation;
-    }
-    return UNTRACKED;
+  #findRead(node: NodeId, query: Query): PendingRead<Query, Answer> | undefined {
+    return [...this.#pendingReads].find((read) => read.node === node && Object.is(read.query, query));
   }
 
   #apply(
@@ -238,18 +198,29 @@ export class Replicas<Command, Reply, Query, Answer> {
         // The machine may keep the command in its state, and update it there.
         const command = decodeAgain?.() ?? commands[i];
         const reply = machine.codec.reply.encode(replies[i]);
+        // Without `indexes`, the commands are taken to be the last entries of the batch.
         const index = batch.indexes?.[i] ?? batch.index - (tagged.length - 1 - i);
-        this.sequence.apply(replica.done++, { operation, command, reply, index, by: id, time: batch.time ?? 0 });
+        const position = replica.done;
+        replica.done++;
+        this.sequence.apply(position, { operation, command, reply, index, by: id, time: batch.time ?? 0 });
       }
-      replica.done = replica.begun;
-      replica.index = batch.index;
-      replica.time = batch.time ?? 0;
-      if (batch.commands.length === 0) this.sequence.timePassed(replica.done, batch.time ?? 0);
-      this.sequence.reached(id, batch.index, replica.done);
+      this.#endBatch(id, replica, batch);
       return replies;
     };
     const replies = machine.apply(batch);
     return isInstance(replies, Promise) ? replies.then(recordReplies) : recordReplies(replies);
+  }
+
+  #endBatch(
+    id: NodeId,
+    replica: InstrumentedMachine<Command, Reply, Query, Answer>,
+    { commands, index, time }: Batch<Command, Reply>,
+  ): void {
+    replica.done = replica.begun;
+    replica.index = index;
+    replica.time = time ?? 0;
+    if (commands.length === 0) this.sequence.timePassed(replica.done, replica.time);
+    this.sequence.reached(id, index, replica.done);
   }
 
   #query(
@@ -257,9 +228,9 @@ export class Replicas<Command, Reply, Query, Answer> {
     replica: InstrumentedMachine<Command, Reply, Query, Answer>,
     { query, at }: { readonly query: Query; readonly at?: QueriedAt },
   ): Answer | Promise<Answer> {
-    const pending = [...this.#pendingReads].find((read) => read.node === id && Object.is(read.query, query));
+    const pending = this.#findRead(id, query);
     const from = replica.done;
-    if (pending !== undefined) pending.due = this.#bestDeadline(replica, replica.machine.due?.() ?? null);
+    if (pending !== undefined) pending.due = this.#noteDeadline(replica, replica.machine.due?.() ?? null);
     const recordAnswer = (answer: Answer): Answer => {
       if (pending !== undefined) {
         pending.seen = { answer: tryClone(answer), from, to: replica.begun, ...(at && { at }) };
@@ -278,6 +249,7 @@ export class Replicas<Command, Reply, Query, Answer> {
   ): Promise<void> {
     const iterator = chunks[Symbol.asyncIterator]();
     const first = await iterator.next();
+    // The first chunk is the command count. An empty snapshot gets a count that never matches.
     const count = first.done === true ? -1 : readNumberPrefix(first.value);
     const expected = this.sequence.countAt(at.index);
     if (count !== expected) {
@@ -292,19 +264,6 @@ export class Replicas<Command, Reply, Query, Answer> {
     replica.done = count;
     replica.index = at.index;
   }
-}
-
-const NUMBER_BYTES = 4;
-
-function prefixNumber(number: number, bytes: Bytes): Bytes {
-  const prefixed = new Uint8Array(NUMBER_BYTES + bytes.length);
-  new DataView(prefixed.buffer).setUint32(0, number);
-  prefixed.set(bytes, NUMBER_BYTES);
-  return prefixed;
-}
-
-function readNumberPrefix(bytes: Bytes): number {
-  return new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
 }
 
 /**

@@ -1,4 +1,4 @@
-// Converts between RaftKV commands and the operations of the linearizability checker.
+// Converts RaftKV commands and their replies to the operations of the linearizability checker.
 import * as O from "fp-ts/lib/Option.js";
 import { toOperation } from "../../history/history.ts";
 import type { Operation, OperationRequest } from "../../history/operation.ts";
@@ -6,45 +6,7 @@ import type { KvAnswer, KvCommand, KvQuery, KvReply } from "../../../kv/mod.ts";
 import type { Transaction } from "../../../kv/machine/command.ts";
 import type { ClientOperation } from "../../history/client_operation.ts";
 
-const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-
-/** The RaftKV command for a write operation. */
-export function commandOf({ op, key: name, value, expect }: OperationRequest): KvCommand {
-  const cf = "default" as const;
-  const key = encoder.encode(name);
-  const bytes = encoder.encode(value ?? "");
-  switch (op) {
-    case "put":
-      return { type: "Set", cf, key, value: bytes, condition: "always", returnOld: false };
-    case "append":
-      return { type: "AppendValue", cf, key, value: bytes };
-    case "delete":
-      return { type: "Delete", cf, keys: [key] };
-    case "incr":
-      return { type: "Increment", cf, key, by: BigInt(value ?? 1) };
-    case "cas": {
-      const expected = expect === null ? O.none : O.some(encoder.encode(expect));
-      return { type: "CompareAndSet", cf, key, value: bytes, expected };
-    }
-    case "get":
-      throw new TypeError("Expected a write operation, got get.");
-  }
-}
-
-/** A transaction that does the same as `command`. */
-export function asTransaction(command: KvCommand): KvCommand {
-  const transaction = { type: "Transaction", cf: "default", allOrNothing: false } as const;
-  if (command.type === "Transaction" || command.type === "Run") return command;
-  if (command.type !== "CompareAndSet") return { ...transaction, expected: [], steps: [command] };
-  const { key, value, expected } = command;
-  const step = { type: "Set", cf: "default", key, value, condition: "always", returnOld: false } as const;
-  return { ...transaction, expected: [{ key, value: expected }], steps: [step] };
-}
-
-export function queryOf(key: string): KvQuery {
-  return { type: "Get", cf: "default", keys: [encoder.encode(key)] };
-}
 
 /** Converts RaftKV operations to a history, omitting multi-key operations, which the checker does not model. */
 export function kvHistory(
@@ -53,14 +15,19 @@ export function kvHistory(
   return operations.flatMap((operation) => {
     const request = operation.type === "Write" ? requestOf(operation.command) : requestOfQuery(operation.query);
     if (request === null) return [];
-    let output = null;
-    if (operation.type === "Read" && operation.seen !== null) output = valueFromAnswer(operation.seen.answer);
-    if (operation.type === "Write" && operation.ok === true) output = outputOf(request, operation.replies[0].reply);
-    const entry = toOperation(operation, request, output);
-    return operation.type === "Write" && operation.command.type === "SetLiving" && operation.ok !== false
-      ? [entry, expiryAsDelete(entry)]
-      : [entry];
+    const entry = toOperation(operation, request, observedOutput(operation, request));
+    const mayExpire = operation.type === "Write" && operation.command.type === "SetLiving" && operation.ok !== false;
+    return mayExpire ? [entry, expiryAsDelete(entry)] : [entry];
   });
+}
+
+/** What the client has seen. Null if it got no answer. */
+function observedOutput(
+  operation: ClientOperation<KvCommand, KvReply, KvQuery, KvAnswer>,
+  request: OperationRequest,
+): string | null {
+  if (operation.type === "Read") return operation.seen === null ? null : valueFromAnswer(operation.seen.answer);
+  return operation.ok === true ? outputOf(request, operation.replies[0].reply) : null;
 }
 
 /** Models expiry as a delete with an unknown outcome, which may take effect at any later time. */
@@ -135,13 +102,12 @@ export function valueFromAnswer(answer: KvAnswer): string | null {
   return O.isSome(value) ? text(value.value) : null;
 }
 
-/** Converts a reply to the `output` field of a history. */
+/** Converts a reply to the `output` field of a history. The output of a `cas` is "1" if it has written, and "0" otherwise. */
 export function outputOf(request: OperationRequest, reply: KvReply): string | null {
   const { op } = request;
   switch (reply.type) {
     case "Written":
-      if (op === "cas") return reply.written ? "1" : "0";
-      return null;
+      return op === "cas" ? String(Number(reply.written)) : null;
     case "Count":
       return String(reply.count);
     case "Integer":
@@ -151,10 +117,10 @@ export function outputOf(request: OperationRequest, reply: KvReply): string | nu
     case "Ran":
       return null;
     case "Executed": {
+      if (op === "cas") return String(Number(reply.executed));
       const [first] = reply.replies;
-      if (op === "cas") return reply.executed ? "1" : "0";
-      if (first.type === "Values" || first.type === "Lengths" || first.type === "Deadlines") return null;
-      return outputOf(request, first);
+      const isAnswerToQuery = first.type === "Values" || first.type === "Lengths" || first.type === "Deadlines";
+      return isAnswerToQuery ? null : outputOf(request, first);
     }
     case "Failed":
       throw new TypeError(`The command failed: ${reply.reason}.`);

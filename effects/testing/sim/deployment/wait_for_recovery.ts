@@ -2,7 +2,8 @@
 // messages ask for, such as emptying the volumes of a second cluster.
 
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Deployment, Pod } from "./deployment.ts";
+import type { Deployment } from "./deployment.ts";
+import type { Pod } from "./pod.ts";
 import { MAX_DNS_LAG_MS } from "./pod_network.ts";
 import type { World } from "./world.ts";
 import { entryOf } from "../../../base/collections/entry_of.ts";
@@ -23,41 +24,64 @@ export async function waitForRecovery(world: World, deployment: Deployment): Pro
   const { clock, trace } = world;
   const { configuration: { advertises, namespace }, pods } = deployment;
   const missingSince = new Map<NodeId, number>();
-  for (let startedAt = clock.now(); true; await world.sleep(POLL_INTERVAL_MS)) {
+  let startedAt = clock.now();
+  while (true) {
     const elapsedMs = clock.now() - startedAt;
+    const haveMet = elapsedMs > MEETING_MS;
     const ready = await Promise.all(pods.map((pod) => deployment.isReady(pod)));
     const readyNode = pods[ready.indexOf(true)]?.node;
-    const memberIds = readyNode?.status().members.map(({ id }) => id) ?? [];
-    const missingIds = memberIds.filter((id) => !pods.some(({ node }) => node?.id === id));
+    const missingIds = membersWithoutPod(readyNode, pods);
     if (readyNode && ready.every(Boolean) && missingIds.length === 0) return;
 
-    const secondCluster = elapsedMs > MEETING_MS ? deployment.checkSecondCluster() : [];
-    for (const pod of [...secondCluster, ...pods.filter(({ hasGivenWay }) => hasGivenWay)]) {
-      deployment.crash(pod, { wipe: true });
-      deployment.start(pod);
-      startedAt = clock.now();
-    }
-
-    // A new deployment that has met a cluster with the same names cannot tell it from an unreachable one of its own.
-    if (deployment.original === null && elapsedMs > MEETING_MS && pods.every(({ hasMetCluster }) => hasMetCluster)) {
+    if (restartStrayPods(deployment, { haveMet })) startedAt = clock.now();
+    if (haveMet && isBlockedByOtherCluster(deployment)) {
       trace.tell(`The operator empties every volume in ${namespace}.`);
       for (const pod of pods) deployment.crash(pod, { wipe: true });
       await world.sleep(MAX_DNS_LAG_MS);
       for (const pod of pods) deployment.start(pod);
       startedAt = clock.now();
-      continue;
+    } else {
+      // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
+      for (const id of advertises ? [] : overdue(missingIds, missingSince, world)) {
+        trace.tell(`The operator removes node ${id} in ${namespace}.`);
+        await readyNode?.changeMembers({ remove: [id] });
+      }
+      if (elapsedMs > RECOVERY_MS) world.fail("The cluster recovers", `in ${namespace}: ${describePods(pods, ready)}`);
     }
+    await world.sleep(POLL_INTERVAL_MS);
+  }
+}
 
-    // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
-    const idsToRemove = advertises ? [] : missingIds;
-    for (const id of idsToRemove) {
-      const since = entryOf(missingSince, id, () => clock.now());
-      if (clock.now() - since < REMOVAL_DELAY_MS) continue;
-      trace.tell(`The operator removes node ${id} in ${namespace}.`);
-      await readyNode?.changeMembers({ remove: [id] });
-    }
+function membersWithoutPod(node: Pod["node"] | undefined, pods: readonly Pod[]): readonly NodeId[] {
+  const memberIds = node?.status().members.map(({ id }) => id) ?? [];
+  return memberIds.filter((id) => !pods.some((pod) => pod.node?.id === id));
+}
 
-    if (elapsedMs > RECOVERY_MS) world.fail("The cluster recovers", `in ${namespace}: ${describePods(pods, ready)}`);
+/** Restarts the pods of a second cluster with empty volumes. Returns whether there were any. */
+function restartStrayPods(deployment: Deployment, { haveMet }: { readonly haveMet: boolean }): boolean {
+  const secondCluster = haveMet ? deployment.checkSecondCluster() : [];
+  const strays = [...secondCluster, ...deployment.pods.filter(({ hasGivenWay }) => hasGivenWay)];
+  for (const pod of strays) {
+    deployment.crash(pod, { wipe: true });
+    deployment.start(pod);
+  }
+  return strays.length > 0;
+}
+
+/** A new deployment that has met a cluster with the same names cannot tell it from an unreachable one of its own. */
+function isBlockedByOtherCluster({ original, pods }: Deployment): boolean {
+  return original === null && pods.every(({ hasMetCluster }) => hasMetCluster);
+}
+
+/** Yields the members that have been missing for too long, and notes in `missingSince` when each was first missed. */
+function* overdue(
+  missingIds: readonly NodeId[],
+  missingSince: Map<NodeId, number>,
+  { clock }: World,
+): Generator<NodeId> {
+  for (const id of missingIds) {
+    const since = entryOf(missingSince, id, () => clock.now());
+    if (clock.now() - since >= REMOVAL_DELAY_MS) yield id;
   }
 }
 

@@ -1,7 +1,6 @@
 // The lasting phase of a simulation, which follows the fault phase if the plan asks for it. Ordinary faults end soon, so
 // they cannot show that a cluster works around a bad node. This phase picks a healthy majority, gives the other voters
 // faults that do not end, and requires the healthy nodes to serve meanwhile (`service.ts`).
-import * as E from "fp-ts/lib/Either.js";
 import type { Random } from "../../../base/random/random.ts";
 import type { ClientContext } from "../clients/simulated_nodes.ts";
 import type { Clients } from "../clients/workload.ts";
@@ -11,28 +10,16 @@ import { type InjectedFault, LastingFaults } from "./faults.ts";
 import { LastingOperator } from "./operator.ts";
 import type { Scenario } from "./scenario.ts";
 import { boundMs, ServiceCheck, type ServiceTerms } from "./service.ts";
+import { LastingLoad } from "./load.ts";
 
 /** The time that a request may take on a healthy node, in election timeouts. */
 export const REQUEST_TIMEOUTS = 2;
 
-/** The writes of the steady client in each election timeout. */
-const STEADY_WRITES = 5;
-
-/** Each write with an unknown outcome doubles the work of a linearizability check, so few may be pending. */
-const MAX_PENDING_WRITES = 3;
 /** The size of the steady client's commands while a node joins. */
 const JOIN_COMMAND_BYTES = 64 * 1024;
 
-/** Large commands stop at this total, which bounds the CPU time of a run. */
-const MAX_LARGE_TOTAL_BYTES = 12 * 1024 * 1024;
-
-const MAX_LARGE_COMMANDS_PER_BURST = 20;
-
 /** If every node is slow, a request gets the time of this many slow operations. */
 const SLOW_OPERATIONS_PER_REQUEST = 6;
-/** The client numbers of the steady and the large writes. */
-const STEADY_CLIENT = 998;
-const LARGE_CLIENT = 999;
 
 export class LastingPhase<C, R, Q, A> {
   readonly #world: World<C, R, Q, A>;
@@ -41,7 +28,6 @@ export class LastingPhase<C, R, Q, A> {
   readonly #faults: LastingFaults;
   /** The longest election timeout of any node. */
   readonly #electionMs: number;
-  #isOver = false;
 
   constructor(world: World<C, R, Q, A>, clients: Clients<C, R, Q, A>, scenario: Scenario) {
     this.#world = world;
@@ -57,27 +43,25 @@ export class LastingPhase<C, R, Q, A> {
    */
   async run(inspect: (faults: readonly InjectedFault[]) => void = () => {}): Promise<void> {
     const world = this.#world;
-    const { clients, everywhere, largeBytes, operation } = this.#scenario;
+    const { clients, largeBytes, operation } = this.#scenario;
     const { context } = this.#clients;
     if (clients === "idle") this.#clients.stop();
     const { faulty, healthy } = await this.#chooseMajority();
-    const healthyIds = healthy.map(({ id }) => id);
-    faulty.forEach((host, i) => this.#faults.inject(host, this.#scenario.faults[i], healthyIds));
-    if (everywhere !== undefined) { for (const host of healthy) this.#faults.inject(host, everywhere); }
-    world.hasLastingFaults = faulty.length > 0 || everywhere !== undefined;
+    this.#injectFaults(faulty, healthy);
 
     const service = this.createCheck(context, this.#terms());
     for (const host of healthy) service.add(host);
     world.watch(service.run(clients === "idle"));
-    if (clients === "steady") world.watch(this.#writeSteadily(context, service));
-    if (largeBytes > 0) world.watch(this.#writeLarge(context, service));
+    const load = new LastingLoad(world, context, service, this.#electionMs, () => this.#terms().requestMs);
+    if (clients === "steady") world.watch(load.writeSteadily(operation.type === "join" ? JOIN_COMMAND_BYTES : 0));
+    if (largeBytes > 0) world.watch(load.writeLarge(largeBytes));
     const operator = new LastingOperator(world, service, this.#electionMs);
     await operator.run(operation, faulty, this.#faults.injected);
     if (operation.type !== "none") await world.sleep(2 * REQUEST_TIMEOUTS * this.#electionMs);
     while (!service.isProven && !world.failed) await world.sleep(world.plan.heartbeatMs);
 
     inspect(this.#faults.injected);
-    this.#isOver = true;
+    load.stop();
     service.stop();
     world.tell("The lasting faults are over.");
     for (const host of operator.removed) host.retire();
@@ -92,20 +76,13 @@ export class LastingPhase<C, R, Q, A> {
   /** Splits the members, once the lagging follower of the scenario has missed its entries and restarted. */
   async #chooseMajority(): Promise<Record<"faulty" | "healthy", readonly AppHost<C, R, Q, A>[]>> {
     const world = this.#world;
-    const { faults, hitsLeader, laggingMs } = this.#scenario;
+    const { laggingMs } = this.#scenario;
     const { leader } = world;
     const { members = [], voters = [] } = world.configuration ?? {};
     const hosts = shuffled(world.up.filter(({ id }) => members.includes(id)), world.chance("lasting majority"));
-    // A priority asks for elections, and may ask for a faulty leader.
-    for (const host of hosts) {
-      if (host.raft === null) continue;
-      host.priority = 0;
-      host.raft.setLeaderPriority(0);
-    }
+    for (const host of hosts) clearPriority(host);
     const followers = hosts.filter((host) => host !== leader && voters.includes(host.id));
-    const candidates = hitsLeader && leader !== null ? [leader, ...followers] : followers;
-    const largestMinority = Math.floor((voters.length - 1) / 2);
-    const faulty = candidates.slice(0, Math.min(faults.length, largestMinority));
+    const faulty = chooseFaulty(this.#scenario, leader, followers, voters.length);
     const lagging = followers.findLast((host) => !faulty.includes(host));
     if (laggingMs > 0 && lagging !== undefined && faulty.length > 0) {
       world.fault("crashes", `Node ${lagging.id} loses power for ${laggingMs} ms.`);
@@ -115,6 +92,16 @@ export class LastingPhase<C, R, Q, A> {
       while (lagging.raft === null && !world.failed) await world.sleep(1);
     }
     return { faulty, healthy: hosts.filter((host) => !faulty.includes(host)) };
+  }
+
+  #injectFaults(faulty: readonly AppHost<C, R, Q, A>[], healthy: readonly AppHost<C, R, Q, A>[]): void {
+    const { everywhere, faults } = this.#scenario;
+    const healthyIds = healthy.map(({ id }) => id);
+    for (const [i, host] of faulty.entries()) this.#faults.inject(host, faults[i], healthyIds);
+    if (everywhere !== undefined) {
+      for (const host of healthy) this.#faults.inject(host, everywhere);
+    }
+    this.#world.hasLastingFaults = faulty.length > 0 || everywhere !== undefined;
   }
 
   #terms(): ServiceTerms {
@@ -134,51 +121,25 @@ export class LastingPhase<C, R, Q, A> {
       faulty: everywhere === undefined ? this.#faults.injected : [],
     };
   }
+}
 
-  /** Writes at a fixed rate, whether or not earlier writes have been answered. */
-  async #writeSteadily(context: ClientContext<C, R, Q, A>, service: ServiceCheck<C, R, Q, A>): Promise<void> {
-    const world = this.#world;
-    const random = world.chance("steady client");
-    const bytes = this.#scenario.operation.type === "join" ? JOIN_COMMAND_BYTES : 0;
-    let pending = 0;
-    while (!this.#isOver && !world.failed) {
-      if (pending < MAX_PENDING_WRITES) {
-        pending++;
-        world.watch(this.#write(context, service, { client: STEADY_CLIENT, bytes, random }).then(() => pending--));
-      }
-      await world.sleep(this.#electionMs / STEADY_WRITES);
-    }
-  }
+/** One host for each fault of the scenario, but at most a minority of the voters. */
+function chooseFaulty<Host>(
+  { faults, hitsLeader }: Scenario,
+  leader: Host | null,
+  followers: readonly Host[],
+  voterCount: number,
+): readonly Host[] {
+  const candidates = hitsLeader && leader !== null ? [leader, ...followers] : followers;
+  const largestMinority = Math.floor((voterCount - 1) / 2);
+  return candidates.slice(0, Math.min(faults.length, largestMinority));
+}
 
-  /** Sends one half of the large commands when the faults begin, and the other half when service is due. */
-  async #writeLarge(context: ClientContext<C, R, Q, A>, service: ServiceCheck<C, R, Q, A>): Promise<void> {
-    const world = this.#world;
-    const bytes = this.#scenario.largeBytes;
-    const random = world.chance("large client");
-    const dueAt = world.clock.now() + boundMs(this.#electionMs);
-    const burstBytes = Math.min(MAX_LARGE_TOTAL_BYTES / 2, MAX_LARGE_COMMANDS_PER_BURST * bytes);
-    for (const startAt of [0, dueAt]) {
-      await world.sleep(startAt - world.clock.now());
-      for (let sent = 0; sent < burstBytes && !this.#isOver; sent += bytes) {
-        if (!await this.#write(context, service, { client: LARGE_CLIENT, bytes, random })) break;
-      }
-    }
-  }
-
-  /** Writes one padded command on a healthy node, and returns whether that succeeded. */
-  async #write(
-    { requests }: ClientContext<C, R, Q, A>,
-    { healthy }: ServiceCheck<C, R, Q, A>,
-    { bytes, client, random }: { readonly bytes: number; readonly client: number; readonly random: Random },
-  ): Promise<boolean> {
-    const { id } = healthy[Math.floor(random.next() * healthy.length)];
-    const { faults, raft } = this.#world.hosts[id - 1];
-    if (raft === null) return false;
-    faults.paddingBytes = bytes;
-    const written = requests.write(client, raft, this.#world.app.command(random), this.#terms().requestMs);
-    faults.paddingBytes = 0; // the node has encoded the command
-    return E.isRight(await written);
-  }
+/** A priority asks for elections, and may ask for a faulty leader. */
+function clearPriority<C, R, Q, A>(host: AppHost<C, R, Q, A>): void {
+  if (host.raft === null) return;
+  host.priority = 0;
+  host.raft.setLeaderPriority(0);
 }
 
 /** How long one operation on a request's path takes, if the scenario slows every node. */

@@ -18,12 +18,11 @@
 //   snapshot. The new member then has the bound once more to catch up.
 //
 // In this phase, all priorities are 0, only one node has faulty links, and there are no Redis clients.
-import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
-import type { RaftNode } from "../../../runtime/node/contract/raft_node.ts";
 import type { ClientContext } from "../clients/simulated_nodes.ts";
 import type { SimHost } from "../workload.ts";
 import type { InjectedFault } from "./faults.ts";
+import { LeaderWork, probesOf } from "./probes.ts";
 
 /** How long after a fault begins the healthy nodes must serve, in election timeouts. */
 export const BOUND_TIMEOUTS = 10;
@@ -85,10 +84,7 @@ export class ServiceCheck<C, R, Q, A> {
   readonly #excused = new Set<NodeId>();
   /** The faulty leader that must be gone when service is due again. */
   #leaving: NodeId | null = null;
-  readonly #enrolled = new WeakSet<RaftNode<C, R, Q, A>>();
-  readonly #working = new Set<RaftNode<C, R, Q, A>>();
-  /** When leader work was last seen running, or 0 before the first node is enrolled. */
-  #lastWorkAt = 0;
+  readonly #leaderWork: LeaderWork<C, R, Q, A>;
   /** Whether requests are being sent. Idle clients start only when service is due. */
   #isStarted = false;
 
@@ -96,6 +92,7 @@ export class ServiceCheck<C, R, Q, A> {
   constructor(context: ClientContext<C, R, Q, A>, terms: ServiceTerms) {
     this.#context = context;
     this.#terms = terms;
+    this.#leaderWork = new LeaderWork(context.world, this.#stopping.signal);
     this.dueAt = this.#now + boundMs(terms.electionMs);
   }
 
@@ -154,23 +151,12 @@ export class ServiceCheck<C, R, Q, A> {
 
   /** Sends rounds of requests to one node. Reads come first, because a write could hide that an idle cluster is stuck. */
   async #sendRequests(host: SimHost<C, R, Q, A>): Promise<void> {
-    const { requests, world } = this.#context;
-    const { electionMs, requestMs: timeoutMs } = this.#terms;
-    const client = FIRST_CLIENT + host.id;
+    const { world } = this.#context;
+    const { electionMs, requestMs } = this.#terms;
     const random = world.chance(`lasting client ${host.id}`);
     const node = host.raft;
     if (node === null) return world.fail(SERVES, `the healthy node ${host.id} is not running`);
-    const read = async (): Promise<boolean> => {
-      if (world.app.query === undefined) return true;
-      const query = world.app.query(random);
-      return requests.isReadPending(node, query) || E.isRight(await requests.read(client, node, query, timeoutMs));
-    };
-    const write = async (): Promise<boolean> => {
-      const command = world.app.command(random);
-      return E.isRight(await requests.write(client, node, command, timeoutMs));
-    };
-    const ready = async (): Promise<boolean> => E.isRight(await node.barrier({ timeoutMs }));
-    const probes = Object.entries({ "a read": read, "a readiness check": ready, "a write": write });
+    const probes = probesOf(this.#context, node, { client: FIRST_CLIENT + host.id, random, timeoutMs: requestMs });
     const servedAt = probes.map(() => this.#now);
     while (true) {
       const roundAt = this.#now;
@@ -179,10 +165,11 @@ export class ServiceCheck<C, R, Q, A> {
         const began = this.#now;
         if (await send()) servedAt[i] = this.#now;
         else if (this.#healthy.has(host)) {
-          this.#judgeMiss({
-            what: `node ${host.id} did not serve ${what}`,
+          const node = host.id;
+          this.#checkMiss({
+            what: `node ${node} did not serve ${what}`,
             isRequest: true,
-            node: host.id,
+            node,
             began,
             servedAt: servedAt[i],
           });
@@ -196,30 +183,11 @@ export class ServiceCheck<C, R, Q, A> {
   /** Requests leader work on every running node, and checks that it has not paused for too long. */
   protected checkWork(): void {
     if (!this.#isStarted) return;
-    const { hosts, watch } = this.#context.world;
-    for (const { raft } of hosts) {
-      if (raft === null || this.#enrolled.has(raft)) continue;
-      this.#enrolled.add(raft);
-      watch(this.#runLeaderWork(raft));
-      this.#lastWorkAt ||= this.#now;
+    const servedAt = this.#leaderWork.poll();
+    const began = this.#now - this.#terms.workPauseMs;
+    if (servedAt < began) {
+      this.#checkMiss({ what: "no node ran leader work", isRequest: false, began, servedAt });
     }
-    if (hosts.some(({ frozen, raft }) => raft !== null && !frozen && this.#working.has(raft))) {
-      this.#lastWorkAt = this.#now;
-    }
-    const since = this.#now - this.#terms.workPauseMs;
-    if (this.#lastWorkAt < since) {
-      this.#judgeMiss({ what: "no node ran leader work", isRequest: false, began: since, servedAt: this.#lastWorkAt });
-    }
-  }
-
-  async #runLeaderWork(node: RaftNode<C, R, Q, A>): Promise<void> {
-    const work = async (signal: AbortSignal): Promise<void> => {
-      this.#working.add(node);
-      if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      this.#working.delete(node);
-    };
-    const { signal } = this.#stopping;
-    while (E.isRight(await node.whileLeader(work, { signal }))) await this.#context.world.sleep(1);
   }
 
   #checkLeader(): void {
@@ -240,7 +208,7 @@ export class ServiceCheck<C, R, Q, A> {
     }
   }
 
-  #judgeMiss(miss: Miss): void {
+  #checkMiss(miss: Miss): void {
     const { began, what } = miss;
     const { world } = this.#context;
     const { electionMs, requestMs } = this.#terms;

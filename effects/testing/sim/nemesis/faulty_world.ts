@@ -13,7 +13,7 @@ import type { FaultyCluster, FaultyHost } from "../../trials/nemesis.ts";
 import type { ComponentFaults } from "../simulated_host/component_faults.ts";
 import type { ByteLocation } from "../simulated_host/corruption.ts";
 import type { Plan } from "../plan/plan.ts";
-import type { DiskFault } from "../simulated_host/host.ts";
+import type { DiskFault } from "../simulated_host/stop_check.ts";
 
 /** A simulated host and the faults that it supports. */
 export interface SimulatedHost extends FaultyHost, HostView {

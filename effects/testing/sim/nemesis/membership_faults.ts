@@ -4,9 +4,9 @@
 import { type Configuration, isJoint } from "../../../../core/configuration.ts";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { MemoryDisk } from "../../../base/disk/memory_disk.ts";
-import { addressOf } from "../simulated_host/environment.ts";
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { type MembershipJob, Operator } from "./operator.ts";
+import { addition, demotion, promotion, removal, replacement } from "./membership_jobs.ts";
 
 export class MembershipFaults {
   readonly #cluster: FaultyWorld;
@@ -19,6 +19,7 @@ export class MembershipFaults {
    * previous data directory IDs.
    */
   readonly #withoutData = new Set<NodeId>();
+  /** Whether `exclusively` is running. */
   #isLocked = false;
 
   constructor(cluster: FaultyWorld) {
@@ -35,7 +36,9 @@ export class MembershipFaults {
   async exclusively(work: () => Promise<void>): Promise<void> {
     const { configuration, up } = this.#cluster;
     if (!this.idle || configuration === null || configuration.voters.length < 3) return;
-    if (up.some(({ node }) => (node?.applied ?? 0) < Math.max(this.#operator.changedAt, 1))) return;
+    const hasAppliedLastChange = ({ node }: SimulatedHost): boolean =>
+      (node?.applied ?? 0) >= Math.max(this.#operator.changedAt, 1);
+    if (!up.every(hasAppliedLastChange)) return;
     this.#isLocked = true;
     await work();
     this.#isLocked = false;
@@ -51,11 +54,7 @@ export class MembershipFaults {
   /** Starts new nodes and adds them as voters in one change. */
   addVoters(count: number): Promise<void> {
     const ids = Array.from({ length: count }, () => this.#startNewHost().id);
-    const changes = ({ voters }: Configuration) => {
-      const add = new Map(ids.filter((id) => !voters.includes(id)).map((id) => [id, addressOf(id)]));
-      return add.size === 0 ? null : { add };
-    };
-    return new Promise((done) => this.#begin({ name: `node ${ids.join(", ")} is added`, changes, done }));
+    return new Promise((done) => this.#begin({ ...addition(ids), done }));
   }
 
   /** Whether the cluster can survive losing this host's disk, and would refuse the node if it returned empty. */
@@ -71,10 +70,10 @@ export class MembershipFaults {
 
   #canSpare({ gone, id, lost }: SimulatedHost): boolean {
     const { configuration } = this.#cluster;
-    if (gone || lost || this.#isLocked || configuration === null || isJoint(configuration) || !this.#operator.idle) {
-      return false;
-    }
-    return !this.#losses.has(id) && this.#losses.size + 1 <= Math.floor((configuration.voters.length - 1) / 2);
+    if (gone || lost || this.#losses.has(id) || configuration === null) return false;
+    const isChanging = this.#isLocked || isJoint(configuration) || !this.#operator.idle;
+    const largestMinority = Math.floor((configuration.voters.length - 1) / 2);
+    return !isChanging && this.#losses.size < largestMinority;
   }
 
   /** Counts the host as lost until `keep` is called or the host is replaced. */
@@ -101,49 +100,21 @@ export class MembershipFaults {
   change(host: SimulatedHost, change: "remove" | "demote" | "add" | "swap"): void {
     const { configuration } = this.#cluster;
     if (configuration === null || isJoint(configuration) || !this.idle) return;
-    const hasVoterToSpare = configuration.voters.length > Math.max(2, Math.ceil(this.#cluster.plan.nodes / 2));
-    const isVoter = configuration.voters.includes(host.id);
-    switch (change) {
-      case "remove":
-        if (hasVoterToSpare && isVoter) this.#remove(host.id);
-        return;
-      case "demote":
-        if (hasVoterToSpare && isVoter) this.#demote(host.id);
-        return;
-      case "swap":
-        if (isVoter) this.#swap(host.id);
-        return;
-      case "add":
-        return this.#add(configuration);
+    if (change === "add") return this.#add(configuration);
+    const { id } = host;
+    if (!configuration.voters.includes(id)) return;
+    const done = (): void => this.#cluster.retire(id);
+    if (change === "swap") return this.#begin({ ...replacement(id, this.#startNewHost().id), done });
+    const minVoters = Math.max(2, Math.ceil(this.#cluster.plan.nodes / 2));
+    if (configuration.voters.length > minVoters) {
+      this.#begin(change === "remove" ? { ...removal(id), done } : demotion(id));
     }
   }
 
-  #remove(id: NodeId): void {
-    this.#begin({
-      name: `node ${id} is removed`,
-      changes: ({ members }) => members.includes(id) ? { remove: [id] } : null,
-      done: () => this.#cluster.retire(id),
-    });
-  }
-
-  #demote(id: NodeId): void {
-    this.#begin({
-      name: `node ${id} becomes a learner`,
-      changes: ({ voters }) => voters.includes(id) ? { learners: new Map([[id, addressOf(id)]]) } : null,
-    });
-  }
-
+  /** Promotes a learner, or else adds a new node if the cluster has shrunk. */
   #add({ learners, voters }: Configuration): void {
-    const [learner] = learners;
-    if (learner !== undefined) {
-      const changes = (now: Configuration) => now.voters.includes(learner) ? null : { promote: [learner] };
-      return this.#begin({ name: `node ${learner} becomes a voter`, changes });
-    }
-    if (voters.length < this.#cluster.plan.nodes) void this.addVoters(1);
-  }
-
-  #swap(id: NodeId): void {
-    this.#begin({ ...this.#replacementJob(id), done: () => this.#cluster.retire(id) });
+    if (learners.length > 0) this.#begin(promotion(learners[0]));
+    else if (voters.length < this.#cluster.plan.nodes) void this.addVoters(1);
   }
 
   async #replace(id: NodeId, forMs: number, disk?: MemoryDisk): Promise<void> {
@@ -152,20 +123,7 @@ export class MembershipFaults {
     await this.#cluster.lose(id, forMs, 4 * electionMs, disk);
     this.#withoutData.delete(id);
     while (this.#withoutData.size > 0 && !this.#cluster.failed) await this.#cluster.sleep(electionMs / 4);
-    this.#operator.enqueue({ ...this.#replacementJob(id), done: () => void this.#losses.delete(id) });
-  }
-
-  /** Starts a new node and returns the job that swaps it for node `id`. */
-  #replacementJob(id: NodeId): MembershipJob {
-    const newcomer = this.#startNewHost().id;
-    return {
-      name: `node ${newcomer} takes the place of node ${id}`,
-      changes: ({ members, voters }) => {
-        const add = new Map([[newcomer, addressOf(newcomer)]]);
-        if (members.includes(id)) return { add, remove: [id] };
-        return voters.includes(newcomer) ? null : { add };
-      },
-    };
+    this.#operator.enqueue({ ...replacement(id, this.#startNewHost().id), done: () => void this.#losses.delete(id) });
   }
 
   #startNewHost(): SimulatedHost {

@@ -1,6 +1,5 @@
 // The nemesis of a simulation (Jepsen's name for the part that injects faults). It schedules a plan's events, and heals
 // the cluster afterwards. The faults that a real cluster can suffer too are left to the shared `Nemesis` of `trials/`.
-import { CompactionAborted } from "../../../runtime/node/replica/compaction.ts";
 import type { EventName, EventOf, PlannedEvent, Target } from "../../trials/events.ts";
 import type { ClusterFault } from "../../trials/faults.ts";
 import { isClusterEvent, Nemesis } from "../../trials/nemesis.ts";
@@ -12,6 +11,7 @@ import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
 import { MembershipFaults } from "./membership_faults.ts";
 import { failTransfer, hang, setWrongClock } from "./node_faults.ts";
 import { removeLiveVoters, scaleInAndReturnEmpty, startFromOldCopy } from "./operator_mistakes.ts";
+import { changeSettings, compact, forceSnapshot, transferLeadership } from "./operator_actions.ts";
 
 type TimedEvent = PlannedEvent & { readonly forMs: number };
 type NodeEvent = { readonly node: Target };
@@ -29,6 +29,7 @@ const NETWORK_FAULTS: ReadonlySet<PlannedEvent["type"]> = new Set([
 ]);
 
 const MAX_FREE_BYTES_OF_FULL_DISK = 64;
+
 /** A slowdown, which ends early if the process exits. */
 interface Slowdown {
   readonly host: SimulatedHost;
@@ -51,8 +52,8 @@ export class SimulatedNemesis {
     flippedBits: this.#onNode((host, event) => flipBit(this.#cluster, this.#membership, host, event)),
     wipedDisks: this.#onNode((host, event) => this.#wipe(host, event)),
     memberChanges: this.#onNode((host, { change }) => this.#membership.change(host, change)),
-    transfers: ({ to }) => this.#transfer(to),
-    snapshots: this.#onNode((host) => this.#compact(host)),
+    transfers: ({ to }) => transferLeadership(this.#cluster, this.#nemesis, to),
+    snapshots: this.#onNode((host) => compact(this.#cluster, this.#nemesis, host)),
     failedTransfers: this.#onNode((host, event) => failTransfer(this.#cluster, host, event)),
     hungDisks: this.#onNode((host, event) => hang(this.#cluster, host, event)),
     hungMachines: this.#onNode((host, event) => hang(this.#cluster, host, event)),
@@ -61,7 +62,7 @@ export class SimulatedNemesis {
     corruptLogs: (event) => this.#membership.exclusively(() => corruptEveryLog(this.#cluster, event)),
     divergedStates: this.#onNodeExclusively((host, event) => divergeState(this.#cluster, host, event)),
     wrongClocks: this.#onNodeExclusively((host, event) => setWrongClock(this.#cluster, host, event)),
-    settingChanges: this.#onNode((host, event) => this.#changeSettings(host, event)),
+    settingChanges: this.#onNode((host, event) => changeSettings(this.#cluster, host, event)),
     unsafeRemovals: this.#onNodeExclusively((host, event) => removeLiveVoters(this.#cluster, host, event)),
     staleDisks: this.#onNodeExclusively((host, event) =>
       startFromOldCopy(this.#cluster, this.#membership, host, event)
@@ -116,7 +117,7 @@ export class SimulatedNemesis {
   }
 
   async #inject(event: PlannedEvent): Promise<void> {
-    if (NETWORK_FAULTS.has(event.type)) this.#resetLeaderConnections(event);
+    if (NETWORK_FAULTS.has(event.type)) resetLeaderConnections(this.#cluster, event);
     if (isClusterEvent(event)) return await this.#nemesis.inject(event);
     return await this.#injectorOf(event.type)(event);
   }
@@ -140,20 +141,6 @@ export class SimulatedNemesis {
     inject: (host: SimulatedHost, event: Event) => Promise<void>,
   ): (event: Event) => Promise<void> {
     return this.#onNode((host, event) => this.#membership.exclusively(() => inject(host, event)));
-  }
-
-  async #changeSettings(host: SimulatedHost, event: EventOf<"settingChanges">): Promise<void> {
-    if (host.raft === null || host.frozen) return;
-    this.#cluster.note({ ...event, node: host.id });
-    await host.restartWith(event.timeScale, event.priority);
-  }
-
-  /** A firewall or proxy that changes the network often closes connections as well, although the leader is alive. */
-  #resetLeaderConnections({ at }: PlannedEvent): void {
-    const { leader, reports } = this.#cluster;
-    if (leader === null || this.#cluster.chance(`reset at ${at}`).next() < 0.5) return;
-    this.#cluster.tell(`Connections of node ${leader.id} are reset.`);
-    reports.report(leader.id);
   }
 
   async #slow(
@@ -189,7 +176,7 @@ export class SimulatedNemesis {
     if (!host.up || host.diskFaults.size > 0) return;
     this.#cluster.fault("fullDisks", `The disk of node ${host.id} becomes full.`);
     host.fill(Math.floor(this.#nemesis.chance(event).next() * MAX_FREE_BYTES_OF_FULL_DISK));
-    this.#forceSnapshot(host);
+    forceSnapshot(this.#cluster, host);
     const { clock, plan: { electionMs } } = this.#cluster;
     while (host.diskFaults.has("fullDisks") && clock.now() < event.at + event.forMs) {
       await this.#cluster.sleep(electionMs / 2);
@@ -209,35 +196,12 @@ export class SimulatedNemesis {
     if (other === undefined || random.next() < 0.5) return;
     await this.#nemesis.crash(other, { ...event, forMs: event.forMs + random.next() * this.#cluster.plan.electionMs });
   }
+}
 
-  async #transfer(to: Target): Promise<void> {
-    const { leader, plan, up } = this.#cluster;
-    const other = typeof to === "number" ? await this.#nemesis.find(to) : up.find((host) => host !== leader) ?? null;
-    if (leader === null || other === null || other === leader) return;
-    this.#nemesis.note({ type: "transfers", at: this.#cluster.clock.now(), to: other.id });
-    this.#cluster.watch(Promise.resolve(leader.raft?.transferLeadership(other.id, { timeoutMs: 2 * plan.electionMs })));
-  }
-
-  #compact(host: SimulatedHost): void {
-    if (host.raft === null) return;
-    this.#nemesis.note({ type: "snapshots", at: this.#cluster.clock.now(), node: host.id });
-    this.#forceSnapshot(host);
-  }
-
-  // Compaction may fail only if the node stops or has a disk fault.
-  #forceSnapshot(host: SimulatedHost): void {
-    const { raft } = host;
-    if (raft === null) return;
-    let hasStopped = false;
-    void raft.stopped.then(() => hasStopped = true);
-    this.#cluster.watch(
-      raft.compact().catch(async (error) => {
-        if (error instanceof CompactionAborted) return;
-        await this.#cluster.sleep(0); // `stopped` resolves after pending requests are rejected
-        const isRunning = !hasStopped && host.raft === raft;
-        const hasFault = host.diskFaults.size > 0 || host.faults.corruption !== "none";
-        if (isRunning && !hasFault) throw error;
-      }),
-    );
-  }
+/** A firewall or proxy that changes the network often closes connections as well, although the leader is alive. */
+function resetLeaderConnections(cluster: FaultyWorld, { at }: PlannedEvent): void {
+  const { leader, reports } = cluster;
+  if (leader === null || cluster.chance(`reset at ${at}`).next() < 0.5) return;
+  cluster.tell(`Connections of node ${leader.id} are reset.`);
+  reports.report(leader.id);
 }

@@ -2,6 +2,7 @@
 // rollbacks. The cluster may switch to a version only when every member has it. Some rollouts begin with a build whose
 // `migrate` throws, which a fix with the same version then replaces in any order.
 import type { FaultyWorld, SimulatedHost } from "./faulty_world.ts";
+import type { Random } from "../../../base/random/random.ts";
 
 const FAULTY_BUILD_CHANCE = 0.3;
 const ROLLBACK_CHANCE = 0.3;
@@ -10,46 +11,86 @@ const ROLLBACK_CHANCE = 0.3;
 const ESTABLISHED_INDEX = 30;
 
 /** Resolves when every host runs the newest version, at the latest when the faults end. */
-export async function rollOut(world: FaultyWorld, versions: readonly number[]): Promise<void> {
-  const random = world.chance("rollout");
-  const buildRandom = world.chance("faulty builds");
-  const { clock, plan } = world;
-  const pause = (): Promise<void> => {
-    // Each version takes about two steps for each host, and the last third of the run is left to the newest one.
-    const stepMs = plan.ms / (3 * world.hosts.length * (versions.length - 1));
-    return world.sleep(Math.max(0, Math.min(2 * random.next() * stepMs, plan.ms - clock.now())));
-  };
-  const deploy = async (host: SimulatedHost, version: number, { isFaulty = false } = {}): Promise<void> => {
-    if (world.failed || host.gone) return;
-    world.tell(`Node ${host.id} gets ${isFaulty ? "a faulty build of " : ""}version ${version} of the machine.`);
-    await host.deploy(version, isFaulty);
-  };
-  for (let i = 1; i < versions.length; i++) {
-    const previous = versions[i - 1];
-    const version = versions[i];
-    const outdated = (): readonly SimulatedHost[] =>
-      world.hosts.filter((host) => !host.gone && (host.release < version || host.isBuildFaulty));
-    // A node that joins later may not have connected yet, and then holds no switch back.
-    const awaited = new Set(outdated().filter(({ id }) => id <= plan.nodes));
-    const hasFaultyBuild = buildRandom.next() < FAULTY_BUILD_CHANCE;
-    for (const host of hasFaultyBuild ? awaited : []) {
-      await pause();
-      const isEstablished = (world.leader?.raft?.status().applied ?? 0) >= ESTABLISHED_INDEX;
-      if (isEstablished && host.release < version && isMember(world, host)) {
-        await deploy(host, version, { isFaulty: true });
+export function rollOut(world: FaultyWorld, versions: readonly number[]): Promise<void> {
+  return new Rollout(world, versions).run();
+}
+
+class Rollout {
+  readonly #world: FaultyWorld;
+  readonly #versions: readonly number[];
+  readonly #random: Random;
+  readonly #buildRandom: Random;
+
+  constructor(world: FaultyWorld, versions: readonly number[]) {
+    this.#world = world;
+    this.#versions = versions;
+    this.#random = world.chance("rollout");
+    this.#buildRandom = world.chance("faulty builds");
+  }
+
+  async run(): Promise<void> {
+    for (let i = 1; i < this.#versions.length; i++) {
+      const version = this.#versions[i];
+      // A node that joins later may not have connected yet, and then holds no switch back.
+      const awaited = new Set(this.#outdated(version).filter(({ id }) => id <= this.#world.plan.nodes));
+
+      const hasFaultyBuild = this.#buildRandom.next() < FAULTY_BUILD_CHANCE;
+      for (const host of hasFaultyBuild ? awaited : []) {
+        await this.#pause();
+        if (this.#canGetFaultyBuild(host, version)) await this.#deploy(host, version, { isFaulty: true });
+      }
+
+      for (const { host, others } of this.#nextUpgrades(version)) {
+        await this.#pause();
+        requireNoSwitch(this.#world, version, awaited);
+        awaited.delete(host);
+        await this.#deploy(host, version);
+        if (this.#rollsBack(others)) await this.#pause().then(() => this.#deploy(host, this.#versions[i - 1]));
       }
     }
-    for (let hosts = outdated(); hosts.length > 0 && !world.failed; hosts = outdated()) {
-      const host = hosts[Math.floor(random.next() * hosts.length)];
-      await pause();
-      requireNoSwitch(world, version, awaited);
-      awaited.delete(host);
-      await deploy(host, version);
-      // A rollback is safe while another member has yet to get the version.
-      const isSafe = hosts.some((other) => other !== host && isMember(world, other));
-      const rollsBack = isSafe && clock.now() < plan.ms && random.next() < ROLLBACK_CHANCE;
-      if (rollsBack) await pause().then(() => deploy(host, previous));
+  }
+
+  /** Yields a random outdated host and the other outdated ones, until none is left. A host may come up again after a rollback. */
+  *#nextUpgrades(
+    version: number,
+  ): Generator<{ readonly host: SimulatedHost; readonly others: readonly SimulatedHost[] }> {
+    for (
+      let hosts = this.#outdated(version);
+      hosts.length > 0 && !this.#world.failed;
+      hosts = this.#outdated(version)
+    ) {
+      const host = hosts[Math.floor(this.#random.next() * hosts.length)];
+      yield { host, others: hosts.filter((other) => other !== host) };
     }
+  }
+
+  #outdated(version: number): readonly SimulatedHost[] {
+    return this.#world.hosts.filter((host) => !host.gone && (host.release < version || host.isBuildFaulty));
+  }
+
+  #canGetFaultyBuild(host: SimulatedHost, version: number): boolean {
+    const isEstablished = (this.#world.leader?.raft?.status().applied ?? 0) >= ESTABLISHED_INDEX;
+    return isEstablished && host.release < version && isMember(this.#world, host);
+  }
+
+  /** A rollback is safe while another member has yet to get the version. */
+  #rollsBack(outdated: readonly SimulatedHost[]): boolean {
+    const { clock, plan } = this.#world;
+    const isSafe = outdated.some((host) => isMember(this.#world, host));
+    return isSafe && clock.now() < plan.ms && this.#random.next() < ROLLBACK_CHANCE;
+  }
+
+  /** Each version takes about two steps for each host, and the last third of the run is left to the newest one. */
+  #pause(): Promise<void> {
+    const { clock, hosts, plan } = this.#world;
+    const stepMs = plan.ms / (3 * hosts.length * (this.#versions.length - 1));
+    return this.#world.sleep(Math.max(0, Math.min(2 * this.#random.next() * stepMs, plan.ms - clock.now())));
+  }
+
+  async #deploy(host: SimulatedHost, version: number, { isFaulty = false } = {}): Promise<void> {
+    if (this.#world.failed || host.gone) return;
+    this.#world.tell(`Node ${host.id} gets ${isFaulty ? "a faulty build of " : ""}version ${version} of the machine.`);
+    await host.deploy(version, isFaulty);
   }
 }
 

@@ -61,16 +61,11 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     const world = this.#world;
     const random = world.chance("final reads");
     for (const host of world.hosts) {
-      const isServed = await eventually(world, async () => {
-        if (host.raft === null) return host.gone;
-        const client = this.#connect(0, host.raft, random);
-        for (const key of [...STRING_KEYS, COUNTER_KEY, LIST_KEY]) if (!(await client.read(key)).ok) return false;
-        let popped = await client.pop({ blocks: false });
-        while (popped.output !== null) popped = await client.pop({ blocks: false });
-        return popped.ok === true;
-      });
+      const isServed = await eventually(world, () => this.#serves(host, random));
       if (!isServed) world.fail("Recovery", `node ${host.id} does not serve Redis clients after healing`);
     }
+
+    /** What the latest attempt has found wrong with the job queue. */
     let failure: string | null = null;
     const hasFailed = (node: KvNode): boolean => !world.running.includes(node);
     // Jobs that were popped for departed workers may still be on their way back.
@@ -81,6 +76,18 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
       return failure === null;
     });
     if (failure !== null) world.fail("Application", failure);
+  }
+
+  /** Whether the host answers a read of every key, and pops until the list is empty. A removed host need not. */
+  async #serves({ gone, raft }: KvWorld["hosts"][number], random: Random): Promise<boolean> {
+    if (raft === null) return gone;
+    const client = this.#connect(0, raft, random);
+    for (const key of [...STRING_KEYS, COUNTER_KEY, LIST_KEY]) {
+      if (!(await client.read(key)).ok) return false;
+    }
+    let popped = await client.pop({ blocks: false });
+    while (popped.output !== null) popped = await client.pop({ blocks: false });
+    return popped.ok === true;
   }
 
   conclude(): Promise<void> {
@@ -101,7 +108,7 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     const pause = () => world.sleep(1 + random.next() ** 3 * MAX_PAUSE_MS);
     while (!this.#isOver && !world.failed) {
       await pause();
-      const node = world.running.at(Math.floor(random.next() * world.running.length));
+      const node = this.#randomNode(random);
       if (node === undefined) continue;
       const client = this.#connect(id, node, random);
       for (let i = 0; i < ACTIONS_PER_CONNECTION && !client.connection.isClosed && !this.#isOver; i++) {
@@ -117,13 +124,18 @@ export class RedisWorkload implements Workload<KvCommand, KvReply, KvQuery, KvAn
     const random = world.chance(`job client ${id}`);
     while (!this.#isOver && !world.failed) {
       await world.sleep(1 + random.next() * MAX_PAUSE_MS * (role === "producer" ? PRODUCER_SLOWDOWN : 1));
-      const node = world.running.at(Math.floor(random.next() * world.running.length));
+      const node = this.#randomNode(random);
       if (node === undefined) continue;
       const connection = this.#serverOf(node).connect((bytes) => this.#jobs.sent(asLatin1(bytes)));
       if (role === "producer") await this.#jobs.push(connection, random, this.#timeoutMs);
       else await this.#jobs.work(connection, node, random);
       await connection.close();
     }
+  }
+
+  #randomNode(random: Random): KvNode | undefined {
+    const { running } = this.#world;
+    return running.at(Math.floor(random.next() * running.length));
   }
 
   get #timeoutMs(): number {

@@ -2,7 +2,8 @@
 // between. What the processes run and check is left to a `Program`.
 import { reasonOf } from "../../../base/problem.ts";
 import { type ClusterMember, type MemberOptions, startTieBreaker } from "../../../embedded/mod.ts";
-import { Deployment, type Pod, type PodProcess } from "../deployment/deployment.ts";
+import { Deployment } from "../deployment/deployment.ts";
+import type { Pod, PodProcess } from "../deployment/pod.ts";
 import type { ProgramOptions } from "../deployment/programs.ts";
 import { World } from "../deployment/world.ts";
 import type { ReleaseTally } from "./release.ts";

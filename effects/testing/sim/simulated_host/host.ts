@@ -3,10 +3,10 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Log } from "../../../../core/log.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
-import type { LogFields } from "../../../base/logging/logger.ts";
+import type { LogFields, Logger } from "../../../base/logging/logger.ts";
 import { managedOf } from "../../../machine/managed.ts";
 import { TOO_LATE } from "../../../machine/versions/chain.ts";
-import { StartFailure, STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
+import { StartFailure } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { MIGRATION_CRASHED, MIGRATION_FAILED } from "../../../runtime/node/releases/trials.ts";
 import { markKindFor } from "../../../runtime/node/replica/mark_hashes.ts";
@@ -16,26 +16,19 @@ import { INTEGRITY_PROBLEM } from "../../../runtime/node/replica/integrity.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { Random } from "../../../base/random/random.ts";
 import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
-import { scenarioOf } from "../lasting/scenario.ts";
-import { DEFAULT_REQUEST_TIMEOUT, STRICT_CHANGES } from "../plan/plan.ts";
+import { STRICT_CHANGES } from "../plan/plan.ts";
 import type { SimHost } from "../workload.ts";
-import { faultyMachine } from "./component_faults.ts";
+import { faultyMachine } from "./faulty_machine.ts";
 import { type ByteLocation, haveSameFiles } from "./corruption.ts";
 import { DiskAudit } from "./disk_audit.ts";
 import { addressOf, type HostEnvironment } from "./environment.ts";
-import type { Gate } from "./gate.ts";
-import { Machine } from "./machine.ts";
+import { Machine, type Process } from "./machine.ts";
 import { boundSnapshots } from "./snapshot_bound.ts";
 import { asOfRelease, withFaultyMigrate } from "./earlier_release.ts";
-
-/** An injected disk fault, which excuses a node for stopping or failing to start. */
-export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
-
-/**
- * A new member has to outrun the limits of the log and of its own backlog. With these, a few megabytes reach them.
- * `maxBacklogBytes` is an internal setting, which otherwise follows from the memory budget.
- */
-const SMALL_LIMITS = { compaction: { entries: 100, keep: 5, bytes: 2 << 20 }, maxBacklogBytes: 2 << 20 };
+import type { MachineContext } from "../app.ts";
+import { gatedNode } from "./gated_node.ts";
+import { internalOptions, plannedOptions } from "./node_options.ts";
+import { type DiskFault, violationInStop } from "./stop_check.ts";
 
 export class AppHost<Command, Reply, Query, Answer> extends Machine implements SimHost<Command, Reply, Query, Answer> {
   raft: RaftNode<Command, Reply, Query, Answer> | null = null;
@@ -112,58 +105,67 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   async start(): Promise<void> {
     await this.#over;
     if (!this.startable) return;
-    const { app, arrived, fail, isOutcast, members, network, plan, wrap } = this.#environment;
-    const { id, timeScale } = this;
-    const process = this.boot(network.transport(addressOf(id)), {
-      recorder: this.#environment.recorder(id),
+    const { arrived, network } = this.#environment;
+    const process = this.boot(network.transport(addressOf(this.id)), {
+      recorder: this.#environment.recorder(this.id),
       arrived,
-      accused: (from, reason) =>
-        isOutcast(from) || this.#mayRefuseAsOutdated(reason) ||
-        fail(
-          "Correct nodes accept each other's messages",
-          `node ${id} ends its connection with node ${from}: ${reason}`,
-        ),
+      accused: (from, reason) => this.#checkAccusation(from, reason),
     });
     if (this.incarnation === 1 && this.rate !== 1) this.observer.fault("clockDrift");
-    const random = this.#environment.chance(`${this.#name} start ${this.incarnation}`);
-    this.#bare ??= app.machine({ clock: process.settings.clock, random });
-    const versions = managedOf(this.#bare)?.versions;
-    this.versions = versions?.all ?? [];
-    this.release = Math.max(this.release, this.versions[0] ?? 0);
-    const released = asOfRelease(this.#bare, this.release);
-    this.#runsFaultyBuild = this.isBuildFaulty;
-    this.machine = wrap(id, this.isBuildFaulty ? withFaultyMigrate(released) : released);
-    const isJoining = scenarioOf(plan)?.operation.type === "join";
-    this.#starting = startNodeHandle({
-      ...process.settings,
-      id,
-      cluster: members,
-      join: !members.has(id),
-      stateMachine: faultyMachine(this.machine, this.faults, {
-        isPadded: plan.lasting === true,
-        fail: (check, what) => fail(check, `node ${id} ${what}`),
-        resumed: () => this.gate.passed(),
-      }),
-      random,
-      logger: { log: (level, ...event) => level === "error" && !process.isDead && this.#loggedError(...event) },
-      electionMs: timeScale * plan.electionMs,
-      heartbeatMs: timeScale * plan.heartbeatMs,
-      ...!(DEFAULT_REQUEST_TIMEOUT in plan) && { requestTimeoutMs: 4 * timeScale * plan.electionMs },
-      leaderPriority: this.priority,
-      integrityCheckMs: 20 * plan.electionMs,
-      leaseReads: plan.leaseReads,
-      compaction: isJoining ? SMALL_LIMITS.compaction : plan.compaction,
-    }, { hasProgramQuery: true, ...isJoining && { maxBacklogBytes: SMALL_LIMITS.maxBacklogBytes } });
+    this.#starting = this.#startNode(process);
     try {
       const node = await this.#starting;
-      if (process.isDead) return;
-      this.raft = gatedNode(node, process.gate);
-      // The lasting phase has limits of its own, and faults that are not counted.
-      if (STRICT_CHANGES in plan && plan.lasting !== true) this.raft = this.#withSnapshotBound(this.raft, process);
-      void node.stopped.then((reason) => process.isDead || this.#stopped(reason));
+      if (!process.isDead) this.#started(node, process);
     } catch (error) {
       if (!process.isDead) this.#notStarted(error);
     }
+  }
+
+  #startNode(process: Process): Promise<RaftNode<Command, Reply, Query, Answer>> {
+    const { fail, members, plan } = this.#environment;
+    const { id } = this;
+    const random = this.#environment.chance(`${this.#name} start ${this.incarnation}`);
+    this.machine = this.#deployedMachine({ clock: process.settings.clock, random });
+    const stateMachine = faultyMachine(this.machine, this.faults, {
+      isPadded: plan.lasting === true,
+      fail: (check, what) => fail(check, `node ${id} ${what}`),
+      resumed: () => this.gate.passed(),
+    });
+    const log: Logger["log"] = (level, message, fields) => {
+      if (level === "error" && !process.isDead) this.#loggedError(message, fields);
+    };
+    return startNodeHandle({
+      ...process.settings,
+      ...plannedOptions(plan, this.timeScale),
+      id,
+      cluster: members,
+      join: !members.has(id),
+      stateMachine,
+      random,
+      logger: { log },
+      leaderPriority: this.priority,
+    }, internalOptions(plan));
+  }
+
+  /** The application's state machine as of the deployed release, with the workload's instrumentation. */
+  #deployedMachine(context: MachineContext): StateMachine<Command, Reply, Query, Answer> {
+    const { app, wrap } = this.#environment;
+    this.#bare ??= app.machine(context);
+    this.versions = managedOf(this.#bare)?.versions?.all ?? [];
+    this.release = Math.max(this.release, this.versions[0] ?? 0);
+    const released = asOfRelease(this.#bare, this.release);
+    this.#runsFaultyBuild = this.isBuildFaulty;
+    return wrap(this.id, this.isBuildFaulty ? withFaultyMigrate(released) : released);
+  }
+
+  #started(node: RaftNode<Command, Reply, Query, Answer>, process: Process): void {
+    const { plan } = this.#environment;
+    this.raft = gatedNode(node, process.gate);
+    // The lasting phase has limits of its own, and faults that are not counted.
+    if (STRICT_CHANGES in plan && plan.lasting !== true) this.raft = this.#withSnapshotBound(this.raft, process);
+    void node.stopped.then((reason) => {
+      if (!process.isDead) this.#stopped(reason);
+    });
   }
 
   override crash(): void {
@@ -226,12 +228,17 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     if (this.up) await this.restartWith(this.timeScale, this.priority);
   }
 
-  /**
-   * A peer may still run an older version if it was removed, or was rolled back while the leader could not hear it.
-   * `nemesis/rollout.ts` checks that no switch comes earlier than that.
-   */
-  #mayRefuseAsOutdated(reason: string): boolean {
-    return this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated";
+  /** Called when the node accuses a peer. A peer that has lost its disk, or that runs an older version, deserves that. */
+  #checkAccusation(from: NodeId, reason: string): void {
+    const { fail, isOutcast } = this.#environment;
+    if (isOutcast(from)) return;
+    // A peer may still run an older version if it was removed, or was rolled back while the leader could not hear it.
+    // `nemesis/rollout.ts` checks that no switch comes earlier than that.
+    if (this.release > this.versions[0] && decodeRefusal(reason)?.code === "Outdated") return;
+    fail(
+      "Correct nodes accept each other's messages",
+      `node ${this.id} ends its connection with node ${from}: ${reason}`,
+    );
   }
 
   /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */
@@ -339,43 +346,33 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     await node?.close({ transferLeadership: false });
   }
 
-  #loggedError(message: string, fields?: LogFields): void {
-    const { fail, observer: { counted: { faults } }, tell, watch } = this.#environment;
-    // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
-    if (fields?.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
-    if (fields?.code === MIGRATION_CRASHED) watch(this.#restartAsAdvised(message));
-    if (fields?.code === MIGRATION_FAILED && !this.#runsFaultyBuild) {
-      fail("The machine switches", `node ${this.id} reports: ${message}`);
-    }
-    if (fields?.code !== INTEGRITY_PROBLEM) return;
+  #loggedError(message: string, fields: LogFields = {}): void {
+    const { fail, watch } = this.#environment;
     const sentence = `node ${this.id} reports: ${message}`;
+    // The simulator's own checks run in the node's recorder, so an exception there must not pass unnoticed.
+    if (fields.code === DIAGNOSTIC_FAILED) watch(Promise.reject(new Error(`node ${this.id}: ${fields.stack}`)));
+    if (fields.code === MIGRATION_CRASHED) watch(this.#restartAsAdvised(message));
+    if (fields.code === MIGRATION_FAILED && !this.#runsFaultyBuild) fail("The machine switches", sentence);
+    if (fields.code === INTEGRITY_PROBLEM) this.#checkIntegrityProblem(sentence, fields);
+  }
+
+  /** Only injected corruption or an injected divergence excuses such a report. */
+  #checkIntegrityProblem(sentence: string, { check }: LogFields): void {
+    const { fail, observer: { counted: { faults } }, plan, tell } = this.#environment;
     this.#hasBeenCorrupt ||= this.diskFaults.has("flippedBits") || this.faults.corruption !== "none";
-    const isCorrupt = STRICT_CHANGES in this.#environment.plan
-      ? this.#hasBeenCorrupt
-      : faults.flippedBits + faults.corruptStates + faults.corruptLogs > 0;
+    const isAnyNodeCorrupt = faults.flippedBits + faults.corruptStates + faults.corruptLogs > 0;
+    const isCorrupt = STRICT_CHANGES in plan ? this.#hasBeenCorrupt : isAnyNodeCorrupt;
     // Every node reports a replica that differs. An injected divergence changes only digests, so no fault excuses a mark.
-    const isMark = fields.check === "peers" && (this.#bare?.digest === undefined || this.hasMarks);
+    const isMark = check === "peers" && (this.#bare?.digest === undefined || this.hasMarks);
     if (!isMark && (isCorrupt || faults.divergedStates > 0)) tell(sentence);
     else fail("Integrity checks pass", sentence);
   }
 
   #stopped(reason: StopReason): void {
     if (reason.type === "Closed" || ("message" in reason && this.#upgradesIfTooLate(reason.message))) return;
-    const error = STORAGE_ERRORS.get(reason);
-    if (error?.type === "DiskFull" && error.path.endsWith(".part")) {
-      return this.#environment.fail("A failed snapshot stops nothing", `node ${this.id} stopped: ${error.message}`);
-    }
-    // In raftfold's own runs, a full disk does not excuse any other error of the storage.
-    const isOtherError = STRICT_CHANGES in this.#environment.plan && error !== undefined && error.type !== "DiskFull";
-    const hasDiskFault = [...this.diskFaults].some((fault) => fault !== "fullDisks" || !isOtherError);
-    if (reason.type !== "StorageFailed" || !hasDiskFault) {
-      const why = reason.type === "Fault" ? reason.reason.type : reason.message;
-      return this.#environment.fail(
-        "Nodes do not stop by themselves",
-        `node ${this.id} stopped: ${reason.type} (${why})`,
-      );
-    }
-    this.#environment.tell(`Node ${this.id} stopped: ${reason.message}`);
+    const violation = violationInStop(reason, this.diskFaults, this.#environment.plan);
+    if (violation !== null) return this.#environment.fail(violation.check, `node ${this.id} stopped: ${violation.why}`);
+    if ("message" in reason) this.#environment.tell(`Node ${this.id} stopped: ${reason.message}`);
     this.#stoppedByDiskFault();
   }
 
@@ -404,37 +401,4 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
     if (bare?.durability === undefined || app.afterCrash === undefined) return null;
     return app.afterCrash(bare, { clock, random: this.#random });
   }
-}
-
-/** Wraps a node so that client requests wait while its process is paused. */
-function gatedNode<Command, Reply, Query, Answer>(
-  node: RaftNode<Command, Reply, Query, Answer>,
-  gate: Gate,
-): RaftNode<Command, Reply, Query, Answer> {
-  async function passed<A>(ask: () => Promise<A>): Promise<A> {
-    if (gate.frozen) await gate.passed();
-    return await ask();
-  }
-  return {
-    id: node.id,
-    journal: node.journal,
-    stopped: node.stopped,
-    status: () => node.status(),
-    events: () => node.events(),
-    watch: (options) => node.watch(options),
-    propose: (command, options) => passed(() => node.propose(command, options)),
-    read: (query, options) => passed(() => node.read(query, options)),
-    now: () => node.now(),
-    barrier: (options) => passed(() => node.barrier(options)),
-    resetTime: (options) => passed(() => node.resetTime(options)),
-    openSession: (options) => passed(() => node.openSession(options)),
-    whileLeader: (work, options) => passed(() => node.whileLeader(work, options)),
-    setLeaderPriority: (priority) => node.setLeaderPriority(priority),
-    transferLeadership: (to, options) => passed(() => node.transferLeadership(to, options)),
-    changeMembers: (changes, options) => passed(() => node.changeMembers(changes, options)),
-    compact: () => passed(() => node.compact()),
-    backup: (options) => passed(() => node.backup(options)),
-    repairFrom: node.repairFrom?.bind(node),
-    close: (options) => node.close(options),
-  };
 }

@@ -16,20 +16,13 @@ import {
 import type { Recorder } from "../../../runtime/node/contract/settings.ts";
 import type { Random } from "../../../base/random/random.ts";
 import type { Storage } from "../../../runtime/storage/storage.ts";
-import {
-  MAX_REDIAL_MS,
-  MIN_SILENCE_MS,
-  redialMs,
-  WATCH_CONNECTIONS,
-  type WatchingHandler,
-} from "../../../runtime/transport/connection_watcher.ts";
-import { decodeRefusal } from "../../../runtime/transport/refusal.ts";
 import type { OpenTransport, Transport } from "../../../runtime/transport/transport.ts";
 import type { Observer } from "../observe/observer.ts";
 import { ComponentFaults } from "./component_faults.ts";
 import { Gate } from "./gate.ts";
 import { HostClock } from "./host_clock.ts";
 import { storageOn } from "./inspect.ts";
+import { gatedHandler, reportSends, type TrafficHooks } from "./gated_handler.ts";
 
 export interface MachineOptions {
   /** True simulated time. */
@@ -44,13 +37,9 @@ export interface MachineOptions {
   readonly onOperation?: (operation: DiskOperation) => void;
 }
 
-export interface ProcessHooks {
+export interface ProcessHooks extends TrafficHooks {
   /** Also receives the steps. A crash leaves its recording unfinished. */
   readonly recorder?: Recorder;
-  /** Called when a peer's message arrives. */
-  readonly arrived?: (from: NodeId) => void;
-  /** Called when the node reports a peer for a protocol violation or a rolled-back data directory. */
-  readonly accused?: (from: NodeId, reason: string) => void;
 }
 
 /** One run of a program on a machine. */
@@ -138,26 +127,34 @@ export class Machine implements HostView {
   }
 
   #diskOptions(): MemoryDiskOptions {
-    const { clock, random } = this.#options;
     const { gate } = this;
-    // A crash replaces the gate. The dead process may still use its old disk, without any effect on the machine.
-    const isCurrent = (): boolean => gate === this.gate;
     return {
       capacity: this.capacity,
-      onSync: () =>
-        new Promise((resolve) => {
-          const [minMs, maxMs] = this.syncMs;
-          clock.after(minMs + random.next() * (maxMs - minMs), () => {
-            if (isCurrent()) this.faults.hungDisks.pass(() => gate.pass(resolve));
-            else resolve();
-          });
-        }),
-      onOperation: (operation) => {
-        if (isCurrent()) this.#options.onOperation?.(operation); // which may crash the machine
-        if (!isCurrent() || this.operationsLeft < 0) return;
-        if (this.operationsLeft-- === 0) this.crash();
-      },
+      onSync: () => new Promise((resolve) => this.#sync(gate, resolve)),
+      onOperation: (operation) => this.#onOperation(gate, operation),
     };
+  }
+
+  /** A crash replaces the gate. The dead process may still use its old disk, without any effect on the machine. */
+  #isCurrent(gate: Gate): boolean {
+    return gate === this.gate;
+  }
+
+  #sync(gate: Gate, complete: () => void): void {
+    const { clock, random } = this.#options;
+    const [minMs, maxMs] = this.syncMs;
+    clock.after(minMs + random.next() * (maxMs - minMs), () => {
+      if (this.#isCurrent(gate)) this.faults.hungDisks.pass(() => gate.pass(complete));
+      else complete();
+    });
+  }
+
+  #onOperation(gate: Gate, operation: DiskOperation): void {
+    if (this.#isCurrent(gate)) this.#options.onOperation?.(operation); // which may crash the machine
+    if (!this.#isCurrent(gate) || this.operationsLeft < 0) return;
+    const isDue = this.operationsLeft === 0;
+    this.operationsLeft--;
+    if (isDue) this.crash();
   }
 
   #recorder(isDead: () => boolean, { recorder }: ProcessHooks): Recorder {
@@ -189,67 +186,13 @@ export class Machine implements HostView {
         const opened = await network.open(local, gatedHandler(handler, gate, isDead, hooks));
         if (E.isLeft(opened)) return opened;
         const transport = opened.right;
-        const send = transport.send.bind(transport);
-        const sendSnapshot = transport.sendSnapshot.bind(transport);
-        transport.send = (message) => {
+        reportSends(transport, (message) => {
           if (!isDead()) this.observer.released(message, this);
-          send(message);
-        };
-        transport.sendSnapshot = (message, file, signal) => {
-          if (!isDead()) this.observer.released(message, this);
-          return sendSnapshot(message, file, signal);
-        };
+        });
         if (isDead()) await transport.close();
         else this.#transport = transport;
         return opened;
       },
     };
   }
-}
-
-function gatedHandler(
-  handler: WatchingHandler,
-  gate: Gate,
-  isDead: () => boolean,
-  { accused, arrived }: ProcessHooks,
-): WatchingHandler {
-  const whileAlive = (work: () => void): void =>
-    gate.pass(() => {
-      if (!isDead()) work();
-    });
-  return {
-    [WATCH_CONNECTIONS]: () => {
-      const watcher = handler[WATCH_CONNECTIONS]?.();
-      return watcher && {
-        closed: (peer) => whileAlive(() => watcher.closed(peer)),
-        exited: (peer) => whileAlive(() => watcher.exited(peer)),
-        outboundClosed: (peer) => whileAlive(() => watcher.outboundClosed(peer)),
-      };
-    },
-    [MAX_REDIAL_MS]: (peer) => redialMs(handler, peer, Infinity),
-    [MIN_SILENCE_MS]: handler[MIN_SILENCE_MS],
-    admit: (peer) => {
-      if (isDead()) return E.left("The node is down.");
-      const admitted = handler.admit(peer);
-      const refusal = E.isLeft(admitted) ? decodeRefusal(admitted.left) : undefined;
-      if (refusal?.code === "RolledBack" && refusal.node === peer.id) accused?.(peer.id, refusal.message);
-      return admitted;
-    },
-    receive: (from, messages, violation) =>
-      whileAlive(() => {
-        arrived?.(from);
-        handler.receive(from, messages, (reason) => {
-          accused?.(from, reason);
-          violation(reason);
-        });
-      }),
-    request: async (from, payload) => {
-      await gate.passed();
-      return await (isDead() ? new Promise(() => {}) : handler.request(from, payload));
-    },
-    offerSnapshot: (from, message, size) =>
-      gate.frozen || isDead() ? E.left("The node is not responding.") : handler.offerSnapshot(from, message, size),
-    snapshotReceived: (from, message) => whileAlive(() => handler.snapshotReceived(from, message)),
-    unreachable: (peer) => whileAlive(() => handler.unreachable(peer)),
-  };
 }

@@ -1,6 +1,6 @@
 // Busy programs with a long election timeout: blocks must disturb nothing, and only silence may cost that timeout.
 import { seededRandom } from "../../../../effects/base/random/random.ts";
-import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { Pod } from "../../../../effects/testing/sim/deployment/pod.ts";
 import type { Outcome } from "../processes/sweep.ts";
 import { BusyFleet, type BusyOptions } from "./busy_fleet.ts";
 

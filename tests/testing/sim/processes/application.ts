@@ -9,7 +9,7 @@ import { describeStop } from "../../../../effects/runtime/node/contract/failures
 import { orThrow } from "../../../../effects/base/problem.ts";
 import { type LeaderJob, runOnLeader } from "../../../../effects/embedded/mod.ts";
 import { startTieBreaker } from "../../../../effects/embedded/replicate/tie_breaker.ts";
-import type { PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { PodProcess } from "../../../../effects/testing/sim/deployment/pod.ts";
 import { JobRuns } from "../../../../effects/testing/sim/deployment/job_runs.ts";
 import {
   outcomeOf,

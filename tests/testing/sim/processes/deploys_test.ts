@@ -1,5 +1,5 @@
 import { assertEquals, assertGreater, assertLess, assertLessOrEqual } from "@std/assert";
-import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { Pod } from "../../../../effects/testing/sim/deployment/pod.ts";
 import { DATA_DIR, inspectDisk } from "../../../../effects/testing/sim/simulated_host/inspect.ts";
 import { loadMetadata } from "../../../../effects/runtime/node/state/metadata.ts";
 import { orThrow } from "../../../../effects/testing/sim/nemesis/disaster_recovery.ts";

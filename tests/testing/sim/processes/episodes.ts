@@ -1,5 +1,5 @@
 // What happens to a fleet that runs. After each episode, it must recover by itself.
-import type { Pod } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { Pod } from "../../../../effects/testing/sim/deployment/pod.ts";
 import { DEAD_MS, ESTABLISHED_MS } from "./fault_ledger.ts";
 import type { Fleet } from "./fleet.ts";
 

@@ -1,7 +1,8 @@
 // Ephemeral members as a container platform runs them: each new process has an empty volume and some free address.
 // Nobody repairs the cluster, unless the faults go beyond a limit.
 import { reasonOf } from "../../../../effects/base/problem.ts";
-import { Deployment, type Pod, type PodProcess } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import { Deployment } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { Pod, PodProcess } from "../../../../effects/testing/sim/deployment/pod.ts";
 import type { LinkFault } from "../../../../effects/testing/sim/deployment/pod_network.ts";
 import type { ProgramOptions, RunningProgram } from "../../../../effects/testing/sim/deployment/programs.ts";
 import { World } from "../../../../effects/testing/sim/deployment/world.ts";

@@ -4,7 +4,8 @@ import { isCaughtUp } from "../../../../effects/runtime/http/readiness.ts";
 import type { NodeCall, NodeService } from "../../../../effects/runtime/monitor/service.ts";
 import { getReady } from "../../../../effects/runtime/monitor/status.ts";
 import type { Status } from "../../../../effects/runtime/node/contract/raft_node.ts";
-import type { Deployment, Pod } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { Deployment } from "../../../../effects/testing/sim/deployment/deployment.ts";
+import type { Pod } from "../../../../effects/testing/sim/deployment/pod.ts";
 import type { World } from "../../../../effects/testing/sim/deployment/world.ts";
 import { describePods } from "./incidents.ts";
 
