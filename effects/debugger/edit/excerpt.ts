@@ -119,7 +119,10 @@ class ExcerptSearch {
     return best;
   }
 
-  /** Writes `lines` in the plainest form that keeps the target: preferably one file, without the wrappers of Docker or journald. */
+  /**
+   * Writes `lines` in the plainest form that keeps the target: preferably one file, without the wrappers of Docker or
+   * journald.
+   */
   async simplestForm(lines: readonly Line[]): Promise<readonly LogFile[] | null> {
     const sortedBySource = [...groupBy(lines, ({ log, saved }) => `${log.index} ${saved.source}`).values()].flat();
     const forms = [

@@ -8,7 +8,7 @@ import { isEqual } from "../../logs/mod.ts";
 import { type Input, type Run, runOf } from "../../recording/mod.ts";
 import { MIN_UNIX_MS } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
-import type { ForkedTimeline } from "./forked.ts";
+import type { ForkedStep, ForkedTimeline } from "./forked.ts";
 import { eventsOfTimeline, nodeOf, type RunEvent, type StateEvent } from "./run_events.ts";
 
 /**
@@ -26,22 +26,36 @@ export function* eventsOfFork(timeline: Timeline, fork: ForkedTimeline): Generat
     yield event;
   }
   const firstChange = Math.min(...fork.diverged.values());
-  for (const [i, { after, before, message, node, outbox, recorded }] of fork.steps.entries()) {
-    // A restart has the time of the step after it.
-    const timedStep = message === null ? fork.steps.at(i + 1)?.recorded ?? null : recorded;
+  for (const [i, step] of fork.steps.entries()) {
+    // A restart has no message. It has the time of the step after it.
+    const timedStep = step.message === null ? fork.steps.at(i + 1)?.recorded ?? null : step.recorded;
     if (timedStep !== null) at = timeline.step(timedStep).at ?? at;
-    const line = i < firstChange ? recorded ?? Infinity : Infinity;
-    const previous = latest.get(node);
-    latest.set(node, after);
-    if (message === null) {
-      yield { type: "restart", line, at, state: after };
-      continue;
-    }
-    if (previous === undefined) {
-      yield { type: "start", line, at, state: before, run: timeline.runs.find((run) => run.node === node) };
-    } else if (previous !== before && !isEqual(previous, before)) yield { type: "jump", line, at, state: before };
-    yield { type: "step", line, at, before, message, after, outbox };
+    const line = i < firstChange ? step.recorded ?? Infinity : Infinity;
+    yield* eventsOfStep(timeline, step, latest.get(step.node), { line, at });
+    latest.set(step.node, step.after);
   }
+}
+
+/** A step is preceded by its node's state, unless that is the `previous` state of the node. */
+function* eventsOfStep(
+  timeline: Timeline,
+  { after, before, message, node, outbox }: ForkedStep,
+  previous: Node | undefined,
+  place: Pick<RunEvent, "at" | "line">,
+): Generator<RunEvent> {
+  if (message === null) {
+    yield { type: "restart", ...place, state: after };
+    return;
+  }
+  if (previous === undefined) {
+    yield {
+      type: "start",
+      ...place,
+      state: before,
+      run: timeline.runs.find((run) => run.node === node),
+    };
+  } else if (previous !== before && !isEqual(previous, before)) yield { type: "jump", ...place, state: before };
+  yield { type: "step", ...place, before, message, after, outbox };
 }
 
 /** A run under construction, or the part of one that follows a jump. */

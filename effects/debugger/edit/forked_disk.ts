@@ -56,7 +56,10 @@ export class ForkedDisk {
     this.#completeOldest(this.#writes.findLastIndex((write) => write.line <= line) + 1);
   }
 
-  /** Ends the process, and begins a new one with the disk of `node`. Its entries after the stable index become one pending write. */
+  /**
+   * Ends the process, and begins a new one with the disk of `node`. Its entries after the stable index become one
+   * pending write.
+   */
   restart(node: Node, unwritten: number): void {
     this.#endProcess(unwritten);
     const { log, stable } = node;

@@ -7,7 +7,7 @@ import { isFromPeer } from "../../../core/message_origin.ts";
 import { toBase64 } from "../../base/bytes.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import { encode, writeMessage } from "../../wire/mod.ts";
-import type { Timeline, TimelineStep } from "../timeline/timeline.ts";
+import type { Delivery, Timeline, TimelineStep } from "../timeline/timeline.ts";
 
 /** The number of steps before the fork from which message delays are sampled. */
 const DELAY_SAMPLE_STEPS = 2_000;
@@ -37,14 +37,7 @@ export class ForkedNetwork {
     this.#forkPoint = forkPoint;
     const statesLosses = timeline.disruptions !== undefined;
     for (let number = Math.max(1, forkPoint - DELAY_SAMPLE_STEPS); number <= timeline.length; number++) {
-      for (const { duplicates, fate, ignored, isSuperseded, message, received } of timeline.step(number).deliveries) {
-        if (!isFromPeer(message) || (fate === "unknown" && !isSuperseded)) continue;
-        const receivedIn = received === null ? [] : [received, ...duplicates];
-        const send = { sentIn: number, receivedIn, ignoredIn: ignored?.step };
-        // If the log states its disruptions, they alone decide which new messages are lost.
-        if (!isSuperseded && (received !== null || !statesLosses)) pushTo(this.#models, linkOf(message), send);
-        if (number > forkPoint) pushTo(this.#expected, messageKey(message), send);
-      }
+      for (const delivery of timeline.step(number).deliveries) this.#addRecorded(delivery, number, { statesLosses });
     }
   }
 
@@ -75,6 +68,18 @@ export class ForkedNetwork {
     return message;
   }
 
+  #addRecorded(delivery: Delivery, sentIn: number, { statesLosses }: { readonly statesLosses: boolean }): void {
+    const { duplicates, fate, ignored, isSuperseded, message, received } = delivery;
+    const hasKnownOutcome = fate !== "unknown" || isSuperseded;
+    if (!isFromPeer(message) || !hasKnownOutcome) return;
+    const send = { sentIn, receivedIn: received === null ? [] : [received, ...duplicates], ignoredIn: ignored?.step };
+    // If the log states its disruptions, they alone decide which new messages are lost.
+    const isModel = !isSuperseded && (received !== null || !statesLosses);
+    if (isModel) pushTo(this.#models, linkOf(message), send);
+    if (sentIn > this.#forkPoint) pushTo(this.#expected, messageKey(message), send);
+  }
+
+  /** Imitates the recorded send on the same link that is nearest in time. */
   #sendNew(message: PeerMessage, now: number): readonly number[] {
     let nearest: RecordedSend | null = null;
     for (const send of this.#models.get(linkOf(message)) ?? []) {

@@ -96,7 +96,8 @@ export function* eventsOfLog(events: Events, disk: DiskMode, checkMemory?: () =>
   const stepped = new Set<NodeId>();
   let count = 0;
   for (const event of events) {
-    if (++count % EVENTS_PER_CHECK === 0) checkMemory?.();
+    count++;
+    if (count % EVENTS_PER_CHECK === 0) checkMemory?.();
     const { at, happened, line, node } = event;
     if (happened.kind === "applied") yield { type: "applied", line, at, applied: happened.applied };
     if (happened.kind === "state") {

@@ -10,7 +10,8 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { describeObjection, describeRejection, position } from "../../describe/describe.ts";
 import { kvRequestIn } from "./kv_data.ts";
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
-import { findWrites, type ProposalOutcome } from "../timeline/index/requests.ts";
+import type { ProposalOutcome } from "../timeline/index/requests.ts";
+import { findWrites, type Write } from "../timeline/index/writes.ts";
 import { capital, listInWords } from "../../base/words.ts";
 
 /** The attempt that the caller is explaining. */
@@ -27,23 +28,14 @@ interface AppendedAttempt {
   readonly proposedIn: number | null;
 }
 
-interface OtherAttempts {
-  /** The steps that proposed an attempt that was never appended, by the reason. */
-  readonly failed: ReadonlyMap<string, readonly number[]>;
-  /** In log order. */
-  readonly appended: readonly AppendedAttempt[];
-}
-
 /** Reports the attempts of the request in `entry`, other than the `known` one. */
 export function narrateAttempts(timeline: Timeline, entry: Proposal, known: KnownAttempt, narrator: Narrator): void {
   // Empty and unrecorded payloads cannot be compared.
   if (entry.data.length === 0 || entry.data instanceof LeftOut) return;
   const request = entry.type === "normal" ? kvRequestIn(entry.data) : null;
-  const isSameRequest = ({ data, type }: Proposal): boolean => {
-    if (type !== entry.type || data instanceof LeftOut) return false;
-    return request === null ? equalBytes(data, entry.data) : kvRequestIn(data) === request;
-  };
-  const { appended, failed } = findOtherAttempts(timeline, isSameRequest, known);
+  const attempts = findWrites(timeline, (other) => isSameRequest(other, entry, request) ? other : null);
+  const failed = failedAttempts(attempts, known);
+  const appended = appendedAttempts(attempts, known);
 
   const subject = request === null ? "The same bytes were" : `${capital(request)} was`;
   for (const [reason, steps] of failed) {
@@ -58,25 +50,34 @@ export function narrateAttempts(timeline: Timeline, entry: Proposal, known: Know
   narrator.say(1, `${capital(request)} is${also} at ${formatPositions(appended)}${note}.`, steps);
 }
 
-function findOtherAttempts(
-  timeline: Timeline,
-  isSameRequest: (entry: Proposal) => boolean,
-  known: KnownAttempt,
-): OtherAttempts {
+/** `request` is the identity of the request in `entry`, if it has one. */
+function isSameRequest({ data, type }: Proposal, entry: Proposal, request: string | null): boolean {
+  if (type !== entry.type || data instanceof LeftOut) return false;
+  return request === null ? equalBytes(data, entry.data) : kvRequestIn(data) === request;
+}
+
+/** The steps that proposed another attempt that was never appended, by the reason. */
+function failedAttempts(
+  attempts: readonly Write<Proposal>[],
+  { firstStep }: KnownAttempt,
+): ReadonlyMap<string, readonly number[]> {
   const failed = new Map<string, number[]>();
-  const appended: AppendedAttempt[] = [];
-  for (const { id, outcome, step } of findWrites(timeline, (entry) => isSameRequest(entry) ? entry : null)) {
-    const proposedIn = outcome === null || step === known.firstStep ? null : step;
-    if (id !== null) {
-      const isKnown = id.index === known.id?.index && id.term === known.id.term;
-      if (!isKnown) appended.push({ id, proposedIn });
-    } else if (outcome !== null && proposedIn !== null) {
-      const reason = whyNotAppended(outcome);
-      if (reason !== null && !failed.get(reason)?.includes(proposedIn)) pushTo(failed, reason, proposedIn);
-    }
+  for (const { outcome, step } of attempts.filter(({ id }) => id === null)) {
+    if (outcome === null || step === null || step === firstStep) continue;
+    const reason = whyNotAppended(outcome);
+    if (reason !== null && !failed.get(reason)?.includes(step)) pushTo(failed, reason, step);
   }
-  appended.sort((a, b) => a.id.index - b.id.index || a.id.term - b.id.term);
-  return { failed, appended };
+  return failed;
+}
+
+/** The other attempts that were appended, in log order. */
+function appendedAttempts(attempts: readonly Write<Proposal>[], known: KnownAttempt): readonly AppendedAttempt[] {
+  const isKnown = ({ index, term }: EntryId): boolean => index === known.id?.index && term === known.id.term;
+  const appended = attempts.flatMap(({ id, outcome, step }) => {
+    const proposedIn = outcome === null || step === known.firstStep ? null : step;
+    return id === null || isKnown(id) ? [] : [{ id, proposedIn }];
+  });
+  return appended.sort((a, b) => a.id.index - b.id.index || a.id.term - b.id.term);
 }
 
 function formatPositions(attempts: readonly AppendedAttempt[]): string {

@@ -12,7 +12,7 @@ import { formatExtent, type TimeRange, timeRangeOf } from "./format_time.ts";
 import { explainKey } from "./key.ts";
 import { findKeyWrites, type KeyWrite } from "./key_writes.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
-import { rejectionsIn } from "../timeline/index/steps.ts";
+import { rejectionsIn } from "../timeline/index/step_contents.ts";
 import { listSteps } from "./step.ts";
 import { explainRange } from "./time_range.ts";
 import { type ClientClues, extractClues } from "./client_clues.ts";

@@ -20,40 +20,56 @@ export function narrateClientReply(
   const { asked: proposedIn, node, ticket } = proposal;
   if (proposedIn === null) return;
   if (entry.entry.type === "empty" && end.rejected !== null) return narrateRejected(proposal, end, narrator);
-  const { run } = timeline.step(proposedIn);
+  const client = { node, run: timeline.step(proposedIn).run, ticket, proposedIn, isForwarded: end.hops.length > 0 };
+  const [predicate, steps] = describeSuccess(timeline, entry, client) ??
+    describeFailure(timeline, all, entry, client) ??
+    describeNoAnswer(timeline, all, client);
+  narrator.say(1, `The host of node ${node} ${predicate}`, steps);
+}
+
+/** Where the client's request was submitted. */
+interface Client extends Pick<TimelineRun, "node" | "run">, Pick<ProposalHistory, "ticket"> {
+  readonly proposedIn: number;
+  readonly isForwarded: boolean;
+}
+
+/** The rest of a sentence about the host, and the steps that it cites. */
+type Statement = readonly [predicate: string, steps?: readonly number[]];
+
+function describeSuccess(
+  timeline: Timeline,
+  entry: EntryHistory,
+  { isForwarded, node, run, ticket }: Client,
+): Statement | null {
   const applied = appliedStep(timeline, entry, node, run);
-  const host = `The host of node ${node}`;
-  const forwarded = end.hops.length > 0;
-  if (applied !== null) {
-    const at = position(entry.entry);
-    const how = forwarded
-      ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: the host recognizes the entry by its content`
-      : `ticket ${ticket} was assigned to entry ${at}, which its node reported as applied in step ${applied}`;
-    return narrator.say(1, `${host} could answer its client: ${how}.`, [applied]);
+  if (applied === null) return null;
+  const at = position(entry.entry);
+  const how = isForwarded
+    ? `its node reported ${at} as applied in step ${applied}. ${NO_TICKET}: the host recognizes the entry by its content`
+    : `ticket ${ticket} was assigned to entry ${at}, which its node reported as applied in step ${applied}`;
+  return [`could answer its client: ${how}.`, [applied]];
+}
+
+function describeFailure(timeline: Timeline, all: IndexHistory, entry: EntryHistory, client: Client): Statement | null {
+  const other = appliedInstead(timeline, all, entry, client);
+  if (other === null) return null;
+  if (client.isForwarded) {
+    return [`is not notified that the entry was discarded. ${NO_TICKET}, so the request times out.`, []];
   }
-  const other = appliedInstead(timeline, all, entry, { node, run });
-  if (other !== null) {
-    const learned = forwarded
-      ? `${host} is not notified that the entry was discarded. ${NO_TICKET}, so the request times out.`
-      : `${host} could report the failure to its client: its node applied entry ${other.what} instead, in step ${other.step}.`;
-    return narrator.say(1, learned, forwarded ? [] : [other.step]);
-  }
+  const { step, what } = other;
+  return [`could report the failure to its client: its node applied entry ${what} instead, in step ${step}.`, [step]];
+}
+
+function describeNoAnswer(timeline: Timeline, all: IndexHistory, { node, proposedIn, run }: Client): Statement {
   const covered = all.covered.find((candidate) => candidate.node === node && timeline.step(candidate.step).run === run);
   if (covered !== undefined) {
-    return narrator.say(
-      1,
-      `${host} does not know the outcome: a snapshot covered the index in step ${covered.step}.`,
-      [covered.step],
-    );
+    return [`does not know the outcome: a snapshot covered the index in step ${covered.step}.`, [covered.step]];
   }
   const part = lastRunPart(timeline, proposedIn);
   if (isOver(timeline, part)) {
-    return narrator.say(1, `${host} stopped after step ${part.last}, before it could answer its client.`, [part.last]);
+    return [`stopped after step ${part.last}, before it could answer its client.`, [part.last]];
   }
-  narrator.say(
-    1,
-    `${host} could not answer its client in these recordings: its node did not report the entry as applied.`,
-  );
+  return ["could not answer its client in these recordings: its node did not report the entry as applied."];
 }
 
 /** A rejected configuration change is replaced by an empty entry. */

@@ -8,7 +8,7 @@ import { capital } from "../../base/words.ts";
 import { beginsEmpty } from "../timeline/incarnations.ts";
 import type { Submission } from "../timeline/index/requests.ts";
 import { isStopLogged, laterRun, latestRun } from "../timeline/index/runs.ts";
-import type { SentDelivery } from "../timeline/index/steps.ts";
+import type { SentDelivery } from "../timeline/index/step_contents.ts";
 
 /** Why a message has no recorded receipt, as a clause: `it never arrived`. */
 export function whyNotReceived(

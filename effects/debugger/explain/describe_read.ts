@@ -13,7 +13,7 @@ import { readAt, type ReadHistory, type ReadOutcome } from "../timeline/index/re
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
 import { findLaterStep } from "../timeline/index/runs.ts";
-import type { SentDelivery } from "../timeline/index/steps.ts";
+import type { SentDelivery } from "../timeline/index/step_contents.ts";
 import { formatStepTime } from "./format_time.ts";
 
 /** Reports the origin of the read in step `number`. Does nothing for other steps. */

@@ -8,7 +8,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { whyNotAppended } from "./attempts.ts";
 import { quoted } from "../../describe/quoted.ts";
 import { decodeKvEntry } from "./kv_data.ts";
-import { findWrites } from "../timeline/index/requests.ts";
+import { findWrites } from "../timeline/index/writes.ts";
 import { keyInterpretations, keyText } from "./key_readings.ts";
 import { keysChangedBy } from "./kv_keys.ts";
 import { ALL_KEYS, KeyMatcher, type KeyOptions, UTF_8 } from "./key_matcher.ts";

@@ -11,7 +11,7 @@ import { type Campaign, campaignsOf } from "../timeline/index/elections.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { knownLeaders, leadersOf } from "../timeline/index/leaders.ts";
 import { hasStopped } from "../timeline/index/runs.ts";
-import { neverArrived } from "../timeline/index/steps.ts";
+import { neverArrived } from "../timeline/index/step_contents.ts";
 import { formatStartTime, formatStepTime } from "./format_time.ts";
 import { narrateTerm } from "./term.ts";
 

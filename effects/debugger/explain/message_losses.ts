@@ -4,7 +4,8 @@ import { many, whyIgnored } from "../../describe/describe.ts";
 import { pushTo } from "../../base/collections/push_to.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
-import { ignoredIn, sentIn, stepsWhere } from "../timeline/index/steps.ts";
+import { stepsWhere } from "../timeline/index/steps.ts";
+import { ignoredIn, sentIn } from "../timeline/index/step_contents.ts";
 import { describeAbsence } from "./describe_delivery.ts";
 
 /** The maximum number of lossy links listed, worst first. */

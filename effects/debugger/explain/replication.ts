@@ -5,7 +5,7 @@ import { many, whyIgnored } from "../../describe/describe.ts";
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
 import type { EntryHistory } from "../timeline/index/entry_history.ts";
 import type { EntryCopy } from "../timeline/index/entry_copy.ts";
-import type { SentDelivery } from "../timeline/index/steps.ts";
+import type { SentDelivery } from "../timeline/index/step_contents.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import { whyNoneReceived } from "./describe_delivery.ts";
 import { describeMissingCopy, type Statement } from "./missing_copies.ts";

@@ -10,7 +10,7 @@ import { narrateReadOrigin, narrateReadOutcome } from "./describe_read.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { formatStepTime } from "./format_time.ts";
 import { decodeOrThrow } from "../../base/options/decode.ts";
-import { type SentDelivery, sentIn } from "../timeline/index/steps.ts";
+import { type SentDelivery, sentIn } from "../timeline/index/step_contents.ts";
 import { narrateProposalOrigin, narrateProposalOutcome } from "./describe_proposal.ts";
 import { narrateReasons } from "./step_reasons.ts";
 

@@ -6,7 +6,8 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { type DescribeOptions, onlyDescriber } from "./describe_entry.ts";
 import type { Sentence } from "../../describe/sentence.ts";
 import type { NodeId } from "../../../core/entry.ts";
-import { stepsWhere, TICKETED_TYPES } from "../timeline/index/steps.ts";
+import { stepsWhere } from "../timeline/index/steps.ts";
+import { TICKETED_TYPES } from "../timeline/index/step_contents.ts";
 import { explainStep, listSteps } from "./step.ts";
 
 const MAX_TICKET_STEPS = 20;

@@ -6,7 +6,7 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { describeAbsence, whyNotReceived } from "./describe_delivery.ts";
 import type { Campaign, VoteResponse, VoteRound } from "../timeline/index/elections.ts";
 import { formatSteps, type Narrator } from "../../describe/sentence.ts";
-import { neverArrived } from "../timeline/index/steps.ts";
+import { neverArrived } from "../timeline/index/step_contents.ts";
 import { formatStepTime } from "./format_time.ts";
 
 /** An overview of all terms leaves out repetitions and the voters' reasons. `--term` asks for the full detail. */

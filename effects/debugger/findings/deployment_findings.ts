@@ -6,7 +6,6 @@
 import { type Shell, shellOf } from "../../json/shell_marks.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import {
-  blockingApply,
   describeDiagnosis,
   describeDuplicateId,
   describeUndelivered,
@@ -16,16 +15,14 @@ import {
   type Diagnosis,
   DUPLICATE_ID_DIAGNOSIS,
   type DuplicateId,
-  MIN_BLOCKING_MS,
-  type ProcessEnd,
   type Undelivered,
   UndeliveredData,
-  unfinishedWork,
   type Work,
 } from "../../checks/mod.ts";
-import { findStep, stepsDuring, stepsWhere, timeAt } from "../timeline/index/steps.ts";
+import { stepsDuring, stepsWhere, timeAt } from "../timeline/index/steps.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
+import { longestApply, workThatStops } from "./stuck_work.ts";
 
 export function findingOfDuplicateId(found: DuplicateId): Finding {
   const { from, node, to } = found;
@@ -62,18 +59,8 @@ export function withDeploymentFindings(findings: readonly Finding[], cluster: Re
 function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: RecordedCluster): Finding | null {
   const { cause, from, to } = symptom;
   if (cause.type !== "WritesWaited" && cause.type !== "Behind") return null;
-  const span = { from: from - 2 * timeoutMs, to: to ?? Infinity };
-  if (span.to - from < timeoutMs) return null;
-  const data = new UndeliveredData(shell);
-  let found: Undelivered | null = null;
-  for (const number of stepsWhere(timeline, stepsDuring(timeline, span))) {
-    const { message, outbox } = timeline.step(number);
-    data.stepped(message, timeline.after(number), outbox, number);
-    if (message.type !== "Tick") continue;
-    // For a symptom that has ended, a stall at any tick counts. An ongoing one must still be stalled at the last tick.
-    const isOngoing = to === null;
-    found = data.finish() ?? (isOngoing ? null : found);
-  }
+  if ((to ?? Infinity) - from < timeoutMs) return null;
+  const found = findUndelivered(timeline, shell, from - 2 * timeoutMs, to);
   if (found === null || (cause.type === "Behind" && !found.peers.includes(cause.node))) return null;
   // If the first message has arrived after all, it was only slow.
   const [peer] = found.peers;
@@ -89,40 +76,18 @@ function asUndelivered(symptom: Finding, shell: Shell, { timeline, timeoutMs }: 
   };
 }
 
-/** A write or an apply that a process never finished. A write that is cut off by the final shutdown is no incident. */
-function workThatStops(cluster: RecordedCluster): Work | null {
-  const ends = endsOf(cluster);
-  const work = unfinishedWork(ends);
-  const isAtEnd = ends.every(({ at, sequel }) => sequel === "none" || !work?.steps.includes(at));
-  return work?.type === "UnfinishedWrite" && isAtEnd ? null : work;
-}
-
-/** The last state of each process, and what happened after it. */
-function endsOf({ timeline, timeoutMs, uptimes }: RecordedCluster): readonly ProcessEnd[] {
-  const end = timeAt(timeline, timeline.length);
-  return [...uptimes.values()].flatMap((runs) =>
-    runs.flatMap(({ run, to }, i): readonly ProcessEnd[] => {
-      if (run.end === "gap") return [];
-      const ifFinal = end - to >= timeoutMs ? "othersContinue" : "none";
-      const sequel = i < runs.length - 1 ? "restart" : ifFinal;
-      return [{ state: timeline.after(run.last), at: run.last, sequel }];
-    })
-  );
-}
-
-/** The longest time for which a state machine has blocked its process, which shows as a gap before its `Applied`. */
-function longestApply(timeline: Timeline): Work | null {
-  let longest: Work | null = null;
-  for (const run of timeline.runs) {
-    for (const step of stepsWhere(timeline, { ...run, types: ["Applied"] })) {
-      const previous = findStep(timeline, { node: run.node, first: run.first, last: step - 1, backwards: true });
-      const ms = timeAt(timeline, step) - timeAt(timeline, previous ?? step);
-      if (ms >= (longest?.ms ?? MIN_BLOCKING_MS)) {
-        longest = blockingApply(timeline.before(step), timeline.after(step), step, ms);
-      }
-    }
+/** If the symptom has ended, a stall at any tick counts. If `to` is null, the leader must still be stalled at the last tick. */
+function findUndelivered(timeline: Timeline, shell: Shell, from: number, to: number | null): Undelivered | null {
+  const data = new UndeliveredData(shell);
+  let found: Undelivered | null = null;
+  for (const number of stepsWhere(timeline, stepsDuring(timeline, { from, to: to ?? Infinity }))) {
+    const { message, outbox } = timeline.step(number);
+    data.stepped(message, timeline.after(number), outbox, number);
+    if (message.type !== "Tick") continue;
+    const current = data.finish();
+    if (current !== null || to === null) found = current;
   }
-  return longest;
+  return found;
 }
 
 function findingOfWork(work: Work, timeline: Timeline): Finding {

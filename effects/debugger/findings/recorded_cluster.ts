@@ -2,13 +2,12 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupNearby, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { DEMOTION } from "../../runtime/findings/move_reasons.ts";
-import { forEachSent } from "../../../core/message_origin.ts";
 import { leaderAt, type LeaderChange, leadersOf, roleChangesOf } from "../timeline/index/leaders.ts";
 import { SHUTDOWN_MS, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
 import { timeAt } from "../timeline/index/steps.ts";
 import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";
 import type { Timeline, TimelineEvidence } from "../timeline/timeline.ts";
-import { unappliedKibOf } from "../timeline/track.ts";
+import { evidenceIn } from "./replayed_evidence.ts";
 
 export interface RecordedCluster {
   readonly timeline: Timeline;
@@ -67,13 +66,14 @@ function shutdownStart(uptimes: RecordedCluster["uptimes"]): number {
 
 /** A node may learn of a leader long after the election. If the winner is unrecorded, only its campaign gives the time. */
 function isDated(timeline: Timeline, { at, node, term }: LeaderChange, precisionMs: number): boolean {
-  if (!unrecordedPeriodsOf(timeline).some((period) => period.node === node && period.from < at && at <= period.to)) {
-    return true;
-  }
-  return roleChangesOf(timeline).some(({ reason, step, term: entered }) =>
-    entered === term && reason?.type === "HigherTerm" && reason.message === "RequestVote" && reason.from === node &&
-    Math.abs(at - timeAt(timeline, step)) <= precisionMs
+  const isUnrecorded = unrecordedPeriodsOf(timeline).some((period) =>
+    period.node === node && period.from < at && at <= period.to
   );
+  if (!isUnrecorded) return true;
+  return roleChangesOf(timeline).some(({ reason, step, term: entered }) => {
+    const isAskedByWinner = reason?.type === "HigherTerm" && reason.message === "RequestVote" && reason.from === node;
+    return entered === term && isAskedByWinner && Math.abs(at - timeAt(timeline, step)) <= precisionMs;
+  });
 }
 
 /** A host without transfers records no reason for replacing a leader that is no longer a voter. Its last state shows it. */
@@ -84,37 +84,4 @@ function withRemoval(timeline: Timeline, election: LeaderChange): LeaderChange {
   const { members, voters, votersOutgoing } = configuration;
   if (voters.includes(id) || votersOutgoing.includes(id)) return election;
   return { ...election, moveReason: members.includes(id) ? DEMOTION : "Removal" };
-}
-
-/** Returns the timeline's precomputed data, or computes it by replaying every step. */
-function evidenceIn(timeline: Timeline): TimelineEvidence {
-  if (timeline.evidence !== undefined) return timeline.evidence;
-  const { length } = timeline;
-  const [from, unapplied, unappliedKib] = Array.from({ length: 3 }, () => new Int32Array(length));
-  const sent: number[] = [];
-  const to: number[] = [];
-  const received: number[] = [];
-  const waits: number[] = [];
-  for (let number = 1; number <= length; number++) {
-    const { deliveries, message, node, outbox } = timeline.step(number);
-    const after = timeline.after(number);
-    from[number - 1] = "from" in message && message.from !== node ? message.from : 0;
-    unapplied[number - 1] = after.log.last.index - after.applied;
-    unappliedKib[number - 1] = unappliedKibOf(after);
-    const waiting = new Set<unknown>();
-    forEachSent(outbox, (message, waits) => waits && waiting.add(message));
-    for (const delivery of deliveries.filter(({ isSuperseded }) => !isSuperseded)) {
-      sent.push(number);
-      to.push(delivery.message.type === "Persisted" ? 0 : delivery.to);
-      received.push(delivery.received ?? 0);
-      waits.push(waiting.has(delivery.message) ? 1 : 0);
-    }
-  }
-  const messages = {
-    sent: Int32Array.from(sent),
-    to: Int32Array.from(to),
-    received: Int32Array.from(received),
-    waits: Uint8Array.from(waits),
-  };
-  return { from, unapplied, unappliedKib, messages };
 }

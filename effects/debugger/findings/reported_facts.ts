@@ -4,7 +4,8 @@ import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { describeMessage, describeObjection } from "../../describe/describe.ts";
 import { laterRun, runAt } from "../timeline/index/runs.ts";
-import { ignoredIn, objectionsIn, timeAt } from "../timeline/index/steps.ts";
+import { timeAt } from "../timeline/index/steps.ts";
+import { ignoredIn, objectionsIn } from "../timeline/index/step_contents.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
 
 /** The leader changes that were leadership transfers. */

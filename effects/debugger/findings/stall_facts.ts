@@ -25,7 +25,10 @@ function firstTermAt(timeline: Timeline, run: TimelineRun): number {
   return step === null ? Infinity : timeAt(timeline, step);
 }
 
-/** The gaps between ticks that are too long by `byMs`. A process that is short of CPU keeps taking steps, but its timer is late. */
+/**
+ * The gaps between ticks that are too long by `byMs`. A process that is short of CPU keeps taking steps, but its timer
+ * is late.
+ */
 export function* lateTicks(
   timeline: Timeline,
   { run, stalls, tickMs }: Uptime,

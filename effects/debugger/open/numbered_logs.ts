@@ -11,6 +11,7 @@ import { isBinary } from "./log_files.ts";
 import { readFileLines } from "./log_lines.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 import { parentDirectory } from "./segment_files.ts";
+import type { Dirent } from "node:fs";
 
 /** A file whose name does not suggest a log is searched only this far. */
 const MAX_SEARCHED_LINES = 1_000;
@@ -24,19 +25,36 @@ export async function withNumberedLogs(folder: string, { files, skipped }: Folde
   const read = new Set(files);
   const skippedPaths = new Set(skipped.map(({ file }) => file));
   const likelyLogs = new Set(skipped.filter(({ mayHoldMessages }) => mayHoldMessages).map(({ file }) => file));
-  const top = folder.replace(/[\\/]+$/, "");
-
-  // The loop also visits the directories that it adds to this set.
-  const directories = new Set([top, ...files.map(parentDirectory)]);
-  for (const directory of directories) {
-    for (const entry of await readdir(directory, { withFileTypes: true }).catch(() => [])) {
-      const path = `${directory}/${entry.name}`;
-      if (directory === top && entry.isDirectory() && !skippedPaths.has(path)) directories.add(path);
-      if (!entry.isFile() || IGNORED_NAME.test(entry.name) || read.has(path)) continue;
-      if (await isNumbered(path, likelyLogs.has(path) ? Infinity : MAX_SEARCHED_LINES)) read.add(path);
-    }
+  for await (const path of candidateFiles(folder.replace(/[\\/]+$/, ""), files, skippedPaths)) {
+    if (read.has(path)) continue;
+    if (await isNumbered(path, likelyLogs.has(path) ? Infinity : MAX_SEARCHED_LINES)) read.add(path);
   }
   return { files: [...read].sort(), skipped: skipped.filter(({ file }) => !read.has(file)) };
+}
+
+async function* candidateFiles(
+  top: string,
+  logs: readonly string[],
+  skipped: ReadonlySet<string>,
+): AsyncGenerator<string> {
+  const subdirectories = (await entriesOf(top)).filter((entry) => entry.isDirectory()).map(({ name }) =>
+    `${top}/${name}`
+  );
+  for (
+    const directory of new Set([
+      top,
+      ...logs.map(parentDirectory),
+      ...subdirectories.filter((path) => !skipped.has(path)),
+    ])
+  ) {
+    const files = (await entriesOf(directory)).filter((entry) => entry.isFile() && !IGNORED_NAME.test(entry.name));
+    yield* files.map(({ name }) => `${directory}/${name}`);
+  }
+}
+
+/** An unreadable directory counts as empty. */
+function entriesOf(directory: string): Promise<readonly Dirent[]> {
+  return readdir(directory, { withFileTypes: true }).catch(() => []);
 }
 
 /**

@@ -1,9 +1,8 @@
 // Finds the recordings below a directory that its search does not read, and says why: they are renamed, compressed, archived,
 // linked, or elsewhere than the others.
-import { readdir, readFile, realpath, stat } from "node:fs/promises";
+import { readdir, realpath, stat } from "node:fs/promises";
 import { basename } from "node:path";
 import * as O from "fp-ts/lib/Option.js";
-import { equalBytes } from "../../base/bytes.ts";
 import { readFirstBytes } from "../../base/input/file_chunks.ts";
 import { describeOtherCompression, isGzip } from "../../base/input/gzip.ts";
 import { FORMATS, startsWithMagic } from "../../wire/version.ts";
@@ -14,6 +13,8 @@ import { LINK_NOT_FOLLOWED } from "./log_files.ts";
 import type { SkippedFile } from "./read_recordings.ts";
 import { clustersBelow, isSearchedDirectory, MAX_SEARCH_DEPTH } from "./search_folder.ts";
 import { SIGNATURE_BYTES } from "./content_kind.ts";
+import { ReadFiles } from "./read_files.ts";
+import type { Dirent } from "node:fs";
 
 /** The maximum number of files and directories examined. */
 const MAX_ENTRIES = 20_000;
@@ -81,51 +82,27 @@ async function linkedRecordings(link: string): Promise<readonly string[]> {
   return isRecordingFile ? [link] : [];
 }
 
-/** The files that the command reads. */
-class ReadFiles {
-  readonly paths: readonly string[];
-  /** The same paths, with symbolic links resolved. */
-  readonly targets: ReadonlySet<string>;
-  /** Computed on first use, because most directories have no unread recording. */
-  #sizes: readonly (number | null)[] | undefined;
-
-  constructor(paths: readonly string[], targets: readonly string[]) {
-    this.paths = paths;
-    this.targets = new Set(targets);
-  }
-
-  /** Whether one of the files has the same bytes as `file`, or is the one from which `file` was compressed. */
-  async hasCopyOf(file: string): Promise<boolean> {
-    if (this.paths.includes(file.replace(/\.(?:gz|bz2|lz4|xz|zst)$/, ""))) return true;
-    this.#sizes ??= await Promise.all(this.paths.map(sizeOf));
-    const size = await sizeOf(file);
-    if (size === null) return false;
-    for (const [i, other] of this.paths.entries()) {
-      if (this.#sizes[i] === size && equalBytes(await readFile(other), await readFile(file))) return true;
-    }
-    return false;
-  }
-}
-
-function sizeOf(path: string): Promise<number | null> {
-  return stat(path).then(({ size }) => size, () => null);
-}
-
 /** The files and links, level by level. Hidden and unreadable directories are left out, as in the search. */
 async function* entriesBelow(folder: string): AsyncGenerator<{ readonly path: string; readonly isLink: boolean }> {
-  const directories = [{ path: folder, depth: 0 }];
   let count = 0;
+  for await (const { entry, path } of walk(folder)) {
+    count++;
+    if (count > MAX_ENTRIES) return;
+    const isLink = entry.isSymbolicLink();
+    if (entry.isFile() || isLink) yield { path, isLink };
+  }
+}
+
+async function* walk(folder: string): AsyncGenerator<{ readonly entry: Dirent; readonly path: string }> {
+  // The loop also visits the directories that it appends to this queue.
+  const directories = [{ path: folder, depth: 0 }];
   for (const { depth, path: directory } of directories) {
     const entries = await readdir(directory || "/", { withFileTypes: true }).catch(() => []);
     for (const entry of entries.sort((a, b) => a.name < b.name ? -1 : 1)) {
-      count++;
-      if (count > MAX_ENTRIES) return;
       const path = `${directory}/${entry.name}`;
-      const isLink = entry.isSymbolicLink();
-      if (entry.isFile() || isLink) yield { path, isLink };
-      if (entry.isDirectory() && depth < MAX_SEARCH_DEPTH && isSearchedDirectory(entry.name)) {
-        directories.push({ path, depth: depth + 1 });
-      }
+      yield { entry, path };
+      const isSearched = entry.isDirectory() && depth < MAX_SEARCH_DEPTH && isSearchedDirectory(entry.name);
+      if (isSearched) directories.push({ path, depth: depth + 1 });
     }
   }
 }

@@ -9,19 +9,23 @@ import type { TrackRun } from "./track_run.ts";
  */
 export function localTimes(track: Track): Float64Array<ArrayBuffer> {
   const times = track.times.finish();
-  for (const { afterLast, first, isExact = false } of track.runs) {
-    if (isExact) continue;
-    const tickMs = estimateTickMs(track, times, { afterLast, first });
-    for (let from = first; from < afterLast;) {
-      let to = from + 1;
-      let ticks = 0;
-      for (; to < afterLast && times[to] === times[from]; to++) if (isRegularTick(track, to)) ticks++;
-      const room = to < afterLast ? Math.min(times[to] - times[from], FLUSH_INTERVAL_MS + ticks * tickMs) : 0;
-      for (let i = from + 1; i < to; i++) times[i] = times[from] + room * (i - from) / (to - from);
-      from = to;
-    }
-  }
+  for (const run of track.runs) if (!run.isExact) spreadSteps(track, times, run);
   return times;
+}
+
+function spreadSteps(track: Track, times: Float64Array, run: TrackRun): void {
+  const tickMs = estimateTickMs(track, times, run);
+  // The steps from `from` up to `to` have one time, because they are in one record.
+  let from = run.first;
+  while (true) {
+    let to = from + 1;
+    while (to < run.afterLast && times[to] === times[from]) to++;
+    if (to >= run.afterLast) return; // nothing shows how long the last record took
+    const maxMs = FLUSH_INTERVAL_MS + countRegularTicks(track, from + 1, to) * tickMs;
+    const durationMs = Math.min(times[to] - times[from], maxMs);
+    for (let i = from + 1; i < to; i++) times[i] = times[from] + durationMs * (i - from) / (to - from);
+    from = to;
+  }
 }
 
 /** The flush interval of older recorders. A slow disk delayed the flush, which the number of ticks reveals. */
@@ -29,9 +33,11 @@ const FLUSH_INTERVAL_MS = 100;
 
 const TICK = MESSAGE_TYPES.code("Tick");
 
-/** Whether a step is a regular tick. Catch-up ticks directly follow another tick. */
-function isRegularTick({ tags }: Track, local: number): boolean {
-  return tags.at(local) === TICK && tags.at(local - 1) !== TICK;
+/** Counts the ticks from step `from` up to `to`, except for catch-up ticks, which directly follow another tick. */
+function countRegularTicks({ tags }: Track, from: number, to: number): number {
+  let count = 0;
+  for (let i = from; i < to; i++) if (tags.at(i) === TICK && tags.at(i - 1) !== TICK) count++;
+  return count;
 }
 
 /** Estimates the node's tick interval in milliseconds. */

@@ -21,38 +21,35 @@ interface OpenRun {
 }
 
 export function forkedRuns(base: Timeline, { at, steps }: ForkedTimeline): ForkedRuns {
-  const all: OpenRun[] = [];
-  const newest = new Map<NodeId, OpenRun>();
-  for (const run of base.runs) {
-    if (run.first > at) continue;
-    const openRun = {
-      begun: run,
-      end: run.end,
-      first: run.first,
-      last: Math.min(run.last, at),
-      steps: stepsUpTo(base, run, at),
-    };
-    all.push(openRun);
-    newest.set(run.node, openRun);
-  }
+  const all = base.runs.filter(({ first }) => first <= at).map((run) => runUpTo(base, run, at));
+  const newest = new Map(all.map((run) => [run.begun.node, run]));
+  /** The restarts after which the node has taken no step yet. */
   const restarts = new Map<NodeId, ForkedStep>();
   const positions: { readonly run: number; readonly step: number }[] = [];
   for (const step of steps) {
-    if (step.message === null) restarts.set(step.node, step);
-    else {
-      const known = restarts.has(step.node) ? undefined : newest.get(step.node);
-      const number = at + positions.length + 1;
-      const openRun = known ??
-        beginRun(base, number, step, restarts.get(step.node) ?? null, newest.get(step.node)?.begun.run);
-      if (known === undefined) all.push(openRun);
-      newest.set(step.node, openRun);
-      restarts.delete(step.node);
-      openRun.first ||= number;
-      openRun.last = number;
-      positions.push({ run: openRun.begun.run, step: ++openRun.steps });
+    const { node } = step;
+    if (step.message === null) {
+      restarts.set(node, step);
+      continue;
     }
+    const number = at + positions.length + 1;
+    let run = newest.get(node);
+    if (run === undefined || restarts.has(node)) {
+      run = beginRun(base, number, step, restarts.get(node) ?? null, run?.begun.run);
+      all.push(run);
+      newest.set(node, run);
+      restarts.delete(node);
+    }
+    run.first ||= number; // it is 0 in a recorded run without steps
+    run.last = number;
+    run.steps++;
+    positions.push({ run: run.begun.run, step: run.steps });
   }
   return { runs: all.map(({ begun, end, first, last }) => ({ ...begun, end, first, last })), positions };
+}
+
+function runUpTo(base: Timeline, run: TimelineRun, at: number): OpenRun {
+  return { begun: run, end: run.end, first: run.first, last: Math.min(run.last, at), steps: stepsUpTo(base, run, at) };
 }
 
 /** The number of steps that a node has taken in its run, up to timeline step `at`. */

@@ -2,7 +2,8 @@
 // have the values of step `number` at position `number - 1`.
 import * as O from "fp-ts/lib/Option.js";
 import type { Message } from "../../../core/message.ts";
-import { TICKETED_TYPES, typeAt } from "../timeline/index/steps.ts";
+import { typeAt } from "../timeline/index/steps.ts";
+import { TICKETED_TYPES } from "../timeline/index/step_contents.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import type { Query } from "./query.ts";
 

@@ -58,32 +58,44 @@ export function parseQuery(text: string): Either<string, Query> {
   if (nodeStep !== null) return E.right({ ...EMPTY_QUERY, node: Number(nodeStep[1]), step: Number(nodeStep[2]) });
   const words = text.trim().split(/[\s:=#,]+/).filter((word) => word !== "").map((word) => word.replace(/^--/, ""));
   if (words.length === 0) return E.left(`Type for example "key a", "00:46:16", "term 3", "node 2 Append", "lost".`);
+  const isKey = words.length === 1 && !isKeyword(words[0].toLowerCase());
+  return isKey ? E.right({ ...EMPTY_QUERY, key: text.trim() }) : parseConditions(words);
+}
+
+function isKeyword(word: string): boolean {
+  return NUMERIC_KEYWORDS.includes(word) || MARK_KEYWORDS.has(word) || messageTagOf(word) !== null;
+}
+
+function parseConditions(words: readonly string[]): Either<string, Query> {
   let query = EMPTY_QUERY;
-  for (let i = 0; i < words.length; i++) {
-    const word = words[i].toLowerCase();
-    if (NUMERIC_KEYWORDS.includes(word)) {
-      const number = Number(words[++i]);
-      if (!Number.isSafeInteger(number) || number < 0) {
-        return E.left(`"${word}" must be followed by a non-negative integer.`);
-      }
-      query = { ...query, [word]: number };
-    } else if (MARK_KEYWORDS.has(word)) query = { ...query, marks: query.marks | (MARK_KEYWORDS.get(word) ?? 0) };
-    else {
-      const message = messageTagOf(word);
-      if (message === null && words.length === 1) return E.right({ ...EMPTY_QUERY, key: text.trim() });
-      if (message === null) {
-        const names = [...MARK_KEYWORDS.keys()].join(", ");
-        const numeric = NUMERIC_KEYWORDS.join(", ");
-        return E.left(
-          `Unknown search term "${words[i]}". Use key, ${numeric}, a time, a message type, or ${names}.`,
-        );
-      }
-      query = { ...query, message };
+  const rest = words.values();
+  for (const typed of rest) {
+    const word = typed.toLowerCase();
+    if (!isKeyword(word)) return E.left(describeUnknown(typed));
+    if (!NUMERIC_KEYWORDS.includes(word)) {
+      query = withMarkOrMessage(query, word);
+      continue;
     }
+    const number = Number(rest.next().value);
+    if (!Number.isSafeInteger(number) || number < 0) {
+      return E.left(`"${word}" must be followed by a non-negative integer.`);
+    }
+    query = { ...query, [word]: number };
   }
   return E.right(query);
 }
 
+function withMarkOrMessage(query: Query, word: string): Query {
+  const mark = MARK_KEYWORDS.get(word);
+  return mark === undefined ? { ...query, message: messageTagOf(word) } : { ...query, marks: query.marks | mark };
+}
+
+function describeUnknown(word: string): string {
+  const marks = [...MARK_KEYWORDS.keys()].join(", ");
+  return `Unknown search term "${word}". Use key, ${NUMERIC_KEYWORDS.join(", ")}, a time, a message type, or ${marks}.`;
+}
+
+/** The one-byte code of the message type with this name in lower case, or null. */
 function messageTagOf(word: string): number | null {
   for (let tag = 0; tag < 256; tag++) if (MESSAGE_TYPES.name(tag)?.toLowerCase() === word) return tag;
   return null;

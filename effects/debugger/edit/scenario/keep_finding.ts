@@ -16,7 +16,7 @@ import { circumstancesOf } from "./circumstances.ts";
 import { wasSent } from "./scenario.ts";
 import { scenarioOf } from "./build_scenario.ts";
 import { shrinkScenario } from "./shrink_scenario.ts";
-import { beginSearch, type Judge, type Verdict } from "./try_scenario.ts";
+import { beginSearch, type Verdict } from "./try_scenario.ts";
 
 /**
  * Returns the lines of a small log with the target's findings. Null if the log cannot be played as a scenario, because it
@@ -30,25 +30,15 @@ export function shrinkByPlaying(target: Target, tries: Tries, checkMemory: () =>
   const logged = group.events.slice(0, group.events.findLastIndex(({ line }) => line <= last) + 1);
   const events = (): Iterable<RunEvent> => eventsOfLog(logged, origin.disk, checkMemory);
   const scenario = scenarioOf(events);
-  const judgeFor = judgeFactory(target, events);
-  // Times would show the removed steps as pauses.
-  const style = { hasTimes: hint?.finding.mistake.kind === "no-ticks-for-long", mergesTicks: true };
-
-  // An attempt keeps all its steps in memory.
-  let steps = 0;
-  const reducer: Reducer = (node, message) => {
-    if (++steps % EVENTS_PER_CHECK === 0) checkMemory();
-    return step(node, message);
-  };
+  const expected = expectationOf(target, events);
+  const reducer = checkingMemory(checkMemory);
 
   // Try first without the messages that nobody sent. They stay only if they are the host's mistake.
   const sent = scenario.actions.filter(wasSent);
   const actionLists = sent.length < scenario.actions.length ? [sent, scenario.actions] : [sent];
-  // Try one merged log first. Some findings show only if each process has its own log.
-  const layouts = origin.kind === "joined" ? [{ isByProcess: false }, { isByProcess: true }] : [{ isByProcess: false }];
   for (const actions of actionLists) {
-    for (const { isByProcess } of layouts) {
-      const options = { judge: judgeFor({ ...style, isByProcess }), reducer, tries };
+    for (const style of stylesFor(target)) {
+      const options = { judge: (events: readonly RunEvent[]) => verdictOn(events, style, expected), reducer, tries };
       const first = beginSearch({ ...scenario, actions }, proof, options);
       const verdict = first === null ? null : shrinkScenario(scenario, first, options).verdict;
       if (verdict?.flaws === 0) return verdict.lines;
@@ -57,36 +47,68 @@ export function shrinkByPlaying(target: Target, tries: Tries, checkMemory: () =>
   return null;
 }
 
+/** The ways to write the result, in the order in which they are tried. */
+function stylesFor({ findings, hint }: Target): readonly LogStyle[] {
+  // Times would show the removed steps as pauses.
+  const merged = {
+    hasTimes: hint?.finding.mistake.kind === "no-ticks-for-long",
+    mergesTicks: true,
+    isByProcess: false,
+  };
+  // Some findings show only if each process has its own log.
+  return findings.log.origin.kind === "joined" ? [merged, { ...merged, isByProcess: true }] : [merged];
+}
+
+/** The core's reducer with regular calls of `checkMemory`, because an attempt keeps all its steps in memory. */
+function checkingMemory(checkMemory: () => void): Reducer {
+  let steps = 0;
+  return (node, message) => {
+    steps++;
+    if (steps % EVENTS_PER_CHECK === 0) checkMemory();
+    return step(node, message);
+  };
+}
+
 interface LogVerdict extends Verdict {
   readonly lines: readonly string[];
 }
 
-/**
- * Returns a factory of judges. A judge writes a played run as a log in the given style, checks that log as `replay` does,
- * and accepts it if it has the target. `original` has the events of the unedited run.
- */
-function judgeFactory(target: Target, original: () => Iterable<RunEvent>): (style: LogStyle) => Judge<LogVerdict> {
-  const { hint } = target;
-  const circumstances = circumstancesOf(target, original, (line) => line);
-  const hintLine = hint === null ? null : lineOf(hint.finding);
-  return (style) => (events) => {
-    // This test is much quicker than checking the log.
-    if (hintLine !== null && !events.some(({ line }) => line === hintLine)) return null;
+/** What a shorter run must have in common with the original. */
+interface Expectation {
+  readonly target: Target;
+  readonly circumstances: ReadonlySet<string>;
+  /** The recorded line of the hint. Null if the target is a violation. */
+  readonly hintLine: number | null;
+}
 
-    const written = [...writeLog(events, style)];
-    const lines = written.map(({ text }) => text);
-    const findings = findingsIn(lines);
-    const found = E.isRight(findings) ? targetOf(findings.right) : null;
-    if (found === null || !beginsAlike(target, found)) return null;
+/** `original` has the events of the unedited run. */
+function expectationOf(target: Target, original: () => Iterable<RunEvent>): Expectation {
+  const hintLine = target.hint === null ? null : lineOf(target.hint.finding);
+  return { target, circumstances: circumstancesOf(target, original, (line) => line), hintLine };
+}
 
-    const sourceOf = (line: number) => written[found.findings.story.locate(line).line - 1];
-    if (found.hint !== null && !isFrom(sourceOf(lineOf(found.hint.finding)), hintLine)) return null;
-    const present = circumstancesOf(found, () => events, (line) => sourceOf(line).last.line);
-    if ([...circumstances].some((label) => !present.has(label))) return null;
+/** Writes a played run as a log, and checks that log as `replay` does. Returns null unless it has the target. */
+function verdictOn(
+  events: readonly RunEvent[],
+  style: LogStyle,
+  { circumstances, hintLine, target }: Expectation,
+): LogVerdict | null {
+  // This test is much quicker than checking the log.
+  if (hintLine !== null && !events.some(({ line }) => line === hintLine)) return null;
 
-    const proof = new Set(citedLines(found).map(sourceOf).flatMap(({ event, last }) => [event, last]));
-    return { lines, proof, size: lines.length, flaws: countNewKinds(target, found) };
-  };
+  const written = [...writeLog(events, style)];
+  const lines = written.map(({ text }) => text);
+  const findings = findingsIn(lines);
+  const found = E.isRight(findings) ? targetOf(findings.right) : null;
+  if (found === null || !beginsAlike(target, found)) return null;
+
+  const sourceOf = (line: number) => written[found.findings.story.locate(line).line - 1];
+  if (found.hint !== null && !isFrom(sourceOf(lineOf(found.hint.finding)), hintLine)) return null;
+  const present = circumstancesOf(found, () => events, (line) => sourceOf(line).last.line);
+  if ([...circumstances].some((label) => !present.has(label))) return null;
+
+  const proof = new Set(citedLines(found).map(sourceOf).flatMap(({ event, last }) => [event, last]));
+  return { lines, proof, size: lines.length, flaws: countNewKinds(target, found) };
 }
 
 /** Whether a written line, which may stand for several ticks, comes from a recorded one. */

@@ -10,7 +10,8 @@ import { reasonForVote } from "../../../describe/describe_vote.ts";
 import type { Delivery, Timeline } from "../timeline.ts";
 import { nextRoleChange, type RoleChange, roleChangesOf } from "./leaders.ts";
 import { hasStopped, runAt } from "./runs.ts";
-import { nodeAt, oncePerTimeline, roleAfter, type SentDelivery, sentIn, stepsWhere, typeAt } from "./steps.ts";
+import { nodeAt, oncePerTimeline, roleAfter, stepsWhere, typeAt } from "./steps.ts";
+import { type SentDelivery, sentIn } from "./step_contents.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
 
 /** A vote request, and the voter's response. */

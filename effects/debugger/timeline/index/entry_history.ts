@@ -4,7 +4,8 @@ import type { Entry, NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { Node } from "../../../../core/node.ts";
 import type { Timeline, TimelineStep } from "../timeline.ts";
-import { commitAfter, type SentDelivery, sentIn } from "./steps.ts";
+import { commitAfter } from "./steps.ts";
+import { type SentDelivery, sentIn } from "./step_contents.ts";
 import { type EntryCopy, initialCopy, NO_EVENTS } from "./entry_copy.ts";
 
 /** The history of one entry, identified by index and term. */

@@ -9,7 +9,8 @@ import { equalBytes } from "../../../base/bytes.ts";
 import type { Timeline } from "../timeline.ts";
 import { firstStepOf, type RouteEnd, type Submission, submissionOf, traceRoutes } from "./requests.ts";
 import { findLaterStep } from "./runs.ts";
-import { findStep, type SentDelivery, sentIn } from "./steps.ts";
+import { findStep } from "./steps.ts";
+import { type SentDelivery, sentIn } from "./step_contents.ts";
 
 export interface ReadHistory extends Submission {
   /** One outcome, or several if the network duplicated a forwarding message. */

@@ -1,11 +1,11 @@
 // Traces a request from its submission through forwarding, and a proposal on to its log position or rejection.
 import * as O from "fp-ts/lib/Option.js";
-import type { Entry, EntryId, NodeId, Proposal } from "../../../../core/entry.ts";
+import type { NodeId, Proposal } from "../../../../core/entry.ts";
 import type { ForwardedPropose, Message, Propose, Ticket } from "../../../../core/message.ts";
 import type { RefusedReason, RejectReason } from "../../../../core/outbox.ts";
-import { position } from "../../../describe/describe.ts";
 import type { Timeline, TimelineStep } from "../timeline.ts";
-import { nodeAt, type SentDelivery, sentIn, stepsWhere } from "./steps.ts";
+import { nodeAt } from "./steps.ts";
+import { type SentDelivery, sentIn } from "./step_contents.ts";
 
 /** The end of a route: a step that handled the request, or whose forwarding message has no recorded receipt. */
 export interface RouteEnd {
@@ -60,8 +60,6 @@ export function submissionOf({ message, node, number }: TimelineStep): Submissio
   return { node: "from" in message ? message.from : node, asked: null, ticket: null };
 }
 
-// ---- Proposals ----
-
 export interface ProposalHistory extends Submission {
   /** The first recorded step that handled the proposal. */
   readonly first: number;
@@ -105,66 +103,4 @@ function outcomeAt(timeline: Timeline, end: RouteEnd): ProposalOutcome {
     rejected: rejections.find((effect) => O.toNullable(effect.ticket) === ticket)?.reason ?? null,
     refused: outbox.find((effect) => effect.type === "Refused")?.reason ?? null,
   };
-}
-
-// ---- Writes ----
-
-/** One attempt to write an entry. */
-export interface Write<Match> {
-  readonly match: Match;
-  /** The log position; null if the entry was never appended. */
-  readonly id: EntryId | null;
-  /** The step that proposed or first received the entry; null if a run started with it in the log. */
-  readonly step: number | null;
-  /** The outcome of the proposal; null if the proposal is not recorded. */
-  readonly outcome: ProposalOutcome | null;
-}
-
-/**
- * The writes of all entries for which `matcher` returns a match, once per log position. Includes the entries whose
- * proposal is not recorded.
- */
-export function findWrites<Match>(
-  timeline: Timeline,
-  matcher: (entry: Proposal) => Match | null,
-): readonly Write<Match>[] {
-  const writes: Write<Match>[] = [];
-  const positions = new Set<string>();
-  const add = (write: Write<Match>): void => {
-    if (write.id !== null) {
-      if (positions.has(position(write.id))) return;
-      positions.add(position(write.id));
-    }
-    writes.push(write);
-  };
-  const addEntries = (entries: readonly Entry[], step: number | null): void => {
-    for (const entry of entries) {
-      const match = matcher(entry);
-      if (match !== null) add({ match, id: entry, step, outcome: null });
-    }
-  };
-
-  for (const step of stepsWhere(timeline, { types: ["Propose", "ForwardedPropose", "Append"] })) {
-    // Skip messages from recorded nodes: their entries were already seen on the sender.
-    if (timeline.columns.cause[step - 1] !== 0) continue;
-    const { message } = timeline.step(step);
-    if (message.type === "Append") addEntries(message.entries, step);
-    else if (isProposal(message)) proposedWrites(timeline, step, message.entries.map(matcher)).forEach(add);
-  }
-  for (const { state: { log } } of timeline.runs) addEntries(log.slice(log.first, log.last.index), null);
-  return writes;
-}
-
-/** The writes of the proposal in `step`. `matches` has one item for each of its entries. */
-function proposedWrites<Match>(timeline: Timeline, step: number, matches: readonly (Match | null)[]): Write<Match>[] {
-  // Tracing a proposal replays steps, so skip it unless an entry matches.
-  if (matches.every((match) => match === null)) return [];
-  const outcomes = proposalAt(timeline, step)?.ends ?? [];
-  return matches.flatMap((match, i) => {
-    if (match === null) return [];
-    return outcomes.map((outcome) => {
-      const { appended } = outcome;
-      return { match, id: appended && { index: appended.first + i, term: appended.term }, step, outcome };
-    });
-  });
 }

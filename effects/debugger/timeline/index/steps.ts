@@ -2,16 +2,16 @@
 // became of a request (`requests.ts`, `reads.ts`, `commits.ts`, `entry_history.ts`). Views query it and derive nothing
 // themselves, so they cannot disagree.
 //
-// This file selects steps by the timeline's columns, which needs no replay.
+// This file selects steps by the timeline's columns, which needs no replay. Steps are numbered from 1, so the columns have the
+// values of step `n` at position `n - 1`.
 import type { NodeId } from "../../../../core/entry.ts";
-import type { Message, MessageIgnored } from "../../../../core/message.ts";
-import type { Fault, Refused, RejectReason, RoleName } from "../../../../core/outbox.ts";
+import type { Message } from "../../../../core/message.ts";
+import type { RoleName } from "../../../../core/outbox.ts";
 import type { Span } from "../../../runtime/diagnosis/span.ts";
 import { MESSAGE_TYPES } from "../../../wire/message_table.ts";
 import { ROLE_NAMES } from "../../../wire/names.ts";
 import { countUpTo } from "../../../base/collections/binary_search.ts";
-import { pushTo } from "../../../base/collections/push_to.ts";
-import { type Delivery, MARKS, type Timeline, type TimelineStep } from "../timeline.ts";
+import type { Timeline } from "../timeline.ts";
 
 /** The parts of a timeline that need no replay. */
 export type TimelineOutline = Pick<Timeline, "columns" | "disruptions" | "evidence" | "length" | "nodes" | "runs">;
@@ -54,11 +54,12 @@ export function* stepsWhere({ columns, length, nodes }: TimelineOutline, filter:
   const tags = filter.types?.map((type) => MESSAGE_TYPES.code(type));
   const role = filter.role && ROLE_NAMES.code(filter.role);
   for (let count = 0; count <= last - first; count++) {
-    const i = (backwards ? last - count : first + count) - 1;
+    const step = backwards ? last - count : first + count;
+    const i = step - 1;
     if (lane !== undefined && columns.node[i] !== lane) continue;
     if (marks !== undefined && (columns.marks[i] & marks) === 0) continue;
     if (role !== undefined && columns.role[i] !== role) continue;
-    if (tags === undefined || tags.includes(columns.message[i])) yield i + 1;
+    if (tags === undefined || tags.includes(columns.message[i])) yield step;
   }
 }
 
@@ -109,6 +110,7 @@ export function lastStepUpTo(timeline: TimelineOutline, at: number): number {
 /** The steps that were taken in a time range. */
 export function stepsDuring({ columns: { at }, length }: TimelineOutline, { from, to }: Span): StepRange {
   return {
+    // The first step is the one after all those that precede `from`.
     first: countUpTo(length, (i) => Number(at[i] >= from), 0) + 1,
     last: countUpTo(length, (i) => at[i], to),
   };
@@ -118,55 +120,3 @@ export function stepsDuring({ columns: { at }, length }: TimelineOutline, { from
 export const hasTicks: (timeline: TimelineOutline) => boolean = oncePerTimeline((timeline) =>
   findStep(timeline, { types: ["Tick"] }) !== null
 );
-
-/** The types of the requests that a host submits with a ticket. */
-export const TICKETED_TYPES: readonly Message["type"][] = [
-  "Propose",
-  "ReadIndex",
-  "LeaseRead",
-  "WitnessedRead",
-  "TransferLeader",
-];
-
-/** The steps that rejected a request, by reason. */
-export function rejectionsIn(timeline: Timeline, range?: StepRange): ReadonlyMap<RejectReason, readonly number[]> {
-  const byReason = new Map<RejectReason, number[]>();
-  for (const step of stepsWhere(timeline, { ...range, marks: MARKS.rejected })) {
-    for (const effect of timeline.step(step).outbox) {
-      if (effect.type === "Rejected") pushTo(byReason, effect.reason, step);
-    }
-  }
-  return byReason;
-}
-
-/** Each `Refused` and `Fault` effect, with its step. */
-export function* objectionsIn(timeline: Timeline): Generator<readonly [TimelineStep, Refused | Fault]> {
-  for (const number of stepsWhere(timeline, { marks: MARKS.fault })) {
-    const step = timeline.step(number);
-    for (const effect of step.outbox) if (effect.type === "Refused" || effect.type === "Fault") yield [step, effect];
-  }
-}
-
-/** Each message that a host kept from its reducer, with the step that recorded it. */
-export function* ignoredIn(timeline: Timeline): Generator<readonly [TimelineStep, MessageIgnored]> {
-  for (const number of stepsWhere(timeline, { types: ["MessageIgnored"] })) {
-    const step = timeline.step(number);
-    if (step.message.type === "MessageIgnored") yield [step, step.message];
-  }
-}
-
-/** A delivery together with its origin. */
-export interface SentDelivery extends Delivery {
-  readonly from: NodeId;
-  /** The sending step. */
-  readonly sent: number;
-}
-
-export function sentIn({ deliveries, node, number }: TimelineStep): readonly SentDelivery[] {
-  return deliveries.map((delivery) => ({ ...delivery, from: node, sent: number }));
-}
-
-/** Whether a message is known not to have reached its receiver's host. */
-export function neverArrived(delivery: Delivery | null): boolean {
-  return delivery?.ignored === undefined && (delivery?.fate === "lost" || delivery?.fate === "down");
-}

@@ -21,7 +21,7 @@ export interface Source {
   readonly foreign: ForeignLog | null;
 }
 
-interface ForeignLog {
+export interface ForeignLog {
   readonly stories: readonly TestStory[];
   /** The position of the story that is shown. */
   readonly test: number;

@@ -3,20 +3,15 @@
 // A large recording is first loaded in part, as a preview, and a live one is polled. `load_source.ts` reads the recordings, and
 // `present_source.ts` prepares the results for the page.
 import * as E from "fp-ts/lib/Either.js";
-import type { Message } from "../../../../core/message.ts";
-import { forkTimeline } from "../../edit/fork_timeline.ts";
 import type { Timeline } from "../../timeline/timeline.ts";
-import { decodeAnyMessage } from "../../../logs/mod.ts";
-import { isFromPeer } from "../../../../core/message_origin.ts";
 import { buildLoggedTimeline } from "../../timeline/logged_timeline.ts";
-import { stepAtLine } from "../../timeline/step_at_line.ts";
-import { ForkedView } from "../forked_view.ts";
 import { stepDetails } from "../step_details.ts";
 import type { FromWorker, Request, RequestEnvelope, ServedSources, WorkerEvent, WorkerResponse } from "../protocol.ts";
 import { find } from "../search.ts";
 import { describeFiles } from "./sources.ts";
 import { presentStep, recordedBranch, toBranch } from "./present_source.ts";
 import { loadSource, type Source } from "./load_source.ts";
+import { buildFork, type ForkRequest } from "./build_fork.ts";
 
 /** Recordings up to this size load in about a second and need no preview. */
 const MAX_BYTES_WITHOUT_PREVIEW = 1 << 20;
@@ -81,24 +76,31 @@ async function open({ allowsPreview }: { readonly allowsPreview: boolean }): Pro
     const served = localFiles.length > 0 ? await describeFiles(localFiles) : await fetchSources();
     if (served === null) return { type: "static" };
     live = served.live;
-    // The preview may not reach the requested run, so a failure is retried with the whole file.
-    const hasPreview = allowsPreview && needsPreview(served) &&
-      await load(served, PREVIEW_BYTES / sizeOf(served)) === null;
-    const error = hasPreview ? null : await load(served);
-    if (error === null) {
-      if (live || hasPreview) setTimeout(refresh, live ? POLL_MS : BACKGROUND_LOAD_DELAY_MS);
-      return {
-        type: "opened",
-        branch: recordedBranch(timelines[0], source, hasPreview ? "preview" : "complete"),
-        live,
-        complete: !hasPreview,
-      };
-    }
+    if (allowsPreview && await loadPreview(served)) return opened("preview");
+    const error = await load(served);
+    if (error === null) return opened("complete");
     if (!live) return { type: "failed", message: error };
     // The nodes may not have begun yet.
     notify({ type: "waiting", message: error });
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+}
+
+/** Returns false if no preview is needed, or if it cannot be loaded, as when it does not reach the requested run. */
+async function loadPreview(served: ServedSources): Promise<boolean> {
+  return needsPreview(served) && await load(served, PREVIEW_BYTES / sizeOf(served)) === null;
+}
+
+/** Schedules the next load if one is needed, and returns the response that shows the recorded timeline. */
+function opened(extent: "complete" | "preview"): WorkerResponse {
+  if (live) setTimeout(refresh, POLL_MS);
+  else if (extent === "preview") setTimeout(refresh, BACKGROUND_LOAD_DELAY_MS);
+  return {
+    type: "opened",
+    branch: recordedBranch(timelines[0], source, extent),
+    live,
+    complete: extent === "complete",
+  };
 }
 
 function needsPreview(served: ServedSources): boolean {
@@ -176,41 +178,15 @@ function search({ backwards, branch, from, text }: Extract<Request, { readonly t
     : { type: "found", number: found.right, problem: null };
 }
 
-async function fork(
-  { branch, fork: { at, drop, insert } }: Extract<Request, { readonly type: "fork" }>,
-): Promise<WorkerResponse> {
-  const inserted: { readonly node: number; readonly message: Message }[] = [];
-  for (const { node, message } of insert) {
-    const decoded = decodeAnyMessage(message);
-    if (E.isLeft(decoded)) return { type: "failed", message: `Invalid message: ${decoded.left}` };
-    inserted.push({ node, message: decoded.right });
-  }
+async function fork({ branch, fork }: ForkRequest): Promise<WorkerResponse> {
   // Another implementation's log has no states to fork from, so its illustration is forked.
-  const logged = branch === 0 ? source.foreign : null;
-  const built = logged === null
-    ? E.right(timelines[branch])
-    : await logged.illustrate(logged.stories[logged.test]?.test?.name);
-  if (E.isLeft(built)) return { type: "failed", message: built.left.message };
-  const base = built.right;
-  const stepOf = (number: number): number =>
-    logged === null || number === 0 ? number : stepOfLine(base, logged.timeline.lineOf(number));
-  const dropped = drop.map(stepOf);
-  const from = Math.min(stepOf(at), ...dropped.map((number) => number - 1));
-  const forked = new ForkedView(base, forkTimeline(base, { at: from, drop: dropped, insert: inserted }));
-  const name = drop.length > 0 ? `without step ${drop[0]}` : `changed after step ${at}`;
-  const label = { branch: timelines.length, name, differsFrom: from + 1 };
-  timelines.push(forked);
-  return { type: "opened", branch: toBranch(forked, source, label), live, complete: true };
-}
-
-/** The step of an illustration that corresponds to a logged line. */
-function stepOfLine(illustration: Timeline, line: number): number {
-  // The lines of merged files are not in order, so a binary search alone could miss it.
-  for (let number = 1; number <= illustration.length; number++) {
-    const step = illustration.step(number);
-    if (step.place.at === line && isFromPeer(step.message)) return number;
-  }
-  return stepAtLine(illustration, line);
+  const forked = await buildFork(timelines[branch], branch === 0 ? source.foreign : null, fork);
+  if (E.isLeft(forked)) return { type: "failed", message: forked.left };
+  const { differsFrom, timeline } = forked.right;
+  const name = fork.drop.length > 0 ? `without step ${fork.drop[0]}` : `changed after step ${fork.at}`;
+  const label = { branch: timelines.length, name, differsFrom };
+  timelines.push(timeline);
+  return { type: "opened", branch: toBranch(timeline, source, label), live, complete: true };
 }
 
 function post(message: FromWorker): void {

@@ -90,14 +90,16 @@ function buildAction(name: string, numbers: readonly number[]): Action | null {
     case "partition":
       return numbers.length > 0 && new Set(numbers).size === numbers.length ? [name, ...numbers] : null;
     case "deliver":
-    case "drop": {
-      if (numbers.length !== 3) return null;
-      const [id, from, to] = numbers;
-      return [name, { ...from > 0 && { from }, ...to > 0 && { to }, ...id > 0 && { id } }];
-    }
+    case "drop":
+      return numbers.length === 3 ? [name, filterOf(numbers)] : null;
     default:
       return null;
   }
+}
+
+/** The messages that an action applies to. 0 stands for a field that the filter omits. */
+function filterOf([id, from, to]: readonly number[]): { from?: number; to?: number; id?: number } {
+  return Object.fromEntries(Object.entries({ from, to, id }).filter(([, value]) => value > 0));
 }
 
 export function parseNumber(text: string): number {
