@@ -3,12 +3,11 @@
 // Each timer runs the code of one node, and the clock drains all microtasks before the next one. So whatever happens
 // between two timers is one step of that node, even in async code.
 import { entryOf } from "../../base/collections/entry_of.ts";
-import type { Cancel } from "../../base/clock/clock.ts";
 import { SimulatedClock } from "../../base/clock/simulated_clock.ts";
 import { isInstance } from "../../base/realm.ts";
 import { randomStream } from "../trials/random_stream.ts";
 import { catchRejections, replaceGlobals } from "./globals.ts";
-import type { FuzzedNode, RaftHost } from "./host.ts";
+import type { RaftHost } from "./host.ts";
 import type { MessageReader } from "./messages.ts";
 import { Network } from "./network.ts";
 import { StateMachines } from "./state_machines.ts";
@@ -16,6 +15,8 @@ import { Transcript } from "./transcript.ts";
 import { type Delivery, type Envelope, lineOf } from "./envelope.ts";
 import { copyOf, jsonOf } from "./values.ts";
 import { canCompact, requireMethods, type RunSettings } from "./run_settings.ts";
+import { Timers } from "./timers.ts";
+import { call, type CallContext, type Instance, LostCall, type Posting } from "./calls.ts";
 
 export interface Thrown {
   readonly node: number;
@@ -23,27 +24,6 @@ export interface Thrown {
   /** The line of the message that the node was handling. */
   readonly input: string | null;
 }
-
-/** One life of a node, from a start to its crash. */
-interface Instance {
-  readonly host: RaftHost;
-  node: FuzzedNode | null;
-}
-
-interface Posting {
-  /** The delivery that the message answers, if any. */
-  readonly cause: Delivery | null;
-  /** Runs on the receiver for each copy that arrives. */
-  readonly handle: (receiver: Instance, copy: unknown, delivery: Delivery) => unknown;
-  /** Set for the messages of a call, which fails if one of them is lost. */
-  readonly lose?: () => void;
-}
-
-/** In election timeouts: how soon a lost call fails, and how soon one fails whose handler never returns. */
-const LOST_CALL_TIMEOUT = 0.2;
-const CALL_TIMEOUT = 8;
-
-class LostCall extends Error {}
 
 export class Cluster {
   readonly clock: SimulatedClock = new SimulatedClock();
@@ -73,11 +53,11 @@ export class Cluster {
   readonly #instances = new Map<number, Instance>();
   /** What each node keeps across its crashes. */
   readonly #servers = new Map<number, { readonly disk: Map<string, unknown>; readonly random: () => number }>();
-  readonly #timers = new Map<unknown, Cancel>();
-  #timerCount = 0;
+  readonly #timers = new Timers(this.clock);
   /** The node whose step has begun last, and the delivery that caused that step, if any. */
   #running: RaftHost;
   #delivery: Delivery | null = null;
+  readonly #calls: CallContext;
 
   /** `name` heads the log. */
   constructor(readonly settings: RunSettings, name: string = `seed ${settings.seed}`) {
@@ -88,6 +68,7 @@ export class Cluster {
     this.lines = this.#transcript.lines;
     this.reader = this.#transcript.reader;
     this.machines = new StateMachines(this.#transcript, settings.snapshots ?? false);
+    this.#calls = { electionMs, post: (...args) => this.#post(...args) };
     this.#running = this.#hostOf(1);
     for (const id of this.ids) this.start(id);
   }
@@ -201,12 +182,11 @@ export class Cluster {
       disk: new Map(),
       random: randomStream(this.settings.seed, `node ${id}`).next,
     }));
-    const clear = (timer: unknown): void => this.#timers.get(timer)?.();
     const host: RaftHost = {
       id,
       peers: this.ids.filter((other) => other !== id),
       send: (to, message) => this.#send(host, to, message),
-      call: <Response>(to: number, request: unknown) => this.#call(host, to, request) as Promise<Response>,
+      call: <Response>(to: number, request: unknown) => call(host, to, request, this.#calls) as Promise<Response>,
       store: {
         get: <Value>(key: string) => copyOf(disk.get(key)) as Value | undefined,
         set: (key, value) => {
@@ -216,30 +196,11 @@ export class Cluster {
           this.#transcript.addNodeEvent("write", id);
         },
       },
-      clock: {
-        now: () => this.clock.now(),
-        setTimeout: (callback, ms) => this.#setTimer(host, callback, ms, "once"),
-        setInterval: (callback, ms) => this.#setTimer(host, callback, ms, "repeating"),
-        clearTimeout: clear,
-        clearInterval: clear,
-      },
+      clock: this.#timers.clockFor({ isUp: () => this.#isUp(host), run: (callback) => this.#step(host, callback) }),
       random,
       apply: (index, command) => this.#apply(host, index, command),
     };
     return host;
-  }
-
-  #setTimer(host: RaftHost, callback: () => unknown, ms: number | undefined, kind: "once" | "repeating"): number {
-    this.#timerCount++;
-    const timer = this.#timerCount;
-    // A loop of immediate timers must not stop time.
-    const arm = (): unknown => this.#timers.set(timer, this.clock.after(Math.max(1, Math.ceil(ms || 0)), fire));
-    const fire = (): void => {
-      if (kind === "repeating" && this.#isUp(host)) arm();
-      this.#step(host, callback);
-    };
-    arm();
-    return timer;
   }
 
   #apply(host: RaftHost, index: number, command: unknown): void {
@@ -253,28 +214,6 @@ export class Cluster {
   #send(host: RaftHost, to: number, message: unknown): void {
     const cause = this.#delivery?.envelope.from === to ? this.#delivery : null;
     this.#post(host, to, message, { cause, handle: ({ node }, copy) => node?.receive(copy, host.id) });
-  }
-
-  /** An RPC: the receiver's return value travels back as a message of its own. It rejects if either message is lost. */
-  #call(host: RaftHost, to: number, request: unknown): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const failAfter = (timeouts: number): number =>
-        host.clock.setTimeout(
-          () => reject(new LostCall(`node ${to} did not answer`)),
-          timeouts * this.settings.electionMs,
-        );
-      const timer = failAfter(CALL_TIMEOUT);
-      const lose = (): unknown => failAfter(LOST_CALL_TIMEOUT);
-      const answer = (caller: Instance, response: unknown): void => {
-        host.clock.clearTimeout(timer);
-        if (caller.host === host) resolve(response);
-      };
-      const respond: Posting["handle"] = async (callee, copy, delivery) => {
-        const response = await callee.node?.receive(copy, host.id);
-        this.#post(callee.host, host.id, response, { cause: delivery, handle: answer, lose });
-      };
-      this.#post(host, to, request, { cause: null, handle: respond, lose });
-    });
   }
 
   /** Copies a message, adds it to the transcript, and gives it to the network. */

@@ -91,6 +91,7 @@ function positionOf(message: Message | null): number {
 function findLateAppend(history: History, { input, node }: Thrown): LateAppend | null {
   const received = history.receivedBy(node, history.lifeUntil(node, Infinity));
   let late: LateAppend | null = null;
+  /** Where the previous accepted request ended, and so where a truncating node's log ends. */
   let reached = Infinity;
   for (const append of ofType(received, "Append", "InstallSnapshot")) {
     const { at, message, response } = append;
@@ -100,8 +101,9 @@ function findLateAppend(history: History, { input, node }: Thrown): LateAppend |
     const hasThrownOnIt = isAccepted === undefined && input !== null && append === received.at(-1);
     if (!isAccepted && !hasThrownOnIt) continue;
     const start = message.type === "Append" ? message.prev.index : 0;
-    // The node either still has the entries, or has received them again.
-    if (isAccepted && (start > reached || end >= (late?.applied.index ?? Infinity))) late = null;
+    const hasKeptEntries = start > reached;
+    const getsEntriesAgain = late !== null && end >= late.applied.index;
+    if (isAccepted && (hasKeptEntries || getsEntriesAgain)) late = null;
     reached = end;
     const applied = history.latest("apply", node, until(at));
     if (message.type === "Append" && applied !== undefined && end < applied.index) {

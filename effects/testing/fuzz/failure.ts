@@ -69,7 +69,10 @@ export function failsBy(check: (run: Run) => Verdict): (cluster: Cluster) => boo
   return (cluster) => check({ cluster, stall: null }).rule !== null;
 }
 
-/** Finds out whether a failed run repeats, and removes the events that its broken rule does not need. Calls `onTry` before each attempt. */
+/**
+ * Finds out whether a failed run repeats, and removes the events that its broken rule does not need. Calls `onTry`
+ * before each attempt.
+ */
 export async function investigate(
   failed: Run,
   schedule: Schedule,

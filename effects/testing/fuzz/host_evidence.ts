@@ -40,11 +40,8 @@ function findEarlyPromise(run: ObservedRun): FoundMistake | null {
     return !writes.get(response.from)?.some(({ ms = 0 }) => ms >= request.arrivedMs && ms <= response.sentMs);
   };
   const early = run.responses.filter((response) => response.sentBy < lastCrash && isEarly(response));
-  const crashAfter = ({ from, sentBy }: Transit): NodeEvent | undefined => {
-    const next = run.eventsOf(["crash", "write"], from).find(({ at }) => at > sentBy);
-    return next?.kind === "crash" ? next : undefined;
-  };
-  const first = early.find((other) => hasArrived(other) && crashAfter(other) !== undefined) ?? early.at(0);
+  // Prefer a promise that has arrived and was then really lost.
+  const first = early.find((other) => hasArrived(other) && crashBeforeWrite(run, other) !== undefined) ?? early.at(0);
   if (first === undefined) return null;
   const isVote = ({ request }: Transit): boolean => request?.type === "RequestVote";
   return {
@@ -58,9 +55,15 @@ function findEarlyPromise(run: ObservedRun): FoundMistake | null {
     quotes: [
       [lineOf(firstRequestFor(run, first)), "the request"],
       [lineOf(first), "the response"],
-      [crashAfter(first)?.line ?? 0, "it crashes before its next write"],
+      [crashBeforeWrite(run, first)?.line ?? 0, "it crashes before its next write"],
     ],
   };
+}
+
+/** The sender's crash after this message, if it came before the sender's next write. */
+function crashBeforeWrite(run: ObservedRun, { from, sentBy }: Transit): NodeEvent | undefined {
+  const next = run.eventsOf(["crash", "write"], from).find(({ at }) => at > sentBy);
+  return next?.kind === "crash" ? next : undefined;
 }
 
 /** The first request that can have made the node write what the response promises. Null if it promises nothing new. */
@@ -71,9 +74,10 @@ function firstRequestFor({ requests }: ObservedRun, response: Transit): Transit 
   // A node may have had an older entry before this leader sent it.
   const isOwnEntry = isReplication(request) && request.end.index === index && request.end.term === term;
   if (request.type !== "RequestVote" && !isOwnEntry) return null;
-  const earlierRequests = requests.filter((other) =>
-    other.from === to && other.to === from && other.term === term && hasArrived(other) &&
-    (request.type === "RequestVote" ? other.type === "RequestVote" : isReplication(other) && other.end.index >= index)
+  const onLink = requests.filter((other) =>
+    other.from === to && other.to === from && other.term === term && hasArrived(other)
   );
-  return earlierRequests.reduce((a, b) => b.at < a.at ? b : a, request);
+  const asksForSame = (other: Transit): boolean =>
+    request.type === "RequestVote" ? other.type === "RequestVote" : isReplication(other) && other.end.index >= index;
+  return onLink.filter(asksForSame).reduce((a, b) => b.at < a.at ? b : a, request);
 }

@@ -18,7 +18,10 @@ function messageOf(happened: Happened | undefined): Message | null {
 export class MessageReader {
   readonly #reader = new ForeignReader();
 
-  /** A line may hold a batch. This returns its most informative message: a snapshot, or else an append with entries, or else the first. */
+  /**
+   * A line may hold a batch. This returns its most informative message: a snapshot, or else an append with entries, or
+   * else the first.
+   */
   #read(line: string): Happened | undefined {
     const all = this.#reader.take(line).map(({ happened }) => happened);
     const find = (test: (message: Message) => boolean): Happened | undefined =>
@@ -66,19 +69,11 @@ export class MessageReader {
   }
 
   /** The role of the line's message in an election or in replication, if it has one. */
-  kindOf(line: string): "ack" | "campaign" | "rejection" | "snapshot" | null {
-    const happened = this.#read(line);
-    const response = happened?.kind === "rpc" ? happened.rpc.response : null;
-    if (response?.answers === "vote" || response?.answers === "preVote") return "campaign";
-    if (response !== null) {
-      if (response.verdict === null) return null;
-      return response.verdict ? "ack" : "rejection";
-    }
-    const message = messageOf(happened);
-    if (message === null) return /snap/i.test(line) ? "snapshot" : null;
-    if (message.type === "AppendResponse") return O.isNone(message.hint) ? "ack" : "rejection";
-    if (message.type === "InstallSnapshot") return "snapshot";
-    return "last" in message ? "campaign" : null;
+  kindOf(line: string): MessageRole | null {
+    const { message, response } = this.contentOf(line);
+    if (response !== null) return roleOfResponse(response);
+    if (message !== null) return roleOfMessage(message);
+    return /snap/i.test(line) ? "snapshot" : null;
   }
 
   /** The moments (see `schedule.ts`) that this delivery triggers, each with the node that a fault should then hit. */
@@ -100,4 +95,18 @@ export class MessageReader {
         return {};
     }
   }
+}
+
+type MessageRole = "ack" | "campaign" | "rejection" | "snapshot";
+
+function roleOfResponse({ answers, verdict }: RpcResponse): MessageRole | null {
+  if (answers === "vote" || answers === "preVote") return "campaign";
+  if (verdict === null) return null;
+  return verdict ? "ack" : "rejection";
+}
+
+function roleOfMessage(message: Message): MessageRole | null {
+  if (message.type === "AppendResponse") return O.isNone(message.hint) ? "ack" : "rejection";
+  if (message.type === "InstallSnapshot") return "snapshot";
+  return "last" in message ? "campaign" : null;
 }

@@ -13,6 +13,11 @@ import { fieldsOf, flagsOf, isPeerType, MESSAGE_TYPES } from "../../wire/message
 /** A message, or a value that may hold one in an unknown encoding. */
 export type Part = { readonly message: PeerMessage } | { readonly opaque: unknown };
 
+interface Route {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** The fields that each type must have, and all those that it may have. */
 const FIELDS: ReadonlyMap<unknown, { readonly required: readonly string[]; readonly all: readonly string[] }> = new Map(
   MESSAGE_TYPES.names.filter(isPeerType).map((type) => {
@@ -27,12 +32,8 @@ const PLAIN_TEXT = /^[ -~]{0,40}$/;
 const MIN_ENCODED_NUMBERS = 4;
 
 /** `route` supplies the sender and the receiver if a message leaves them to its envelope. */
-export function partsIn(value: unknown, route: { readonly from: number; readonly to: number }): readonly Part[] {
-  if (typeof value === "string") {
-    const values = jsonValuesIn(value);
-    if (values !== null) return values.flatMap((item) => partsIn(item, route));
-    return PLAIN_TEXT.test(value) ? [] : [{ opaque: value }];
-  }
+export function partsIn(value: unknown, route: Route): readonly Part[] {
+  if (typeof value === "string") return partsInText(value, route);
   if (typeof value !== "object" || value === null) return [];
   const message = isObject(value) ? decode(value, route) : null;
   if (message !== null) return [{ message }];
@@ -41,10 +42,18 @@ export function partsIn(value: unknown, route: { readonly from: number; readonly
     // A string beside a message belongs to the envelope, as a checksum does. In a batch, it is a message of its own.
     return parts.filter((part) => Array.isArray(value) || "message" in part || typeof part.opaque !== "string");
   }
-  const mayBeMessage = Array.isArray(value)
-    ? value.filter((item) => typeof item === "number").length >= MIN_ENCODED_NUMBERS
-    : Object.keys(value).some((name) => /term/i.test(name));
-  return mayBeMessage || parts.length > 0 ? [{ opaque: value }] : [];
+  return mayBeMessage(value) || parts.length > 0 ? [{ opaque: value }] : [];
+}
+
+function partsInText(text: string, route: Route): readonly Part[] {
+  const values = jsonValuesIn(text);
+  if (values !== null) return values.flatMap((item) => partsIn(item, route));
+  return PLAIN_TEXT.test(text) ? [] : [{ opaque: text }];
+}
+
+function mayBeMessage(value: object): boolean {
+  if (Array.isArray(value)) return value.filter((item) => typeof item === "number").length >= MIN_ENCODED_NUMBERS;
+  return Object.keys(value).some((name) => /term/i.test(name));
 }
 
 /** Whether only the reducer has a message of this shape. Any Raft may have a vote with `granted`, for example. */

@@ -52,7 +52,10 @@ interface Measurements {
   readonly unapplied: Run | null;
 }
 
-/** Measures the implementation's pace, and finds out which features it has. The trials have fixed seeds, so a seed runs alone as it does among others. */
+/**
+ * Measures the implementation's pace, and finds out which features it has. The trials have fixed seeds, so a seed runs
+ * alone as it does among others.
+ */
 export async function measure(
   base: Omit<RunSettings, "electionMs">,
   statedMs: number | undefined,

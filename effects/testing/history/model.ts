@@ -15,11 +15,9 @@ export function after(operation: Operation, value: Value): Value | undefined {
     case "append":
       return afterAppend(operation, value);
     case "cas":
-      if (operation.output === "0") return value === operation.expect ? undefined : value;
-      return value === operation.expect ? operation.value : undefined;
+      return afterCompareAndSet(operation, value);
     case "delete":
-      if (operation.output === null) return null;
-      return (value !== null) === (operation.output !== "0") ? null : undefined;
+      return afterDelete(operation, value);
     case "incr":
       return afterIncrement(operation, value);
   }
@@ -72,6 +70,20 @@ export function byteLength(text: string): number {
 function afterAppend({ value: suffix, output }: Operation, value: Value): Value | undefined {
   const whole = (value ?? "") + (suffix ?? "");
   return output === null || Number(output) === byteLength(whole) ? whole : undefined;
+}
+
+/** A `cas` succeeds exactly if the key has the expected value. */
+function afterCompareAndSet({ expect, output, value: replacement }: Operation, value: Value): Value | undefined {
+  const hasSucceeded = output !== "0";
+  if (hasSucceeded !== (value === expect)) return undefined;
+  return hasSucceeded ? replacement : value;
+}
+
+/** A `delete` may report whether the key existed. */
+function afterDelete({ output }: Operation, value: Value): Value | undefined {
+  if (output === null) return null;
+  const reportsKey = output !== "0";
+  return reportsKey === (value !== null) ? null : undefined;
 }
 
 function afterIncrement(operation: Operation, value: Value): Value | undefined {

@@ -7,7 +7,10 @@ import type { Message } from "../../recorder/mod.ts";
 /** The inputs that a host produces by itself, besides the messages that wait for its writes. */
 const REPORTS: readonly Message["type"][] = ["Applied", "ApplyConfChange", "SnapshotStatus", "SnapshotUnavailable"];
 
-/** Whether the host must produce `message` itself. A snapshot that the host takes is an input, but one that it restores is a report. */
+/**
+ * Whether the host must produce `message` itself. A snapshot that the host takes is an input, but one that it restores
+ * is a report.
+ */
 export function isReport(message: Message, before: Node): boolean {
   const isRestore = message.type === "SnapshotAvailable" && message.index === before.log.snapshot.index;
   return isSelfAddressed(message) || isRestore || REPORTS.includes(message.type);

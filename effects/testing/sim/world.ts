@@ -35,7 +35,10 @@ import { type FaultHistory, hasHadFaults, isDisturbed } from "./fault_history.ts
 /** The share of runs whose transport reports closed connections. The others stand for transports that report nothing. */
 const CONNECTION_REPORTS_PROBABILITY = 0.75;
 
-/** An outcast is a node that has lost its disk. It runs three times, for these shares of its time. Its refusal must survive the restarts. */
+/**
+ * An outcast is a node that has lost its disk. It runs three times, for these shares of its time. Its refusal must
+ * survive the restarts.
+ */
 const OUTCAST_RUN_SHARES = [0.7, 0.15, 0.15];
 
 export class World<Command, Reply, Query, Answer> implements SimWorld<Command, Reply, Query, Answer>, FaultyWorld {

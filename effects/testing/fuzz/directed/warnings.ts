@@ -30,7 +30,10 @@ function campaignAfter(sent: readonly Sent[], { from: voter, order, term }: Sent
   return campaign?.term === term + 1 && campaign.order >= order ? campaign : null;
 }
 
-/** The refused request. Null if the voter got any other message of these terms, which could have taken its vote or changed its log. */
+/**
+ * The refused request. Null if the voter got any other message of these terms, which could have taken its vote or
+ * changed its log.
+ */
 function onlyRequestBefore(sent: readonly Sent[], { from: voter, term }: Sent, campaign: Sent): Sent | null {
   const delivered = sent.filter(({ deliveries, to }) => to === voter && deliveries > 0);
   const [request, ...others] = delivered.filter((message) => message.term >= term && message.order < campaign.order);

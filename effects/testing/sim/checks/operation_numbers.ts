@@ -1,5 +1,6 @@
 // Prefixes each encoded command with the number of its client operation. That distinguishes equal commands when they are
-// applied (`replicas.ts`), without inspecting the node. A proposed command is recognized by its identity when the node encodes it.
+// applied (`replicas.ts`), without inspecting the node. A proposed command is recognized by its identity when the node
+// encodes it.
 import * as E from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../../../core/entry.ts";
 import type { Codec } from "../../../machine/state_machine.ts";

@@ -22,39 +22,58 @@ const POLL_INTERVAL_MS = 1_000;
 /** Waits until the pods are exactly the voters. The run fails `RECOVERY_MS` after the last volume was emptied. */
 export async function waitForRecovery(world: World, deployment: Deployment): Promise<void> {
   const { clock, trace } = world;
-  const { configuration: { advertises, namespace }, pods } = deployment;
+  const { configuration: { namespace }, pods } = deployment;
   const missingSince = new Map<NodeId, number>();
   let startedAt = clock.now();
-  while (true) {
+  for (;; await world.sleep(POLL_INTERVAL_MS)) {
     const elapsedMs = clock.now() - startedAt;
     const haveMet = elapsedMs > MEETING_MS;
-    const ready = await Promise.all(pods.map((pod) => deployment.isReady(pod)));
-    const readyNode = pods[ready.indexOf(true)]?.node;
-    const missingIds = membersWithoutPod(readyNode, pods);
-    if (readyNode && ready.every(Boolean) && missingIds.length === 0) return;
+    const health = healthOf(pods, await Promise.all(pods.map((pod) => deployment.isReady(pod))));
+    if (health.isRecovered) return;
 
     if (restartStrayPods(deployment, { haveMet })) startedAt = clock.now();
     if (haveMet && isBlockedByOtherCluster(deployment)) {
-      trace.tell(`The operator empties every volume in ${namespace}.`);
-      for (const pod of pods) deployment.crash(pod, { wipe: true });
+      wipeAll(world, deployment);
       await world.sleep(MAX_DNS_LAG_MS);
-      for (const pod of pods) deployment.start(pod);
+      pods.forEach((pod) => deployment.start(pod));
       startedAt = clock.now();
-    } else {
-      // Without configured names, a node cannot prove that it replaces a member, so the operator removes that member.
-      for (const id of advertises ? [] : overdue(missingIds, missingSince, world)) {
-        trace.tell(`The operator removes node ${id} in ${namespace}.`);
-        await readyNode?.changeMembers({ remove: [id] });
-      }
-      if (elapsedMs > RECOVERY_MS) world.fail("The cluster recovers", `in ${namespace}: ${describePods(pods, ready)}`);
+      continue;
     }
-    await world.sleep(POLL_INTERVAL_MS);
+
+    for (const id of membersToRemove(world, deployment, health.missingIds, missingSince)) {
+      trace.tell(`The operator removes node ${id} in ${namespace}.`);
+      await health.readyNode?.changeMembers({ remove: [id] });
+    }
+    if (elapsedMs > RECOVERY_MS) {
+      world.fail("The cluster recovers", `in ${namespace}: ${describePods(pods, health.ready)}`);
+    }
   }
 }
 
-function membersWithoutPod(node: Pod["node"] | undefined, pods: readonly Pod[]): readonly NodeId[] {
-  const memberIds = node?.status().members.map(({ id }) => id) ?? [];
-  return memberIds.filter((id) => !pods.some((pod) => pod.node?.id === id));
+interface Health {
+  /** For each pod, whether it is a voter and serves reads. */
+  readonly ready: readonly boolean[];
+  readonly readyNode: Pod["node"] | undefined;
+  /** The members that have no pod, according to `readyNode`. */
+  readonly missingIds: readonly NodeId[];
+  readonly isRecovered: boolean;
+}
+
+function wipeAll({ trace }: World, deployment: Deployment): void {
+  trace.tell(`The operator empties every volume in ${deployment.configuration.namespace}.`);
+  for (const pod of deployment.pods) deployment.crash(pod, { wipe: true });
+}
+
+function healthOf(pods: readonly Pod[], ready: readonly boolean[]): Health {
+  const readyNode = pods[ready.indexOf(true)]?.node;
+  const memberIds = readyNode?.status().members.map(({ id }) => id) ?? [];
+  const missingIds = memberIds.filter((id) => !pods.some(({ node }) => node?.id === id));
+  return {
+    ready,
+    readyNode,
+    missingIds,
+    isRecovered: Boolean(readyNode) && ready.every(Boolean) && missingIds.length === 0,
+  };
 }
 
 /** Restarts the pods of a second cluster with empty volumes. Returns whether there were any. */
@@ -73,12 +92,17 @@ function isBlockedByOtherCluster({ original, pods }: Deployment): boolean {
   return original === null && pods.every(({ hasMetCluster }) => hasMetCluster);
 }
 
-/** Yields the members that have been missing for too long, and notes in `missingSince` when each was first missed. */
-function* overdue(
+/**
+ * Without configured names, a node cannot prove that it replaces a member, so the operator removes a member that has been
+ * missing for too long. This notes in `missingSince` when each was first missed.
+ */
+function* membersToRemove(
+  { clock }: World,
+  { configuration }: Deployment,
   missingIds: readonly NodeId[],
   missingSince: Map<NodeId, number>,
-  { clock }: World,
 ): Generator<NodeId> {
+  if (configuration.advertises) return;
   for (const id of missingIds) {
     const since = entryOf(missingSince, id, () => clock.now());
     if (clock.now() - since >= REMOVAL_DELAY_MS) yield id;

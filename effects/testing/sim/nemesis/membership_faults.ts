@@ -87,7 +87,10 @@ export class MembershipFaults {
     this.#withoutData.delete(id);
   }
 
-  /** Wipes the host's disk, or rolls it back to `disk`. The node tries to rejoin after `forMs`, and a new node then replaces it. */
+  /**
+   * Wipes the host's disk, or rolls it back to `disk`. The node tries to rejoin after `forMs`, and a new node then
+   * replaces it.
+   */
   replace(host: SimulatedHost, forMs: number, disk?: MemoryDisk): void {
     const { id } = host;
     if (this.#replaced.has(id)) return;

@@ -1,4 +1,5 @@
-// Connects a node's transport to its simulated process (`machine.ts`). A gate holds back all work of a process while it is paused.
+// Connects a node's transport to its simulated process (`machine.ts`). A gate holds back all work of a process while it
+// is paused.
 import * as E from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import {
