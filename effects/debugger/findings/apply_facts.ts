@@ -1,13 +1,14 @@
 // Detects a slow state machine in recordings, from the time that the host takes to report `Applied` to the reducer.
-// `node_facts.ts` explains what a fact is. A stall is a time in which the whole process was paused.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing. A stall is a
+// time in which the whole process was paused.
 import * as O from "fp-ts/lib/Option.js";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
-import { stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
+import { firstStepFrom, stepsWhere, timeAt, typeAt } from "../timeline/index/steps.ts";
 import type { TimelineRun } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
-import { firstStepFrom } from "./bisect_steps.ts";
 
 /** The times when a state machine did not apply entries that were committed and durable. */
 export function* slowApplies(cluster: RecordedCluster): Iterable<TimedCause> {

@@ -1,5 +1,6 @@
 // Detects an overloaded leader in recordings. Its backlog is the entries that it has appended but not yet applied.
-// `node_facts.ts` explains what a fact is.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing.
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { lengthOf } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";

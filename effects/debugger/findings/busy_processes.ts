@@ -1,5 +1,7 @@
 // Tells a busy process from a slow disk, when a node's fsyncs and its incoming messages are slow at the same time.
-// `node_facts.ts` explains what a fact is. `StoodStill` is the cause that reports a stalled process.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing. `StoodStill` is
+// the cause that reports a stalled process.
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { lengthOf, maxOf, overlaps, type Span } from "../../runtime/diagnosis/span.ts";

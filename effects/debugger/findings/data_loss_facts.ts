@@ -1,12 +1,21 @@
 // Detects in recordings that a node restarted without data that had been durable, and whether it repaired its log from a
-// peer. `node_facts.ts` explains what a fact is.
+// peer.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing.
 import * as O from "fp-ts/lib/Option.js";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import type { Uptime } from "../timeline/index/runs.ts";
-import { commitAfter, findStep, nodeAt, stepsWhere, termAfter, timeAt } from "../timeline/index/steps.ts";
+import {
+  commitAfter,
+  findStep,
+  firstStepFrom,
+  nodeAt,
+  stepsWhere,
+  termAfter,
+  timeAt,
+} from "../timeline/index/steps.ts";
 import type { Timeline, TimelineRun } from "../timeline/timeline.ts";
 import type { RecordedCluster } from "./recorded_cluster.ts";
-import { firstStepFrom } from "./bisect_steps.ts";
 
 const REPAIRED = "it lost log entries to corruption, and repaired its log from a peer";
 

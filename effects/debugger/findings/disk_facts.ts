@@ -1,5 +1,7 @@
 // Detects a slow disk in recordings, from the time that the host takes to report a write as durable to the reducer.
-// `node_facts.ts` explains what a fact is. A stall is a time in which the whole process was paused.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing. A stall is a
+// time in which the whole process was paused.
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps, type Span } from "../../runtime/diagnosis/span.ts";

@@ -1,5 +1,6 @@
 // Detects in recordings that the log made no progress: the cluster had no leader, or a member lagged behind.
-// `node_facts.ts` explains what a fact is.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing.
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { intersect } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";

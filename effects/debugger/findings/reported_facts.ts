@@ -1,5 +1,7 @@
 // The facts that recordings state outright, without a heuristic: leadership transfers, a full disk, and inputs that the
-// reducer has refused. `node_facts.ts` explains what a fact is.
+// reducer has refused.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing.
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { describeMessage, describeObjection } from "../../describe/describe.ts";

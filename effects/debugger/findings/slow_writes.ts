@@ -1,5 +1,7 @@
 // Detects the times in which clients waited long for their writes. Recordings do not show clients, so this file samples
-// the commit latency of log entries. `node_facts.ts` explains what a fact is.
+// the commit latency of log entries.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing.
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";
 import { commitAfter, nodeAt, roleAfter, termAfter, timeAt, typeAt } from "../timeline/index/steps.ts";

@@ -1,5 +1,7 @@
-// Detects in recordings that a node's process was paused or short of CPU. `node_facts.ts` explains what a fact is.
-// `StoodStill` is the cause that reports such a stall.
+// Detects in recordings that a node's process was paused or short of CPU.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing. `StoodStill` is
+// the cause that reports such a stall.
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { coveredMs, lengthOf, overlaps, type Span } from "../../runtime/diagnosis/span.ts";
 import { THRESHOLDS } from "../../runtime/findings/thresholds.ts";

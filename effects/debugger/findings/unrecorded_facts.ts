@@ -1,5 +1,8 @@
 // Detects that a node without a recording has gone silent, from the gaps between its messages in the other nodes'
-// recordings. `node_facts.ts` explains what a fact is. `timeoutMs` is the cluster's election timeout.
+// recordings.
+//
+// A fact is a cause with the span of time in which it held. A span that ends at infinity is still ongoing. `timeoutMs` is
+// the cluster's election timeout.
 import type { NodeId } from "../../../core/entry.ts";
 import { fact, type TimedCause } from "../../runtime/diagnosis/evidence.ts";
 import { SHUTDOWN_MS } from "../timeline/index/runs.ts";

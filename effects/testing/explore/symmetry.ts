@@ -1,7 +1,7 @@
 // Symmetry reduction: states that differ only in node IDs share one canonical state.
 //
 // A "renaming" is a permutation of the IDs that maps the initial state to itself. The canonical state is the smallest encoding
-// (see `space.ts`) under any renaming. Hosts are compared first, so the rest of a state is permuted only to break a tie.
+// (`successor_buffer.ts`) under any renaming. Hosts are compared first, so the rest of a state is permuted only to break a tie.
 import type { ConfChange } from "../../../core/conf_change.ts";
 import { hostKey } from "./host_key.ts";
 import { canonical } from "./canonical.ts";

@@ -73,6 +73,13 @@ export function findStep(
   return null;
 }
 
+/** The first of `steps` for which `holds` is true, given that it then stays true. Bisects, because each test replays. */
+export function firstStepFrom(steps: readonly number[], holds: (step: number) => boolean): number | undefined {
+  // The results, as numbers, are sorted: zeros and then ones. So the number of zeros is the position of the first one.
+  const countBefore = countUpTo(steps.length, (i) => holds(steps[i]) ? 1 : 0, 0);
+  return steps.at(countBefore);
+}
+
 export function nodeAt({ columns, nodes }: TimelineOutline, step: number): NodeId {
   return nodes[columns.node[step - 1]];
 }

@@ -1,4 +1,4 @@
-// Formats a warning of `warnings.ts` for the summary of a passing fuzz run, with the messages that prove it.
+// Formats a warning (`warning.ts`) for the summary of a passing fuzz run, with the messages that prove it.
 import { causeLine, describeDiagnosis } from "../../../checks/mod.ts";
 import { readable } from "../readable.ts";
 import type { Sent } from "./traffic.ts";

@@ -1,7 +1,7 @@
 // The scripted schedules. Each sets up one situation that random faults reach rarely, or too briefly to prove a bug.
 //
 // They have four nodes, because only an even size shows a quorum of half the nodes. Their links are as fast as healthy
-// ones, so that `warnings.ts` can expect a node to act on every message that it receives.
+// ones, so that the warnings can expect a node to act on every message that it receives.
 import { type Move, NEED_PARTITIONS } from "./moves.ts";
 import { movesOf } from "./plan.ts";
 
