@@ -25,6 +25,7 @@ import "../kv/lua/expressions_test.ts";
 import "../kv/lua/heap_limit_test.ts";
 import "../kv/lua/instruction_test.ts";
 import "../kv/lua/packing_test.ts";
+import "../kv/lua/pattern_classes_test.ts";
 import "../kv/lua/vm_test.ts";
 import "../kv/machine/allowance_test.ts";
 import "../kv/machine/codec_test.ts";
