@@ -9,7 +9,8 @@ import type { Timeline } from "../timeline/timeline.ts";
 import { narrateElectionTimeout } from "./election_timeout.ts";
 import type { Campaign, CampaignOutcome } from "../timeline/index/elections.ts";
 import type { Narrator } from "../../describe/sentence.ts";
-import { knownLeaders, takeoverRequestAt } from "../timeline/index/leaders.ts";
+import { knownLeaders } from "../timeline/index/leaders.ts";
+import { takeoverRequestAt } from "../timeline/index/role_changes.ts";
 import { formatStepTime } from "./format_time.ts";
 import { type Detail, narrateRounds } from "./vote_rounds.ts";
 

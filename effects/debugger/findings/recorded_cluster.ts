@@ -2,7 +2,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { groupNearby, maxOf, type Span } from "../../runtime/diagnosis/span.ts";
 import { DEMOTION } from "../../runtime/findings/move_reasons.ts";
-import { leaderAt, type LeaderChange, leadersOf, roleChangesOf } from "../timeline/index/leaders.ts";
+import { leaderAt, type LeaderChange, leadersOf } from "../timeline/index/leaders.ts";
+import { roleChangesOf } from "../timeline/index/role_changes.ts";
 import { SHUTDOWN_MS, type Uptime, uptimesOf } from "../timeline/index/runs.ts";
 import { timeAt } from "../timeline/index/steps.ts";
 import { unrecordedPeriodsOf } from "../timeline/index/unrecorded.ts";

@@ -26,20 +26,24 @@ export function assignRuns(
   parts: readonly RunPart[],
   { stepsOldStates }: { readonly stepsOldStates: boolean },
 ): readonly NumberedPart[] {
-  let run = 0;
-  let steps = 0;
-  return parts.map((part) => {
+  const numbered: NumberedPart[] = [];
+  for (const part of parts) {
+    const previous = numbered.at(-1);
     const isRestart = part.isStart && !(stepsOldStates && part.isKnown);
-    if (run === 0 || isRestart) {
-      run++;
-      steps = part.isRepeated ? 1 : 0; // a node that repeats its state has already taken at least one step
-    } else if (!part.isKnown) {
-      steps++; // at least one step is missing, which makes a gap in the recording
-    }
-    const before = steps;
-    steps += part.inputs.length;
-    return { ...part, run, before };
-  });
+    numbered.push(previous === undefined || isRestart ? beginningRun(part, previous) : continuingRun(part, previous));
+  }
+  return numbered;
+}
+
+/** A node that repeats its state has already taken at least one step. */
+function beginningRun(part: RunPart, previous: NumberedPart | undefined): NumberedPart {
+  return { ...part, run: (previous?.run ?? 0) + 1, before: part.isRepeated ? 1 : 0 };
+}
+
+/** Before a state that the node has not had, at least one step is missing, which makes a gap in the recording. */
+function continuingRun(part: RunPart, { before, inputs, run }: NumberedPart): NumberedPart {
+  const missingSteps = part.isKnown ? 0 : 1;
+  return { ...part, run, before: before + inputs.length + missingSteps };
 }
 
 export function* recordsWithPositions(

@@ -88,11 +88,18 @@ export class NodeUptime {
     const next = countUpTo(spans.length, (i) => spans[i].last, number);
     if (next < spans.length && spans[next].first <= number) return "running";
     if (spans.at(next)?.run.followsMissing) return "unknown";
-    // Unless the recording starts with the node's first step ever, earlier segments were deleted.
-    if (next === 0) return spans[0]?.run.before === 0 && spans[0].run.run <= 1 ? "down" : "unknown";
-    const { end, isOutlived } = spans[next - 1].run;
-    if (end === "closed") return isOutlived ? "unknown" : "down";
-    // The node may have kept running during a gap or after its recording ends.
-    return end === "gap" || next === spans.length ? "unknown" : "down";
+    if (next === 0) return stateBefore(spans[0].run);
+    return stateAfter(spans[next - 1].run, { isLastRun: next === spans.length });
   }
+}
+
+/** Unless the recording starts with the node's first step ever, earlier segments were deleted. */
+function stateBefore({ before, run }: TrackRun): NodeState {
+  return before === 0 && run <= 1 ? "down" : "unknown";
+}
+
+function stateAfter({ end, isOutlived }: TrackRun, { isLastRun }: { readonly isLastRun: boolean }): NodeState {
+  if (end === "closed") return isOutlived ? "unknown" : "down";
+  // The node may have kept running during a gap or after its recording ends.
+  return end === "gap" || isLastRun ? "unknown" : "down";
 }

@@ -3,7 +3,7 @@
 // Recordings have no message ids, so messages are identified by content, and equal messages share a "key". A key that was
 // sent once is trivial. For repeated keys, such as an idle leader's heartbeats, the sends and receipts are matched by time.
 import { startOffsets } from "../../base/collections/start_offsets.ts";
-import { NO_KEY, type Track } from "./track.ts";
+import type { Track } from "./track.ts";
 import {
   type Copies,
   pairCoalescedCompletions,
@@ -11,6 +11,7 @@ import {
   pairPeerMessages,
   timedTrackOf,
 } from "./pair_copies.ts";
+import { groupByKey, type KeyGroups } from "./key_groups.ts";
 
 /** Marks a receipt with no recorded send. */
 export const NO_MESSAGE: number = -1;
@@ -27,13 +28,6 @@ export interface DeliveryOutcomes {
   readonly duplicates: ReadonlyMap<number, readonly number[]>;
   /** The number of each track's first message. */
   readonly bases: readonly number[];
-}
-
-/** Items grouped by key, in insertion order within each group. */
-interface KeyGroups {
-  readonly items: Int32Array<ArrayBuffer>;
-  /** The offset of each key's group in `items`. */
-  readonly begins: Int32Array<ArrayBuffer>;
 }
 
 /** All messages that were sent. */
@@ -130,26 +124,4 @@ function trackOfItem(bases: readonly number[], item: number): number {
   let track = bases.length - 1;
   while (bases[track] > item) track--;
   return track;
-}
-
-/** Groups items by key with a counting sort. Items are numbered across all lists. */
-function groupByKey(lists: readonly { readonly length: number; at(index: number): number }[], keys: number): KeyGroups {
-  const begins = new Int32Array(keys + 1);
-  let count = 0;
-  for (const list of lists) {
-    for (let i = 0; i < list.length; i++) {
-      if (list.at(i) === NO_KEY) continue;
-      count++;
-      begins[list.at(i) + 1]++;
-    }
-  }
-  for (let key = 1; key < begins.length; key++) begins[key] += begins[key - 1];
-  const next = begins.slice();
-  const items = new Int32Array(count);
-  let base = 0;
-  for (const list of lists) {
-    for (let i = 0; i < list.length; i++) if (list.at(i) !== NO_KEY) items[next[list.at(i)]++] = base + i;
-    base += list.length;
-  }
-  return { items, begins };
 }

@@ -3,7 +3,8 @@
 import type { NodeId } from "../../../core/entry.ts";
 import { firstReplaced } from "../../checks/invariants/mod.ts";
 import { describeConfiguration, positions } from "../../describe/describe.ts";
-import { leadersOf, roleChangesOf, type TakeoverRequest, takeoverRequestAt } from "../timeline/index/leaders.ts";
+import { leadersOf } from "../timeline/index/leaders.ts";
+import { roleChangesOf, type TakeoverRequest, takeoverRequestAt } from "../timeline/index/role_changes.ts";
 import { nodeAt, stepsWhere } from "../timeline/index/steps.ts";
 import { MARKS, type Timeline } from "../timeline/timeline.ts";
 import { type EventKind, type OrderedEvent, singleEvent, type TimelineEvent } from "./timeline_event.ts";

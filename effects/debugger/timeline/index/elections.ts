@@ -8,7 +8,7 @@ import { groupBy } from "../../../base/group_by.ts";
 import { position } from "../../../describe/describe.ts";
 import { reasonForVote } from "../../../describe/describe_vote.ts";
 import type { Delivery, Timeline } from "../timeline.ts";
-import { nextRoleChange, type RoleChange, roleChangesOf } from "./leaders.ts";
+import { nextRoleChange, type RoleChange, roleChangesOf } from "./role_changes.ts";
 import { hasStopped, runAt } from "./runs.ts";
 import { nodeAt, oncePerTimeline, roleAfter, stepsWhere, typeAt } from "./steps.ts";
 import { type SentDelivery, sentIn } from "./step_contents.ts";

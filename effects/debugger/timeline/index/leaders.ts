@@ -5,22 +5,13 @@
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
 import type { Leader } from "../../../../core/node.ts";
-import type { RoleChanged, RoleChangeReason } from "../../../../core/outbox.ts";
 import type { Election } from "../../../runtime/diagnosis/evidence.ts";
 import { groupBy } from "../../../base/group_by.ts";
-import { countUpTo } from "../../../base/collections/binary_search.ts";
-import { MARKS, type Timeline, type TimelineRun } from "../timeline.ts";
+import type { Timeline, TimelineRun } from "../timeline.ts";
 import { hasStopped, runAt, unrecordedMembers } from "./runs.ts";
 import { unrecordedPeriodsOf } from "./unrecorded.ts";
-import { findStep, nodeAt, oncePerTimeline, type StepRange, stepsWhere, termAfter, timeAt } from "./steps.ts";
-
-/** A change of a node's role, term or leader. */
-export interface RoleChange extends Omit<RoleChanged, "reason" | "type"> {
-  readonly step: number;
-  readonly node: NodeId;
-  /** Null in another implementation's log, which shows only the states. */
-  readonly reason: RoleChangeReason | null;
-}
+import { oncePerTimeline, type StepRange, stepsWhere, termAfter, timeAt } from "./steps.ts";
+import { nextRoleChange, type RoleChange, roleChangesOf, takeoverRequestAt } from "./role_changes.ts";
 
 /** A time in which a recorded node led. A gap in its recording starts a second leadership of the same term. */
 export interface Leadership {
@@ -58,26 +49,6 @@ export interface Leaders {
   readonly changes: readonly LeaderChange[];
   /** Whether every member has a recording of each time in which it may have led, so that a term without a known leader had none. */
   readonly isComplete: boolean;
-}
-
-/** All role changes, in order. */
-export const roleChangesOf: (timeline: Timeline) => readonly RoleChange[] = oncePerTimeline((timeline) =>
-  [...stepsWhere(timeline, { marks: MARKS.role })].flatMap((step): readonly RoleChange[] => {
-    const { node, outbox } = timeline.step(step);
-    const effects = outbox.filter((effect) => effect.type === "RoleChanged");
-    if (effects.length > 0) return effects.map((effect) => ({ ...effect, step, node }));
-    const { lead, role, term } = timeline.after(step);
-    return [{ step, node, from: timeline.before(step).role, to: role, term, lead, reason: null }];
-  })
-);
-
-const roleChangesByNode = oncePerTimeline((timeline: Timeline) => groupBy(roleChangesOf(timeline), ({ node }) => node));
-
-/** The first role change in `run` after step `after`. */
-export function nextRoleChange(timeline: Timeline, { last, node }: TimelineRun, after: number): RoleChange | null {
-  const changes = roleChangesByNode(timeline).get(node) ?? [];
-  const change = changes.at(countUpTo(changes.length, (i) => changes[i].step, after));
-  return change !== undefined && change.step <= last ? change : null;
 }
 
 /** A node's knowledge of a leader, which may be itself, from the start of a run or from a role change on. */
@@ -138,17 +109,18 @@ function leaderChanges(timeline: Timeline, sightings: readonly Sighting[]): read
   for (const sighting of sightings.toSorted((a, b) => firstStepOf(a) - firstStepOf(b))) {
     const { leader, run, term } = sighting;
     const previous = changes.at(-1);
-    if (run.first === 0 || term <= (previous?.term ?? 0)) continue;
+    const hasSteps = run.first > 0;
+    if (!hasSteps || term <= (previous?.term ?? 0)) continue;
     const campaign = requested.find((change) => change.node === leader && change.term === term);
     const request = campaign === undefined ? null : takeoverRequestAt(timeline, campaign.step);
-    changes.push({
+    const change: LeaderChange = {
       node: leader,
       term,
       at: timeAt(timeline, firstStepOf(sighting)),
       before: previous?.node ?? null,
       transferStep: request === null || request.purpose === "nomination" ? null : request.step,
-      ...reasons.has(term) && { moveReason: reasons.get(term) },
-    });
+    };
+    changes.push(reasons.has(term) ? { ...change, moveReason: reasons.get(term) } : change);
   }
   return changes;
 }
@@ -181,27 +153,4 @@ export function finalLeaders(timeline: Timeline): readonly Leader[] {
   const states = timeline.state(timeline.length);
   return leadersOf(timeline).leaderships.filter(({ until }) => until === null).map(({ node }) => states.get(node))
     .filter((state) => state?.role === "leader").sort((a, b) => b.term - a.term);
-}
-
-/** A received `TimeoutNow`. */
-export interface TakeoverRequest {
-  /** The receiving step. */
-  readonly step: number;
-  /**
-   * Why the leader sent it: to transfer its leadership, or to nominate a successor after losing its quorum. Null if the
-   * leader's step is not recorded.
-   */
-  readonly purpose: "transfer" | "nomination" | null;
-}
-
-/** The last request that the node of `step` received up to that step. Its campaign may wait for a change to apply. */
-export function takeoverRequestAt(timeline: Timeline, last: number): TakeoverRequest | null {
-  const step = findStep(timeline, { node: nodeAt(timeline, last), types: ["TimeoutNow"], last, backwards: true });
-  if (step === null) return null;
-  const { cause } = timeline.step(step);
-  if (cause === null) return { step, purpose: null };
-  const lostQuorum = timeline.step(cause).outbox.some((effect) =>
-    effect.type === "RoleChanged" && effect.reason.type === "QuorumInactive"
-  );
-  return { step, purpose: lostQuorum ? "nomination" : "transfer" };
 }
