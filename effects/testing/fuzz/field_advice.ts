@@ -6,8 +6,7 @@
 import * as E from "fp-ts/lib/Either.js";
 import { LATER_NAMES, NAMES, type Names, normalizeName } from "../../logs/mod.ts";
 import { isObject } from "../../json/struct.ts";
-
-export type Language = "go" | "javascript" | "python" | "rust" | "other";
+import { describeRenames, type Language, type Rename } from "./describe_renames.ts";
 
 type Struct = Readonly<Record<string, unknown>>;
 
@@ -48,32 +47,16 @@ const FIELDS = {
 /** The fields that route a message. They hold no value of Figure 2. */
 const ROUTING = [NAMES.type, NAMES.id, NAMES.from, NAMES.to, NAMES.sender, NAMES.responder, new Set(["wire"])];
 
-/** A field of Figure 2, and the implementation's own field that seems to hold its value. */
-interface Rename {
-  readonly name: string;
-  readonly own: string;
-  /** Whether the own field holds a code, and not the boolean that is needed. */
-  readonly isCode: boolean;
-}
-
-export function languageOf(command: readonly string[]): Language {
-  const has = (pattern: RegExp): boolean => command.some((word) => pattern.test(word));
-  if (has(/\.py$|(?:^|[\\/])python[\d.]*(?:\.exe)?$/)) return "python";
-  if (has(/^go$|\.go$|^-test\./)) return "go";
-  if (has(/^cargo$|target[\\/](?:debug|release)[\\/]/)) return "rust";
-  return has(/\.[cm]?[jt]s$/) ? "javascript" : "other";
-}
-
 /** Advice for the message on a line of the log, or null if none of its fields fits a missing one. */
 export function adviceOn(line: string, language: Language): string | null {
   const { body, inReplyTo } = structOf(E.toUnion(E.tryCatch((): unknown => JSON.parse(line), () => null)));
   const message = structOf(body);
   const type = String(Object.entries(message).find(([key]) => NAMES.type.has(normalizeName(key)))?.[1] ?? "");
   const renames = renamesIn(message, FIELDS[kindOf(message, type, inReplyTo)]);
-  if (renames.length > 0) return describe(renames, language, "message", type);
+  if (renames.length > 0) return describeRenames(renames, language, "message", type);
   const entry = structOf(Object.values(message).find(Array.isArray)?.at(0));
   const inEntry = renamesIn(entry, [ENTRY_TERM]);
-  return inEntry.length === 0 ? null : describe(inEntry, language, "entry", type);
+  return inEntry.length === 0 ? null : describeRenames(inEntry, language, "entry", type);
 }
 
 function structOf(value: unknown): Struct {
@@ -90,6 +73,7 @@ function kindOf(message: Struct, type: string, inReplyTo: unknown): keyof typeof
   return /vote|candidate/i.test(words) ? "vote" : "append";
 }
 
+/** For each of `fields` that `struct` lacks, the field of its own that fits best. No own field is used twice. */
 function renamesIn(struct: Struct, fields: readonly Field[]): readonly Rename[] {
   const isIn = (key: string, lists: readonly ReadonlySet<string>[]): boolean =>
     lists.some((names) => names.has(normalizeName(key)));
@@ -98,61 +82,20 @@ function renamesIn(struct: Struct, fields: readonly Field[]): readonly Rename[] 
   return fields.flatMap(({ known, name, type, word }) => {
     if (Object.keys(struct).some((key) => isIn(key, known) && fits(struct[key], type))) return [];
     const fitting = [...unused].filter((key) => fits(struct[key], type));
-    const code = type === "boolean"
-      ? Object.keys(struct).find((key) => /err|stat|code|res|info|outcome/i.test(key) && !/term|index/i.test(key))
-      : undefined;
-    const own = fitting.find((key) => word?.test(key) ?? true) ?? code;
+    const own = fitting.find((key) => word?.test(key) ?? true) ??
+      (type === "boolean" ? statusCodeIn(struct) : undefined);
     if (own === undefined) return [];
     unused.delete(own);
     return [{ name, own, isCode: !fits(struct[own], type) }];
   });
 }
 
+/** A field such as `Err`, which may say with a code what the paper says with a boolean. */
+function statusCodeIn(struct: Struct): string | undefined {
+  return Object.keys(struct).find((key) => /err|stat|code|res|info|outcome/i.test(key) && !/term|index/i.test(key));
+}
+
 function fits(value: unknown, type: Field["type"]): boolean {
   if (type === "list") return value === null || Array.isArray(value);
   return type === "number" ? typeof value === "number" : typeof value === "boolean";
-}
-
-/** What carries the renamed fields: the message itself, or each of its entries. */
-type Holder = "entry" | "message";
-
-function describe(renames: readonly Rename[], language: Language, holder: Holder, type: string): string {
-  const meanings = listOf(
-    renames,
-    ({ isCode, name, own }) => isCode ? `the value OK of ${own} means success` : `${own} is ${name}`,
-  );
-  const fallback = `add ${listOf(renames, ({ name }) => `"${name}"`)} to the JSON of each such ${holder}.`;
-  return `If ${meanings}, ${adviceIn(language, renames, holder, type) ?? fallback}`;
-}
-
-/** Null if no one-line change is known for that language. */
-function adviceIn(language: Language, renames: readonly Rename[], holder: Holder, type: string): string | null {
-  const where = holder === "entry" ? "for each entry that is sent" : "before such a message is sent or returned";
-  const code = renames.find(({ isCode }) => isCode);
-  switch (language) {
-    case "javascript": {
-      const fields = listOf(renames, ({ isCode, name, own }) => `${name}: ${holder}.${own}${isCode ? " === OK" : ""}`);
-      return `add this ${where}: Object.assign(${holder}, { ${fields} });`;
-    }
-    case "python": {
-      const fields = listOf(renames, ({ isCode, name, own }) => `${name}=${holder}["${own}"]${isCode ? " == OK" : ""}`);
-      return `add this ${where}: ${holder}.update(${fields})`;
-    }
-    case "go": {
-      const tags = listOf(renames, ({ name, own }) => `the tag \`json:"${name}"\` to the field ${own}`);
-      if (code === undefined) return `add ${tags}.`;
-      if (!type.endsWith("Reply")) return null;
-      return `add this for the adapter of 6.5840: func (r *${type}) FuzzSuccess() bool { return r.${code.own} == OK }`;
-    }
-    case "rust": {
-      const attributes = listOf(renames, ({ name, own }) => `#[serde(rename = "${name}")] to the field ${own}`);
-      return code === undefined ? `add ${attributes}.` : null;
-    }
-    case "other":
-      return null;
-  }
-}
-
-function listOf(renames: readonly Rename[], format: (rename: Rename) => string): string {
-  return renames.map(format).join(", ");
 }

@@ -1,5 +1,5 @@
 // The contract between `fuzzRaft` and the implementation that it tests.
-import type { Language } from "./field_advice.ts";
+import type { Language } from "./describe_renames.ts";
 
 /** What one node gets from {@linkcode fuzzRaft}. After the node's crash, nothing that it calls here has an effect. */
 export interface RaftHost {

@@ -9,7 +9,7 @@ import {
   type Moment,
   type NodeFault,
   type ScheduledEvent,
-} from "./schedule.ts";
+} from "./scheduled_event.ts";
 
 /** In election timeouts: how long a fault waits for its moment, which messages of an unknown format never show. */
 export const MAX_WAIT = 3;

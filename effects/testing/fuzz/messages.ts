@@ -7,7 +7,7 @@ import * as O from "fp-ts/lib/Option.js";
 import type { Message, PeerMessage } from "../../../core/message.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { ForeignReader, type Happened, isOwnDelivery, isUnreadable, type RpcResponse } from "../../logs/mod.ts";
-import type { Moment } from "./schedule.ts";
+import type { Moment } from "./scheduled_event.ts";
 
 function messageOf(happened: Happened | undefined): Message | null {
   if (happened === undefined) return null;
@@ -76,7 +76,7 @@ export class MessageReader {
     return /snap/i.test(line) ? "snapshot" : null;
   }
 
-  /** The moments (see `schedule.ts`) that this delivery triggers, each with the node that a fault should then hit. */
+  /** The moments (see `scheduled_event.ts`) that this delivery triggers, each with the node that a fault should then hit. */
   momentsOf(line: string, from: number, to: number): Partial<Record<Moment, number>> {
     const happened = this.#read(line);
     if (happened === undefined) return {};

@@ -3,7 +3,7 @@ import { entryOf } from "../../base/collections/entry_of.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import type { Random } from "../../base/random/random.ts";
 import { randomStream } from "../trials/random_stream.ts";
-import type { NetworkFault, NodeFault } from "./schedule.ts";
+import type { NetworkFault, NodeFault } from "./scheduled_event.ts";
 
 const HEALTHY_LATENCY_MS = 1;
 /** Where each response triggers a request, unlimited duplicates would multiply without end. */

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { isInstance } from "../../base/realm.ts";
-import { type Language, languageOf } from "./field_advice.ts";
+import { type Language, languageOf } from "./describe_renames.ts";
 import { type CompactingNode, Hang, type RaftHost, type Subject } from "./host.ts";
 import { killDescendants } from "./kill_descendants.ts";
 import { type Answer, ANSWER_FORM, describeSilence, parseAnswer, quote } from "./program_output.ts";

@@ -8,7 +8,7 @@ import { findFollowerBehind, findWrongRefusal } from "./directed/warnings.ts";
 import { checkObservation } from "./directed/role_warnings.ts";
 import type { Warning } from "./directed/warning.ts";
 import { inject, MAX_WAIT } from "./inject.ts";
-import type { ScheduledEvent } from "./schedule.ts";
+import type { ScheduledEvent } from "./scheduled_event.ts";
 
 /** The election timeouts and the messages within which a healthy cluster must apply a new command. */
 export const RECOVERY_TIMEOUTS = 200;

@@ -1,62 +1,9 @@
 // Draws the random schedule of a seed: its proposals and faults. Times count election timeouts, so a schedule fits any
 // implementation. Users keep seeds in their tests, so the order of the draws and the listed choices must not change.
-import { many } from "../../describe/describe.ts";
-import { nodesInWords } from "../../base/words.ts";
 import { randomStream } from "../trials/random_stream.ts";
+import type { NetworkFault, NodeFault, ScheduledEvent } from "./scheduled_event.ts";
 
 export const FUZZ_FAULTS = ["loss", "duplicates", "delays", "partitions", "restarts", "snapshots"] as const;
-
-/** The moments at which a fault does the most harm, each as what a node has just done. */
-const MOMENTS = {
-  vote: "answered a vote request",
-  tally: "received an answer to its vote request",
-  lead: "delivered a heartbeat or an append",
-  replicate: "delivered entries to a follower",
-  append: "received entries",
-  commit: "committed an entry",
-  install: "installed a snapshot",
-} as const;
-
-export type Moment = keyof typeof MOMENTS;
-
-export interface NetworkFault {
-  readonly type: "loss" | "duplicates" | "delays";
-  readonly at: number;
-  readonly duration: number;
-  /** The share of messages that it affects. */
-  readonly rate: number;
-  /** The longest delay of a message or of its copy. */
-  readonly maxDelay: number;
-}
-
-export interface NodeFault {
-  readonly type: "partitions" | "restarts";
-  readonly at: number;
-  readonly duration: number;
-  readonly nodes: readonly number[];
-  /** If set, the fault waits for this moment, and the node of that moment replaces the first of `nodes`. */
-  readonly after: Moment | null;
-  /** The number of commands offered to each node as a partition begins. A leader in the minority cannot commit them. */
-  readonly proposals?: number;
-  /** Whether the first of `nodes` gets duplicates of the last messages that reached it inside earlier partitions. */
-  readonly echoes?: boolean;
-  /** What a partition does to the messages that cross it. */
-  readonly effect: "drop" | "drop incoming" | "hold";
-}
-
-interface Compaction {
-  readonly type: "snapshots";
-  readonly at: number;
-  readonly duration: number;
-  /** A node compacts whenever it has applied this many more entries. */
-  readonly interval: number;
-}
-
-export type ScheduledEvent =
-  | NetworkFault
-  | NodeFault
-  | Compaction
-  | { readonly type: "proposal" | "staleSnapshots"; readonly at: number };
 
 /** The time within which events begin. */
 const LENGTH = 14;
@@ -107,15 +54,31 @@ function snapshotEvents(seed: number, size: number, omitted: ReadonlySet<string>
 /** Each seed stresses a few kinds of fault, because all kinds at once only keep a cluster from doing anything. */
 function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): readonly ScheduledEvent[] {
   const { next, oneOf } = choices(seed, "schedule");
-  const severalOf = <A>(counts: readonly number[], make: () => A): A[] => Array.from({ length: oneOf(counts) }, make);
   const ids = Array.from({ length: size }, (_, i) => i + 1);
-  const time = (): number => next() * LENGTH;
-
   if (size >= 5 && seed % 4 === 0 && !omitted.has("partitions")) {
     return returningLeaders(() => ids.slice(0, Math.floor(size / 2)).map(() => oneOf(ids)), omitted);
   }
+  const draw: Draw = {
+    next,
+    oneOf,
+    severalOf: (counts, make) => Array.from({ length: oneOf(counts) }, make),
+    time: () => next() * LENGTH,
+  };
+  return [...networkFaults(draw), ...partitions(draw, ids, omitted), ...restarts(draw, ids), ...proposals(draw)];
+}
 
-  const network = (["loss", "duplicates", "delays"] as const).flatMap((type) =>
+interface Draw {
+  /** A number from 0 up to 1. */
+  readonly next: () => number;
+  readonly oneOf: OneOf;
+  /** Makes as many items as one of `counts` says. */
+  readonly severalOf: <A>(counts: readonly number[], make: () => A) => A[];
+  /** When an event begins. */
+  readonly time: () => number;
+}
+
+function networkFaults({ oneOf, severalOf, time }: Draw): readonly NetworkFault[] {
+  return (["loss", "duplicates", "delays"] as const).flatMap((type) =>
     severalOf([0, 1, 2], (): NetworkFault => ({
       type,
       at: oneOf([0, time(), time()]),
@@ -124,33 +87,49 @@ function basicEvents(seed: number, size: number, omitted: ReadonlySet<string>): 
       maxDelay: oneOf([0.3, 0.7, 1.5, 3]),
     }))
   );
-  const partitionMoment = oneOf(["tally", "lead", "replicate", "commit"]);
-  const partitions = severalOf([0, 3, 6, 9], (): NodeFault => ({
+}
+
+function partitions(
+  { next, oneOf, severalOf, time }: Draw,
+  ids: readonly number[],
+  omitted: ReadonlySet<string>,
+): readonly NodeFault[] {
+  const moment = oneOf(["tally", "lead", "replicate", "commit"]);
+  return severalOf([0, 3, 6, 9], (): NodeFault => ({
     type: "partitions",
     at: time(),
     duration: 1 + 3 * next(),
     proposals: oneOf([0, 0, 0, 1, 4]),
-    nodes: severalOf([1, Math.floor(size / 2)], () => oneOf(ids)),
-    after: oneOf([partitionMoment, partitionMoment, "lead", null]),
+    nodes: severalOf([1, Math.floor(ids.length / 2)], () => oneOf(ids)),
+    after: oneOf([moment, moment, "lead", null]),
     effect: oneOf(["drop", "drop", "drop", "drop incoming", omitted.has("delays") ? "drop" : "hold"]),
   }));
-  const restartMoment = oneOf(["vote", "vote", "append", "replicate", "commit"]);
-  const restarts = severalOf([0, 2, 6, 12], (): NodeFault => {
-    const after = oneOf([restartMoment, restartMoment, restartMoment, "lead", null]);
+}
+
+function restarts({ next, oneOf, severalOf, time }: Draw, ids: readonly number[]): readonly NodeFault[] {
+  const moment = oneOf(["vote", "vote", "append", "replicate", "commit"]);
+  return severalOf([0, 2, 6, 12], (): NodeFault => {
+    const after = oneOf([moment, moment, moment, "lead", null]);
+    const at = time();
+    // A voter must be back in time for the next candidate of the same term.
+    const duration = after === "vote" ? 0 : oneOf([0, 0, 2 * next()]);
+    const hitsAll = after !== "vote" && next() < 0.2;
     return {
       type: "restarts",
-      at: time(),
-      // A voter must be back in time for the next candidate of the same term.
-      duration: after === "vote" ? 0 : oneOf([0, 0, 2 * next()]),
-      nodes: after !== "vote" && next() < 0.2 ? [oneOf(ids), ...ids] : [oneOf(ids)],
+      at,
+      duration,
+      nodes: hitsAll ? [oneOf(ids), ...ids] : [oneOf(ids)],
       after,
       effect: "drop",
     };
   });
-  const proposals = severalOf([3, 8, 14], time).flatMap((start) =>
+}
+
+/** Proposals come alone, or in bursts of three. */
+function proposals({ next, severalOf, time }: Draw): readonly ScheduledEvent[] {
+  return severalOf([3, 8, 14], time).flatMap((start) =>
     severalOf([1, 1, 3], (): ScheduledEvent => ({ type: "proposal", at: start + 0.3 * next() }))
   );
-  return [...network, ...partitions, ...restarts, ...proposals];
 }
 
 /**
@@ -167,29 +146,4 @@ function returningLeaders(minority: () => number[], omitted: ReadonlySet<string>
       { type: "proposal", at: at + 2.2 },
     ];
   }).flat();
-}
-
-export function describeNetworkFault({ duration, maxDelay, rate, type }: NetworkFault, electionMs: number): string {
-  const late = `up to ${Math.round(maxDelay * electionMs)} ms late`;
-  const what = { loss: "are lost", duplicates: `arrive again, ${late}`, delays: `arrive ${late}` }[type];
-  return `for ${Math.round(duration * electionMs)} ms, ${100 * rate}% of the messages ${what}`;
-}
-
-/** Describes a fault that has found its nodes. */
-export function describeNodeFault(
-  { after, duration, echoes, effect, nodes, proposals = 0, type }: NodeFault,
-  electionMs: number,
-): string {
-  const targets = nodesInWords(nodes.toSorted());
-  const ms = Math.round(duration * electionMs);
-  const what = type === "restarts"
-    ? `crash of ${targets}, with a restart ${ms === 0 ? "at once" : `after ${ms} ms`}`
-    : {
-      "drop": `partition of ${targets} from the others for ${ms} ms`,
-      "drop incoming": `loss of the others' messages to ${targets} for ${ms} ms`,
-      "hold": `partition of ${targets} for ${ms} ms, after which its messages arrive`,
-    }[effect];
-  const when = after === null ? "" : ` (node ${nodes[0]} has just ${MOMENTS[after]})`;
-  const echo = echoes ? `; old messages reach node ${nodes[0]} again` : "";
-  return what + when + echo + (proposals === 0 ? "" : `; each node is offered ${many(proposals, "command")}`);
 }

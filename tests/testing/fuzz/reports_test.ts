@@ -1,6 +1,7 @@
 /** A report of `fuzz` is readable, and its advice can be pasted. */
 import { assertEquals, assertMatch, assertNotMatch, assertRejects, assertStringIncludes, fail } from "@std/assert";
-import { adviceOn, languageOf } from "../../../effects/testing/fuzz/field_advice.ts";
+import { adviceOn } from "../../../effects/testing/fuzz/field_advice.ts";
+import { languageOf } from "../../../effects/testing/fuzz/describe_renames.ts";
 import { FuzzFailure } from "../../../effects/testing/fuzz/failure.ts";
 import { fuzzRaft, fuzzSubject } from "../../../effects/testing/fuzz/fuzz_raft.ts";
 import type { FuzzedNode, RaftHost } from "../../../effects/testing/fuzz/host.ts";

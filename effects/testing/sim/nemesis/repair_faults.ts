@@ -14,6 +14,7 @@ const DIVERGENCE_TIMEOUTS = 45;
 
 /** A low disk has between one and two times this share of its volume free. */
 const LOW_DISK_SHARE = 0.06;
+
 /** Leaves a disk about as much room as its reserve. Unlike a full disk, that is no excuse for the node to stop. */
 export async function shrinkDisk(world: FaultyWorld, host: SimulatedHost, event: EventOf<"lowDisks">): Promise<void> {
   if (host.raft === null || host.diskFaults.size > 0) return;
@@ -39,9 +40,10 @@ export async function corruptEveryLog(world: FaultyWorld, event: EventOf<"corrup
   for (const host of victims) {
     if (random.next() < 0.5) continue;
     // The node repairs what it can alone, and its new log is corrupted before any peer is back.
-    await restarts[hosts.indexOf(host)]();
+    const position = hosts.indexOf(host);
+    await restarts[position]();
     const isRepaired = host.raft !== null;
-    restarts[hosts.indexOf(host)] = await crashKeepingMark(host);
+    restarts[position] = await crashKeepingMark(host);
     const place = isRepaired ? pickByte(host.disk, random.next(), /\.seg$/) : null;
     if (place === null) continue;
     world.tell(`Byte ${place.offset} of ${place.path} on node ${host.id} is corrupted too.`);
@@ -52,7 +54,8 @@ export async function corruptEveryLog(world: FaultyWorld, event: EventOf<"corrup
   await world.sleep(random.next() * world.plan.electionMs);
   await restartAfter(world, pick(random, hosts), world.plan.heartbeatMs);
   const isWaiting = ({ lost, node }: SimulatedHost): boolean => lost || node === null || O.isSome(node.election.lost);
-  if (!await eventually(world, () => !hosts.some(isWaiting), Math.max(0, world.plan.ms - world.clock.now()))) {
+  const remainingMs = Math.max(0, world.plan.ms - world.clock.now());
+  if (!await eventually(world, () => !hosts.some(isWaiting), remainingMs)) {
     const ids = hosts.filter(isWaiting).map(({ id }) => id);
     world.fail("Intact entries are recovered", `nodes ${ids.join(", ")} still lack entries that their peers have`);
   }
@@ -106,6 +109,7 @@ export async function divergeState(
   const largestMinority = Math.floor((configuration.voters.length - 1) / 2);
   const down = random.next() < 0.25 ? [] : others.slice(0, largestMinority);
   const restarts = down.map((other) => other.holdDown());
+  // Any positive number would do that differs from event to event.
   const label = Math.floor(event.at) + 1;
   for (const { faults } of world.hosts) faults.activeDivergence = label;
   host.faults.diverge(label);
