@@ -1,11 +1,11 @@
-// Compares the CPU time per command of two checkouts, through each entrance:
+// Compares the throughput and the CPU time per command of two checkouts, through each entrance:
 //
 //   deno run -A tests/bench_peers/beside_release.ts OLD NEW [--entrances=a,b] [--loads=1,64,1024,64x10000,64+10] [--rounds=N]
 //
 // A load is a number of callers. `x10000` gives each command that many bytes, and `+10` gives the state that many MB.
 // Each checkout gets one process, which runs three nodes with default settings, files and loopback sockets. The two take turns
-// in short rounds, so that they meet the same load on the machine. A cell has the median µs of NEW, and the median of its
-// ratios to OLD in the same round.
+// in short rounds, so that they meet the same load on the machine. A cell has two ratios of NEW to OLD, each the median over
+// the rounds: that of the commands per second, and in parentheses that of the CPU time per command.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
@@ -28,7 +28,12 @@ const { positionals, values } = parseArgs({
   },
 });
 
-/** Runs one round for each line of input, and prints its µs of CPU time per command. */
+interface Round {
+  readonly commandsPerMs: number;
+  readonly cpuPerCommand: number;
+}
+
+/** Runs one round for each line of input, and prints its `Round`. */
 async function runRounds(checkout: string, entrance: string, load: string, port: number) {
   const [, callers, bytes = "64", megabytes = "0"] = /^(\d+)(?:x(\d+))?(?:\+(\d+))?$/.exec(load)!;
   const directory = await Deno.makeTempDir();
@@ -40,13 +45,15 @@ async function runRounds(checkout: string, entrance: string, load: string, port:
   const value = "v".repeat(Number(bytes));
   for await (const _ of createInterface({ input: process.stdin })) {
     const before = process.cpuUsage();
-    const end = performance.now() + ROUND_MS;
+    const start = performance.now();
+    const end = start + ROUND_MS;
     let commands = 0;
     await Promise.all(Array.from({ length: Number(callers) }, async () => {
       while (performance.now() < end) await write(`key ${commands++ % 100}`, value);
     }));
     const { system, user } = process.cpuUsage(before);
-    console.log((system + user) / commands);
+    const commandsPerMs = commands / (performance.now() - start);
+    console.log(JSON.stringify({ commandsPerMs, cpuPerCommand: (system + user) / commands } satisfies Round));
   }
   Deno.removeSync(directory, { recursive: true });
   process.exit();
@@ -59,9 +66,9 @@ function startProcess(checkout: string, entrance: string, load: string, port: nu
   });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
-    async round() {
+    async round(): Promise<Round> {
       child.stdin.write("\n");
-      return Number((await lines.next()).value);
+      return JSON.parse((await lines.next()).value!);
     },
     end: () => (child.stdin.end(), once(child, "exit")),
   };
@@ -71,15 +78,15 @@ const median = (numbers: number[]) => numbers.toSorted((a, b) => a - b)[numbers.
 
 async function compare(entrance: string, load: string): Promise<string> {
   const processes = positionals.map((checkout, i) => startProcess(resolve(checkout), entrance, load, 24_200 + 10 * i));
-  const rounds: number[][] = [];
+  const rounds: Round[][] = [];
   for (let round = -WARM_UP_ROUNDS; round < Number(values.rounds); round++) {
-    const micros: number[] = [];
-    for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) micros[i] = await processes[i].round();
-    if (round >= 0) rounds.push(micros);
+    const pair: Round[] = [];
+    for (const i of round % 2 === 0 ? [0, 1] : [1, 0]) pair[i] = await processes[i].round();
+    if (round >= 0) rounds.push(pair);
   }
   await Promise.all(processes.map(({ end }) => end()));
-  const ratio = median(rounds.map(([old, now]) => now / old));
-  return `${load}: ${median(rounds.map(([, now]) => now)).toFixed(0)} µs, ${ratio.toFixed(2)}`;
+  const ratioOf = (figure: keyof Round) => median(rounds.map(([old, now]) => now[figure] / old[figure])).toFixed(2);
+  return `${load}: ${ratioOf("commandsPerMs")} (${ratioOf("cpuPerCommand")})`;
 }
 
 if (values.port !== undefined) await runRounds(positionals[0], values.entrances, values.loads, Number(values.port));
