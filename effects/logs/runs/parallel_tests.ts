@@ -1,11 +1,14 @@
 // Detects tests that have run in parallel and share an output. Their lines `raftfold: test NAME` then do not separate
 // them, but the ids of their recorders (calls of `recordLog`) may. `separate_recorders.ts` does that.
 //
+// An *output* is one file with its rotated predecessors. A *group* is the recorders whose lines share files. A *spare* test line
+// is one after which no new run begins.
+//
 // There are three signs of parallel tests: two clusters run at the same time, one recorder has the interleaved steps of
-// several tests, or a cluster begins after a "spare" test line, which could not begin a run.
+// several tests, or a cluster begins after a spare test line.
 //
 // Checking each recorder alone would hide a violation between the processes of one test. So that counts as a complete
-// check only if no message passes between the recorders, and each follows a test's line of its own.
+// check only if each recorder can be shown to be a test by itself (`isEachOneTest`).
 import type { NodeId } from "../../../core/entry.ts";
 import { groupBy } from "../../base/group_by.ts";
 import { countUpTo } from "../../base/collections/binary_search.ts";
@@ -21,7 +24,7 @@ export interface ParallelTests {
   /** All recorders and all tests' lines in the affected outputs, in the order of their lines. */
   readonly recorders: readonly RecorderLogs[];
   readonly tests: readonly TestLine[];
-  /** Whether no test has several recorders, and no recorder has several tests at once. */
+  /** Whether checking each recorder alone is a complete check, because each is one whole test. */
   readonly areSeparable: boolean;
   /** Whether they state applied commands. Such a line names no recorder, so it may be attributed to the wrong test. */
   readonly hasStatements: boolean;
@@ -56,23 +59,32 @@ export function findParallelTests(
   const isInOutputs = (line: number): boolean => outputs.has(spans.at(line).output);
   const tests = allTests.filter(({ line }) => isInOutputs(line));
 
-  // If some tests have no recorder, one that starts from stored states may continue another, instead of using a fixture.
-  const mayHaveRestarts = tests.length > recorders.length && !recorders.every(startsEmpty);
-  const areSeparable = overlapping.length > 0 && shared.length === 0 && !mayHaveRestarts &&
-    recorders.every((one, i) => countTestsUpTo(tests, one.place.first) > i && isClosed(one));
-  // One test may also start its nodes twice. Only the line of a further test suggests that there were two.
+  const areSeparable = overlapping.length > 0 && shared.length === 0 && isEachOneTest(recorders, tests);
+  // The signs may also come from one test that starts its nodes twice. Without a spare line, that is the likelier cause.
   const line = areSeparable ? overlapping[0].place.first : marked.spareLines.find(isInOutputs);
   if (line === undefined) return null;
   const hasStatements = recorders.some(({ logs }) => logs.some(({ events }) => events.some(isStatement)));
   return { line, recorders, tests, areSeparable, hasStatements };
 }
 
+/** `recorders` and `tests` are in the order of their lines. */
+function isEachOneTest(recorders: readonly RecorderLogs[], tests: readonly TestLine[]): boolean {
+  // A recorder that starts from stored states is either a test with a fixture, or the restart of an earlier recorder's nodes.
+  // Only if there are no more tests than recorders must it be a test of its own.
+  const mayBeRestart = tests.length > recorders.length && !recorders.every(startsEmpty);
+  // Before the third recorder begins, for example, at least three tests must have begun.
+  const hasTestForEach = recorders.every(({ place }, earlierCount) =>
+    countTestsUpTo(tests, place.first) > earlierCount
+  );
+  return !mayBeRestart && hasTestForEach && recorders.every(isClosed);
+}
+
 export function countTestsUpTo(tests: readonly TestLine[], line: number): number {
   return countUpTo(tests.length, (i) => tests[i].line, line);
 }
 
-function recordersOf(allRecorders: readonly ProcessLog[]): readonly RecorderLogs[] {
-  return [...groupBy(allRecorders, ({ recorder }) => recorder)].flatMap(([recorder, logs]) => {
+function recordersOf(allLogs: readonly ProcessLog[]): readonly RecorderLogs[] {
+  return [...groupBy(allLogs, ({ recorder }) => recorder)].flatMap(([recorder, logs]) => {
     if (!recorder?.place) return [];
     const starts = logs.flatMap(({ starts }) => [...starts.values()]);
     const nodes = [...new Set(starts.map(({ id }) => id))];
@@ -85,14 +97,15 @@ function overlappingClusters(recorders: readonly RecorderLogs[]): readonly Recor
   const rivals = new Set<RecorderLogs>();
   let running: readonly RecorderLogs[] = [];
   for (const next of recorders) {
-    running = running.filter(({ place }) => place.files.precedes(next.place.first, place.last));
+    running = running.filter((other) => other.place.files.precedes(next.place.first, other.place.last));
     for (const other of running) {
-      if (other.place.files.precedes(other.place.first, next.place.last) && areRivals(other, next)) {
-        rivals.add(next).add(other);
-      }
+      // Lines in unrelated files have no order, so both halves of the overlap must be shown.
+      const isOverlapping = other.place.files.precedes(other.place.first, next.place.last);
+      if (isOverlapping && areRivals(other, next)) rivals.add(next).add(other);
     }
     running = [...running, next];
   }
+  // Only rivals that are a majority of their voters can be a second cluster.
   const nodes = new Set([...rivals].flatMap(({ nodes }) => nodes));
   return [...rivals].filter(({ voters }) => 2 * voters.filter((id) => nodes.has(id)).length > voters.length);
 }
@@ -131,5 +144,10 @@ function lateClusters(
 
 /** Whether its nodes receive messages only from each other. */
 function isClosed({ logs, nodes }: RecorderLogs): boolean {
-  return logs.every(({ events }) => events.every((event) => nodes.includes(peerMessageOf(event)?.from ?? nodes[0])));
+  return logs.every(({ events }) =>
+    events.every((event) => {
+      const sender = peerMessageOf(event)?.from;
+      return sender === undefined || nodes.includes(sender);
+    })
+  );
 }

@@ -2,6 +2,11 @@
 //
 // Each flush is one transaction, unless the disk is nearly full (`stepwise_commit.ts`). In WAL mode with
 // `synchronous = NORMAL`, a transaction is atomic at once but durable only after a checkpoint.
+//
+// - The *generation* is a counter in the database that every commit raises. With it, `wal_guard.ts` finds the last commit in the WAL.
+// - *Room* is space in the database file that is reserved for the next checkpoint (`checkpoint_room.ts`).
+// - A stepwise commit first stores a copy of its rows, in *parts*. The rows are *pending* until they are in their tables.
+// - An *obstacle* is what a commit or a checkpoint must wait for. The obstacle "connection" is another program's lock.
 import { dirname } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { StateCorruption, type SystemRecord } from "../../../machine/state_machine.ts";
@@ -68,34 +73,44 @@ export class WritingConnection {
     const wal = new WalGuard(path);
     this.#wal = wal;
     // The process may have been killed during a transaction that filled the disk.
-    const isFull = this.#scratchBytes() === MIN_SCRATCH_BYTES;
-    if (isFull) wal.trimAsScanned();
+    const wasNearlyFull = isNearlyFull(this.#scratchBytes());
+    if (wasNearlyFull) wal.trimAsScanned();
     this.#database = connect(path, cacheBytes >> 10, (database) => prepareToWrite(database, wal.durable));
     this.#room = new CheckpointRoom(path, this.#database, cacheBytes);
     this.#stepwise = new StepwiseCommit(this.#database, {
       commit: (commit, writeRows) => this.#commitWith(commit, writeRows),
       write: (write) => this.#writeWith(write),
       setRow: ({ family, key, value }) => this.#tables.families[family].set(key, value),
-      isLockedOut: () => this.#commitObstacle === "connection",
+      isLockedOut: () => this.#isLockedOut,
       waitForSpace: (bytes) => this.#waitForSpace(bytes),
-      freeBytes: () => this.#freeBytes(),
+      freeBytes: () => this.#volumeFreeBytes(),
       unusedBytes: () => this.#unusedBytes(),
       scratchBytes: () => this.#scratchBytes(),
     });
     try {
       ({ applied: this.#applied, hasChecksums: this.hasChecksums } = readFacts(this.#database));
       this.#tables = new Tables(this.#database);
-      wal.opened(this.#generation());
-      if (wal.isCheckpointed) wal.endCheckpoint(this.#applied);
-      else this.sync(); // A killed process may have left commits that are not synced yet.
-      if (isFull && wal.isCheckpointed) this.#room.trim();
-      this.truncateWal();
-      this.#finishPendingRows();
-      if (countParts(this.#database) > 0) this.#deleteUnfinishedCopy();
+      this.#recover({ wasNearlyFull });
     } catch (error) {
       this.close();
       throw error;
     }
+  }
+
+  /** Completes what a killed process has left. Space is freed first, because the last step needs some. */
+  #recover({ wasNearlyFull }: { readonly wasNearlyFull: boolean }): void {
+    // 1. Make all commits durable, and move them from the WAL into the database file.
+    this.#wal.opened(this.#generation());
+    if (this.#wal.isCheckpointed) this.#wal.endCheckpoint(this.#applied);
+    else this.sync();
+
+    // 2. Only after a complete checkpoint can the reserved room and the WAL be returned to the volume.
+    if (wasNearlyFull && this.#wal.isCheckpointed) this.#room.trim();
+    this.truncateWal();
+
+    // 3. Finish a stepwise commit whose index was committed. Any parts that remain then belong to one that was not.
+    this.#finishPendingRows();
+    if (countParts(this.#database) > 0) this.#deleteUnfinishedCopy();
   }
 
   /** Describes the damage that was worked around when the database was opened, or null. */
@@ -152,7 +167,7 @@ export class WritingConnection {
     const { families } = this.#tables;
     const writeRows = (): void => forEachSorted(blocks, (family, key, value) => families[family].set(key, value));
     if (this.#commitWith(commit, writeRows)) return true;
-    if (this.#commitObstacle === "connection") return false;
+    if (this.#isLockedOut) return false;
     return this.#stepwise.begin(blocks, commit);
   }
 
@@ -199,6 +214,11 @@ export class WritingConnection {
     this.#room.close();
   }
 
+  /** Whether the last transaction has failed because another program holds the write lock. */
+  get #isLockedOut(): boolean {
+    return this.#commitObstacle === "connection";
+  }
+
   /** Writes the rows that a crash has left pending. Throws if the disk has no room for them. */
   #finishPendingRows(): void {
     this.#stepwise.resume();
@@ -235,8 +255,8 @@ export class WritingConnection {
 
   /** Records how much free space a commit is waiting for, and returns false. It must be more than there is now. */
   #waitForSpace(bytes: number): false {
-    const isVolumeFull = this.#commitObstacle === "volume" && this.#freeBytes() < Infinity;
-    this.#neededBytes = isVolumeFull ? Math.max(bytes, this.#freeBytes()) + PAGE_BYTES : 0;
+    const isVolumeFull = this.#commitObstacle === "volume" && this.#volumeFreeBytes() < Infinity;
+    this.#neededBytes = isVolumeFull ? Math.max(bytes, this.#volumeFreeBytes()) + PAGE_BYTES : 0;
     return false;
   }
 
@@ -259,7 +279,8 @@ export class WritingConnection {
       } catch {
         // SQLite has already rolled the transaction back.
       }
-      if (this.#commitObstacle === "connection") return false;
+      if (this.#isLockedOut) return false;
+      // The disk is full. Free what the failed transaction has written, and secure the room for checkpointing the earlier ones.
       this.#wal.trim(this.#generation());
       this.#room.reserve();
       this.#tables = new Tables(this.#database); // Discards the buffered rows and their counts.
@@ -274,7 +295,7 @@ export class WritingConnection {
       const scratchBytes = this.#scratchBytes();
       this.#database.exec(`PRAGMA journal_size_limit = ${Math.min(MAX_IDLE_WAL_BYTES, scratchBytes)}`);
       // The unused end of the WAL may be the only room for the database to grow.
-      if (scratchBytes === MIN_SCRATCH_BYTES) this.#wal.trim(generation);
+      if (isNearlyFull(scratchBytes)) this.#wal.trim(generation);
       this.#wal.beginCheckpoint(generation);
       const row = this.#database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get();
       // SQLite fsyncs the database only after a checkpoint that covers the whole WAL.
@@ -316,13 +337,13 @@ export class WritingConnection {
     return this.#pragma("freelist_count") * PAGE_BYTES;
   }
 
-  #freeBytes(): number {
+  #volumeFreeBytes(): number {
     return volumeSpace(dirname(this.#path))?.freeBytes ?? Infinity;
   }
 
   /** The temporary space that one operation may take. */
   #scratchBytes(): number {
-    return Math.max(MIN_SCRATCH_BYTES, Math.floor(this.#freeBytes() * SCRATCH_SHARE));
+    return Math.max(MIN_SCRATCH_BYTES, Math.floor(this.#volumeFreeBytes() * SCRATCH_SHARE));
   }
 }
 
@@ -336,6 +357,11 @@ function prepareToWrite(database: DatabaseSync, durable: number): void {
   }
   checkSchema(database);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0;");
+}
+
+/** Whether the share of the free space that one operation may take has fallen to its minimum. */
+function isNearlyFull(scratchBytes: number): boolean {
+  return scratchBytes === MIN_SCRATCH_BYTES;
 }
 
 function isLocked(error: unknown): boolean {

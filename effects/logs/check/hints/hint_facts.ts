@@ -27,10 +27,13 @@ export interface Refusal {
 /** A candidate keeps losing. The kind says what prevents its election. */
 export interface LostCampaigns {
   node: NodeId;
+  /** The number of its campaigns. */
   campaigns: number;
+  /** Whether the candidate has first stepped down as leader, for lack of a quorum. */
   hasSteppedDown: boolean;
-  /** The voters that its requests are not known to reach, and those that get them but do not answer. */
+  /** The voters that the requests are not known to reach. */
   silent: readonly NodeId[];
+  /** The voters that receive the requests, but whose answers never arrive. */
   deaf: readonly NodeId[];
   refusals: readonly Refusal[];
   /** Whether the nodes that refuse have let several of its campaigns pass without starting one. */
@@ -42,9 +45,11 @@ export interface LostCampaigns {
 /** A follower rejects an append that it should accept. The kind says what it had accepted before. */
 export interface WrongRejection {
   node: NodeId;
+  /** The index before the rejected entries. */
   prev: number;
-  /** Whether it may have restarted since it acknowledged that index, and whether it has compacted its log. */
+  /** Whether the follower may have restarted since it acknowledged that index. */
   mayHaveRestarted: boolean;
+  /** Whether the follower has compacted its log. */
   hasCompacted: boolean;
 }
 
@@ -83,76 +88,93 @@ interface FactsByKind
     Record<WrongRejectionKind, WrongRejection>,
     Record<"vote-not-cleared" | "vote-refused", WrongRefusal> {
   // No leader.
+  /** A leader steps down for lack of a quorum, and no other is elected. */
   "quorum-lost": { leader: NodeId };
+  /** A node campaigns in `term` after a response has reported `higherTerm`. */
   "stale-candidate": { node: NodeId; term: number; higherTerm: number };
+  /** A candidate gets a majority of the votes, but does not act as leader. */
   "votes-without-leader": {
     node: NodeId;
     term: number;
     isPreVote: boolean;
-    /** Whether its peers alone have made a majority, and whether all of them have voted for it. */
+    /** Whether the peers' votes are a majority even without the candidate's own. */
     hasSpareVote: boolean;
+    /** Whether all peers have voted for the candidate. */
     hasAllVotes?: boolean;
     /** Whether the votes carry another term than the request. */
     hasOtherTerm?: boolean;
-    /** Whether it times out again without having seen a higher term, which a leader would not do. */
+    /** Whether the node times out again without having seen a higher term, which a leader would not do. */
     staysCandidate?: boolean;
     /** Whether any node has acted as leader in the run. */
     hasHadLeader?: boolean;
   };
+  /** A voter does not grant a vote to a qualified candidate. */
   "vote-withheld": {
     voter: NodeId;
     candidate: NodeId;
     term: number;
     isPreVote: boolean;
-    /** Whether the voter sends no response, and whether it has ever answered a vote request. */
+    /** Whether the voter sends no response. */
     isSilent: boolean;
+    /** Whether the voter has answered any vote request in the run. */
     hasEverAnswered: boolean;
     /** Whether the voter shows that it has not adopted the term of such a request. */
     keepsTerm: boolean;
-    /** Whether the voter refuses some log that equals its own, and some log that is newer. */
+    /** Whether the voter refuses some candidate whose log equals its own. */
     refusesEqualLog: boolean;
+    /** Whether the voter refuses some candidate whose log is newer. */
     refusesNewerLog: boolean;
     /** Whether the candidate reports an older last entry than it has accepted. */
     understatesLog: boolean;
-    /** In the whole run: whether a vote was granted while all logs were equal, */
+    /** Whether any vote in the run was granted while all logs were equal. */
     grantsEqualLog: boolean;
-    /** whether a node that had never voted refused a qualified candidate, */
+    /** Whether any node that had never voted has refused a qualified candidate. */
     refusesFirstVote: boolean;
-    /** and whether a node has voted for another candidate than before. */
+    /** Whether any node has voted for another candidate than before. */
     changesVote: boolean;
     hasHadLeader: boolean;
   };
+  /** Nodes without a leader start no election for `ms`. */
   "no-campaign": {
     nodes: readonly NodeId[];
     ms: number;
     /** What these nodes have last been since their starts. A node that has stepped down is `deposed`. */
     roles: readonly ("follower" | "restarted" | "candidate" | "leader" | "deposed")[];
-    /** Whether they refuse vote requests meanwhile, and whether they leave all requests unanswered. */
+    /** Whether these nodes refuse vote requests meanwhile. */
     refusesVotes: boolean;
+    /** Whether these nodes leave all requests unanswered. */
     isUnresponsive: boolean;
     /** Whether a timer that each refused request resets would still have expired between two of them. */
     hasLongGaps: boolean;
   };
+  /** The votes are split in this number of `terms`. */
   "split-votes": {
     terms: number;
-    /** Whether each node campaigns at a constant interval, and whether that is far below its first timeout. */
+    /** Whether each node campaigns at a constant interval. */
     isRegular?: boolean;
+    /** Whether the interval between campaigns is far below the run's first election timeout. */
     isHasty?: boolean;
   };
 
   // Leaders that are replaced.
+  /** Followers campaign although they get their leader's heartbeats, in this number of `terms`. */
   "campaigns-despite-heartbeats": {
     terms: number;
     silence?: Silence;
-    /** Whether each such node had campaigned in the leader's term, and whether each had rejected the last append. */
+    /** Whether each campaigning node had also campaigned in the leader's term. */
     wasCandidate?: boolean;
+    /** Whether each campaigning node had rejected the last append. */
     hadRejected?: boolean;
     /** Whether some election timeout in the run is not much longer than that silence. */
     hasShortTimeout?: boolean;
   };
+  /** Leaders send no heartbeats, or too few if `sendsSome`, in this number of `terms`. */
   "no-heartbeats": { terms: number; silence?: Silence; sendsSome: boolean };
+  /** This number of `leaders` follow each other quickly. */
   "frequent-elections": { leaders: number; hasSlowNode: boolean };
+  /** A leader starts an election itself, in this number of `terms`. */
   "leader-campaigns": { leader: NodeId; terms: number };
+  /** A node keeps leading `term` after it has seen a higher one. */
   "stale-leader": {
     node: NodeId;
     term: number;
@@ -161,6 +183,7 @@ interface FactsByKind
   };
 
   // One follower of a stable leader.
+  /** A follower does not reach the leader's `lastIndex`. */
   "lagging-follower": Link & {
     lastIndex: number;
     answersHeartbeats: boolean;
@@ -171,18 +194,23 @@ interface FactsByKind
     /** Whether the leader has compacted entries that the follower has not acknowledged. */
     needsSnapshot?: boolean;
   };
+  /** The leader sends a snapshot `count` times. */
   "snapshot-repeated": Link & {
     count: number;
+    /** Whether the follower responds to the snapshot. */
     isAnswered?: boolean;
+    /** Whether that response acknowledges less than the snapshot covers. */
     isAckTooLow?: boolean;
-    /** Also unknown if the adapter does not report snapshots. */
+    /** Whether the follower installs the snapshot. It is also unknown if the adapter does not report snapshots. */
     isInstalled?: boolean | undefined;
-    /** Whether the follower rejects an append that follows the snapshot, and whether that has the wrong term. */
+    /** Whether the follower rejects an append that follows the snapshot. */
     rejectsNextAppend?: boolean;
+    /** Whether that append gives the wrong term for the end of the snapshot. */
     hasWrongPrevTerm?: boolean;
     /** Whether the follower had held an entry of another term at the index of a snapshot. */
     hadConflict?: boolean;
   };
+  /** A follower leaves `count` requests unanswered. */
   "unanswered-requests": Link & {
     count: number;
     answersHeartbeats: boolean;
@@ -190,10 +218,12 @@ interface FactsByKind
     isAlive?: boolean;
     hasEverAccepted?: boolean;
     hasEverRejected?: boolean;
+    /** Whether the append's previous index is below the follower's snapshot. */
     startsInSnapshot?: boolean;
     /** Whether the follower has acknowledged the entry before the append. */
     isMatch?: boolean;
   };
+  /** A follower rejects `count` appends. */
   "appends-rejected": Link & {
     count: number;
     /** The lowest previous index that the follower rejects. */
@@ -205,14 +235,18 @@ interface FactsByKind
     hasWrongPrevTerm?: boolean;
     /** Where that index lies relative to the follower's snapshot, or null if it is after it. */
     inSnapshot?: "within" | "atEnd" | null;
-    /** Whether the leader has compacted the entries before it, and whether any snapshot is sent in the run. */
+    /** Whether the leader has compacted the entries before that index. */
     needsSnapshot?: boolean;
+    /** Whether any snapshot is sent in the run. */
     sendsSnapshots?: boolean;
-    /** Whether any leader has gone back after a rejection, and whether this one has led an earlier term. */
+    /** Whether any leader has retried from an earlier index after a rejection. */
     goesBack?: boolean;
+    /** Whether this leader has led an earlier term. */
     hasLedBefore?: boolean;
+    /** Whether a rejection tells the leader where the logs conflict. */
     hasHint?: boolean;
   };
+  /** The leader sends the same entries `count` times, although the follower accepts them. */
   "append-repeated": Link & { count: number; prev: number; isAckTooLow: boolean; hasOtherTerm: boolean };
   "unreachable-follower": Link & { count: number };
   "rejections-reported": Link & { count: number };
@@ -223,30 +257,36 @@ interface FactsByKind
   /** `uncommitted` is the end of the leader's log, unless it is committed. */
   "no-entry-of-term": { leader: NodeId; term: number; uncommitted: number | null };
   "followers-unreachable": { leader: NodeId; lastIndex: number; silent: readonly NodeId[] };
+  /** A majority has entries that the leader does not commit. */
   "commit-stalled": {
     leader: NodeId;
+    /** The highest index that a majority has acknowledged. */
     replicated: number;
     commit: number;
     /** Whether every voter has acknowledged an entry of the leader's term that is not committed. */
     isOnAllNodes: boolean;
     /** Whether the first uncommitted entry is from an older term. */
     hasOlderEntry?: boolean;
-    /** Whether the commit index has risen in this term, and in the whole run. */
+    /** Whether the commit index has risen in this term. */
     hasCommittedInTerm?: boolean;
+    /** Whether the commit index has risen anywhere in the run. */
     hasEverCommitted?: boolean;
     /** Whether the acknowledgements carry another term than their appends. */
     hasOtherTerm?: boolean;
   };
   "commit-not-sent": Link & { applied: number; commit: number };
+  /** A node had `accepted` a commit index, but has `announced` a lower one as leader. */
   "commit-not-adopted": { node: NodeId; accepted: number; announced: number; mayHaveRestarted: boolean };
+  /** A node does not apply the entries up to `commit`. */
   "not-applied": {
     node: NodeId;
     commit: number;
     isLeader: boolean;
-    /** Whether it reports entries meanwhile, none of which has a new command. */
+    /** Whether the node reports applied entries meanwhile, none of which has a new command. */
     reportsEntries: boolean;
-    /** Whether any node has applied a command in the run, and whether some other follower makes progress. */
+    /** Whether any node has applied a command in the run. */
     hasAnyApplied: boolean;
+    /** Whether some other follower makes progress. */
     hasWorkingFollower: boolean;
     isLeaderBehind: boolean;
     /** What has last happened to its state machine. */
@@ -254,11 +294,13 @@ interface FactsByKind
   };
 
   // A handler's answer or request contradicts what the node has shown before.
+  /** A node acts in `term` after it was in a higher one. */
   "term-decreases": {
     node: NodeId;
+    /** The higher term that the node had before. */
     known: number;
     term: number;
-    /** Whether it accepts a request of the lower term, and does not only answer in it. */
+    /** Whether the node accepts a request of the lower term, and does not only answer in that term. */
     isObeyed: boolean;
     /** Whether it campaigns in `term`, although it has led the term `known`. The two may be equal. */
     isCampaign?: boolean;
@@ -266,6 +308,7 @@ interface FactsByKind
   };
   "term-not-adopted": { node: NodeId; term: number; leaderTerm: number };
   "term-not-raised": { node: NodeId; voter: NodeId; term: number };
+  /** A node acknowledges the index `match` for an append whose last index is `end`. */
   "wrong-ack": { node: NodeId; match: number; end: number };
   "index-repeated": {
     /** Whether the leader has received entries as a follower. */

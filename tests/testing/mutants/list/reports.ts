@@ -22,7 +22,7 @@ export const REPORTS: readonly Mutant[] = [
     name: "report-separates-one-test",
     description: "Two recorders of one test pass as two parallel tests, which hides a lost storage.",
     file: "effects/logs/runs/parallel_tests.ts",
-    find: "countTestsUpTo(tests, one.place.first) > i && ",
+    find: "hasTestForEach && ",
     replace: "",
     ...caughtBy("parallel tests do not pass if", "examples_landing_test.ts"),
   },
