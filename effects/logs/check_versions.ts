@@ -6,7 +6,7 @@
 import type { Bytes } from "../../core/entry.ts";
 import { exactInitialOf, withOldInitial } from "../machine/initial.ts";
 import { logCodec, orThrow } from "../machine/machine_codecs.ts";
-import { type AnyMachine, chainOf, describeMissingVersion, type Link } from "../machine/versions/chain.ts";
+import { type AnyMachine, chainOf, type Link, missingVersion } from "../machine/versions/chain.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../machine/versions/migration.ts";
 import type { NodeHistory } from "../history/mod.ts";
 
@@ -37,7 +37,7 @@ export function checkVersions(
   let start = startingSnapshot(wholeHistory, versions);
   const first = start === null ? firstVersionWithoutSnapshot(wholeHistory, versions) : start.version ?? 0;
   const missing = [first, ...switches.map(({ to }) => to)].find((version) => !versions.includes(version));
-  if (missing !== undefined) throw new Error(describeMissingVersion(missing, versions));
+  if (missing !== undefined) throw missingVersion(missing, versions);
 
   let total: CheckResult = { state: undefined, commands: 0, restores: 0, snapshots: 0 };
   let previous: Link | null = null;

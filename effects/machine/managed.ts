@@ -4,9 +4,8 @@ import type { Hashable, MarkKind } from "../../core/marks/mark.ts";
 import type { Switch } from "../../core/releases/rollout.ts";
 import type { TimeSlice } from "../base/clock/clock.ts";
 import type { Codec } from "./codec.ts";
-import { MachineMisuse } from "./machine_misuse.ts";
 import type { SystemRecord } from "./system_record.ts";
-import { describeMissingVersion } from "./versions/chain.ts";
+import { missingVersion } from "./versions/chain.ts";
 
 /**
  * A symbol cannot collide with a user's field, and survives `{ ...stateMachineOf(machine) }`.
@@ -163,6 +162,6 @@ export function beginAt(machine: object, origin: Origin): void {
 /** Returns the versions of a machine whose data needs `version`. Throws if it is a machine without versions. */
 export function versionsFor(machine: object, version: number): MachineVersions {
   const versions = managedOf(machine)?.versions ?? null;
-  if (versions === null) throw new MachineMisuse(describeMissingVersion(version, [0]));
+  if (versions === null) throw missingVersion(version, [0]);
   return versions;
 }

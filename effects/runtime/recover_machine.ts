@@ -4,7 +4,7 @@ import { reasonOf } from "../base/problem.ts";
 import { beginAt } from "../machine/managed.ts";
 import type { Durability, StateMachine } from "../machine/state_machine.ts";
 import { hasLostRestoredSnapshot, loadAtStart, rewriteSnapshot } from "./backup/first_load.ts";
-import { REPLACE_NODE_ADVICE, StartFailure } from "./node/contract/failures.ts";
+import { REPLACE_NODE_ADVICE, StartFailure, withCause } from "./node/contract/failures.ts";
 import type { CompleteSettings } from "./node/contract/settings.ts";
 import { loadMetadata } from "./node/state/metadata.ts";
 import type { SystemState } from "./node/state/system_state.ts";
@@ -39,7 +39,7 @@ export async function recoverMachine<Command, Reply, Query, Answer>(
       if (result.type === "NoRoom") throw new Error(`${reasonOf(result.error).replace(/\.$/, "")}. ${result.message}`);
     }
   } catch (error) {
-    throw new StartFailure({ type: "StateMachine", message: reasonOf(error) });
+    throw withCause(new StartFailure({ type: "StateMachine", message: reasonOf(error) }), error);
   }
   if (log.snapshot.index === 0) return 0;
   const message = `Cannot start: the log is compacted up to index ${log.snapshot.index}, but the state machine lacks ` +

@@ -15,7 +15,7 @@ import { defaultLogger } from "../base/logging/writers.ts";
 import { managedOf } from "../machine/managed.ts";
 import { hardStateAfterTrail } from "./node/replica/stored_trail.ts";
 import { readChoice } from "../machine/marks/keep_state.ts";
-import { TOO_LATE } from "../machine/versions/chain.ts";
+import { RollbackTooLate } from "../machine/versions/chain.ts";
 import { containObservers } from "./node/contract/observers.ts";
 import type { Monitor, MonitorSettings } from "./monitor/monitor.ts";
 import { reasonOf } from "../base/problem.ts";
@@ -29,7 +29,7 @@ import { NodeHandle } from "./node/api.ts";
 import { SUPPORTED_VERSION } from "./node/state/cluster_versions.ts";
 import { formingConfig } from "./node/forming/discovery.ts";
 import { type CommandReader, OPAQUE_COMMANDS } from "./node/forming/node_view.ts";
-import { REPLACE_NODE_ADVICE, StartFailure } from "./node/contract/failures.ts";
+import { REPLACE_NODE_ADVICE, StartFailure, withCause } from "./node/contract/failures.ts";
 import { loadMetadata, type NodeMetadata, saveMetadata, withRecord, withStart } from "./node/state/metadata.ts";
 import { identify } from "./node/state/identity.ts";
 import type { RecoveredNode } from "./node/components.ts";
@@ -245,7 +245,9 @@ async function recover<Command, Reply, Query, Answer>(
   const stored = { found: storage.found, metadata: written };
   const data = { found: stored.found, applied, record: system.cluster, appVersion: written.appVersion };
   const refusal = whyVersionsAreRefused(stateMachine, data);
-  if (refusal !== null) throw new StartFailure({ type: "StateMachine", message: `Cannot start. ${refusal}` });
+  if (refusal !== null) {
+    throw withCause(new StartFailure({ type: "StateMachine", message: `Cannot start. ${refusal.message}` }), refusal);
+  }
 
   const isAlone = isTakeover && isSoleMember(id, system.configuration, stored);
   const { found, metadata } = isAlone ? takeOverAlone(storage, stored, clock, system.time.now) : stored;
@@ -285,12 +287,15 @@ function checkVersions(
   const problem = stored.version > SUPPORTED_VERSION
     ? `cluster version ${stored.version}, but this release supports ${SUPPORTED_VERSION}`
     : `application version ${stored.appVersion}, but \`appVersion\` is ${appVersion}`;
-  const advice = stored.version > SUPPORTED_VERSION || managedOf(stateMachine) === null
-    ? "Upgrade the node."
-    : `If that is a version of \`defineMachine\`, the ${TOO_LATE}: start the release that has it. To undo any other ` +
-      `release whose new commands were never proposed, give the old code \`appVersion: ${stored.appVersion}\`.`;
-  const message = `Cannot start: the data directory requires ${problem}. ${advice}`;
-  throw new StartFailure({ type: "Identity", message });
+  const refusal = `Cannot start: the data directory requires ${problem}.`;
+  if (stored.version > SUPPORTED_VERSION || managedOf(stateMachine) === null) {
+    throw new StartFailure({ type: "Identity", message: `${refusal} Upgrade the node.` });
+  }
+  const message =
+    `${refusal} If that is a version of \`defineMachine\`, the cluster has already switched, so it is too late ` +
+    "for a rollback: start the release that has it. To undo any other release whose new commands were never proposed, " +
+    `give the old code \`appVersion: ${stored.appVersion}\`.`;
+  throw withCause(new StartFailure({ type: "Identity", message }), new RollbackTooLate(message));
 }
 
 /** Makes this start durable, together with the node's identity if the data directory is new. */

@@ -5,11 +5,10 @@
 // also hold two migrated copies of the state: a *view* that serves reads, and the result of the final trial, which the switch then
 // takes over. Each command makes both outdated. A machine is *unborn* in a new cluster whose log has not named a version yet.
 import type { Bytes } from "../../../core/entry.ts";
-import { MachineMisuse } from "../machine_misuse.ts";
 import type { MachineVersions, ManagingNode, MigratedView, Origin } from "../managed.ts";
 import type { Beginning, MachineReplica } from "../replica.ts";
 import type { Codec } from "../codec.ts";
-import { describeMissingVersion, type Link } from "../versions/chain.ts";
+import { type Link, missingVersion } from "../versions/chain.ts";
 import { callMigrate } from "../versions/migration.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
 import { HeapRoom } from "./heap_room.ts";
@@ -220,7 +219,7 @@ export class StagedMachine implements MachineVersions {
   }
 
   #refuse(version: number): never {
-    throw new MachineMisuse(describeMissingVersion(version, this.all));
+    throw missingVersion(version, this.all);
   }
 }
 

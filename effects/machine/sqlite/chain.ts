@@ -5,8 +5,7 @@ import { reasonOf } from "../../base/reason.ts";
 import type { Codec } from "../codec.ts";
 import { FailedCommand } from "../failed_command.ts";
 import { orThrow } from "../machine_codecs.ts";
-import { MachineMisuse } from "../machine_misuse.ts";
-import { describeMissingVersion } from "../versions/chain.ts";
+import { missingVersion } from "../versions/chain.ts";
 import type { Migration } from "./database/migrate.ts";
 import type { Position } from "./database/own_tables.ts";
 import type { Connection, Sql } from "./sql/connection.ts";
@@ -43,7 +42,7 @@ export class Chain {
   /** Throws if the program lacks the version. */
   get(number: number): Version {
     const found = this.versions[this.numbers.indexOf(number)];
-    if (found === undefined) throw new MachineMisuse(describeMissingVersion(number, this.numbers));
+    if (found === undefined) throw missingVersion(number, this.numbers);
     return found;
   }
 

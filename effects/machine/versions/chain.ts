@@ -1,5 +1,6 @@
 // The versions of a machine, as `defineMachine` has linked them.
 import type { HostMachine } from "../machine_types.ts";
+import { MachineMisuse } from "../machine_misuse.ts";
 
 /**
  * A symbol of the registry, because a machine without a version may have its own field `version` or `previous`.
@@ -47,14 +48,17 @@ export function chainOf(machine: AnyMachine): readonly Link[] {
   return [...release.previous === undefined ? [] : chainOf(release.previous), { ...release, machine }];
 }
 
-export const TOO_LATE = "cluster has already switched, so it is too late for a rollback";
+/** The data needs a version that is newer than all that the program has. */
+export class RollbackTooLate extends MachineMisuse {}
 
-/** Says what to do if stored data or a peer's data needs a `version` that is not among the program's `versions`. */
-export function describeMissingVersion(version: number, versions: readonly number[]): string {
+/** The error if stored data or a peer's data needs a `version` that is not among the program's `versions`. */
+export function missingVersion(version: number, versions: readonly number[]): MachineMisuse {
   const name = (one: number): string => one === 0 ? "the machine without a version" : `version ${one} of the machine`;
   const own = versions.length === 1 ? name(versions[0]) : `versions ${versions.join(", ")}`;
-  const advice = version > Math.max(...versions)
-    ? `The ${TOO_LATE}. Start the release that has this version.`
+  const isTooLate = version > Math.max(...versions);
+  const advice = isTooLate
+    ? "The cluster has already switched, so it is too late for a rollback. Start the release that has this version."
     : "Put it back into the chain of `previous`, and keep it until `status().machine.oldestNeeded` is higher.";
-  return `The data needs ${name(version)}, but this program has only ${own}. ${advice}`;
+  const message = `The data needs ${name(version)}, but this program has only ${own}. ${advice}`;
+  return isTooLate ? new RollbackTooLate(message) : new MachineMisuse(message);
 }

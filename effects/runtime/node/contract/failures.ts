@@ -5,16 +5,21 @@ import { Problem, reasonOf, recognizeAcrossCopies } from "../../../base/problem.
 import { type StorageError, StorageFailure } from "../../storage/storage.ts";
 import type { StopReason } from "./raft_node.ts";
 
-/** The error behind a `StorageFailed`, for the simulator. It is kept outside the reason, whose fields are public. */
-export const STORAGE_ERRORS: WeakMap<StopReason, StorageError> = new WeakMap();
+/** The error that has stopped a node or failed its start, for the simulator. It is kept outside those public objects. */
+export const CAUSES: WeakMap<StopReason | StartFailure, unknown> = new WeakMap();
+
+export function withCause<Failure extends StopReason | StartFailure>(failure: Failure, cause: unknown): Failure {
+  CAUSES.set(failure, cause);
+  return failure;
+}
 
 /** Returns `StorageFailed` for a storage error, wherever it surfaced, and `fallback` for any other error. */
 export function stopReason(error: unknown, fallback: "StateMachineFailed" | "Failed"): StopReason {
   const message = reasonOf(error);
-  if (!(error instanceof StorageFailure)) return { type: fallback, message };
-  const reason: StopReason = { type: "StorageFailed", message, code: error.reason.type };
-  STORAGE_ERRORS.set(reason, error.reason);
-  return reason;
+  const reason: StopReason = error instanceof StorageFailure
+    ? { type: "StorageFailed", message, code: error.reason.type }
+    : { type: fallback, message };
+  return withCause(reason, error);
 }
 
 /** The cause of a {@linkcode StartFailure}. */

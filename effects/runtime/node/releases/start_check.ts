@@ -2,7 +2,7 @@
 import * as O from "fp-ts/lib/Option.js";
 import { newestOf } from "../../../../core/releases/rollout.ts";
 import { managedOf } from "../../../machine/managed.ts";
-import { describeMissingVersion } from "../../../machine/versions/chain.ts";
+import { missingVersion } from "../../../machine/versions/chain.ts";
 import type { Found } from "../../storage/storage.ts";
 import { commandIn } from "../requests/change_history.ts";
 import type { ClusterRecord, RecordUpdate } from "../state/cluster_record.ts";
@@ -21,7 +21,7 @@ export interface RecoveredData {
 export function whyVersionsAreRefused(
   machine: object,
   { applied, appVersion, found, record }: RecoveredData,
-): string | null {
+): Error | null {
   const managed = managedOf(machine);
   if (managed === null) return null;
   const versions = managed.versions?.all ?? [0];
@@ -41,7 +41,7 @@ export function whyVersionsAreRefused(
     }
   }
   const missing = [...needed].find((version) => !versions.includes(version));
-  if (missing !== undefined) return describeMissingVersion(missing, versions);
+  if (missing !== undefined) return missingVersion(missing, versions);
   const newest = newestOf({ versions });
   if (managed.versions === null || inForce === newest || appVersion < newest) return null;
   // The node may have applied entries whose commit it has not stored. If corruption has taken the entry that raised
@@ -51,5 +51,5 @@ export function whyVersionsAreRefused(
     raise = updateIn(log.at(index));
   }
   if ((raise.appVersion ?? 0) < newest || raise.machineSwitch !== undefined) return null;
-  return `The cluster has already run \`appVersion\` ${appVersion}. Give the machine a higher \`version\`.`;
+  return new Error(`The cluster has already run \`appVersion\` ${appVersion}. Give the machine a higher \`version\`.`);
 }

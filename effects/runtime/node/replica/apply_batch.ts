@@ -149,7 +149,9 @@ export class ApplyBatch<Command, Reply> implements Batch<Command, Reply> {
     const first = named ?? this.#entries[0];
     const last = named ?? this.#entries[this.#entries.length - 1];
     const why = reasonOf(error).replace(/\.$/, "");
-    if (error instanceof MachineMisuse) return new Error(`Cannot apply the committed entry ${nameOf(last)}: ${why}.`);
+    if (error instanceof MachineMisuse) {
+      return new Error(`Cannot apply the committed entry ${nameOf(last)}: ${why}.`, { cause: error });
+    }
     if (isFaultOfStore(error)) {
       return new Error(
         `Cannot apply the committed entries from ${first.index} on: ${why}. ` +

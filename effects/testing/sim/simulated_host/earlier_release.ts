@@ -1,8 +1,7 @@
 // Simulates rolling upgrades of a state machine with versions (`defineMachine`). The application provides only its newest
 // release, so these wrappers derive the others from it: an earlier release, and a build whose migration fails.
-import { MachineMisuse } from "../../../machine/machine_misuse.ts";
 import { type MachineVersions, MANAGED, type ManagedMachine, managedOf } from "../../../machine/managed.ts";
-import { describeMissingVersion } from "../../../machine/versions/chain.ts";
+import { missingVersion } from "../../../machine/versions/chain.ts";
 import { overriding } from "../overriding.ts";
 
 /** The machine as it was when `release` was its newest version. A machine without versions is returned as it is. */
@@ -41,7 +40,7 @@ function withoutLaterVersions(
 ): ManagedMachine {
   const all = versions.all.filter((version) => version <= release);
   const requireKnown = (version: number): void => {
-    if (version > release) throw new MachineMisuse(describeMissingVersion(version, all));
+    if (version > release) throw missingVersion(version, all);
   };
   return overriding(managed, {
     whyUnusable: () => managed.whyUnusable(machine),

@@ -5,7 +5,6 @@ import { wait } from "../../../base/clock/clock.ts";
 import { DIAGNOSTIC_FAILED } from "../../../base/logging/contain.ts";
 import type { LogFields, Logger } from "../../../base/logging/logger.ts";
 import { managedOf } from "../../../machine/managed.ts";
-import { TOO_LATE } from "../../../machine/versions/chain.ts";
 import { StartFailure } from "../../../runtime/node/contract/failures.ts";
 import type { RaftNode, StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { MIGRATION_CRASHED, MIGRATION_FAILED } from "../../../runtime/node/releases/trials.ts";
@@ -28,7 +27,7 @@ import { asOfRelease, withFaultyMigrate } from "./earlier_release.ts";
 import type { MachineContext } from "../app.ts";
 import { gatedNode } from "./gated_node.ts";
 import { internalOptions, plannedOptions } from "./node_options.ts";
-import { type DiskFault, violationInStop } from "./stop_check.ts";
+import { type DiskFault, isTooLateForRollback, violationInStop } from "./stop_check.ts";
 
 export class AppHost<Command, Reply, Query, Answer> extends Machine implements SimHost<Command, Reply, Query, Answer> {
   raft: RaftNode<Command, Reply, Query, Answer> | null = null;
@@ -242,11 +241,10 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   }
 
   /** A rollback, or an old release that joins, may come after the switch. Returns whether that is why the node has failed. */
-  #upgradesIfTooLate(message: string): boolean {
+  #upgradesIfTooLate(failure: Extract<StopReason, { message: string }> | StartFailure): boolean {
     const next = this.versions.find((version) => version > this.release);
-    // deno-lint-ignore sentences/no-reading -- the simulated operator has only the message of the stopped process
-    if (next === undefined || !message.includes(TOO_LATE)) return false;
-    this.#environment.tell(`Node ${this.id} is refused, and gets version ${next} of the machine: ${message}`);
+    if (next === undefined || !isTooLateForRollback(failure)) return false;
+    this.#environment.tell(`Node ${this.id} is refused, and gets version ${next} of the machine: ${failure.message}`);
     this.release = next;
     this.crash();
     this.#environment.watch(this.start());
@@ -369,7 +367,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   }
 
   #stopped(reason: StopReason): void {
-    if (reason.type === "Closed" || ("message" in reason && this.#upgradesIfTooLate(reason.message))) return;
+    if (reason.type === "Closed" || ("message" in reason && this.#upgradesIfTooLate(reason))) return;
     const violation = violationInStop(reason, this.diskFaults, this.#environment.plan);
     if (violation !== null) return this.#environment.fail(violation.check, `node ${this.id} stopped: ${violation.why}`);
     if ("message" in reason) this.#environment.tell(`Node ${this.id} stopped: ${reason.message}`);
@@ -377,7 +375,7 @@ export class AppHost<Command, Reply, Query, Answer> extends Machine implements S
   }
 
   #notStarted(error: unknown): void {
-    if (this.#upgradesIfTooLate(reasonOf(error))) return;
+    if (error instanceof StartFailure && this.#upgradesIfTooLate(error)) return;
     if (!(error instanceof StartFailure) || this.diskFaults.size === 0) {
       return this.#environment.fail(
         "Nodes start from what they have made durable",

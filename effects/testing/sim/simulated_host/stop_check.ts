@@ -1,8 +1,11 @@
-// Decides whether a simulated node was right to stop by itself. Only a failure of its storage, caused by an injected fault, is a
-// valid reason.
-import { STORAGE_ERRORS } from "../../../runtime/node/contract/failures.ts";
+// Decides whether a simulated node was right to stop by itself. Valid reasons are a failure of its storage that an injected fault
+// has caused, and a release that is too old for its cluster.
+import { isInstance } from "../../../base/realm.ts";
+import { CAUSES, type StartFailure } from "../../../runtime/node/contract/failures.ts";
 import type { StopReason } from "../../../runtime/node/contract/raft_node.ts";
 import { type Plan, STRICT_CHANGES } from "../plan/plan.ts";
+import { StorageFailure } from "../../../runtime/storage/storage.ts";
+import { RollbackTooLate } from "../../../machine/versions/chain.ts";
 
 /** An injected disk fault, which excuses a node for stopping or failing to start. */
 export type DiskFault = "failedSyncs" | "fullDisks" | "flippedBits";
@@ -13,7 +16,8 @@ export function violationInStop(
   diskFaults: ReadonlySet<DiskFault>,
   plan: Plan,
 ): { readonly check: string; readonly why: string } | null {
-  const error = STORAGE_ERRORS.get(reason);
+  const cause = CAUSES.get(reason);
+  const error = cause instanceof StorageFailure ? cause.reason : undefined;
   if (error?.type === "DiskFull" && error.path.endsWith(".part")) {
     return { check: "A failed snapshot stops nothing", why: error.message };
   }
@@ -23,4 +27,11 @@ export function violationInStop(
   if (reason.type === "StorageFailed" && hasDiskFault) return null;
   const details = reason.type === "Fault" ? reason.reason.type : reason.message;
   return { check: "Nodes do not stop by themselves", why: `${reason.type} (${details})` };
+}
+
+/** Whether a node has stopped, or failed to start, because its cluster has switched to a version that it lacks. */
+export function isTooLateForRollback(failure: StopReason | StartFailure): boolean {
+  let error = CAUSES.get(failure);
+  while (isInstance(error, Error) && !(error instanceof RollbackTooLate)) error = error.cause;
+  return error instanceof RollbackTooLate;
 }
