@@ -57,7 +57,9 @@ test("the verification page lists every check of the simulator that `JUDGEMENTS`
   const own: string[] = [];
   for await (const text of sourcesIn("effects/testing/sim")) {
     // A check that fails in several places has a constant for its name.
-    own.push(...[...text.matchAll(/\b(?:fail\(\s*|export const [A-Z_]+ = )"([A-Z][^"]+)"/g)].map(([, name]) => name));
+    own.push(
+      ...[...text.matchAll(/\b(?:fail\(\s*|check: |export const [A-Z_]+ = )"([A-Z][^"]+)"/g)].map(([, name]) => name),
+    );
   }
   const [, ofNodes] = (await checksSection()).split(/^\| check /m).map(rowsOf);
   const listed = ofNodes.map(([name]) => name);
