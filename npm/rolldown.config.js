@@ -23,7 +23,7 @@ const PARTIAL_ENTRIES = {
 };
 
 /** The size, with comments, up to which a module without imports goes into the chunk that all entry points share. */
-const MAX_LEAF_CHARS = 3000;
+const MAX_LEAF_CHARS = 5000;
 
 const { dependencies, exports } = JSON.parse(readFileSync("package.json", "utf8"));
 const ENTRY_PATHS = Object.keys(exports).filter((name) => name !== "./package.json").map(pathOf);
