@@ -1,6 +1,6 @@
 // Combines the causes of several facts of one type into the cause of their incident. Optional fields such as `times`
 // are left out where they have their default, because they appear in reports.
-import type { Cause } from "../findings/finding.ts";
+import type { Cause, CauseOf } from "../findings/finding.ts";
 import { groupBy } from "../../base/group_by.ts";
 import type { TimedCause } from "./evidence.ts";
 import { mergeLinks, sorted } from "./links.ts";
@@ -56,8 +56,6 @@ export function mergeCauses(parts: readonly TimedCause[], end: number): Cause {
       return cause;
   }
 }
-
-type CauseOf<Type extends Cause["type"]> = Extract<Cause, { readonly type: Type }>;
 
 function mergeUnheard(causes: readonly CauseOf<"Unheard">[], parts: readonly TimedCause[]): Cause {
   const times = groupNearby(parts, MIN_WORKING_MS).length;

@@ -2,9 +2,7 @@
 // the details.
 import type { NodeId } from "../../../core/entry.ts";
 import { capital, nodesInWords } from "../../base/words.ts";
-import type { Cause, Ways } from "./finding.ts";
-
-type CauseOf<Type extends Cause["type"]> = Extract<Cause, { readonly type: Type }>;
+import type { Cause, CauseOf, Ways } from "./finding.ts";
 
 /** What has happened, in the past tense and without times. */
 export function describeCause(cause: Cause): string {

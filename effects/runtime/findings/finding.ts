@@ -118,6 +118,9 @@ export type Cause =
     readonly code?: string;
   };
 
+/** The causes of one type. */
+export type CauseOf<Type extends Cause["type"]> = Extract<Cause, { readonly type: Type }>;
+
 /** The kinds of consequence. */
 export type Consequence =
   /** Too many voters were unavailable at once. */
