@@ -61,9 +61,14 @@ export function afterHashing({ baseMs, periodMs }: Schedule, last: Schedule["las
   return { baseMs, periodMs: Math.min(checkPeriodMs(baseMs, durationMs), MAX_GROWTH * periodMs), last };
 }
 
+/** Whether hashing takes so long that the period is stretched. */
+export function isSlowToHash({ baseMs, periodMs }: Schedule): boolean {
+  return periodMs > baseMs;
+}
+
 /** Writes have waited for the switch, so a state that is slow to hash gets its next mark as late as after a hash. */
 export function afterSwitch(schedule: Schedule, now: number): Schedule {
-  return schedule.periodMs === schedule.baseMs ? schedule : { ...schedule, last: { ...schedule.last, at: now } };
+  return isSlowToHash(schedule) ? { ...schedule, last: { ...schedule.last, at: now } } : schedule;
 }
 
 /**

@@ -87,6 +87,8 @@ export class Applier<Command, Reply, Query, Answer> {
   /** Whether an asynchronous step is in progress, which resumes the loop when it ends. */
   #busy = false;
   #holds = 0;
+  /** The commit index at the end of the last hold. */
+  #delayedThrough = 0;
   #isUndecided = false;
   /** The last entry whose new log time was announced to the observer. */
   #announcedIndex = 0;
@@ -252,16 +254,22 @@ export class Applier<Command, Reply, Query, Answer> {
     return this.#holds > 0;
   }
 
+  /** Whether applying is held, or has yet to reach the entries that have waited for the last hold. */
+  get isDelayed(): boolean {
+    return this.isHeld || this.#index < this.#delayedThrough;
+  }
+
   /** Begins no batch and no restore until the returned function is called. Queries continue. */
   hold(): () => void {
-    const { clock } = this.#parts;
+    const { clock, engine } = this.#parts;
     const began = clock.now();
     this.#holds++;
     return () => {
       this.lastHoldMs = clock.now() - began;
+      this.#delayedThrough = engine.node.commit;
       this.#holds--;
       this.flush();
-      this.#parts.engine.wake();
+      engine.wake();
     };
   }
 

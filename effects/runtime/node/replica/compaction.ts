@@ -26,11 +26,11 @@ interface CompactionParts<Command, Reply, Query, Answer> extends NodeContext {
 /** The factor by which the log may exceed its limits while a follower catches up through a snapshot (`log_holds.ts`). */
 const TRANSFER_SLACK = { entries: 10, bytes: 4 };
 
-/** The members take their snapshots in this many turns. */
-const SNAPSHOT_TURNS = 3;
+/** Members with a large state take their snapshots in turn, when their logs reach these multiples of the limits. */
+const TURN_FACTORS: readonly number[] = [1, 1.125, 1.25];
 
-/** The factor by which the log may exceed its limits while a node waits for its turn. */
-const TURN_SLACK = 1.25;
+/** A state counts as large if the last work on all of it has paused the node for this long. */
+const LONG_PAUSE_MS = 250;
 
 /** The error of a node that is stopping. Its promise `stopped` may resolve much later, once its storage is closed. */
 export class CompactionAborted extends Problem {}
@@ -48,8 +48,6 @@ export class Compaction<Command, Reply, Query, Answer> {
   #bytes: number;
   /** The index of the last requested compaction, which the reducer may not have processed yet. */
   #compacted = 0;
-  /** Since when a snapshot has been due, or null. */
-  #dueSince: number | null = null;
   #isSyncing = false;
   #isFreeingSpace = false;
 
@@ -97,22 +95,18 @@ export class Compaction<Command, Reply, Query, Answer> {
     if (this.#parts.applier.corruption !== null || this.#compactableIndex(applier.index) <= index) return;
     if (machine.durability !== undefined) return this.#compactDurable(machine.durability.durable());
     if (!snapshots.isReady || applier.dispute !== null || this.#waitsForTurn(applier.index - index)) return;
-    this.#dueSince = null;
     this.#compactNow().catch((error) => snapshots.failed(error));
   }
 
   /**
    * All members reach the limits at the same entry, and a snapshot of a large state pauses a node for seconds. Taking turns
-   * leaves nodes that answer, and keeps nodes on one server from slowing each other down. A turn is as long as the node's last
-   * pause, so a small state never waits.
+   * leaves nodes that answer, and keeps nodes on one server from slowing each other down.
    */
   #waitsForTurn(entries: number): boolean {
-    const { applier, clock, engine: { node }, settings: { compaction: limits } } = this.#parts;
-    if (entries >= TURN_SLACK * limits.entries || this.#bytes >= TURN_SLACK * limits.bytes) return false;
-    const turn = Math.max(0, node.configuration.members.indexOf(node.id)) % SNAPSHOT_TURNS;
-    const now = clock.now();
-    this.#dueSince ??= now;
-    return now < this.#dueSince + turn * applier.lastHoldMs;
+    const { applier, engine: { node }, settings: { compaction: limits } } = this.#parts;
+    if (applier.lastHoldMs < LONG_PAUSE_MS) return false;
+    const turn = Math.max(0, node.configuration.members.indexOf(node.id)) % TURN_FACTORS.length;
+    return entries < TURN_FACTORS[turn] * limits.entries && this.#bytes < TURN_FACTORS[turn] * limits.bytes;
   }
 
   /** Compacts at the program's request. Unlike an automatic compaction, it rejects if the state was not stored. */

@@ -25,7 +25,14 @@ import {
 } from "../../../../core/marks/guard.ts";
 import { hasMark, type Mark, type MarkKind } from "../../../../core/marks/mark.ts";
 import type { Comparison, PeerDifference } from "../../../../core/marks/peers.ts";
-import { afterHashing, afterSwitch, initialSchedule, isMarkDue, MAX_DUTY } from "../../../../core/marks/schedule.ts";
+import {
+  afterHashing,
+  afterSwitch,
+  initialSchedule,
+  isMarkDue,
+  isSlowToHash,
+  MAX_DUTY,
+} from "../../../../core/marks/schedule.ts";
 import type { Occasion, Schedule } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import { describeRefusal } from "../../../machine/marks/describe_refusal.ts";
@@ -47,7 +54,15 @@ interface MarksParts extends PeerParts {
   readonly machine: MarkedMachine;
   readonly applier: Pick<
     AnyApplier,
-    "batchEnd" | "checkReplay" | "corruption" | "dequeued" | "index" | "isChecking" | "setDispute" | "suspendIfCorrupt"
+    | "batchEnd"
+    | "checkReplay"
+    | "corruption"
+    | "dequeued"
+    | "index"
+    | "isChecking"
+    | "isDelayed"
+    | "setDispute"
+    | "suspendIfCorrupt"
   >;
   readonly disk: Pick<DiskWatch, "measure">;
   readonly snapshots: Pick<
@@ -271,7 +286,8 @@ export class Marks {
   #markIfDue(occasion: Occasion): void {
     const { applier, clock, signal } = this.#parts;
     if (this.isHashing || signal.aborted || !isMarkDue(this.#schedule, occasion, applier.index, clock.now())) return;
-    void this.#mark();
+    // The calls that wait for a snapshot of a large state would time out if they had to wait for its mark too.
+    if (!applier.isDelayed || !isSlowToHash(this.#schedule)) void this.#mark();
   }
 
   /** Captures the current state before it returns. Resolves with whether that state has got a new mark. */

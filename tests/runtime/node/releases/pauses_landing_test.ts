@@ -72,28 +72,53 @@ Deno.test("a leader that dies in its final trial is replaced, and its successor 
   assertEquals([await billing.credits(), billing.stopped], [Array(3).fill(9_970), []]);
 });
 
+/** Each walk of this state takes several slices. */
+const LARGE = {
+  ...PLAIN,
+  initial: { balance: 10_000, rows: Array(12_000).fill(0) },
+  apply: (state: { balance: number }) => [{ ...state, balance: state.balance - 1 }, 1],
+};
+
+/** Proposes a command at each node every 200 ms, and returns the longest time that a call has taken. */
+async function longestCallMs(billing: Billing, durationMs: number, onStep = () => {}): Promise<number> {
+  let longest = 0;
+  for (const end = billing.clock.now() + durationMs; billing.clock.now() < end; onStep()) {
+    const began = billing.clock.now();
+    for (const id of IDS) {
+      void billing.node(id).propose(CHARGE as never, { timeoutMs: 60_000 })
+        .then(() => longest = Math.max(longest, billing.clock.now() - began));
+    }
+    await billing.clock.advance(200);
+  }
+  return longest;
+}
+
 Deno.test("nodes with a large state take their snapshots in turn, and the leader stays", async () => {
-  // JSON cannot hold the set, so the state is encoded in steps.
-  const machine = {
-    ...PLAIN,
-    initial: { balance: 10_000, tags: new Set() },
-    apply: (state: { balance: number }) => [{ ...state, balance: state.balance - 1 }, 1],
-  };
   await using billing = new Billing();
-  for (const id of IDS) await deployLarge(billing, machine, id, { compaction: { entries: 2_000 } });
+  for (const id of IDS) await deployLarge(billing, LARGE, id, { compaction: { entries: 2_000 } });
   for (const id of IDS) await billing.wait(billing.node(id).compact());
   const before = termsOf(billing);
   const snapshotOf = (id: number) => billing.node(id).status().snapshot;
   const first = IDS.map(snapshotOf);
-  const propose = (id: number) => billing.node(id).propose(CHARGE as never, { timeoutMs: 60_000 });
-  await billing.wait(Promise.all(Array.from({ length: 1_990 }, () => propose(1))));
   const takenAt = new Map<number, number>();
-  for (let step = 0; step < 400 && takenAt.size < IDS.length; step++) {
-    void propose(IDS[step % IDS.length]);
-    await billing.clock.advance(100);
+  await longestCallMs(billing, 200_000, () => {
     for (const id of IDS) if (snapshotOf(id) > first[id - 1] && !takenAt.has(id)) takenAt.set(id, billing.clock.now());
-  }
-  assertGreaterOrEqual(takenAt.get(2)! - takenAt.get(1)!, SLICE_MS / 2);
-  assertGreaterOrEqual(takenAt.get(3)! - takenAt.get(2)!, SLICE_MS / 2);
+  });
+  assertGreaterOrEqual(takenAt.get(2)! - takenAt.get(1)!, 4 * SLICE_MS);
+  assertGreaterOrEqual(takenAt.get(3)! - takenAt.get(2)!, 4 * SLICE_MS);
   assertEquals(termsOf(billing), before);
+});
+
+Deno.test("a call that waits for the snapshot of a large state does not wait for a mark too", async () => {
+  const longestWith = async (options: object) => {
+    await using billing = new Billing();
+    for (const id of IDS) await deployLarge(billing, LARGE, id, options);
+    // After two slow marks, the third is due at 80 s.
+    await longestCallMs(billing, 79_500 - billing.clock.now());
+    for (const id of IDS) void billing.node(id).compact();
+    return await longestCallMs(billing, 20_000);
+  };
+  const withoutMarks = await longestWith({ strictReplay: false });
+  assertGreaterOrEqual(withoutMarks, SLICE_MS);
+  assertLess(await longestWith({}), withoutMarks + SLICE_MS / 4);
 });
