@@ -19,8 +19,7 @@ export function whyNotReceived(
   if (ignored !== undefined) {
     return `node ${to} ignored it in step ${ignored.step}, because ${whyIgnored(ignored)}`;
   }
-  if (isSuperseded && carriesData(message)) return "it was lost, or its host withheld it as a repetition";
-  if (isSuperseded) return "its host may have omitted it, because the next append followed at once";
+  if (isSuperseded) return whyOmitted(message);
   if (fate === "down") return `node ${to} ${describeAbsence(timeline, to, sent)}`;
   if (fate !== "unknown") return "it never arrived";
   if (timeline.disruptions !== undefined) return "it was still in flight at the end";
@@ -37,6 +36,15 @@ export function whyNoneReceived(timeline: Timeline, sent: readonly SentDelivery[
   const lost = sent.find(({ fate }) => fate === "lost");
   const known = lost ?? certain[0];
   return sent.length > 1 && lost !== undefined ? "none of the messages arrived" : whyNotReceived(timeline, known);
+}
+
+function whyOmitted(message: SentDelivery["message"]): string {
+  if (message.type === "RequestVoteResponse" || message.type === "RequestPreVoteResponse") {
+    return `it was lost, or the host of node ${message.to} held it back until all founders had answered`;
+  }
+  return carriesData(message)
+    ? "it was lost, or its host withheld it as a repetition"
+    : "its host may have omitted it, because the next append followed at once";
 }
 
 function carriesData(message: SentDelivery["message"]): boolean {

@@ -105,8 +105,8 @@ export interface Delivery {
   /** The steps that received a duplicate. */
   readonly duplicates: readonly number[];
   /**
-   * Set if the host may have kept the message from the network: an empty append that another one followed at once, or a
-   * probe or snapshot that repeats an earlier one.
+   * Set if a host may have held the message back: an empty append that another one followed at once, a probe or
+   * snapshot that repeats an earlier one, or a vote for a founder.
    */
   readonly isSuperseded?: boolean | undefined;
   /** Set if the message arrived, but the receiver's host kept it from the reducer. */

@@ -1,6 +1,7 @@
 // Recognizes the repeated messages that our shells (`startNode` and `startHost`) may withhold, so that they are not reported
 // as lost. The reducer repeats a probe or a snapshot until it is answered, and a shell drops the repetition while the first
-// copy is still in flight. Recordings show only the reducer's outbox, and not that decision.
+// copy is still in flight. A host that founds a cluster also holds back the votes that it receives
+// (`core/host/founding.ts`). Recordings show only the reducer's messages, and not these decisions.
 import type { NodeId } from "../../../core/entry.ts";
 import { isProbe } from "../../../core/host/catch_up.ts";
 import type { Message } from "../../../core/message.ts";
@@ -14,13 +15,26 @@ export class Repetitions {
 
   /** Whether `shell` may have withheld `message`. Call it for each message in order, with the state after its step. */
   mayWithhold(shell: Shell | undefined, after: Node, message: Message): boolean {
-    // During a transfer in parts, `startHost` withholds even the first probe or snapshot.
-    if (shell === "startHost") {
-      return message.type === "InstallSnapshot" || (message.type === "Append" && isProbe(after, message));
-    }
+    if (shell === "startHost") return mayHostWithhold(after, message);
     if (shell === undefined || message.type !== "Append" || message.entries.length === 0) return false;
     const { prev, term } = this.#latest.get(message.to) ?? {};
     this.#latest.set(message.to, { term: message.term, prev: message.prev.index });
     return term === message.term && prev === message.prev.index;
+  }
+}
+
+function mayHostWithhold(after: Node, message: Message): boolean {
+  switch (message.type) {
+    // During a transfer in parts, `startHost` withholds even the first probe or snapshot.
+    case "InstallSnapshot":
+      return true;
+    case "Append":
+      return isProbe(after, message);
+    // Only a node with an empty log votes for a founder.
+    case "RequestPreVoteResponse":
+    case "RequestVoteResponse":
+      return message.granted && after.log.lastIndex === 0;
+    default:
+      return false;
   }
 }

@@ -1,5 +1,6 @@
 // Keeps the messages that a host has withheld on purpose from being reported as lost. The result is written to the column
 // `superseded`, which has 1 for each message that needs no arrival of its own.
+import { entryOf } from "../../base/collections/entry_of.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import type { NodeUptime } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
@@ -23,8 +24,8 @@ function markWithheldBy(
   fates: StepOrder["fates"],
   uptime: NodeUptime,
 ): void {
-  /** By key, the latest lost message that is not a repetition. */
-  const lostOriginals = new Map<number, number>();
+  /** By key, the lost messages that are not repetitions, and that no arrival explains. */
+  const lostOriginals = new Map<number, number[]>();
   /** By key, the latest step that has received a repetition. */
   const arrivals = new Map<number, number>();
   for (let i = 0; i < repeats.length; i++) {
@@ -33,12 +34,15 @@ function markWithheldBy(
     if (!isReceived && uptime.fateOfUnreceived(node, receivers.at(i), message) !== "lost") continue;
     const key = sends.at(i);
     const isRepetition = repeats.at(i) === 1;
-    if (isRepetition && isReceived) arrivals.set(key, fates.received[message]);
-    else if (isRepetition) fates.superseded[message] = 1;
-    else if (!isReceived) lostOriginals.set(key, message);
     // Equal messages are matched by time, so the arrival of a repetition may really be that of any equal message
     // that was sent before this arrival.
-    const original = lostOriginals.get(key);
-    if (original !== undefined && fates.sent[original] < (arrivals.get(key) ?? 0)) fates.superseded[original] = 1;
+    if (isRepetition && isReceived) {
+      arrivals.set(key, fates.received[message]);
+      const original = lostOriginals.get(key)?.pop();
+      if (original !== undefined) fates.superseded[original] = 1;
+    } else if (!isReceived) {
+      if (isRepetition || fates.sent[message] < (arrivals.get(key) ?? 0)) fates.superseded[message] = 1;
+      else entryOf(lostOriginals, key, () => []).push(message);
+    }
   }
 }

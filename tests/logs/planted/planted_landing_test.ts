@@ -47,6 +47,12 @@ Deno.test("startHost: a second process is named if it stops at its first message
 Deno.test("startHost: an append is not lost if an equal probe before it was withheld", async () => {
   assertEquals(await hosts.plantNoLoss(74), "passed");
 });
+Deno.test("startHost: two equal appends are not lost if two of their copies have arrived", async () => {
+  assertEquals(await hosts.plantNoLoss(82), "passed");
+});
+Deno.test("startHost: a vote is not lost if a founder has held it back", async () => {
+  assertEquals(await hosts.plantNoLoss(10), "passed");
+});
 
 sweep("startNode: a transport that drops large messages is named", nodes.plantSizeLimit, 1, "named");
 sweep("startNode: two processes with one id are named", nodes.plantDuplicateId, 1, "named");
