@@ -12,7 +12,7 @@ import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import { codeOf, formatChoice, isForCluster } from "./choice.ts";
 import { isCheckable, isSameState, type Mark, markToCheck, withMarks } from "./mark.ts";
-import { type Comparison, comparisonsAmong, differenceAmong, isInDoubt, verdictOf } from "./peers.ts";
+import { type Comparison, comparisonsAmong, differenceAmong, isInDoubt, isUndecidedAmong, verdictOf } from "./peers.ts";
 import type { PeerDifference, Verdict } from "./peers.ts";
 import {
   allMarks,
@@ -110,6 +110,11 @@ export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
 /** Any difference between this node and a peer, for an alarm. */
 export function differenceOf(guard: Guard): PeerDifference | null {
   return differenceAmong(guard.id, allMarks(guard));
+}
+
+/** Whether some voters refuse requests until a further vote decides between their states. */
+export function isUndecided(guard: Guard, voters: readonly NodeId[]): boolean {
+  return isUndecidedAmong(allMarks(guard), voters);
 }
 
 /** The states of this node and its peers, which settle a difference in their replies. */

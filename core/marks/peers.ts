@@ -85,6 +85,21 @@ export function isInDoubt(id: NodeId, marks: ReadonlyMap<NodeId, readonly Mark[]
   return false;
 }
 
+/**
+ * Whether two voters have had different states, and no majority has had one state then or since. Unlike `isInDoubt`, this also
+ * holds for a voter that has no mark at that entry.
+ */
+export function isUndecidedAmong(marks: ReadonlyMap<NodeId, readonly Mark[]>, voters: readonly NodeId[]): boolean {
+  const ofVoters = new Map([...marks].filter(([id]) => voters.includes(id)));
+  for (const mark of [...ofVoters.values()].flat().toSorted((a, b) => b.index - a.index)) {
+    const votes = votesOf(comparableWith(mark, ofVoters));
+    const { type } = tallyVotes(mark.hash, votes, voters);
+    if (type !== "Open") return false;
+    if (groupsOf(votes).length > 1) return true;
+  }
+  return false;
+}
+
 /** The first of the node's marks for which any peer has another state, even if that decides nothing. */
 export function differenceAmong(id: NodeId, marks: ReadonlyMap<NodeId, readonly Mark[]>): PeerDifference | null {
   for (const own of marks.get(id) ?? []) {

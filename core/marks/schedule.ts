@@ -66,6 +66,11 @@ export function isSlowToHash({ baseMs, periodMs }: Schedule): boolean {
   return periodMs > baseMs;
 }
 
+/** The schedule while nodes wait for a vote. All voters then meet at the next mark, however slow their hashes are. */
+export function unstretched(schedule: Schedule): Schedule {
+  return { ...schedule, periodMs: schedule.baseMs };
+}
+
 /** Writes have waited for the switch, so a state that is slow to hash gets its next mark as late as after a hash. */
 export function afterSwitch(schedule: Schedule, now: number): Schedule {
   return isSlowToHash(schedule) ? { ...schedule, last: { ...schedule.last, at: now } } : schedule;

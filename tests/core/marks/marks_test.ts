@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { isSameState, type Mark, markKindOf, marksToStore, markToCheck, withMarks } from "../../../core/marks/mark.ts";
-import { differenceAmong } from "../../../core/marks/peers.ts";
+import { differenceAmong, isUndecidedAmong } from "../../../core/marks/peers.ts";
 import { afterHashing, afterSwitch, initialSchedule, isMarkDue, type Occasion } from "../../../core/marks/schedule.ts";
 import { mark, START } from "./guards.ts";
 
@@ -79,4 +79,16 @@ Deno.test("the first difference counts, whatever matches later", () => {
   };
   assertEquals([compare("ab", "ab", "a"), compare("a ", " b")], [null, null]);
   assertEquals(compare("a xxe", "abcde", "a cde"), { index: 3, groups: [[2, 3], [1]] });
+});
+
+Deno.test("a difference between voters is undecided until a majority has had one state", () => {
+  const isUndecided = (...nodes: Record<number, string>[]) => {
+    const marks = nodes.map((hashes) => Object.entries(hashes).map(([index, hash]) => mark(+index, { hash })));
+    return isUndecidedAmong(new Map(marks.map((own, i) => [i + 1, own])), [1, 2, 3]);
+  };
+  assertEquals(isUndecided({ 1: "a" }, { 1: "a", 2: "b" }, { 1: "a", 2: "c" }), true);
+  assertEquals(isUndecided({ 3: "d" }, { 2: "b" }, { 2: "c" }), true);
+  assertEquals(isUndecided({ 3: "d" }, { 2: "b" }, { 2: "c", 3: "d" }), false);
+  assertEquals(isUndecided({ 2: "c" }, { 2: "b" }, { 2: "c" }), false);
+  assertEquals(isUndecided({ 1: "a" }, { 2: "b" }, {}, { 2: "of a learner" }), false);
 });

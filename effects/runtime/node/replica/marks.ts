@@ -14,6 +14,7 @@ import {
   type GuardAction,
   type GuardEvent,
   type GuardStep,
+  isUndecided,
   isVouching,
   isWaiting,
   type Refusal,
@@ -32,6 +33,7 @@ import {
   isMarkDue,
   isSlowToHash,
   MAX_DUTY,
+  unstretched,
 } from "../../../../core/marks/schedule.ts";
 import type { Occasion, Schedule } from "../../../../core/marks/schedule.ts";
 import { reasonOf } from "../../../base/problem.ts";
@@ -106,6 +108,8 @@ export class Marks {
   #storedEnd = 0;
   #trailStoredAt = -Infinity;
   #hasFailed = false;
+  /** Whether two voters differ without a majority on either side, as of the last comparison. */
+  #isUndecided = false;
   /** Counts the snapshots that have replaced the state, which makes a hash in flight obsolete. */
   #restores = 0;
   /** The applied index at the last tick, and since when the node has been there. */
@@ -285,9 +289,10 @@ export class Marks {
 
   #markIfDue(occasion: Occasion): void {
     const { applier, clock, signal } = this.#parts;
-    if (this.isHashing || signal.aborted || !isMarkDue(this.#schedule, occasion, applier.index, clock.now())) return;
+    const schedule = this.#isUndecided ? unstretched(this.#schedule) : this.#schedule;
+    if (this.isHashing || signal.aborted || !isMarkDue(schedule, occasion, applier.index, clock.now())) return;
     // The calls that wait for a snapshot of a large state would time out if they had to wait for its mark too.
-    if (!applier.isDelayed || !isSlowToHash(this.#schedule)) void this.#mark();
+    if (!applier.isDelayed || !isSlowToHash(schedule)) void this.#mark();
   }
 
   /** Captures the current state before it returns. Resolves with whether that state has got a new mark. */
@@ -395,6 +400,7 @@ export class Marks {
     const progress = { isHashing: this.isHashing, isCatchingUp: applier.batchEnd > applier.index };
     this.#step({ type: "Compare", members, voters, now: clock.now(), periodMs: baseMs, waitMs, ...progress });
     this.difference = differenceOf(this.#guard);
+    this.#isUndecided = isUndecided(this.#guard, voters);
   }
 
   /** A write that fails stops the node, and the reserve is for more urgent ones. */

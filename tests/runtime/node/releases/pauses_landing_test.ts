@@ -122,3 +122,17 @@ Deno.test("a call that waits for the snapshot of a large state does not wait for
   assertGreaterOrEqual(withoutMarks, SLICE_MS);
   assertLess(await longestWith({}), withoutMarks + SLICE_MS / 4);
 });
+
+Deno.test("a voter that has skipped a mark soon decides between two others that differ", async () => {
+  await using billing = new Billing();
+  let loss = 0;
+  const apply = (state: { balance: number }) => [{ ...state, balance: state.balance - 1 - loss }, 1];
+  for (const id of IDS) await deployLarge(billing, id === 2 ? { ...LARGE, apply } : LARGE, id);
+  await longestCallMs(billing, 70_000 - billing.clock.now());
+  loss = 1;
+  await longestCallMs(billing, 79_500 - billing.clock.now());
+  void billing.node(1).compact();
+  await longestCallMs(billing, 15_000);
+  assertEquals(billing.stopped, [2]);
+  assertEquals(await billing.send(CHARGE, { at: 3 }), 1);
+});
