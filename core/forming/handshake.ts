@@ -7,7 +7,7 @@
 // - A *start token* is a random string that a node stores at each start. An old copy of a directory lacks the later
 //   ones.
 import type { NodeId } from "../entry.ts";
-import type { FinalTrial } from "../releases/switching.ts";
+import type { FinalTrial, TrialResult } from "../releases/switching.ts";
 import type { Incarnation } from "./addresses.ts";
 import type { Roster } from "./probe.ts";
 
@@ -159,4 +159,6 @@ export interface MachineDeclaration {
   readonly hasPassed?: boolean;
   /** Set by a leader from its final trial of `migrate` until the switch. */
   readonly trial?: FinalTrial;
+  /** Set by a follower that has run such a trial. */
+  readonly result?: TrialResult;
 }

@@ -3,8 +3,13 @@
 //
 // Commands wait during that final trial. So that they need not wait again while the followers migrate, the leader announces the
 // trial, and the followers run it at the same time. Every node keeps its result for the entry of the switch.
+//
+// The leader also compares a hash of those results. A rehearsal cannot show that `migrate` uses a value that differs between
+// processes, such as the time at which its module was loaded, and after the switch the marks would stop every node.
 import type { Option } from "fp-ts/lib/Option.js";
+import type { NodeId } from "../entry.ts";
 import { O } from "../fp_ts.ts";
+import { isSameState } from "../marks/mark.ts";
 import { deployedSwitch, dueSwitch, type Rollout, type Switch } from "./rollout.ts";
 
 export type Switching =
@@ -24,6 +29,11 @@ const OPENING_TIMEOUTS = 2;
 export interface FinalTrial {
   readonly index: number;
   readonly time: number;
+}
+
+/** A follower's outcome of a final trial. It has no `hash` if the trial has failed, or its result cannot be compared. */
+export interface TrialResult extends FinalTrial {
+  readonly hash?: string;
 }
 
 /** What decides whether a leader's first command waits for the members' rehearsals. */
@@ -94,13 +104,34 @@ export function afterPassedTrial(switching: Switching, trial: number): Switching
 /** What decides whether a follower runs the final trial that its leader has announced. */
 export interface FollowerView {
   readonly applied: number;
-  /** The time of the last announced trial that this node has run. */
-  readonly lastTime: Option<number>;
+  /** The last announced trial that this node has run. */
+  readonly last: Option<FinalTrial>;
 }
 
 /** A follower runs each announced trial once, as soon as it has applied the leader's state. */
-export function shouldJoinTrial({ index, time }: FinalTrial, { applied, lastTime }: FollowerView): boolean {
-  return applied >= index && (O.isNone(lastTime) || lastTime.value !== time);
+export function shouldJoinTrial(trial: FinalTrial, { applied, last }: FollowerView): boolean {
+  return applied >= trial.index && (O.isNone(last) || !isSameTrial(last.value, trial));
+}
+
+export interface TrialComparison {
+  /** The followers that have migrated to another state than the leader. */
+  readonly differing: readonly NodeId[];
+  /** Whether every follower has reported its result. */
+  readonly isComplete: boolean;
+}
+
+/** `results` has what each follower has last declared, which may be of an earlier trial. */
+export function compareResults(
+  own: Required<TrialResult>,
+  results: ReadonlyMap<NodeId, TrialResult | undefined>,
+): TrialComparison {
+  const current = [...results].filter(([, result]) => result !== undefined && isSameTrial(result, own));
+  const differing = current.filter(([, result]) => !isSameState(result?.hash ?? own.hash, own.hash));
+  return { differing: differing.map(([id]) => id), isComplete: current.length === results.size };
+}
+
+function isSameTrial(a: FinalTrial, b: FinalTrial): boolean {
+  return a.index === b.index && a.time === b.time;
 }
 
 /**

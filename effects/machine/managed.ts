@@ -89,11 +89,15 @@ export interface MachineVersions {
    * The node calls it between batches, and continues to apply them unless the machine holds them back.
    */
   rehearse(to: number, time: number): Promise<void>;
+  /** The final trial, on the very state that all nodes will migrate. It is called like `rehearse`. */
+  trySwitch(to: number, time: number): Promise<void>;
+  /** The time of the last final trial, until the state changes. `trySwitch` does not repeat its work for that time. */
+  readonly triedTime?: number;
   /**
-   * The final trial, on the very state that all nodes will migrate. It is called like `rehearse`. Resolves with the
-   * time for which it has passed, which is that of an earlier trial if the state is still the same.
+   * A hash that is the same on all nodes that migrate to the same state, or null if there is none. Call it after `trySwitch`,
+   * unless the machine has `durability`.
    */
-  trySwitch(to: number, time: number): Promise<number>;
+  hashMigration(to: number): Promise<string | null>;
   /** The source of the migrations to the newest version, by which a node recognizes one that has crashed its process. */
   readonly migrationSource?: string;
   /** Present if a query may need a migrated copy of the state. */

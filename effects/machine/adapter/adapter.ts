@@ -66,6 +66,7 @@ export class Adapter implements ManagedMachine {
     const { apply, restore, snapshot } = this.methods;
     if (wrapper.due !== undefined && wrapper.apply === apply) return DUE_WITHOUT_APPLY;
     this.#batches.mayShare = wrapper.apply === apply && wrapper.toWatchers === undefined;
+    this.#staged.hasDigest = wrapper.digest !== undefined;
     // The manual lets a program replace these, for example to leave out a cache. Only its `digest` knows the state then.
     if (wrapper.snapshot !== snapshot || wrapper.restore !== restore) this.marking = null;
     return this.#applied < 0 ? null : alreadyUsed(this.#applied);

@@ -8,6 +8,7 @@ import type { Environment } from "../check/environment.ts";
 import { logCodec, orThrow } from "../machine_codecs.ts";
 import type { ManagingNode } from "../managed.ts";
 import { hashInSteps } from "../marks/state_hash.ts";
+import { hashReplica } from "../marks/state_marks.ts";
 import { copyAnyStateInSteps, copyStateInSteps } from "../values/copy.ts";
 import { unkeptError } from "../values/encoding.ts";
 import { searchUnkept } from "../values/unkept.ts";
@@ -57,6 +58,13 @@ export async function rehearseMigration(migration: Migration, checkRoom: RoomChe
   await completeRun(first, migration, runs[0]);
   await completeRun(second, migration, runs[1]);
   runs[0].requireSameAs(runs[1], links[links.length - 1]);
+}
+
+/** Hashes the result of a migration to `link` as a mark would. */
+export function hashMigrated(state: unknown, link: Link, node: ManagingNode | null): Promise<string | null> {
+  const { stateCodec } = link.machine;
+  const kind = stateCodec === undefined ? "value" : "encoded";
+  return readDraft(hashReplica(stageOf(link, { state }).replica, stateCodec, kind, 0), node);
 }
 
 /** Begins to read the state before it returns. */

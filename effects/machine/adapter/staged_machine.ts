@@ -12,7 +12,14 @@ import { type Link, missingVersion } from "../versions/chain.ts";
 import { callMigrate } from "../versions/migration.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
 import { HeapRoom } from "./heap_room.ts";
-import { keepsState, migrateForSwitch, migrateIfRoom, type Migration, rehearseMigration } from "./migrator.ts";
+import {
+  hashMigrated,
+  keepsState,
+  migrateForSwitch,
+  migrateIfRoom,
+  type Migration,
+  rehearseMigration,
+} from "./migrator.ts";
 import { commandCodec } from "./node_codecs.ts";
 import { newStage, type Stage } from "./stage.ts";
 
@@ -26,6 +33,8 @@ interface Trial {
 export class StagedMachine implements MachineVersions {
   readonly all: readonly number[];
   node: ManagingNode | null = null;
+  /** Whether the program has added a `digest`. Marks then agree even if the states differ in what it leaves out. */
+  hasDigest = false;
   readonly #chain: readonly Link[];
   readonly #codecs: ReadonlyMap<number, Codec<unknown>>;
   /** Outside a node, as in a unit test, the newest version is in force. Its initial state is computed on demand. */
@@ -149,22 +158,31 @@ export class StagedMachine implements MachineVersions {
   }
 
   /** Keeps its result for the switch. A node that becomes the leader meanwhile thus need not repeat a slow `migrate`. */
-  async trySwitch(to: number, time: number): Promise<number> {
+  async trySwitch(to: number, time: number): Promise<void> {
     const migration = this.#migrationTo(to, time);
-    if (keepsState(migration.start, migration.links)) return time;
+    if (keepsState(migration.start, migration.links)) return;
     this.#view = null;
-    const trial = this.#trial?.to === to
+    const trial = this.#trial?.to === to && this.#trial.time === time
       ? this.#trial
       : { to, time, state: migrateIfRoom(migration, this.#room.newCheck()) };
     this.#trial = trial;
     this.#trialEnded = trial.state.then(() => {}, () => {});
     try {
       await trial.state;
-      return trial.time;
     } catch (error) {
       if (this.#trial === trial) this.#trial = null;
       throw error;
     }
+  }
+
+  get triedTime(): number | undefined {
+    return this.#trial?.time;
+  }
+
+  async hashMigration(to: number): Promise<string | null> {
+    const trial = this.#trial;
+    if (trial?.to !== to || this.hasDigest) return null;
+    return await hashMigrated(await trial.state, this.#linkOf(to), this.node);
   }
 
   codec(): Codec<unknown> {

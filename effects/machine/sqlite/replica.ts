@@ -9,6 +9,7 @@ import type { MachineVersions, SwitchEntry } from "../managed.ts";
 import type { Batch, Restored } from "../state_machine.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
 import { applyCommand, type Chain } from "./chain.ts";
+import { hashScripts } from "./database/digest.ts";
 import { MemoryStore } from "./memory_store.ts";
 import type { Connection } from "./sql/connection.ts";
 import type { SqlRow } from "./sql/values.ts";
@@ -62,12 +63,20 @@ export class SqlReplica implements MachineVersions {
   }
 
   /** Leadership may change during a long trial. Without the stored result, no leader might ever finish its own. */
-  async trySwitch(to: number, time: number): Promise<number> {
-    if (this.#trial?.to === to) return this.#trial.time;
+  async trySwitch(to: number, time: number): Promise<void> {
+    if (this.#trial?.to === to && this.#trial.time === time) return;
     const changes = this.#changes;
     await this.rehearse(to, time);
     if (changes === this.#changes) this.#trial = { to, time };
-    return time;
+  }
+
+  /** A migration is deterministic SQL, so its text decides its result. */
+  hashMigration(to: number): Promise<string> {
+    return Promise.resolve(hashScripts(this.#chain.steps(this.inForce, to).flatMap(({ scripts }) => scripts)));
+  }
+
+  get triedTime(): number | undefined {
+    return this.#trial?.time;
   }
 
   apply(batch: Batch<unknown, unknown>): readonly unknown[] | Promise<readonly unknown[]> {

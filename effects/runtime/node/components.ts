@@ -242,6 +242,7 @@ export class NodeComponents<Command, Reply, Query, Answer> {
       cluster,
       compaction: this.compaction,
       isDurable: machine.durability !== undefined,
+      needsEqualStates: machine.durability !== undefined || cluster.hasMarks,
       network,
       probes,
       recordUpdates,

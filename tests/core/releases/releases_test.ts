@@ -5,6 +5,7 @@ import { awaitedMembers, dueCompaction, dueSwitch, oldestOwnVersion } from "../.
 import {
   advance,
   afterPassedTrial,
+  compareResults,
   holdsCommands,
   IDLE,
   leaderPlan,
@@ -12,6 +13,7 @@ import {
   type Opening,
   shouldJoinTrial,
   type Switching,
+  type TrialResult,
 } from "../../../core/releases/switching.ts";
 
 function rollout(inForce: number, declared: readonly number[], versions = [1, 2, 3], joining: readonly number[] = []) {
@@ -90,12 +92,22 @@ Deno.test("only a leader's first command waits for rehearsals, and only a new cl
 
 Deno.test("a follower runs an announced trial once, when it has the leader's state", () => {
   const views = [
-    { applied: 6, lastTime: O.none },
-    { applied: 7, lastTime: O.none },
-    { applied: 7, lastTime: O.some(100) },
-    { applied: 8, lastTime: O.some(50) },
+    { applied: 6, last: O.none },
+    { applied: 7, last: O.none },
+    { applied: 7, last: O.some({ index: 7, time: 100 }) },
+    { applied: 8, last: O.some({ index: 7, time: 50 }) },
+    { applied: 7, last: O.some({ index: 5, time: 100 }) },
   ];
-  assertEquals(views.map((view) => shouldJoinTrial({ index: 7, time: 100 }, view)), [false, true, false, true]);
+  assertEquals(views.map((view) => shouldJoinTrial({ index: 7, time: 100 }, view)), [false, true, false, true, true]);
+});
+
+Deno.test("a leader compares only the results of its own trial", () => {
+  const own = { index: 7, time: 100, hash: "a:b" };
+  const compare = (...results: (TrialResult | undefined)[]) =>
+    compareResults(own, new Map(results.map((result, i) => [i + 2, result])));
+  assertEquals(compare({ ...own, hash: "c:b" }, { index: 7, time: 100 }), { differing: [], isComplete: true });
+  assertEquals(compare(undefined, { ...own, hash: "c:d" }), { differing: [3], isComplete: false });
+  assertEquals(compare({ ...own, time: 50, hash: "c:d" }), { differing: [], isComplete: false });
 });
 
 Deno.test("a failed rehearsal is repeated, and a pass is withdrawn if a peer fails on a later state", () => {

@@ -135,6 +135,18 @@ Deno.test("a release migrates every node at one entry, and a failed one changes 
   assertEquals([await cluster.send([charge(1)], 4), (await cluster.digests()).length], [[[98]], 1]);
 });
 
+Deno.test("members switch only if their migrations are the same, apart from spacing and comments", async () => {
+  await using cluster = await Cluster.running();
+  await cluster.send([OPEN]);
+  const withDefault = (text: string) => scripted(ACCOUNTS, `alter table accounts add column since integer default ${text}`);
+  for (const id of IDS) await cluster.deploy(withDefault(`${id}`), [id]);
+  await cluster.logged(/keeps version 1.*another state on node/);
+  assertEquals(await cluster.send([charge(1)]), [[99]]);
+  for (const id of IDS) await cluster.deploy(withDefault(` 7 -- on node ${id}`), [id]);
+  await waitFor("the switch", () => IDS.every((id) => cluster.node(id).status().machine?.version === 2));
+  assertEquals((await cluster.digests()).length, 1);
+});
+
 Deno.test("a new member and a lagging one get a snapshot, with its idempotency keys", async () => {
   await using cluster = await Cluster.running(scripted(), SHORT_LOG);
   await cluster.close(3);

@@ -29,10 +29,14 @@ export function schemaOf(database: DatabaseSync): readonly SchemaObject[] {
   ).all() as unknown as SchemaObject[];
 }
 
-/** Ignores comments and spacing, because a checkout may change the line ends of a migration, and a minifier its indentation. */
 export function hashSchema(schema: readonly SchemaObject[]): string {
+  return hashScripts(schema.map(({ sql }) => sql));
+}
+
+/** Ignores comments and spacing, because a checkout may change the line ends of a migration, and a minifier its indentation. */
+export function hashScripts(scripts: readonly string[]): string {
   const hash = new ValueHash();
-  for (const { sql } of schema) for (const { text } of tokenize(sql)) hash.add(text);
+  for (const script of scripts) for (const { text } of tokenize(script)) hash.add(text);
   return format(hash);
 }
 

@@ -32,7 +32,6 @@ import {
 } from "../../../../core/releases/switching.ts";
 import { nodeList } from "../../../machine/marks/describe_refusal.ts";
 import type { MachineStatus, ProposeError, WhyRejected } from "../contract/raft_node.ts";
-import type { PeerNetwork } from "../peers/peer_network.ts";
 import { hasNoCommands, type RecordUpdates } from "../peers/record_updates.ts";
 import type { AnyCompaction } from "../replica/compaction.ts";
 import type { AnyMachineSnapshots } from "../replica/snapshots.ts";
@@ -46,10 +45,7 @@ import { Trials, type TrialsParts } from "./trials.ts";
 import { ViewReads } from "./view_reads.ts";
 
 interface ReleasesParts extends TrialsParts {
-  /** Whether the machine stores its own state. */
-  readonly isDurable: boolean;
   readonly compaction: Pick<AnyCompaction, "compactThrough">;
-  readonly network: Pick<PeerNetwork, "isConnected">;
   readonly recordUpdates: RecordUpdates;
   readonly snapshots: Pick<AnyMachineSnapshots, "failed" | "storedIndex">;
 }
@@ -71,8 +67,8 @@ export class Releases {
   #isSwitching = false;
   /** The final trial that this leader announces, or null. */
   #announced: FinalTrial | null = null;
-  /** The log time of the last announced trial that this node has run as a follower. */
-  #joinedTime: O.Option<number> = O.none;
+  /** The last announced trial that this node has run as a follower. */
+  #joined: O.Option<FinalTrial> = O.none;
   /** The log time for which this leader's final trial has passed. */
   #passedTime = 0;
   readonly #switches: AppliedSwitch[] = [];
@@ -288,7 +284,8 @@ export class Releases {
     const trial = this.#announced ?? undefined;
     cluster.machine = { oldestNeeded: this.#oldestOwn, ...this.#trials.declaration, trial };
     if (before === undefined || versions.inForce === this.#newest) return;
-    const hasChanged = before.hasPassed !== cluster.machine.hasPassed || before.trial !== trial;
+    const { hasPassed, result } = cluster.machine;
+    const hasChanged = before.hasPassed !== hasPassed || before.trial !== trial || before.result !== result;
     if (!hasChanged && clock.now() < this.#declaredAt + REDECLARE_MS) return;
     this.#declaredAt = clock.now();
     cluster.resendProfiles();
@@ -321,27 +318,27 @@ export class Releases {
   }
 
   async #try(trial: number): Promise<void> {
-    const final = { index: this.#parts.applier.index, time: this.#trials.currentTime };
+    const { applier, versions } = this.#parts;
+    // A node that has run the trial of an earlier leader need not repeat a slow `migrate`.
+    const final = { index: applier.index, time: versions.triedTime ?? this.#trials.currentTime };
     this.#announced = final;
     this.#declare();
-    const time = await this.#trials.tryAsLeader(final);
-    if (time !== null && trial === this.#trialCount) {
-      this.#passedTime = time;
+    if (await this.#trials.tryAsLeader(final) && trial === this.#trialCount) {
+      this.#passedTime = final.time;
       this.#switching = afterPassedTrial(this.#switching, trial);
     }
     this.#trialEnded();
   }
 
-  /** A durable machine rolls its trial back, so its switch would gain nothing. */
   #joinFinalTrial(): void {
-    const { applier, cluster, engine: { node }, isDurable, versions } = this.#parts;
-    if (isDurable || node.role !== "follower" || versions.inForce === this.#newest) return;
+    const { applier, cluster, engine: { node }, versions } = this.#parts;
+    if (node.role !== "follower" || versions.inForce === this.#newest) return;
     const leader = O.toNullable(leaderOf(node));
     const trial = leader === null ? undefined : cluster.machineOf(leader)?.trial;
     if (trial === undefined || !this.#trials.hasPassed) return;
-    if (!shouldJoinTrial(trial, { applied: applier.index, lastTime: this.#joinedTime })) return;
-    this.#joinedTime = O.some(trial.time);
-    this.#trials.tryAsFollower(trial);
+    if (!shouldJoinTrial(trial, { applied: applier.index, last: this.#joined })) return;
+    this.#joined = O.some(trial);
+    void this.#trials.tryAsFollower(trial);
   }
 
   #compactIfDue(): void {

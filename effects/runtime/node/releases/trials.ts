@@ -10,23 +10,26 @@ import {
   type Rehearsal,
 } from "../../../../core/releases/rehearsal.ts";
 import { newestOf } from "../../../../core/releases/rollout.ts";
-import type { FinalTrial } from "../../../../core/releases/switching.ts";
+import type { FinalTrial, TrialResult } from "../../../../core/releases/switching.ts";
 import { reasonOf } from "../../../base/problem.ts";
 import type { MachineVersions } from "../../../machine/managed.ts";
-import type { ClusterGuard } from "../peers/admission.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
 import type { AnyApplier } from "../replica/apply.ts";
 import type { ClusterClock } from "../requests/cluster_clock.ts";
-import { hasAppliedEarlierTerms, leaderOf, type NodeContext } from "../state/engine.ts";
+import { hasAppliedEarlierTerms, leaderOf } from "../state/engine.ts";
+import { requireSameResults, type ResultsParts } from "./trial_results.ts";
 import type { TrialGuard } from "./trial_guard.ts";
 
-export interface TrialsParts extends NodeContext {
+export interface TrialsParts extends ResultsParts {
   readonly versions: MachineVersions;
+  /** Whether the machine stores its own state. */
+  readonly isDurable: boolean;
+  /** Whether the nodes would stop if they migrated to different states. */
+  readonly needsEqualStates: boolean;
   readonly applier: Pick<
     AnyApplier,
     "corruption" | "hold" | "index" | "isRestoring" | "isWithheld" | "runAtRest" | "time"
   >;
-  readonly cluster: ClusterGuard;
   readonly probes: PeerProbes;
   readonly time: ClusterClock;
 }
@@ -51,6 +54,8 @@ export class Trials {
   /** Settles when the latest trial has ended. Null while none runs. */
   #latest: Promise<unknown> | null = null;
   #runningKind: TrialKind | null = null;
+  /** The outcome of the last final trial that this node has run as a follower. */
+  #result: TrialResult | undefined;
 
   /** `ended` is called after each trial, except for that of a leader. */
   constructor(parts: TrialsParts, guard: TrialGuard, ended: () => void) {
@@ -86,7 +91,12 @@ export class Trials {
   get declaration(): Omit<MachineDeclaration, "oldestNeeded"> {
     const { hasPassed, rehearsal } = this;
     const failedAt = this.#isNeeded && rehearsal.type === "Failed" ? rehearsal.index : undefined;
-    return { hasPassed, hasFailed: failedAt !== undefined, failedAt };
+    return {
+      hasPassed,
+      hasFailed: failedAt !== undefined,
+      failedAt,
+      result: this.#isNeeded ? this.#result : undefined,
+    };
   }
 
   /** Starts a rehearsal if one is due. */
@@ -101,13 +111,34 @@ export class Trials {
     void this.#run("rehearsal", (to) => versions.rehearse(to, this.currentTime)).then(this.#ended);
   }
 
-  /** Resolves with the log time for the switch, or with null if the trial has failed. */
-  tryAsLeader({ time }: FinalTrial): Promise<number | null> {
-    return this.#run("leader", (to) => this.#parts.versions.trySwitch(to, time));
+  /** Resolves with whether the trial has passed, and no follower has had another result. */
+  async tryAsLeader(trial: FinalTrial): Promise<boolean> {
+    const hasPassed = await this.#run("leader", async (to) => {
+      const began = this.#parts.clock.now();
+      const hash = await this.#tryFinal(to, trial);
+      if (hash !== null) await requireSameResults(this.#parts, { ...trial, hash }, began);
+      return true;
+    });
+    return hasPassed ?? false;
   }
 
-  tryAsFollower({ time }: FinalTrial): void {
-    void this.#run("follower", (to) => this.#parts.versions.trySwitch(to, time)).then(this.#ended);
+  /** A durable machine rolls its trial back, so its switch would gain nothing. It only reports its hash. */
+  async tryAsFollower(trial: FinalTrial): Promise<void> {
+    const { isDurable, versions } = this.#parts;
+    const hash = isDurable
+      ? await this.#hashMigration(newestOf({ versions: versions.all }))
+      : await this.#run("follower", (to) => this.#tryFinal(to, trial));
+    this.#result = { ...trial, hash: hash ?? undefined };
+    this.#ended();
+  }
+
+  async #tryFinal(to: number, { time }: FinalTrial): Promise<string | null> {
+    await this.#parts.versions.trySwitch(to, time);
+    return await this.#hashMigration(to);
+  }
+
+  async #hashMigration(to: number): Promise<string | null> {
+    return this.#parts.needsEqualStates ? await this.#parts.versions.hashMigration(to) : null;
   }
 
   get #isNeeded(): boolean {

@@ -19,9 +19,13 @@ const PRESENCE = t.intersection([
   t.partial({ isLongRunning: t.boolean }),
 ]);
 
+const FINAL_TRIAL = t.type({ index: NATURAL, time: t.number });
+
+const TRIAL_RESULT = t.intersection([FINAL_TRIAL, t.partial({ hash: t.string })]);
+
 const MACHINE = t.intersection([
   t.type({ oldestNeeded: NATURAL, hasFailed: t.boolean }),
-  t.partial({ failedAt: NATURAL, hasPassed: t.boolean, trial: t.type({ index: NATURAL, time: t.number }) }),
+  t.partial({ failedAt: NATURAL, hasPassed: t.boolean, trial: FINAL_TRIAL, result: TRIAL_RESULT }),
 ]);
 
 const PROFILE: t.Type<Profile, unknown> = t.intersection([

@@ -118,3 +118,36 @@ Deno.test("due is refused beside the apply of stateMachineOf", async () => {
   const stateMachine = { ...raft.stateMachineOf(PLAIN), due: () => null } as never;
   await assertRejects(() => billing.start(1, PLAIN as never, { stateMachine }), raft.StartFailure, "`due` cannot");
 });
+
+Deno.test("a migrate whose result depends on the process stops no node, and a fix works in any order", async () => {
+  const withPrice = (price: number) => release((old) => ({ ...migrate(old), price }));
+  for (const order of [[1, 2, 3], [3, 1, 2], [2, 3, 1]]) {
+    await using billing = await Billing.running(PLAIN);
+    await billing.send();
+    for (const id of IDS) await billing.deploy(withPrice(20 + id), [id]);
+    assertMatch(billing.lines.join("\n"), /keeps version 0\. .*another state on nodes? [\d, ]+ than on the leader/);
+    for (const id of order) {
+      await billing.clock.advance(30_000);
+      assertEquals([IDS.map((id) => billing.machineAt(id)?.version), billing.stopped], [[0, 0, 0], []]);
+      await billing.deploy(FIRST, [id]);
+    }
+    await billing.clock.advance(30_000);
+    assertEquals([await billing.send(), await billing.credits(), billing.stopped], [20, Array(3).fill(9_970), []]);
+  }
+});
+
+Deno.test("without marks, or with a digest, the results of migrate may differ between the members", async () => {
+  const withDigest = (machine: object) => ({
+    stateMachine: { ...raft.stateMachineOf(machine as never), digest: () => "the same" } as never,
+  });
+  for (const optionsFor of [() => ({ strictReplay: false }), withDigest]) {
+    await using billing = await Billing.running(PLAIN);
+    await billing.send();
+    for (const id of IDS) {
+      const machine = release((old) => ({ ...migrate(old), cache: id }));
+      await billing.deploy(machine, [id], optionsFor(machine));
+    }
+    await billing.clock.advance(30_000);
+    assertEquals([await billing.send(), billing.stopped], [20, []]);
+  }
+});
