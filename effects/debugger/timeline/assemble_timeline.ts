@@ -51,9 +51,12 @@ export function assembleTimeline(
 function markOutlived(tracks: readonly Track[], { at, cause, local, numbers, track }: StepOrder): void {
   const ignored = MESSAGE_TYPES.code("MessageIgnored");
   tracks.forEach(({ node, runs }, t) => {
-    const run = runs[runs.length - 1];
+    const final = runs.findLastIndex(({ afterLast, first }) => afterLast > first);
     const last = numbers[t].at(-1);
-    if (run.end !== "closed" || last === undefined) return;
+    if (last === undefined || runs[final].end !== "closed") return;
+    const run = runs[final];
+    // The newest file may have no step, and still shows that the files before it are missing.
+    run.isOutlived = runs.slice(final + 1).some(({ followsMissing }) => followsMissing);
     const longAfterEnd = at[last - 1] + THRESHOLDS.totalDelayMs;
     for (let position = at.length - 1; at[position] > longAfterEnd && !run.isOutlived; position--) {
       const { senders, tags } = tracks[track[position]];

@@ -14,7 +14,7 @@ export interface TrackRun {
   readonly before: number;
   /** Whether files of the recording are missing just before it. */
   readonly followsMissing?: boolean;
-  /** Whether peers heard the node long after it had closed this run, which is its last recorded one. */
+  /** Whether the node ran again after it had closed this run, which is its last one with recorded steps. */
   isOutlived?: boolean;
   /** The initial state. */
   readonly state: Node;

@@ -57,6 +57,8 @@ function withoutSome(files: Files, below: (limit: number) => number): Files {
 /** A node that is silent, or a change of leader, may be reported without the cause that a missing file has. */
 const STANDS_FOR: Partial<Record<Finding["cause"]["type"], readonly string[]>> = {
   Down: ["Crashed", "Restarted", "Cut"],
+  // If a recording resumes during a partition, the rest may be too short to show more than the loss of each message.
+  LostMessages: ["Cut"],
 };
 
 function assertTrueFindings(part: Timeline, whole: Timeline, label: string): void {
@@ -152,7 +154,8 @@ function perNode(claim: string): readonly string[] {
 }
 
 landingTest("recordings that lack files yield no statement that the whole ones refute", async () => {
-  for (let seed = 1; seed <= times(40, 1); seed++) {
+  // With seed 8, the newest file of a node has no step.
+  for (const seed of new Set([8, ...Array.from({ length: times(40, 1) }, (_, i) => i + 1)])) {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random.next() * limit);
     const files = await recordRun(seed, below);
