@@ -17,10 +17,13 @@ type Store = raft.ReplicatedStore<number, number>;
 class Processes extends World {
   readonly fences: number[] = [];
   readonly running = new Set<number>();
-  #release: Pick<typeof raft, "replicate" | "runOnLeader"> = raft;
+  #release: Pick<typeof raft, "fileStorage" | "replicate" | "runOnLeader"> = raft;
 
   options(n: number, size: number, more: object = {}) {
-    return { ...this.member(n, size), address: addressOf(n), ...more };
+    const member = this.member(n, size);
+    // A storage returns a `Log`, whose internal methods differ between releases.
+    const storage = this.#release.fileStorage("data", { disk: this.disks.get(n), clock: this.clock });
+    return { ...member, storage, address: addressOf(n), ...more };
   }
 
   job(n: number, size = 3, more: object = {}): Promise<raft.ClusterMember> {
