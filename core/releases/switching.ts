@@ -25,9 +25,10 @@ export const IDLE: Switching = { type: "Idle" };
 /** For how many election timeouts a leader's first command waits for the members' rehearsals. */
 const OPENING_TIMEOUTS = 2;
 
-/** The leader's final trial runs on the state at `index`, and gives `migrate` the log time `time`. */
+/** The leader's final trial migrates the state at `index` to the version `to`, and gives `migrate` the log time `time`. */
 export interface FinalTrial {
   readonly index: number;
+  readonly to: number;
   readonly time: number;
 }
 
@@ -96,21 +97,26 @@ export function advance(switching: Switching, view: LeaderView): readonly [Switc
 
 /** A failed trial needs no phase: it counts as a failed rehearsal of the leader, so the switch is no longer due. */
 export function afterPassedTrial(switching: Switching, trial: number): Switching {
-  return switching.type === "Trying" && switching.trial === trial
-    ? { type: "Passed", term: switching.term }
-    : switching;
+  return isTrying(switching, trial) ? { type: "Passed", term: switching.term } : switching;
+}
+
+/** Whether this trial still counts, because no command has been appended since it began. */
+export function isTrying(switching: Switching, trial: number): switching is Extract<Switching, { type: "Trying" }> {
+  return switching.type === "Trying" && switching.trial === trial;
 }
 
 /** What decides whether a follower runs the final trial that its leader has announced. */
 export interface FollowerView {
   readonly applied: number;
+  /** The newest version of this node's release. */
+  readonly newest: number;
   /** The last announced trial that this node has run. */
   readonly last: Option<FinalTrial>;
 }
 
 /** A follower runs each announced trial once, as soon as it has applied the leader's state. */
-export function shouldJoinTrial(trial: FinalTrial, { applied, last }: FollowerView): boolean {
-  return applied >= trial.index && (O.isNone(last) || !isSameTrial(last.value, trial));
+export function shouldJoinTrial(trial: FinalTrial, { applied, last, newest }: FollowerView): boolean {
+  return trial.to === newest && applied >= trial.index && (O.isNone(last) || !isSameTrial(last.value, trial));
 }
 
 export interface TrialComparison {
@@ -131,7 +137,7 @@ export function compareResults(
 }
 
 function isSameTrial(a: FinalTrial, b: FinalTrial): boolean {
-  return a.index === b.index && a.time === b.time;
+  return a.index === b.index && a.to === b.to && a.time === b.time;
 }
 
 /**

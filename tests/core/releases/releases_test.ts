@@ -92,20 +92,22 @@ Deno.test("only a leader's first command waits for rehearsals, and only a new cl
 
 Deno.test("a follower runs an announced trial once, when it has the leader's state", () => {
   const views = [
-    { applied: 6, last: O.none },
-    { applied: 7, last: O.none },
-    { applied: 7, last: O.some({ index: 7, time: 100 }) },
-    { applied: 8, last: O.some({ index: 7, time: 50 }) },
-    { applied: 7, last: O.some({ index: 5, time: 100 }) },
+    { applied: 6, newest: 2, last: O.none },
+    { applied: 7, newest: 2, last: O.none },
+    { applied: 7, newest: 2, last: O.some({ index: 7, to: 2, time: 100 }) },
+    { applied: 8, newest: 2, last: O.some({ index: 7, to: 2, time: 50 }) },
+    { applied: 7, newest: 2, last: O.some({ index: 5, to: 2, time: 100 }) },
+    { applied: 7, newest: 3, last: O.none },
   ];
-  assertEquals(views.map((view) => shouldJoinTrial({ index: 7, time: 100 }, view)), [false, true, false, true, true]);
+  const joins = views.map((view) => shouldJoinTrial({ index: 7, to: 2, time: 100 }, view));
+  assertEquals(joins, [false, true, false, true, true, false]);
 });
 
 Deno.test("a leader compares only the results of its own trial", () => {
-  const own = { index: 7, time: 100, hash: "a:b" };
+  const own = { index: 7, to: 2, time: 100, hash: "a:b" };
   const compare = (...results: (TrialResult | undefined)[]) =>
     compareResults(own, new Map(results.map((result, i) => [i + 2, result])));
-  assertEquals(compare({ ...own, hash: "c:b" }, { index: 7, time: 100 }), { differing: [], isComplete: true });
+  assertEquals(compare({ ...own, hash: "c:b" }, { index: 7, to: 2, time: 100 }), { differing: [], isComplete: true });
   assertEquals(compare(undefined, { ...own, hash: "c:d" }), { differing: [3], isComplete: false });
   assertEquals(compare({ ...own, time: 50, hash: "c:d" }), { differing: [], isComplete: false });
 });

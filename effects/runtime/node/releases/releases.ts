@@ -24,6 +24,7 @@ import {
   type FinalTrial,
   holdsCommands,
   IDLE,
+  isTrying,
   type LeaderPlan,
   leaderPlan,
   NO_PLAN,
@@ -320,10 +321,11 @@ export class Releases {
   async #try(trial: number): Promise<void> {
     const { applier, versions } = this.#parts;
     // A node that has run the trial of an earlier leader need not repeat a slow `migrate`.
-    const final = { index: applier.index, time: versions.triedTime ?? this.#trials.currentTime };
+    const final = { index: applier.index, to: this.#newest, time: versions.triedTime ?? this.#trials.currentTime };
     this.#announced = final;
     this.#declare();
-    if (await this.#trials.tryAsLeader(final) && trial === this.#trialCount) {
+    const isCurrent = (): boolean => isTrying(this.#switching, trial);
+    if (await this.#trials.tryAsLeader(final, isCurrent) && isCurrent()) {
       this.#passedTime = final.time;
       this.#switching = afterPassedTrial(this.#switching, trial);
     }
@@ -336,7 +338,7 @@ export class Releases {
     const leader = O.toNullable(leaderOf(node));
     const trial = leader === null ? undefined : cluster.machineOf(leader)?.trial;
     if (trial === undefined || !this.#trials.hasPassed) return;
-    if (!shouldJoinTrial(trial, { applied: applier.index, last: this.#joined })) return;
+    if (!shouldJoinTrial(trial, { applied: applier.index, newest: this.#newest, last: this.#joined })) return;
     this.#joined = O.some(trial);
     void this.#trials.tryAsFollower(trial);
   }

@@ -15,23 +15,30 @@ const POLL_MS = 10;
 
 const CAUSE = "It must not use a value that differs between processes, such as the time of their start.";
 
+interface OwnTrial {
+  /** When the leader began it. */
+  readonly began: number;
+  /** False once commands have resumed, after which a follower may have migrated a later state. */
+  readonly isCurrent: () => boolean;
+}
+
 /**
- * Rejects if a follower has migrated to another state. `began` is the start of the leader's own trial. Writes are paused, so a
- * slow follower gets only as long again as that trial has taken, and an election timeout.
+ * Rejects if a follower has migrated to another state. Writes are paused, so a slow follower gets only as long again as the
+ * leader's own trial has taken, and an election timeout.
  */
 export async function requireSameResults(
   parts: ResultsParts,
   own: Required<TrialResult>,
-  began: number,
+  { began, isCurrent }: OwnTrial,
 ): Promise<void> {
-  const { clock, engine, settings, signal } = parts;
+  const { clock, settings, signal } = parts;
   const deadline = clock.now() + (clock.now() - began) + settings.electionMs;
-  for (;;) {
+  while (isCurrent()) {
     const { differing, isComplete } = compareWithFollowers(parts, own);
     if (differing.length > 0) {
       throw new Error(`\`migrate\` gives another state on ${nodeList(differing)} than on the leader. ${CAUSE}`);
     }
-    if (isComplete || clock.now() >= deadline || engine.node.role !== "leader") return;
+    if (isComplete || clock.now() >= deadline) return;
     await wait(POLL_MS, clock, signal);
     signal.throwIfAborted();
   }

@@ -112,11 +112,11 @@ export class Trials {
   }
 
   /** Resolves with whether the trial has passed, and no follower has had another result. */
-  async tryAsLeader(trial: FinalTrial): Promise<boolean> {
-    const hasPassed = await this.#run("leader", async (to) => {
+  async tryAsLeader(trial: FinalTrial, isCurrent: () => boolean): Promise<boolean> {
+    const hasPassed = await this.#run("leader", async () => {
       const began = this.#parts.clock.now();
-      const hash = await this.#tryFinal(to, trial);
-      if (hash !== null) await requireSameResults(this.#parts, { ...trial, hash }, began);
+      const hash = await this.#tryFinal(trial);
+      if (hash !== null) await requireSameResults(this.#parts, { ...trial, hash }, { began, isCurrent });
       return true;
     });
     return hasPassed ?? false;
@@ -124,15 +124,14 @@ export class Trials {
 
   /** A durable machine rolls its trial back, so its switch would gain nothing. It only reports its hash. */
   async tryAsFollower(trial: FinalTrial): Promise<void> {
-    const { isDurable, versions } = this.#parts;
-    const hash = isDurable
-      ? await this.#hashMigration(newestOf({ versions: versions.all }))
-      : await this.#run("follower", (to) => this.#tryFinal(to, trial));
+    const hash = this.#parts.isDurable
+      ? await this.#hashMigration(trial.to)
+      : await this.#run("follower", () => this.#tryFinal(trial));
     this.#result = { ...trial, hash: hash ?? undefined };
     this.#ended();
   }
 
-  async #tryFinal(to: number, { time }: FinalTrial): Promise<string | null> {
+  async #tryFinal({ time, to }: FinalTrial): Promise<string | null> {
     await this.#parts.versions.trySwitch(to, time);
     return await this.#hashMigration(to);
   }

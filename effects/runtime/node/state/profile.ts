@@ -19,7 +19,7 @@ const PRESENCE = t.intersection([
   t.partial({ isLongRunning: t.boolean }),
 ]);
 
-const FINAL_TRIAL = t.type({ index: NATURAL, time: t.number });
+const FINAL_TRIAL = t.type({ index: NATURAL, to: NATURAL, time: t.number });
 
 const TRIAL_RESULT = t.intersection([FINAL_TRIAL, t.partial({ hash: t.string })]);
 
