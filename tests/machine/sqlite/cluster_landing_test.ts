@@ -138,7 +138,8 @@ Deno.test("a release migrates every node at one entry, and a failed one changes 
 Deno.test("members switch only if their migrations are the same, apart from spacing and comments", async () => {
   await using cluster = await Cluster.running();
   await cluster.send([OPEN]);
-  const withDefault = (text: string) => scripted(ACCOUNTS, `alter table accounts add column since integer default ${text}`);
+  const withDefault = (text: string) =>
+    scripted(ACCOUNTS, `alter table accounts add column since integer default ${text}`);
   for (const id of IDS) await cluster.deploy(withDefault(`${id}`), [id]);
   await cluster.logged(/keeps version 1.*another state on node/);
   assertEquals(await cluster.send([charge(1)]), [[99]]);
