@@ -1,6 +1,6 @@
 // Keeps the messages that a host has withheld on purpose from being reported as lost. The result is written to the column
 // `superseded`, which has 1 for each message that needs no arrival of its own.
-import { entryOf } from "../../base/collections/entry_of.ts";
+import { pushTo } from "../../base/collections/push_to.ts";
 import { shellOf } from "../../json/shell_marks.ts";
 import type { NodeUptime } from "./node_uptime.ts";
 import type { StepOrder } from "./order.ts";
@@ -42,7 +42,7 @@ function markWithheldBy(
       if (original !== undefined) fates.superseded[original] = 1;
     } else if (!isReceived) {
       if (isRepetition || fates.sent[message] < (arrivals.get(key) ?? 0)) fates.superseded[message] = 1;
-      else entryOf(lostOriginals, key, () => []).push(message);
+      else pushTo(lostOriginals, key, message);
     }
   }
 }
