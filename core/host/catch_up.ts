@@ -13,7 +13,7 @@
 //    then ended, and a copy leaves at once, with a wait of 20 ticks.
 import type { Option } from "fp-ts/lib/Option.js";
 import { positionOf } from "../configuration.ts";
-import type { NodeId } from "../entry.ts";
+import { type NodeId, payloadSize } from "../entry.ts";
 import { O } from "../fp_ts.ts";
 import type { Append, PeerMessage } from "../message.ts";
 import type { Node } from "../node.ts";
@@ -26,6 +26,8 @@ export const MAX_SMALL_BYTES = 4_096;
 const BACKOFF_FACTOR = 2;
 /** The longest wait before a snapshot is sent again, in election timeouts. */
 const MAX_SNAPSHOT_TIMEOUTS = 32;
+/** The longest wait before a probe is sent again, in election timeouts. */
+const MAX_PROBE_TIMEOUTS = 4;
 
 /** A follower that the leader has sent a snapshot, until it has caught up. */
 export interface SnapshotTransfer {
@@ -120,7 +122,7 @@ export interface Probing {
   readonly prev: number;
   /** The tick from which it may be sent again. */
   readonly repeatAt: number;
-  /** The length of the current wait, in ticks. 1 <= wait <= electionTick. */
+  /** The length of the current wait, in ticks. 1 <= wait <= MAX_PROBE_TIMEOUTS * electionTick. */
   readonly wait: number;
 }
 
@@ -140,13 +142,17 @@ export function repeatsRejected({ prev, to }: Append, cause: PeerMessage | null)
 /**
  * Returns none if the large probe `append` must be dropped. The reducer repeats a probe for every response to a heartbeat. On a
  * congested link, the responses of many seconds arrive before the probe does, so its copies would add more to the queue than the
- * link can carry. The wait between copies therefore doubles, from one tick to an election timeout.
+ * link can carry. The first wait is therefore a tick for each `MAX_SMALL_BYTES`, up to an election timeout, and each copy
+ * doubles it.
  */
 export function afterProbe(node: Node, before: Option<Probing>, append: Append, tick: number): Option<Probing> {
   const { prev: { index: prev }, term } = append;
   const isCopy = O.isSome(before) && before.value.term === term && before.value.prev === prev;
   if (isCopy && tick < before.value.repeatAt) return O.none;
-  const wait = isCopy ? Math.min(BACKOFF_FACTOR * before.value.wait, node.options.electionTick) : 1;
+  const { electionTick } = node.options;
+  const wait = isCopy
+    ? Math.min(BACKOFF_FACTOR * before.value.wait, MAX_PROBE_TIMEOUTS * electionTick)
+    : Math.min(Math.ceil(payloadSize(append.entries) / MAX_SMALL_BYTES), electionTick);
   return O.some({ term, prev, repeatAt: tick + wait, wait });
 }
 

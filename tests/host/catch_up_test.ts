@@ -54,7 +54,7 @@ Deno.test("startHost: a large probe is repeated at doubling intervals, and a sma
     await cluster.clock.advance(3_000);
     copies.push(cluster.sent.filter(({ entries }) => entries?.length).length);
   }
-  assertEquals(copies, [6, 30]);
+  assertEquals(copies, [4, 30]);
 });
 
 Deno.test("startHost: a large snapshot is not repeated while heartbeats queue up behind it", async () => {

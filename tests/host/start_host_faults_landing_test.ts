@@ -221,3 +221,7 @@ async function catchesUpOnSlowLink(seed: number) {
 landingTest("a follower catches up under steady writes if its link is faster than they are", async () => {
   for (let seed = 1; seed <= times(100, 4); seed++) assert(await catchesUpOnSlowLink(seed), `seed ${seed}`);
 });
+
+landingTest("copies of a large probe do not fill a slow link", async () => {
+  assertEquals(await catchesUpOnSlowLink(36), true);
+});
