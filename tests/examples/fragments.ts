@@ -28,7 +28,7 @@ const CONTEXTS: Readonly<Record<string, (code: string) => string>> = {
 /** Its blocks are excerpts of the tested applications, which their own frameworks compile. */
 const FRAMEWORKS = "docs/guides/frameworks.md";
 
-/** These blocks continue the auction, and `service_landing_test.ts` compiles them with it. */
+/** These blocks continue the auction, and `service_release_test.ts` compiles them with it. */
 const OF_AUCTION = /deliverSales|first\.auction/;
 
 /** Every `ts ignore` block as a module, with a file name that gives its page and line. */

@@ -22,7 +22,7 @@ const RAFTFOLD = /^deno (?:task|run -R @raftfold\/raftfold\/cli) /;
 /** The start of each `text` block, and the test that compares it, or why it is no output. */
 const TEXT_BLOCKS: Readonly<Record<string, string>> = {
   "id: 17": "tests/kv/http/watch_test.ts",
-  "The machine fails at": "tests/examples/service_landing_test.ts",
+  "The machine fails at": "tests/examples/service_release_test.ts",
   "Seed 1: ": "tests/examples/counter_test.ts",
   '{"nodes":': "input",
   '{"from":': "input",

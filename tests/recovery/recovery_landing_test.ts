@@ -1,6 +1,6 @@
 // Once a trouble has passed, both shells serve as they would have without it. check.ts has the method.
 import { assertEquals, assertGreaterOrEqual } from "@std/assert";
-import { landingTest } from "../support/tiers.ts";
+import { landingTest, releaseTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { checkRecovery } from "./check.ts";
 import { scenarioOf, TROUBLES } from "./scenario.ts";
@@ -13,7 +13,7 @@ const KNOWN_SEEDS: Record<string, number> = {
 };
 
 for (const [name, shell] of [["startHost", hostShell], ["startNode", nodeShell]] as const) {
-  landingTest(`recovery: ${name} is back after each kind of trouble`, async () => {
+  releaseTest(`recovery: ${name} is back after each kind of trouble`, async () => {
     const seeds = times(300, TROUBLES.length);
     let felt = 0;
     for (let seed = 1; seed <= seeds; seed++) {

@@ -10,6 +10,7 @@ import { defineSqliteMachine, queriesOf, sqliteMachineOf } from "../../../effect
 import { connect } from "../../../effects/runtime/client/mod.ts";
 import { CONFIG, succeed } from "../../examples/service_cluster.ts";
 import { left, right } from "../../support/either.ts";
+import { releaseTest } from "../../support/tiers.ts";
 import { waitFor } from "../../support/wait.ts";
 import { Cluster, IDS } from "./cluster.ts";
 import { ACCOUNTS, scripted } from "./scripted.ts";
@@ -166,7 +167,7 @@ Deno.test("a new member and a lagging one get a snapshot, with its idempotency k
   ]]]);
 });
 
-Deno.test("the commands restore a backup, and recover a survivor whose log is compacted", async () => {
+releaseTest("the commands restore a backup, and recover a survivor whose log is compacted", async () => {
   const definition = scripted(ACCOUNTS, "create index rich on accounts (cents)");
   await using cluster = await Cluster.running(definition, SHORT_LOG);
   const cli = (...args: readonly string[]) => succeed(cluster.root, Deno.execPath(), "run", "-A", CONFIG, CLI, ...args);
@@ -202,7 +203,7 @@ const HARMS: Readonly<Record<string, (cluster: Cluster) => void>> = {
   "a damaged header": (cluster) => cluster.damage(3, "sqlite_schema"),
 };
 
-Deno.test("outside edits and damaged pages are repaired from a peer, and the old file is kept", async (t) => {
+releaseTest("outside edits and damaged pages are repaired from a peer, and the old file is kept", async (t) => {
   const definition = scripted([ACCOUNTS, "create index rich on accounts (cents) where cents > 1000"]);
   for (const [name, harm] of Object.entries(HARMS)) {
     await t.step(name, async () => {

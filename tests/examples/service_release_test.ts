@@ -3,7 +3,7 @@ import { assert, assertEquals, assertGreater, assertMatch, assertStringIncludes 
 import { linesOf } from "../support/lines.ts";
 import { freeAddresses } from "../support/ports.ts";
 import { runProcess, spawnProcess } from "../support/process.ts";
-import { landingTest, RELEASE, releaseTest, runsReleaseTests, testsIf } from "../support/tiers.ts";
+import { RELEASE, releaseTest, runsReleaseTests, testsIf } from "../support/tiers.ts";
 import { waitFor } from "../support/wait.ts";
 import { bundleForNode, CONFIG, hasNode, IDS, serviceCluster, succeed } from "./service_cluster.ts";
 import { saveServiceGuide } from "./service_guide.ts";
@@ -28,7 +28,7 @@ releaseTest("the service guide and its later releases are strict TypeScript", as
   await succeed(cwd, Deno.execPath(), "check", CONFIG, ...Array.from(Deno.readDirSync(cwd), ({ name }) => name));
 });
 
-landingTest(
+releaseTest(
   "the service guide's servers retry, push changes, upgrade, notify and restore, in Deno and Node",
   async () => {
     const cluster = await serviceCluster();

@@ -6,7 +6,7 @@ import { ROOT, SQLITE_GUIDE } from "../../examples/manual.ts";
 import { CONFIG, succeed } from "../../examples/service_cluster.ts";
 import { followLesson, relocation } from "../../examples/terminal.ts";
 import { tempDirectory } from "../../support/directory.ts";
-import { landingTest, releaseTest } from "../../support/tiers.ts";
+import { releaseTest } from "../../support/tiers.ts";
 
 const FILES = Object.entries(filesIn(SQLITE_GUIDE)).filter(([, code]) => !code.includes("drizzle-orm"));
 
@@ -16,7 +16,7 @@ function save(edit: (code: string) => string): string {
   return cwd;
 }
 
-landingTest("the programs of the SQLite guide are strict TypeScript, and its tests pass", async () => {
+releaseTest("the programs of the SQLite guide are strict TypeScript, and its tests pass", async () => {
   await succeed(save((code) => code), Deno.execPath(), "test", "-A", CONFIG, "ledger_test.ts");
   await succeed(save((code) => code), Deno.execPath(), "check", CONFIG, ...FILES.map(([name]) => name));
 });
