@@ -11,7 +11,7 @@ const FIRST_SEED = Number(Deno.env.get("RAFTFOLD_SEED") ?? 1);
 const RUNS = Number(Deno.env.get("RAFTFOLD_RUNS") ?? times(200, 20));
 
 /** Together, these seeds catch a breach of each invariant. */
-const LANDING_SEEDS = [19, 20, 37, 41, 67];
+const LANDING_SEEDS = [19, 20, 37, 41, 59, 67];
 
 for (const seed of new Set([...LANDING_SEEDS, ...Array.from({ length: RUNS }, (_, i) => FIRST_SEED + i)])) {
   const tier = LANDING_SEEDS.includes(seed) ? LANDING : RELEASE;

@@ -99,7 +99,7 @@ export const CLIENTS: readonly Mutant[] = [
     description:
       "A forwarded request that got no response counts as rejected and is sent again, so it can be executed twice.",
     detector: NETWORK,
-    caughtAt: 11,
+    caughtAt: 13,
     expected: ["Rejected Is Not Applied", "Exactly Once"],
   },
   {
@@ -151,7 +151,7 @@ export const CLIENTS: readonly Mutant[] = [
       "return time + own.ticks % lifetime.ms; }",
     description: "A key's expiry time depends on the clock of the node that applies the command.",
     detector: NETWORK,
-    caughtAt: 1,
+    caughtAt: 2,
     expected: ["Integrity checks pass", "Equal Replicas", "Same as One Machine"],
   },
   {
@@ -179,7 +179,7 @@ export const CLIENTS: readonly Mutant[] = [
     description: "The lease is measured from the response instead of the request. After a pause between the two, " +
       "another node may already be the leader.",
     detector: SLOW_LEADERS,
-    caughtAt: 2,
+    caughtAt: 12,
     expected: ["Leader Work", "Real-Time Order"],
   },
   {

@@ -35,7 +35,7 @@ export const DISCOVERY: readonly Mutant[] = [
     also: [{ file: JOINS, find: "listsEveryNode &&", replace: "false &&" }],
     description: "An empty node follows a stale DNS answer into another cluster.",
     detector: DEPLOYMENTS,
-    caughtAt: 2,
+    caughtAt: 1,
     expected: ["Nodes join only their own cluster", "The cluster recovers"],
   },
   {

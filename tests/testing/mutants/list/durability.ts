@@ -61,7 +61,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "        this.#wantsSync ||= persist.sync && persist.entries.length > 0;",
     description: "Term and vote are written but not synced before the vote is sent.",
     detector: CHAOS,
-    caughtAt: 3,
+    caughtAt: 4,
     expected: ["Promises are kept"],
   },
   {
@@ -83,7 +83,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "family < 3; family++",
     description: "Snapshots omit the expiry times of keys, so keys never expire on a restored node.",
     detector: SNAPSHOTS,
-    caughtAt: 4,
+    caughtAt: 1,
     expected: ["Equal Replicas", "Same as One Machine", "Integrity checks pass"],
   },
   {
@@ -148,7 +148,7 @@ export const DURABILITY: readonly Mutant[] = [
     replace: "    const reading",
     description: "A received snapshot replaces the log before it is durable: a crash can lose both.",
     detector: SNAPSHOTS_FOR_OTHERS,
-    caughtAt: 4,
+    caughtAt: 3,
     expected: ["A crash damages nothing", "Nodes start"],
   },
   {

@@ -69,7 +69,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "A candidate of an earlier term receives a vote for the current term, which allows two leaders in " +
       "one term. Seen in a popular TinyKV solution.",
     detector: ELECTIONS_OF_FIVE,
-    caughtAt: 32,
+    caughtAt: 9,
     expected: ["A node votes once in a term"],
   },
   {
@@ -138,7 +138,7 @@ export const ELECTIONS: readonly Mutant[] = [
     description: "Granting a vote does not reset the election timer (Figure 2, Rules for Followers), which causes " +
       "needless elections. Seen in a TinyKV solution.",
     detector: NETWORK,
-    caughtAt: 6,
+    caughtAt: 1,
     expected: ["A vote restarts the election timer"],
   },
   {

@@ -85,7 +85,7 @@ export const FORMING: readonly Mutant[] = [
     area: "shell",
     file: "core/forming/admission.ts",
     find: "recordedAt(peer) <= Math.max(stored.asOf, applied)",
-    replace: "false &&",
+    replace: "false",
     description: "A node that has lost its disk votes under its former id.",
     detector: MODEL,
     expected: [INVARIANTS.identity],

@@ -17,7 +17,7 @@ export const HOST_FILE: readonly Mutant[] = [
     name: "file-drops-write-without-line-break",
     description: "A start forgets a whole write that lacks its line break.",
     file: "effects/host/file/contents.ts",
-    find: "writes.push(found.write);",
+    find: "this.#writes.push(found.write);",
     replace: "",
     ...MODEL,
   },

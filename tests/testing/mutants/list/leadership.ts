@@ -74,7 +74,7 @@ export const LEADERSHIP: readonly Mutant[] = [
     description: "A sole voter confirms a read with the commit index of its disk, which may lack applied entries. " +
       "etcd-io/raft does this.",
     detector: { by: "tests", file: "tests/core/properties/laws_test.ts", filter: "a leader confirms a read" },
-    expected: ["a leader confirms a read"],
+    expected: ["law: a leader confirms a read"],
   },
   {
     name: "reads-before-the-first-own-commit",

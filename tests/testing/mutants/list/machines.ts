@@ -58,7 +58,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "effects/runtime/node/requests/appended_proposals.ts",
     find: "this.#held ??= [];",
     replace: "",
-    ...caughtInMarks("acknowledges at most two wrong replies", "replies"),
+    ...caughtInMarks("a leader or a follower with a changed rule", "replies"),
   },
   {
     name: "random-replies-refuse-a-start",
@@ -106,7 +106,7 @@ export const MACHINES: readonly Mutant[] = [
     file: "core/releases/rollout.ts",
     find: "...joining].every(",
     replace: "...joining].some(",
-    ...caughtInReleases("rollouts with rollbacks", "simulation"),
+    ...caughtInReleases("a member that is down holds the switch back, until", "releases"),
   },
   {
     name: "switch-ignores-its-trial",
@@ -117,12 +117,20 @@ export const MACHINES: readonly Mutant[] = [
     ...caughtInReleases("simulate fails a migrate", "simulation"),
   },
   {
+    name: "switch-compares-no-results",
+    description: "The leader switches although the members have migrated to different states.",
+    file: "effects/runtime/node/releases/trial_results.ts",
+    find: "differing.length > 0",
+    replace: "false",
+    ...caughtInReleases("a migrate whose result depends on the process", "trials"),
+  },
+  {
     name: "switch-awaits-no-rehearsal",
     description: "The leader switches although the `migrate` of a member has failed.",
     file: "core/releases/rollout.ts",
     find: "rollout.unproven.length === 0 ? deployedSwitch(rollout) : O.none",
     replace: "deployedSwitch(rollout)",
-    ...caughtInReleases("a fix stops no node", "trials"),
+    ...caughtInReleases("a member that is down holds the switch back if", "trials"),
   },
   {
     name: "switch-migrates-live-state",

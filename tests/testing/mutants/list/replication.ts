@@ -118,7 +118,7 @@ export const REPLICATION: readonly Mutant[] = [
     description: "A delayed Append truncates entries that the follower has since acknowledged. Figure 2 allows " +
       "deleting only conflicting entries.",
     detector: NETWORK_OF_THREE,
-    caughtAt: 1,
+    caughtAt: 6,
     expected: ["The reducer refuses nothing", "Promises are kept", "A commit has a majority", "Leader Completeness"],
   },
   {

@@ -283,7 +283,7 @@ export const RUNTIME: readonly Mutant[] = [
     find: "offers.wantsSmaller(peer) && this.#source.mayBeOversized",
     replace: "false",
     description: "A leader offers its old file to a follower without room after the state has shrunk, as in 0.13.0.",
-    ...tightVolumes(19),
+    ...tightVolumes(59),
   },
   {
     name: "declined-snapshot-is-offered-without-pause",
@@ -405,7 +405,7 @@ export const RUNTIME: readonly Mutant[] = [
     detector: only({ hungMachines: 60, delayMs: [1, 40] }, {
       plan: { seconds: 20, clients: 30, nodes: 3, electionMs: 500 },
     }),
-    caughtAt: 5,
+    caughtAt: 15,
     expected: ["Queries do not overlap apply"],
   },
   {
