@@ -37,11 +37,17 @@ export function* lossFacts(
       continue;
     }
     // The last messages may have been queued when the recordings ended. Only a later, timely arrival proves a loss.
-    const isAtEnd = span.from > examined.to - timeoutMs / 2 ||
+    const isAtEnd = span.from > examined.to - queuedMs(span, delays, timeoutMs) ||
       !delaysOf(link, { from: span.from, to: Infinity }).some((ms) => ms < timeoutMs / 2);
     const isLossy = lost - substitutesIn(cluster, link, span) >= THRESHOLDS.badMessages;
     if (isLossy && !isAtEnd) yield lossyLinkFact(link, group);
   }
+}
+
+/** For how long a message that is sent in `span` may be in flight. A link that has just been slow may still be so. */
+function queuedMs(span: Span, delays: readonly SlowPeriod[], timeoutMs: number): number {
+  const recent = delays.filter(({ from, slowestMs, to }) => from <= span.from && span.from <= to + slowestMs);
+  return Math.max(timeoutMs / 2, ...recent.map(({ slowestMs }) => slowestMs));
 }
 
 function lossyLinkFact(link: Link, silences: readonly Span[]): TimedCause {

@@ -57,6 +57,11 @@ releaseTest("the diagnosis is true of random lasting faults", async () => {
   }
 });
 
+releaseTest("messages that are still queued on a slow link do not count as lost", async () => {
+  const plan = calmPlan(57);
+  await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);
+});
+
 releaseTest("heartbeat responses that wait for a stored promise neither shift a clock nor count as lost", async () => {
   for (const plan of [calmPlan(60), calmPlan(98)]) await assertTrueDiagnosis(plan, scenarioOf(plan) ?? QUIET);
 });
