@@ -94,7 +94,7 @@ releaseTest("a message that is added in seven files is encoded, recorded, replay
 const TABLE = "effects/wire/message_table.ts";
 const WIRE = "effects/wire/message.ts";
 const PACKER = "effects/logs/events/packed_events.ts";
-const HASHES = ["effects/wire/message_keys.ts", "effects/recording/outbox_hash.ts"];
+const HASHES = ["effects/recording/outbox_hash.ts", "effects/wire/message_keys.ts"];
 const REPRESENTATIONS_TEST = "tests/wire/representations_test.ts";
 
 /** Declares `field` in the interface of a peer message. */
@@ -134,11 +134,14 @@ releaseTest("a new field fails to compile wherever a representation would drop i
   const copy = SourceCopy.make();
   try {
     const listed = { file: TABLE, find: "  Append: { prev:", replace: `  Append: { probe: "whole", prev:` };
-    assertEquals(await wrongRepresentations(copy, declared("Append", "probe: number"), listed), [
-      PACKER,
-      ...HASHES,
-      WIRE,
-    ]);
+    assertEquals(
+      await wrongRepresentations(copy, declared("Append", "probe: number"), listed),
+      [
+        PACKER,
+        ...HASHES,
+        WIRE,
+      ].toSorted(),
+    );
     // Only the host messages that the table names can encode a reason.
     assertEquals(await wrongRepresentations(copy, declared("CommitNotice", "moveReason?: string")), [TABLE]);
   } finally {

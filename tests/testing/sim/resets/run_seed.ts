@@ -9,6 +9,9 @@ export const FAST_MOVE_MS = 11 * MAX_LATENCY_MS;
 
 const EPISODES = 3;
 
+/** A link that has lost probes counts as late for about six seconds (`core/leadership/links.ts`). */
+const LOSS_MEMORY_MS = 7_000;
+
 /** Runs and checks a seed. In every second one, some members run `old`. Returns the excused overlaps in milliseconds. */
 export async function runSeed(seed: number, old: Build = CURRENT_BUILD): Promise<readonly number[]> {
   const random = seededRandom(seed);
@@ -41,6 +44,9 @@ async function killLeader(cluster: JobCluster): Promise<void> {
 }
 
 async function disturbMinority(cluster: JobCluster): Promise<void> {
+  // The resets of an earlier episode may still move leadership, which would look like the effect of this one.
+  await cluster.clock.advance(LOSS_MEMORY_MS);
+  await cluster.settle();
   const { followers, random, runner, runs: { length } } = cluster;
   const first = pick(random, [0, 1]);
   const peers = followers.slice(first, first + followers.length / 2);
