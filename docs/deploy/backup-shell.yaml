@@ -9,7 +9,7 @@ spec:
   securityContext: { runAsNonRoot: true, fsGroup: 1993, seccompProfile: { type: RuntimeDefault } }
   containers:
     - name: shell
-      image: raftfold:0.17.0
+      image: raftfold:0.18.0
       # It ends after two hours, because no backup job on another worker can mount the claim while it runs.
       command: [/tini, --, sleep, "7200"]
       workingDir: /backups

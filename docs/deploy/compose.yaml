@@ -74,7 +74,7 @@ services:
       RAFTFOLD_ADVERTISE_HTTP: 127.0.0.1:6482
   # Runs once, and lets the containers' group enter the directory of the secrets, which only its owner can at first.
   secrets:
-    image: raftfold:0.17.0
+    image: raftfold:0.18.0
     pull_policy: never
     build: *build
     user: root

@@ -45,7 +45,7 @@ spec:
             matchLabels: { app: raftfold }
       containers:
         - name: raftfold
-          image: raftfold:0.17.0
+          image: raftfold:0.18.0
           args: [serve]
           env:
             - name: POD_NAME
@@ -132,7 +132,7 @@ spec:
           securityContext: { runAsNonRoot: true, fsGroup: 1993, seccompProfile: { type: RuntimeDefault } }
           containers:
             - name: backup
-              image: raftfold:0.17.0
+              image: raftfold:0.18.0
               args:
                 - backup
                 - /backups/$(POD_NAME).backup

@@ -1,2 +1,2 @@
 /** The release of this package, as in `deno.json`. */
-export const VERSION = "0.17.0";
+export const VERSION = "0.18.0";
