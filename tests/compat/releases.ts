@@ -23,6 +23,7 @@ export const RELEASES = {
   "0.14.0": { commit: "396d303d", clusterVersion: 8 },
   "0.15.0": { commit: "73634356", clusterVersion: 8 },
   "0.16.0": { commit: "92f0ce35", clusterVersion: 9 },
+  "0.17.0": { commit: "249783cb", clusterVersion: 10 },
 } as const satisfies Record<string, ReleasedCommit>;
 
 /** The commit of the newest release. */

@@ -36,6 +36,8 @@ export const FEATURE_VERSIONS = {
   sessionLimits: 10,
   /** The notes with which peers compare their replies. A peer that supports this version gets them in any cluster. */
   replyNotes: 10,
+  /** The edition of the rules for SQL in the switch of a machine in SQLite. */
+  sqlRules: 11,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
