@@ -44,10 +44,10 @@ type JobNode = Pick<
   | "notifyLeadership"
   | "now"
   | "recordJob"
+  | "runUnderLease"
   | "status"
   | "stopped"
   | "tenure"
-  | "whileLeader"
 >;
 
 const RESTART_DELAY_MS = 1_000;
@@ -104,7 +104,7 @@ export class JobRunner {
     const lead = (leading: AbortSignal, term: number): Promise<void> => this.#lead(leading, term);
     const { signal } = this.#closed;
     while (!this.#closing.signal.aborted) {
-      const result = await this.#node.whileLeader(lead, { signal });
+      const result = await this.#node.runUnderLease(lead, signal);
       if (E.isLeft(result)) return;
     }
   }

@@ -162,7 +162,8 @@ export async function writeSnapshot(
     version: Math.max(system.cluster.version, FEATURE_VERSIONS.record),
     appVersion: system.cluster.appVersion,
   };
-  system.cluster = { ...EMPTY_RECORD, ...versions, lineage, machineVersion: system.cluster.machineVersion };
+  const { fenceBase, machineVersion } = system.cluster;
+  system.cluster = { ...EMPTY_RECORD, ...versions, lineage, machineVersion, fenceBase };
   system.setMembers(configuration, { addresses: members });
   const writer = storage.createSnapshot(snapshot);
   try {

@@ -97,6 +97,14 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
     return this.#parts.earlierRuns.returned(signal);
   }
 
+  /** Like `whileLeader`, but neither waits for earlier runs, nor makes a successor wait. */
+  runUnderLease(
+    work: (signal: AbortSignal, fence: number) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<Either<ProposalRejected, void>> {
+    return this.#parts.leaderWork.runUnderLease(work, signal);
+  }
+
   /** Aborts when the leadership under which work last started ends. It is not part of `RaftNode`. */
   tenure(): AbortSignal {
     return this.#parts.leaderWork.tenure;

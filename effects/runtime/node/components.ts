@@ -294,10 +294,10 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     // Leadership.
     const connections = new Connections({ ...context, cluster, persistence, probes, reads, writes });
     this.promises = new PromiseRecord({ ...context, connections, local: cluster.local });
-    const leaderWork = new LeaderWork({ ...context, lease, network, readRounds, requests });
-    this.leaderWork = leaderWork;
     const earlierRuns = new EarlierRuns({ ...context, probes, rpc });
     this.earlierRuns = earlierRuns;
+    const leaderWork = new LeaderWork({ ...context, earlierRuns, lease, network, readRounds, requests });
+    this.leaderWork = leaderWork;
     const job = new JobRecord({ ...context, cluster, earlierRuns, leaderWork, probes });
     this.job = job;
     const transfers = new Transfers({ ...context, leaderWork, requests });

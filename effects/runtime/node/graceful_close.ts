@@ -14,7 +14,7 @@ export interface PendingWork {
 
 type ClosingParts = Pick<
   NodeComponents<never, unknown, never, unknown>,
-  "context" | "deletedFiles" | "forming" | "leadership"
+  "context" | "deletedFiles" | "forming" | "leaderWork" | "leadership"
 >;
 
 interface ClosingNode extends Pick<RunningNode<never, unknown, never, unknown>, "stop" | "stopped"> {
@@ -26,12 +26,16 @@ const MAX_LINGER_MS = 100;
 
 /** Each step has its own time limit. One with nothing to do returns no promise, so a plain follower stops at once. */
 export async function closeGracefully(node: ClosingNode, { drain, endJob }: PendingWork): Promise<void> {
-  for (const step of [endJob, drain, leave, transferLeadership, replaceDeletedFiles]) {
+  for (const step of [endJob, endLeaderWork, drain, leave, transferLeadership, replaceDeletedFiles]) {
     const pending = step?.(node.components);
     if (pending !== undefined) await pending;
   }
   node.stop({ type: "Closed" });
   await node.stopped;
+}
+
+function endLeaderWork({ leaderWork }: ClosingParts): Promise<void> | undefined {
+  return leaderWork.finish();
 }
 
 /** Removes an ephemeral member from its cluster. */

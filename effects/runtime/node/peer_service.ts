@@ -44,7 +44,7 @@ export interface PeerServiceParts extends NodeContext {
   readonly leadership: Leadership;
   readonly integrity: Integrity;
   readonly job: JobRecord;
-  readonly leaderWork: Pick<LeaderWork, "hasHadWork">;
+  readonly leaderWork: Pick<LeaderWork, "graceMs" | "hasHadWork">;
   readonly membership: Pick<Membership<never>, "move">;
   readonly moves: Moves;
   readonly network: PeerNetwork;
@@ -159,6 +159,7 @@ export class PeerService {
     const isApplying = node.log.snapshot.index <= applier.index && applier.index < node.commit;
     // A successor would not have to rehearse a migration, so that pause counts against a leader.
     const isPaused = isApplying && applier.isHeld && this.#parts.releases?.isRehearsing !== true;
+    const workGraceMs = this.#parts.leaderWork.graceMs();
     return {
       promiseMs: node.options.promiseMs ?? 0,
       priority,
@@ -174,6 +175,7 @@ export class PeerService {
       sinceBlockMs: this.#parts.probes.sinceBlockMs(),
       ...isApplying && { isApplying },
       ...isPaused && { isPaused },
+      ...workGraceMs > 0 && { workGraceMs },
     };
   }
 

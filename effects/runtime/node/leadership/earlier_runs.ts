@@ -1,7 +1,7 @@
-// After a planned transfer, lets the new leader's job wait until the previous run has returned.
+// After a planned transfer, lets the new leader's job or `whileLeader` wait until the previous run has returned.
 //
 // The transfer itself does not wait, so writes continue. The previous leader says in its answer to a probe how much of
-// its `jobGraceMs` remains. If it stops answering, as after its removal, the wait lasts for all of that time.
+// its grace period remains. If it stops answering, as after its removal, the wait lasts for all of that time.
 import * as E from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import type { NodeId } from "../../../../core/entry.ts";
@@ -9,6 +9,7 @@ import { PROBE_INTERVAL_MS } from "../../../../core/leadership/links.ts";
 import type { MoveReason } from "../../../../core/leadership/reasons.ts";
 import { wait } from "../../../base/clock/clock.ts";
 import type { PeerProbes } from "../peers/peer_probes.ts";
+import type { ProbeReport } from "../peers/probe_report.ts";
 import type { PeerClient } from "../peers/peer_rpc.ts";
 import type { NodeContext } from "../state/engine.ts";
 
@@ -57,9 +58,9 @@ export class EarlierRuns {
     if (wasUnplanned && previous.leader === election.before) return [previous.leader];
 
     const runners = [...probes.peers].filter(([id, { reportedAt }]) => {
-      const job = probes.reportOf(id)?.job;
+      const report = probes.reportOf(id);
       const isRecent = clock.now() - reportedAt <= 2 * PROBE_INTERVAL_MS;
-      const mayBeRunning = job?.run !== undefined || job?.graceMs !== undefined;
+      const mayBeRunning = report?.job?.run !== undefined || graceMsIn(report) > 0;
       return id === election.before || (isRecent && mayBeRunning);
     });
     return runners.map(([id]) => id);
@@ -71,10 +72,14 @@ export class EarlierRuns {
     while (!signal.aborted) {
       const response = await rpc.ask(id, { type: "Probe" }, { timeoutMs: PROBE_INTERVAL_MS });
       if (O.isSome(response) && E.isRight(response.value)) {
-        deadline = clock.now() + (response.value.right.report?.job?.graceMs ?? 0);
+        deadline = clock.now() + graceMsIn(response.value.right.report);
       }
       if (clock.now() >= deadline) return;
       await wait(POLL_MS, clock, signal);
     }
   }
+}
+
+function graceMsIn(report: ProbeReport | undefined): number {
+  return Math.max(report?.job?.graceMs ?? 0, report?.workGraceMs ?? 0);
 }

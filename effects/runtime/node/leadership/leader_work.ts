@@ -9,20 +9,24 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as O from "fp-ts/lib/Option.js";
 import { isFit } from "../../../../core/campaign.ts";
 import { asksForShortPromises, isLeaseRevoked } from "../../../../core/lease.ts";
+import { ABORT_GRACE_MS } from "../../../../core/leadership/claim.ts";
 import type { Work } from "../../../../core/leadership/view.ts";
 import type { Leader, Node } from "../../../../core/node.ts";
-import type { Cancel } from "../../../base/clock/clock.ts";
+import { withAnySignal } from "../../../base/abortable.ts";
+import { type Cancel, wait } from "../../../base/clock/clock.ts";
 import { limitRepeats } from "../../../base/logging/repeats.ts";
 import { hasAppliedEarlierTerms } from "../state/engine.ts";
 import { BASE_VERSION } from "../state/cluster_versions.ts";
-import { datedFence } from "../state/fences.ts";
+import { datedFence, lacksFenceBase } from "../state/fences.ts";
 import { WORK_SHARE } from "../requests/lease.ts";
 import type { ProposalRejected } from "../contract/raft_node.ts";
 import type { ReadRounds } from "../requests/read_rounds.ts";
 import type { Requests } from "../requests/requests.ts";
+import type { EarlierRuns } from "./earlier_runs.ts";
 import { LeaseLapses, type LeaseLapsesParts } from "./lease_lapses.ts";
 
 interface LeaderWorkParts extends LeaseLapsesParts {
+  readonly earlierRuns: Pick<EarlierRuns, "returned">;
   readonly readRounds: ReadRounds;
   readonly requests: Requests;
 }
@@ -43,11 +47,24 @@ interface Task {
   askedIn: number;
 }
 
+type Callback<A> = (signal: AbortSignal, fence: number) => Promise<A>;
+
+/** A callback of `whileLeader` that has not returned. */
+interface Run {
+  readonly returned: AbortSignal;
+  /** Until when others wait for it. Null until it is aborted. */
+  graceEndsAt: number | null;
+}
+
 export class LeaderWork {
   readonly lapses: LeaseLapses;
   readonly #parts: LeaderWorkParts;
   /** The tasks that are waiting or running, and not aborted. */
   readonly #tasks = new Set<Task>();
+  readonly #runs = new Set<Run>();
+  /** The last term in which the runs of earlier leaders were awaited. */
+  #awaitedTerm = 0;
+  #isClosing = false;
   #cancelTimer: Cancel | null = null;
   /** Since when tasks have waited on this leader without a lease. */
   #waitingSince: number | null = null;
@@ -90,10 +107,57 @@ export class LeaderWork {
     };
   }
 
-  async run<A>(
-    work: (signal: AbortSignal, fence: number) => Promise<A>,
-    signal?: AbortSignal,
-  ): Promise<Either<ProposalRejected, A>> {
+  /** How long a successor should still wait for this node's callbacks to return. A job reports that itself. */
+  graceMs(): number {
+    const now = this.#parts.clock.now();
+    return Math.max(0, ...[...this.#runs].map(({ graceEndsAt }) => (graceEndsAt ?? now + ABORT_GRACE_MS) - now));
+  }
+
+  /** Implements `whileLeader`. After a planned transfer, `work` starts only once the predecessor's has returned. */
+  async run<A>(work: Callback<A>, signal?: AbortSignal): Promise<Either<ProposalRejected, A>> {
+    while (true) {
+      const result = await this.runUnderLease(async (leading, fence) => {
+        const { term } = this.#parts.engine.node;
+        if (term !== this.#awaitedTerm) await this.#parts.earlierRuns.returned(leading);
+        if (leading.aborted) return O.none;
+        this.#awaitedTerm = term;
+        return O.some(await this.#track(work, leading, fence));
+      }, signal);
+      if (E.isLeft(result)) return result;
+      if (O.isSome(result.right)) return E.right(result.right.value);
+    }
+  }
+
+  /**
+   * Aborts the work before a graceful close, and waits for it to return, because a closed node cannot report that to its
+   * successor. Returns no promise if there is nothing to wait for.
+   */
+  finish(): Promise<void> | undefined {
+    const { clock, engine: { node }, signal } = this.#parts;
+    if (this.#runs.size === 0 || node.configuration.voters.every((id) => id === node.id)) return undefined;
+    this.#isClosing = true;
+    for (const task of [...this.#tasks]) this.#abort(task);
+    const waits = [...this.#runs].map(({ graceEndsAt, returned }) =>
+      withAnySignal([returned, signal], (stop) => wait(Math.max(0, (graceEndsAt ?? 0) - clock.now()), clock, stop))
+    );
+    return Promise.all(waits).then(() => {});
+  }
+
+  async #track<A>(work: Callback<A>, leading: AbortSignal, fence: number): Promise<A> {
+    const returned = new AbortController();
+    const run: Run = { returned: returned.signal, graceEndsAt: null };
+    leading.addEventListener("abort", () => run.graceEndsAt = this.#parts.clock.now() + ABORT_GRACE_MS);
+    this.#runs.add(run);
+    try {
+      return await work(leading, fence);
+    } finally {
+      this.#runs.delete(run);
+      returned.abort();
+    }
+  }
+
+  /** Like `run`, for a job, which has its own grace period and waits for its predecessor itself. */
+  async runUnderLease<A>(work: Callback<A>, signal?: AbortSignal): Promise<Either<ProposalRejected, A>> {
     const { engine, requests: { rejected }, signal: stopping } = this.#parts;
     this.#hasHadWork = true;
     while (!stopping.aborted && !signal?.aborted) {
@@ -158,7 +222,10 @@ export class LeaderWork {
   }
 
   #startIfLeased(task: Task, node: Node, remainingMs: number): void {
-    const hasRecord = this.#parts.system.cluster.version > BASE_VERSION; // The first record has the base of the fences.
+    if (this.#isClosing) return;
+    const { cluster } = this.#parts.system;
+    // The first record has the base of the fences.
+    const hasRecord = cluster.version > BASE_VERSION && !lacksFenceBase(cluster, node.term);
     if (remainingMs > 0 && hasAppliedEarlierTerms(node) && hasRecord) return this.#start(task, node);
     if (task.askedIn >= node.term || !mayAcquireLease(node)) return;
     task.askedIn = node.term;

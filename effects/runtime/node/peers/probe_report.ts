@@ -27,6 +27,8 @@ export interface ProbeReport extends Report {
   readonly sinceBlockMs?: number;
   /** Set if the node has committed entries to apply, and no snapshot to load. It is sent and skipped like `job`. */
   readonly isApplying?: true;
+  /** How long a successor should still wait for the callbacks of `whileLeader`. It is sent and skipped like `job`. */
+  readonly workGraceMs?: number;
 }
 
 /** Stands for an absent `sinceBlockMs` if another field follows. To earlier releases, it means that no block was recent. */
@@ -57,11 +59,15 @@ export function writeProbeReport(writer: Writer, report: ProbeReport): void {
   writeOption(writer, O.fromNullable(report.work), writeWork);
 
   // Each of the remaining fields is written if it is set, or if one after it is.
-  const { isApplying, job, sinceBlockMs = isApplying && NEVER_BLOCKED } = report;
+  const { isApplying = false, job, workGraceMs } = report;
+  const hasGrace = workGraceMs !== undefined;
+  const isPaused = isApplying && report.isPaused === true;
+  const { sinceBlockMs = isApplying || hasGrace ? NEVER_BLOCKED : undefined } = report;
   if (job !== undefined || sinceBlockMs !== undefined) writer.string(JSON.stringify(job ?? null));
   if (sinceBlockMs !== undefined) writer.varint(Math.round(sinceBlockMs));
-  if (isApplying) writer.u8(1);
-  if (isApplying && report.isPaused) writer.u8(1);
+  if (isApplying || hasGrace) writer.u8(Number(isApplying));
+  if (isPaused || hasGrace) writer.u8(Number(isPaused));
+  if (hasGrace) writer.varint(Math.ceil(workGraceMs));
 }
 
 function eligibilityOf(code: number): Pick<ProbeReport, "isEligible" | "waitsForRoom"> {
@@ -86,6 +92,7 @@ export function readProbeReport(reader: Reader): ProbeReport {
   const sinceBlockMs = reader.rest > 0 ? reader.varint() : NEVER_BLOCKED;
   const isApplying = reader.rest > 0 && reader.u8() === 1;
   const isPaused = reader.rest > 0 && reader.u8() === 1;
+  const workGraceMs = reader.rest > 0 ? reader.varint() : 0;
   reader.remaining(); // later releases may append fields
 
   return {
@@ -97,6 +104,7 @@ export function readProbeReport(reader: Reader): ProbeReport {
     ...sinceBlockMs !== NEVER_BLOCKED && { sinceBlockMs },
     ...isApplying && { isApplying },
     ...isPaused && { isPaused },
+    ...workGraceMs > 0 && { workGraceMs },
   };
 }
 

@@ -14,7 +14,7 @@ import { isRedeclared, planUpdate } from "../state/planned_update.ts";
 import { memberChange } from "../state/record_codec.ts";
 import { BASE_VERSION, supports } from "../state/cluster_versions.ts";
 import type { NodeContext } from "../state/engine.ts";
-import { MAX_COUNTED_TERM } from "../state/fences.ts";
+import { lacksFenceBase, MAX_COUNTED_TERM } from "../state/fences.ts";
 import type { ClusterGuard } from "./admission.ts";
 
 export interface StateReader {
@@ -99,6 +99,7 @@ export class RecordUpdates {
       ...supports(version, "sessionLimits") && !isRecorded && { sessionLimits },
       ...supports(version, "exactInitial") && isFounding && { hasExactInitial: true },
       ...supports(version, "fenceBase") && isFounding && date > MAX_COUNTED_TERM && { fenceBase: date },
+      ...lacksFenceBase({ ...cluster, version }, engine.node.term) && { fenceBase: engine.node.term },
     };
   }
 

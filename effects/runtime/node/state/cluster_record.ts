@@ -23,7 +23,7 @@ export interface ClusterRecord {
   readonly machineVersion?: number;
   /** Set if the cluster has begun with an exact copy of its machine's `initial`. Only its first update may set this. */
   readonly hasExactInitial?: boolean;
-  /** The date of the founding in Unix milliseconds, from which the fences of `whileLeader` count (`fences.ts`). */
+  /** The date of the founding or of a restore in Unix milliseconds, from which the fences of `whileLeader` count (`fences.ts`). */
   readonly fenceBase?: number;
   /** The limits of the session table. Until a leader has recorded its own, each node uses its option `sessions`. */
   readonly sessionLimits?: TableLimits;

@@ -1,4 +1,6 @@
 // A fence is an integer that grows with every leader. Terms start again in a recreated cluster, so it counts from a date.
+import type { ClusterRecord } from "./cluster_record.ts";
+import { supports } from "./cluster_versions.ts";
 
 /** A higher term is a date, to which the terms were raised. */
 export const MAX_COUNTED_TERM = 1e12;
@@ -10,4 +12,12 @@ export const MAX_COUNTED_TERM = 1e12;
  */
 export function datedFence(base: number, term: number): number {
   return term > MAX_COUNTED_TERM ? Math.max(base, term) + term : 2 * base + term;
+}
+
+/**
+ * Whether a restored or recovered cluster must still record a base. Without one, its fence is the bare term, which is half
+ * of what its earlier history may have used. 0.17.0 dropped the base at a restore, and a backup may predate it.
+ */
+export function lacksFenceBase({ fenceBase, version }: ClusterRecord, term: number): boolean {
+  return fenceBase === undefined && supports(version, "fenceBase") && term > MAX_COUNTED_TERM;
 }

@@ -27,3 +27,43 @@ Deno.test("the fence of whileLeader grows from its first call on, also in a recr
   await clock.advance(1_000);
   assertGreater(await clock.waitFor(firstFence(raft.memoryDisk())), restarted);
 });
+
+for (const hasBase of [true, false]) {
+  Deno.test(`a restored cluster counts its fences from twice the date, if the backup has ${hasBase ? "a" : "no"} base`, async () => {
+    const clock = new raft.SimulatedClock();
+    const start = (storage: raft.Storage, own: raft.Clock) =>
+      raft.startNode({
+        id: 1,
+        cluster: { 1: "n1" },
+        clock: own,
+        logger: raft.silentLogger,
+        storage,
+        transport: raft.memoryNetwork(clock, raft.seededRandom(1)).transport("n1"),
+        stateMachine: raft.stateMachineOf({ initial: 0, apply: (state) => [state, null] }),
+      });
+    // A cluster that is founded without a date has no base, like one that 0.17.0 has restored.
+    const undated: raft.Clock = {
+      now: () => clock.now(),
+      after: (ms, call) => clock.after(ms, call),
+      soon: (call) => clock.soon(call),
+      date: () => 0,
+    };
+    const first = await clock.waitFor(start(raft.memoryStorage(), hasBase ? clock : undated));
+    right(await clock.waitFor(first.propose(1)));
+    const file = right(await clock.waitFor(first.backup()));
+    const [bytes, disk] = [new Uint8Array(file.size), raft.memoryDisk()];
+    file.read(bytes, 0);
+    file.close();
+    disk.open("backup", { create: true }).write(bytes, 0);
+    await clock.waitFor(first.close());
+
+    await clock.advance(1_000);
+    const restoredAt = clock.date();
+    const storage = raft.memoryStorage();
+    const options = { id: 1, members: new Map([[1, "n1"]]), random: raft.seededRandom(2) };
+    right(await clock.waitFor(raft.restoreBackup(right(raft.openBackup(disk, "backup", clock)), storage, options)()));
+    const second = await clock.waitFor(start(storage, clock));
+    assertGreater(right(await clock.waitFor(second.whileLeader((_, fence) => Promise.resolve(fence)))), 2 * restoredAt);
+    await clock.waitFor(second.close());
+  });
+}
