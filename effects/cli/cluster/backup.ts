@@ -7,6 +7,7 @@ import { systemDisk } from "../../base/disk/system_disk.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { attempt, orThrow, type Problem, reasonOf } from "../../base/problem.ts";
 import { PLAINTEXT_HEADER } from "../../runtime/http/access_policy.ts";
+import { isExposed } from "../../runtime/http/status_token.ts";
 import type { Address } from "../../runtime/storage/storage.ts";
 import { type ExitCode, Failure } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
@@ -63,9 +64,15 @@ function defaultParts({ file, ...tls }: BackupOptions): BackupParts {
   };
 }
 
+const EXPOSED_TOKEN = "the token and the data would cross the network in clear text. Pass --tls-ca or --tls if the " +
+  "node has a certificate, take the backup over loopback, or pass --insecure.";
+
 async function requestBackup(options: BackupOptions, parts: BackupParts): Promise<Download> {
   const headers: Record<string, string> = { ...authorizationHeaders(orThrow(clientToken(options.tokenFile, parts))) };
   if (options.insecure) headers[PLAINTEXT_HEADER] = "true";
+  else if ("authorization" in headers && isExposed(`${schemeOf(options)}://${options.http}`)) {
+    throw new BadInput(`Cannot take a backup from ${options.http}: ${EXPOSED_TOKEN}`);
+  }
   const response = await fetchWhileAlive(options, headers, parts);
   const { body, status } = response;
   const size = Number(response.headers.get("content-length"));

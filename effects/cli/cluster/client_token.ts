@@ -8,6 +8,7 @@ import { fetchTrusting } from "../../runtime/http/server_certificate.ts";
 import type { Clock } from "../../base/clock/clock.ts";
 import { bearer } from "../../runtime/http/bearer.ts";
 import { fetchDirectly, isPlainLoopback } from "../../runtime/http/direct_fetch.ts";
+import { isExposed, statusToken } from "../../runtime/http/status_token.ts";
 import { tokenFile } from "../../runtime/http/token.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { readPem } from "../../base/input/text_file.ts";
@@ -69,6 +70,15 @@ const TLS_ADVICE = [
   { symptom: /invalid HTTP version/i, advice: "use the node's HTTP port, with --tls or --tls-ca if it serves TLS" },
   { symptom: /corrupt message/i, advice: "the port does not serve TLS" },
 ];
+
+/** The header for a request to `url` for a node's status. In clear text, it has only the token's hash. */
+export function statusHeaders(
+  token: Option<string>,
+  url: string,
+  { insecure }: { readonly insecure?: boolean },
+): Readonly<Record<string, string>> {
+  return authorizationHeaders(isExposed(url) && !insecure ? O.map(statusToken)(token) : token);
+}
 
 /** The authorization header for `token`, if any. */
 export function authorizationHeaders(token: Option<string>): Readonly<Record<string, string>> {

@@ -20,9 +20,10 @@ import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import {
-  authorizationHeaders,
   clientToken,
   fetchFromNode,
+  schemeOf,
+  statusHeaders,
   type TlsChoice,
   TOKEN_ADVICE,
   tokenFromEnvironment,
@@ -50,13 +51,15 @@ export function doctor(
   const { json } = options;
   const nodes = options.nodes.map((node) => node.replace(/^https?:\/\/([^/]+)\/?$/, "$1"));
   // The members announce their addresses without a scheme.
-  const scheme = options.nodes.some((node) => node.startsWith("https://")) ? "https:" : "http:";
+  const scheme = options.nodes.some((node) => node.startsWith("https://")) ? "https" : schemeOf(options);
   return pipe(
     TE.fromEither(pipe(nodes, E.traverseArray(checkAddress))),
     TE.flatMapEither(() => clientToken(options.tokenFile, parts)),
     TE.flatMap((token) => {
-      const headers = authorizationHeaders(token);
-      const ask: ReportTransport["ask"] = (url, signal) => parts.ask(url.replace("http:", scheme), { headers, signal });
+      const ask: ReportTransport["ask"] = (plainUrl, signal) => {
+        const url = plainUrl.replace("http", scheme);
+        return parts.ask(url, { headers: statusHeaders(token, url, options), signal });
+      };
       return TE.fromTask(() => fetchReports(nodes, { ...parts, ask }));
     }),
     TE.flatMapEither(checkReports),

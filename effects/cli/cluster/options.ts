@@ -85,6 +85,8 @@ const tlsOptions = {
 
 const requireJob = flag("also exit with 1 unless the job of runOnLeader or replicate runs without repeated setbacks");
 
+const sendsToken = flag("send the token itself to another machine without TLS, as a node of 0.17.0 needs");
+
 export const statusOptions = {
   nodes: argumentList(
     "[host:port...]",
@@ -92,6 +94,7 @@ export const statusOptions = {
   ),
   tokenFile: optional("<file>", "file with the client token (default: RAFTFOLD_TOKEN)", text),
   requireJob,
+  insecure: sendsToken,
   ...tlsOptions,
   json,
 };
@@ -103,18 +106,22 @@ export const doctorOptions = {
   ),
   tokenFile: optional("<file>", "file with the client token (default: RAFTFOLD_TOKEN)", text),
   requireJob,
+  insecure: sendsToken,
   ...tlsOptions,
   json,
 };
 
-export type DoctorOptions = Omit<ValuesOf<typeof doctorOptions>, "requireJob"> & { readonly requireJob?: boolean };
+export type DoctorOptions = Omit<ValuesOf<typeof doctorOptions>, "insecure" | "requireJob"> & {
+  readonly insecure?: boolean;
+  readonly requireJob?: boolean;
+};
 
 export const backupOptions = {
   file: argument("<file>", "the file to write", text),
   http: required("<host:port>", "the HTTP address of any node", address),
   tokenFile: optional("<file>", "the file that holds the client token; or set RAFTFOLD_TOKEN", text),
   waitSeconds: withDefault("<seconds>", "how long the node may take to prepare the backup", positive, "1800"),
-  insecure: flag("accept a backup from another machine without TLS"),
+  insecure: flag("send the token to another machine, and accept its backup, without TLS"),
   ...tlsOptions,
   json,
 };

@@ -14,10 +14,10 @@ import { parseAddress } from "../../runtime/transport/address.ts";
 import type { ExitCode } from "../exit_code.ts";
 import type { Output } from "../terminal/output.ts";
 import {
-  authorizationHeaders,
   clientToken,
   fetchFromNode,
   schemeOf,
+  statusHeaders,
   type TlsChoice,
   TOKEN_VARIABLE,
   tokenFromEnvironment,
@@ -29,6 +29,7 @@ export interface StatusOptions extends TlsChoice {
   readonly tokenFile: string | undefined;
   readonly json: boolean;
   readonly requireJob?: boolean;
+  readonly insecure?: boolean;
 }
 
 /** The default HTTP addresses of `start`. */
@@ -70,7 +71,7 @@ export function status(
     if (E.isLeft(urls)) return urls;
     const token = clientToken(tokenFile, { clock: systemClock, token: tokenFromEnvironment });
     if (E.isLeft(token)) return token;
-    const overview = await bestStatusOf(urls.right, authorizationHeaders(token.right), tls);
+    const overview = await bestStatusOf(urls.right, (url) => statusHeaders(token.right, url, tls), tls);
     if (E.isLeft(overview)) return overview;
     output.out(json ? JSON.stringify(overview.right) : statusText(overview.right));
     const isHealthy = meetsJobRequirement({ requireJob }, overview.right, output) &&
@@ -85,13 +86,13 @@ export function status(
  */
 async function bestStatusOf(
   urls: readonly string[],
-  headers: HeadersInit,
+  headersFor: (url: string) => HeadersInit,
   tls: TlsChoice,
 ): Promise<Either<Problem, ClusterStatus>> {
   const failures: string[] = [];
   let best: ClusterStatus | undefined;
   for (const url of urls) {
-    const answer = await fetchStatus(url, headers, tls);
+    const answer = await fetchStatus(url, headersFor(url), tls);
     if (E.isLeft(answer)) {
       failures.push(`${url} (${answer.left})`);
       continue;

@@ -9,7 +9,7 @@ import type { Option } from "fp-ts/lib/Option.js";
 import { isLoopback } from "../transport/address.ts";
 import { type HttpProblem, problem, quote } from "./http_problem.ts";
 import { hostnameOf, isFromLocalTlsProxy, localityOf } from "./locality.ts";
-import { authorize, type Rights, type Tokens } from "./token.ts";
+import { authorize, type Need, type Tokens } from "./token.ts";
 
 /** The header with which a client accepts that a confidential response crosses the network without TLS. */
 export const PLAINTEXT_HEADER = "raftfold-allow-plaintext";
@@ -31,7 +31,7 @@ export interface AccessRequest {
   readonly authority: string;
   /** The second argument that the HTTP server passed to its handler. */
   readonly connection: unknown;
-  readonly needed: Rights;
+  readonly needed: Need;
   /** Whether the response must not cross the network without TLS. */
   readonly isConfidential: boolean;
 }

@@ -20,7 +20,7 @@ import type { RequestLimits } from "./limits.ts";
 import type { RequestHandler } from "./request_handler.ts";
 import { splitOnce } from "./query_string.ts";
 import { emptyReply, problemReply } from "./reply.ts";
-import type { Rights } from "./token.ts";
+import type { Need } from "./token.ts";
 
 /** State shared by all requests to one node. */
 export interface HttpService {
@@ -56,7 +56,7 @@ export interface Endpoint<Service> {
   /** Whether its responses cross the network only over TLS, unless the user opts out. */
   readonly isConfidential?: boolean;
   /** The rights that a request needs. Default: `read` for `GET` and `HEAD`, otherwise `write`. */
-  readonly rights?: (method: string, query: string) => Rights | undefined;
+  readonly rights?: (method: string, query: string) => Need | undefined;
   /** The body of a 401 for browsers, which cannot send a bearer token when they navigate. */
   readonly signInPage?: () => Response;
 }
@@ -128,7 +128,7 @@ export function frontEnd<Service extends HttpService>(
   };
 }
 
-function rightsNeeded<Service>(request: Request, query: string, endpoint: Endpoint<Service> | undefined): Rights {
+function rightsNeeded<Service>(request: Request, query: string, endpoint: Endpoint<Service> | undefined): Need {
   if (endpoint?.isPublic || isPreflight(request)) return "none";
   return endpoint?.rights?.(request.method, query) ?? (isReading(request.method) ? "read" : "write");
 }

@@ -1,7 +1,7 @@
 // Decides where an HTTP request comes from, for all of our servers.
 //
 // A client is local if its connection comes from loopback or a Unix socket, and no proxy says that it forwards the request
-// for another machine. A client that forges a proxy's headers only locks itself out.
+// for another machine, or shows itself without naming its client. A client that forges a proxy's headers only locks itself out.
 import { isLoopback } from "../transport/address.ts";
 
 /** `unknown` means that the HTTP server has not passed on the address of the connection. */
@@ -17,7 +17,7 @@ interface ConnectionInfo {
 /** `connection` is the second argument that the HTTP server has passed to its handler. */
 export function localityOf(request: Request, connection: unknown): Locality {
   const peer = localityOfPeer(request, connection);
-  return peer === "local" && !forwardedClients(request).every(isLocalHost) ? "remote" : peer;
+  return peer === "local" && mayBeForRemoteClient(request) ? "remote" : peer;
 }
 
 /** Whether a proxy on this machine forwards the request, and says that it has received it over TLS. */
@@ -39,6 +39,29 @@ function localityOfPeer(request: Request, connection: unknown): Locality {
   const peer = remoteAddr?.hostname ?? requestIP?.call(connection, request)?.address ?? incoming?.socket?.remoteAddress;
   if (peer === undefined) return "unknown";
   return isLocalHost(peer) ? "local" : "remote";
+}
+
+/** Proxies add these headers, and local programs have no reason to send them. */
+const PROXY_HEADERS: readonly string[] = [
+  "via",
+  "forwarded",
+  "x-forwarded-host",
+  "x-forwarded-port",
+  "x-forwarded-prefix",
+  "x-forwarded-proto",
+  "x-forwarded-scheme",
+  "x-forwarded-server",
+  "x-forwarded-ssl",
+  "x-envoy-expected-rq-timeout-ms",
+  "x-envoy-external-address",
+  "cf-connecting-ip",
+  "true-client-ip",
+  "x-client-ip",
+];
+
+function mayBeForRemoteClient(request: Request): boolean {
+  const clients = forwardedClients(request);
+  return clients.length > 0 ? !clients.every(isLocalHost) : PROXY_HEADERS.some((name) => request.headers.has(name));
 }
 
 /** The hosts for which proxies have forwarded the request. */

@@ -16,6 +16,7 @@ import type { Logger } from "../../base/logging/logger.ts";
 import type { Problem } from "../../base/problem.ts";
 import { toHeaderValue } from "./bearer.ts";
 import { type HttpProblem, problem } from "./http_problem.ts";
+import { statusToken } from "./status_token.ts";
 
 /** How often the file is checked for changes. */
 const POLL_MS = 1_000;
@@ -78,9 +79,19 @@ export function allows(rights: Rights, needed: Rights): boolean {
   return RIGHTS.indexOf(rights) >= RIGHTS.indexOf(needed);
 }
 
+/** What a request needs. Any token permits `status`, and so does its hash (`status_token.ts`). */
+export type Need = Rights | "status";
+
+export function maySeeStatus({ headers }: Request, tokens: Tokens): boolean {
+  const header = headers.get("authorization");
+  const presents = (token: string): boolean => isAuthorized(header, token) || isAuthorized(header, statusToken(token));
+  return rightsOf(tokens, presents) !== "none";
+}
+
 /** Returns a 401 error if the request lacks a token, and a 403 error if its token lacks the rights. */
-export function authorize(request: Request, tokens: Tokens, needed: Rights): Option<HttpProblem> {
+export function authorize(request: Request, tokens: Tokens, needed: Need): Option<HttpProblem> {
   if (needed === "none") return O.none;
+  if (needed === "status") return maySeeStatus(request, tokens) ? O.none : O.some(UNAUTHORIZED);
   const rights = rightsOf(tokens, (token) => isAuthorized(request.headers.get("authorization"), token));
   if (allows(rights, needed)) return O.none;
   return O.some(rights === "none" ? UNAUTHORIZED : problem(403, "Forbidden", `This request ${lackOf(needed)}.`));

@@ -105,7 +105,7 @@ function createService<Node extends MonitoredNode, Limits extends RequestLimits>
     node,
     dataDir,
     isCaughtUp: singleFlight(readinessCheck(node, clock, options.blockingElectionMs)),
-    overview: singleFlight(() => collectOverview(service, token?.() ?? O.none, tls && currentOf(tls))),
+    overview: singleFlight(() => collectOverview(service, { ...tokens, tls: tls && currentOf(tls) })),
     limits,
     admission,
     replies,

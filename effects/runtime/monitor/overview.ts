@@ -17,6 +17,8 @@ import { statusPage } from "../status/page.ts";
 import { summarize } from "../status/summarize.ts";
 import { formatAddress, isLoopback, parseAddress } from "../transport/address.ts";
 import { fetchTrusting, type ServerCertificate } from "../http/server_certificate.ts";
+import { isExposed, statusToken } from "../http/status_token.ts";
+import type { Tokens } from "../http/token.ts";
 import type { NodeCall, NodeService } from "./service.ts";
 import { type HttpResult, reportJson } from "./status.ts";
 
@@ -35,22 +37,22 @@ export function getStatusPage({ service }: NodeCall): HttpResult {
 /** A placeholder address for this node, which does not call itself over HTTP. */
 const SELF = "self";
 
-/** Collects the overview. Peers are assumed to use the same token and scheme as this node. */
-export async function collectOverview(
-  service: NodeService,
-  token: Option<string>,
-  tls: ServerCertificate | undefined,
-): Promise<ClusterStatus> {
+/** Peers are assumed to use the same tokens and scheme as this node. */
+interface PeerAccess extends Tokens {
+  readonly tls: ServerCertificate | undefined;
+  readonly insecure?: boolean;
+}
+
+export async function collectOverview(service: NodeService, access: PeerAccess): Promise<ClusterStatus> {
   const own = reportJson(service);
   const { members } = service.node.status();
-  const headers: HeadersInit = O.isSome(token) ? { authorization: bearer(token.value) } : {};
   const { reports, ...missing } = await fetchReports([SELF], {
     ask(url, signal) {
       if (url.startsWith(`http://${SELF}/`)) return Promise.resolve(jsonReply(own));
       // Reports can name further addresses, but only those from the peer transport may receive the token.
       const member = members.find(({ clients }) => url.startsWith(`http://${monitorAddressOf(clients)}/`));
       if (member === undefined) return Promise.reject(new Error(`node ${own.id} does not know this address`));
-      return fetchDiagnosis(member, { headers, signal, redirect: "error" }, tls);
+      return fetchDiagnosis(member, access, signal);
     },
     // Distinguishing a paused process from a lost host is left to `doctor`.
     listens: () => Promise.resolve(false),
@@ -60,19 +62,29 @@ export async function collectOverview(
   return summarize(own.id, { ...missing, reports: [reportJson(service), ...others] });
 }
 
-function fetchDiagnosis(
-  member: MemberStatus,
-  init: RequestInit,
-  tls: ServerCertificate | undefined,
-): Promise<Response> {
-  // Members reach each other without a proxy, which must not see the token.
+function fetchDiagnosis(member: MemberStatus, access: PeerAccess, signal: AbortSignal): Promise<Response> {
   const get = (address: string): Promise<Response> =>
-    tls === undefined
-      ? fetchDirectly(`http://${address}/diagnosis`, init)
-      : fetchTrusting(tls.ca, `https://${address}/diagnosis`, init);
+    fetchFromPeer(`${access.tls === undefined ? "http" : "https"}://${address}/diagnosis`, access, signal);
   const advertised = monitorAddressOf(member.clients) ?? "";
   const fallback = containerAddressOf(member);
   return get(advertised).catch((error) => fallback === null ? Promise.reject(error) : get(fallback));
+}
+
+async function fetchFromPeer(url: string, access: PeerAccess, signal: AbortSignal): Promise<Response> {
+  const { insecure, readToken, tls } = access;
+  const fetchWith = (token: Option<string>): Promise<Response> => {
+    const headers: HeadersInit = O.isSome(token) ? { authorization: bearer(token.value) } : {};
+    const init: RequestInit = { headers, signal, redirect: "error" };
+    // Members reach each other without a proxy, which must not see the token.
+    return tls === undefined ? fetchDirectly(url, init) : fetchTrusting(tls.ca, url, init);
+  };
+  if (!isExposed(url)) return await fetchWith(access.token());
+  const response = await fetchWith(O.map(statusToken)(access.token()));
+  // A peer that runs 0.17.0 does not know the hash.
+  const substitute = insecure ? access.token() : readToken?.() ?? O.none;
+  if (response.status !== 401 || O.isNone(substitute)) return response;
+  await response.body?.cancel();
+  return await fetchWith(substitute);
 }
 
 /** A container advertises the loopback port that its host publishes. Other containers reach that port at its peer host. */

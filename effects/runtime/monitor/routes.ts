@@ -11,16 +11,18 @@ type EndpointOptions = Omit<Endpoint<never>, "handlers" | "route">;
 
 export const FOR_ADMINS: EndpointOptions = { rights: () => "admin" };
 
+const SHOWS_STATUS: EndpointOptions = { rights: () => "status" };
+
 export const MONITORING_ENDPOINTS: readonly Endpoint<NodeService>[] = [
-  endpoint("/", { GET: withPreconditions(getStatusPage) }, { signInPage }),
-  endpoint("/cluster", { GET: withPreconditions(getCluster) }),
+  endpoint("/", { GET: withPreconditions(getStatusPage) }, { ...SHOWS_STATUS, signInPage }),
+  endpoint("/cluster", { GET: withPreconditions(getCluster) }, SHOWS_STATUS),
   endpoint("/status", { GET: withPreconditions(getStatus) }),
   endpoint("/live", { GET: withPreconditions(getLive) }, { isPublic: true }),
   endpoint("/health", { GET: withPreconditions(getHealth) }, { isPublic: true }),
   endpoint("/ready", { GET: withPreconditions(getReady) }, { isPublic: true }),
   endpoint("/leader", { GET: withPreconditions(getLeader) }, { isPublic: true }),
   endpoint("/metrics", { GET: withPreconditions(getMetrics) }),
-  endpoint("/diagnosis", { GET: withPreconditions(getDiagnosis) }),
+  endpoint("/diagnosis", { GET: withPreconditions(getDiagnosis) }, SHOWS_STATUS),
   endpoint("/backup", { GET: withPreconditions(getBackup) }, { ...FOR_ADMINS, isConfidential: true }),
 ];
 

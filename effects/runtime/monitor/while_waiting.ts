@@ -8,7 +8,7 @@ import type { ClientSecurity } from "../http/client_security.ts";
 import { localityOf } from "../http/locality.ts";
 import type { RequestHandler } from "../http/request_handler.ts";
 import { type HttpServer, serveHttp } from "../http/server.ts";
-import { isAuthorized, rightsOf } from "../http/token.ts";
+import { maySeeStatus } from "../http/token.ts";
 import type { Logger } from "../../base/logging/logger.ts";
 import type { Problem } from "../../base/problem.ts";
 import { signInPage, waitingPage } from "../status/page.ts";
@@ -104,7 +104,7 @@ export class ProcessPort {
   #maySeeDetails(request: Request, connection: unknown): boolean {
     const { insecure, security } = this.#parts;
     if (O.isNone(security.token())) return insecure === true || localityOf(request, connection) === "local";
-    return rightsOf(security, (token) => isAuthorized(request.headers.get("authorization"), token)) !== "none";
+    return maySeeStatus(request, security);
   }
 
   async #open(): Promise<Either<Problem, HttpServer>> {

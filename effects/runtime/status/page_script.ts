@@ -3,7 +3,10 @@
 // - It fetches the page again every two seconds, and changes only what differs, which keeps the selection and the focus.
 // - It asks `/live` every second, and greys the page if no answer comes. A refresh cannot detect that as quickly, because
 //   a healthy node takes several seconds to answer it while a peer is frozen.
-// - It sends the token of the sign-in form with each refresh.
+// - It sends a hash of the token of the sign-in form with each refresh (`status_token.ts`).
+import { STATUS_TOKEN_PREFIX } from "../http/status_token.ts";
+import { SHA256 } from "./page_sha256.ts";
+
 export const SCRIPT = `
 const REFRESH_MS = 2000;
 const REFRESH_TIMEOUT_MS = 15000;
@@ -88,10 +91,12 @@ function updateText(node, text) {
   node.replaceData(prefix, node.length - prefix - suffix, text.slice(prefix, text.length - suffix));
 }
 
+${SHA256}
+
 main.addEventListener("submit", (event) => {
   event.preventDefault();
-  const token = new TextEncoder().encode(main.querySelector("input").value.trim());
-  headers.authorization = "Bearer " + String.fromCharCode(...token);
+  const token = main.querySelector("input").value.trim();
+  headers.authorization = "Bearer " + sha256(new TextEncoder().encode("${STATUS_TOKEN_PREFIX}" + token));
   refresh();
 });
 repeat(refresh, REFRESH_MS);

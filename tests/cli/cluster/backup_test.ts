@@ -318,3 +318,12 @@ Deno.test("an unexpected exception is thrown, not reported as a disk error", asy
   };
   await assertRejects(() => run(partsWith(() => answerOf(BYTES), disk)), TypeError, "a defect");
 });
+
+Deno.test("backup sends its token to another machine only over TLS, or with --insecure", async () => {
+  for (const flags of [{}, { insecure: true }, { tls: true }]) {
+    let requests = 0;
+    const parts = { ...partsWith(() => (requests++, answerOf(BYTES.slice()))), token: () => "secret" };
+    const [code, said] = await run(parts, { http: "node-1:80", ...flags });
+    assertEquals([code, requests], Object.keys(flags).length === 0 ? [2, 0] : [0, 1], said);
+  }
+});

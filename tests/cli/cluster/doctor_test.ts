@@ -4,6 +4,7 @@ import * as TE from "fp-ts/lib/TaskEither.js";
 import { doctorCommand } from "../../../effects/cli/cluster/cluster_commands.ts";
 import { doctor, type DoctorParts } from "../../../effects/cli/cluster/doctor.ts";
 import { exitCode } from "../../../effects/cli/exit_code.ts";
+import { statusToken } from "../../../effects/runtime/http/status_token.ts";
 import { CapturedOutput } from "../captured_output.ts";
 import { systemClock } from "../../../effects/base/clock/clock.ts";
 import type { NodeReport } from "../../../effects/runtime/diagnosis/node_report.ts";
@@ -33,7 +34,7 @@ async function run(
     timeout: () => listens ? AbortSignal.abort() : new AbortController().signal,
     ask: (url, { headers }) => {
       asked.push(url);
-      assertEquals(headers.authorization, "Bearer secret");
+      assertEquals(headers.authorization, `Bearer ${url.startsWith("https:") ? "secret" : statusToken("secret")}`);
       const answer = answers[new URL(url).hostname];
       if (answer instanceof Response) return Promise.resolve(answer);
       return answer === undefined

@@ -7,6 +7,7 @@ import {
   type AccessRules,
   PLAINTEXT_HEADER,
 } from "../../../effects/runtime/http/access_policy.ts";
+import { statusToken } from "../../../effects/runtime/http/status_token.ts";
 
 const LOCAL = { remoteAddr: { transport: "tcp", hostname: "127.0.0.1" } };
 const REMOTE = { remoteAddr: { transport: "tcp", hostname: "192.0.2.1" } };
@@ -61,6 +62,23 @@ describe("AccessPolicy", () => {
   it("serves a same-origin page behind a proxy that rewrites Host", () => {
     const from = (site: string) => statusOf("127.0.0.1", {}, { origin: "https://app.example", "sec-fetch-site": site });
     assertEquals(["same-origin", "same-site", "cross-site"].map(from), [200, 403, 403]);
+  });
+
+  it("takes a proxy for local only if it names a local client", () => {
+    const proxies = [["via", "1.1 gateway"], ["x-forwarded-proto", "http"], ["forwarded", "host=shop.example"]];
+    for (const header of proxies) {
+      assertEquals(statusOf("localhost", {}, [header]), 403, header[0]);
+      assertEquals(statusOf("localhost", {}, [header, ["x-forwarded-for", "::1"]]), 200, header[0]);
+    }
+  });
+
+  it("lets the hash of any token see the status, and nothing else", () => {
+    const tokens = { token: () => O.some("full"), readToken: () => O.some("reader") };
+    const statuses = (token: string): readonly number[] =>
+      (["status", "read", "admin"] as const).map((needed) =>
+        statusOf("localhost", tokens, { authorization: `Bearer ${statusToken(token)}` }, { needed })
+      );
+    assertEquals(["full", "reader", "other"].map(statuses), [[200, 401, 401], [200, 401, 401], [401, 401, 401]]);
   });
 
   it("matches listed hosts regardless of case and port", () => {
