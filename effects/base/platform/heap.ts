@@ -1,5 +1,7 @@
 // The JavaScript heap of this thread. A process that exhausts it ends at once, and no handler runs.
+import process from "node:process";
 import { getHeapStatistics } from "node:v8";
+import { resourceLimits } from "node:worker_threads";
 
 export interface HeapUsage {
   /** It includes garbage. */
@@ -8,17 +10,31 @@ export interface HeapUsage {
   readonly limitBytes: number;
 }
 
-/** V8's limit includes its young generation, whose size it does not report. It is 48 to 192 MiB, or less in a small heap. */
+/**
+ * V8's limit includes its young generation, whose size it does not report. It has 96 MiB in Deno. In Node it has up to
+ * 192 MiB, which matters only beside an old generation that the user has limited.
+ */
 const YOUNG_BYTES = 96 * 2 ** 20;
 const MAX_YOUNG_SHARE = 0.45;
 
 /** Bun's heap grows until the system's memory is full, and measuring it would block for a walk of all objects. */
 const HAS_LIMIT: boolean = !("Bun" in globalThis);
 
+const CONFIGURED_BYTES: number = HAS_LIMIT && !("Deno" in globalThis) ? configuredOldBytes() : Infinity;
+
 export function heapUsage(): HeapUsage {
   if (!HAS_LIMIT) return { usedBytes: 0, limitBytes: Infinity };
   const { heap_size_limit: totalBytes, used_heap_size: usedBytes } = getHeapStatistics();
-  return { usedBytes, limitBytes: totalBytes - Math.min(YOUNG_BYTES, MAX_YOUNG_SHARE * totalBytes) };
+  const estimate = totalBytes - Math.min(YOUNG_BYTES, MAX_YOUNG_SHARE * totalBytes);
+  // An option that was set after the start has no effect, and may exceed the real limit.
+  return { usedBytes, limitBytes: CONFIGURED_BYTES < totalBytes ? CONFIGURED_BYTES : estimate };
+}
+
+/** The size of the old generation that Node was given, or `Infinity`. The last flag counts, also in a worker. */
+function configuredOldBytes(): number {
+  const options = [process.env.NODE_OPTIONS ?? "", ...process.execArgv].join(" ");
+  const flag = [...options.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  return (Number(flag ?? 0) || resourceLimits?.maxOldGenerationSizeMb || Infinity) * 2 ** 20;
 }
 
 /** Completes "raise its limit, …". */

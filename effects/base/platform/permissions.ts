@@ -46,3 +46,8 @@ export function mayRun(command: string): boolean {
 export function mayReadVariable(variable: string): boolean {
   return isGranted({ name: "env", variable });
 }
+
+/** Whether `os.userInfo` may be called without a prompt. */
+export function mayReadUser(): boolean {
+  return isGranted({ name: "sys", kind: "uid" });
+}

@@ -1,6 +1,7 @@
 // Runs the platform-specific code against models of the operating systems' rules.
 import childProcess from "node:child_process";
 import fs from "node:fs";
+import os from "node:os";
 import process from "node:process";
 import { assert, assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { afterEach, beforeEach, describe, it } from "@std/testing/bdd";
@@ -8,6 +9,7 @@ import * as O from "fp-ts/lib/Option.js";
 import { DatabaseFiles } from "../../../effects/kv/store/sqlite/database_files.ts";
 import { DiskError } from "../../../effects/base/disk/disk.ts";
 import { systemDisk } from "../../../effects/base/disk/system_disk.ts";
+import { mayReadUser } from "../../../effects/base/platform/permissions.ts";
 import { makeDirectory } from "../../../effects/base/input/data_dir.ts";
 import { openLock } from "../../../effects/base/platform/lock_file.ts";
 import { fileStorage } from "../../../effects/runtime/storage/file_storage.ts";
@@ -150,16 +152,27 @@ describe("platform differences", { ignore: !isGranted("read", "write") || Deno.b
   });
 
   it("on Windows, a new data directory loses its inherited permissions, and an existing one keeps them", () => {
-    if (!isGranted("run")) return;
+    if (!isGranted("run") || !mayReadUser()) return;
     const calls: string[] = [];
     replace(process, "platform", "win32");
+    replace(os, "userInfo", () => ({ username: "Ann Lee" }));
     replace(childProcess, "spawnSync", (program: string, args: string[]) => {
       calls.push([program, ...args].join(" "));
       return { status: 0 };
     });
     for (let i = 0; i < 2; i++) makeDirectory(`${folder}/data`);
-    const grants = "*S-1-3-4:(OI)(CI)F *S-1-5-18:(OI)(CI)F *S-1-5-32-544:(OI)(CI)F";
+    const grants = "Ann Lee:(OI)(CI)F *S-1-3-4:(OI)(CI)F *S-1-5-18:(OI)(CI)F *S-1-5-32-544:(OI)(CI)F";
     assertEquals(calls, [`icacls ${folder}/data /inheritance:r /grant:r ${grants}`]);
+  });
+
+  it("on Windows, a warning names the flags without which a new data directory stays readable", () => {
+    const warnings: string[] = [];
+    replace(process, "platform", "win32");
+    replace(process, "emitWarning", (text: string) => void warnings.push(text));
+    replace(Deno.permissions, "querySync", () => ({ state: "prompt" }));
+    makeDirectory(`${folder}/data`);
+    assertEquals(warnings.length, 1);
+    assertStringIncludes(warnings[0], "--allow-run=icacls and --allow-sys=uid");
   });
 
   it("in Bun on macOS, every sync flushes the drive's cache, or the storage does not open", async () => {
