@@ -41,6 +41,16 @@ Deno.test("startHost: stopped rejects if the last write of a close fails", async
   }
 });
 
+Deno.test("startHost: nobody must catch the failure of a last write that has only the commit index", async () => {
+  for (const ms of [0, 105]) {
+    const { clock, host } = await withBrokenStorage();
+    await clock.advance(ms);
+    await clock.waitFor(host.close());
+    await new Promise((resolve) => setTimeout(resolve)); // The runtime reports an unhandled rejection by now.
+    await assertRejects(() => host.stopped, Error, "the file is gone");
+  }
+});
+
 Deno.test("startHost: a failed write stops the host with an error if it has entries, or fails before close", async () => {
   for (const hasEntries of [true, false]) {
     const { clock, host, warnings } = await withBrokenStorage();

@@ -21,6 +21,7 @@ import type { Received } from "./received.ts";
 import type { Replica } from "../../machine/replica.ts";
 import { Requests } from "./requests.ts";
 import type { Settings, Warn } from "./settings.ts";
+import { OptionalWriteFailed } from "./write_queue.ts";
 
 type Input =
   /** `tickMs` have passed. */
@@ -89,7 +90,7 @@ export class Turns {
       : null;
     this.#cancelTick = this.#scheduleTick();
     this.#closed = new Promise<void>((resolve) => this.#beginClosing = resolve)
-      .then(() => this.#closeStorage().catch(this.#fail))
+      .then(() => this.#closeStorage().catch((error) => this.#failToClose(error)))
       .then(onClosed);
     this.stopped = this.#closed.then(() => {
       const [cause] = this.#errors;
@@ -125,6 +126,12 @@ export class Turns {
     // After a failure, the machine may have applied only a part of a command.
     if (this.#errors.length === 0) guard?.close(applied);
     return writes.close();
+  }
+
+  /** A test may delete its directory just before its host closes. That loses nothing, so it must not end the process. */
+  #failToClose(error: unknown): void {
+    if (this.#errors.length === 0 && error instanceof OptionalWriteFailed) this.stopped.catch(() => {});
+    this.#fail(error);
   }
 
   /**

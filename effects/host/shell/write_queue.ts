@@ -25,6 +25,9 @@ type StoredIdentities = Pick<Identities, "text" | "isOwnStored"> & {
   readonly arrayFields: Pick<ArrayFields, "areKept">;
 };
 
+/** The write had only the commit index and the host's own fields, so nothing that the host has promised is lost. */
+export class OptionalWriteFailed extends Error {}
+
 export class WriteQueue {
   readonly #storage: HostStorage;
   readonly #owner: string;
@@ -145,12 +148,15 @@ export class WriteQueue {
   }
 
   async #write(persist: Persist): Promise<void> {
+    const { term, vote } = this.#stored;
+    const isOptional = persist.entries.length === 0 && O.isNone(persist.snapshot) && term === this.#hardState.term &&
+      O.isSome(vote) === O.isSome(this.#hardState.vote);
     this.#stored = this.#hardState;
     this.#storedFields = this.#fields;
     try {
       await this.#storage.write(encodeWrite(persist, this.#storedFields));
     } catch (cause) {
-      throw new Error(`A write to the storage failed: ${cause}`, { cause });
+      throw new (isOptional ? OptionalWriteFailed : Error)(`A write to the storage failed: ${cause}`, { cause });
     }
     this.#identities.isOwnStored = true;
     if (O.isSome(persist.snapshot)) this.storedSnapshot = persist.snapshot.value.index;
