@@ -30,6 +30,19 @@ export function withType<A>(type: t.Mixed, codec: Codec<A>): Codec<A> {
   return Object.assign(codec, { [TYPE]: type });
 }
 
+const ENCODE_COMMAND: unique symbol = Symbol.for("raftfold.encodeCommand");
+
+/** Gives `encode` a stricter variant. A command can still be refused, whereas a reply or a state is already applied. */
+export function withCommandVariant<A>(encode: Codec<A>["encode"], strict: Codec<A>["encode"]): Codec<A>["encode"] {
+  return Object.assign(encode, { [ENCODE_COMMAND]: strict });
+}
+
+/** The variant of `codec` for new commands. */
+export function forCommands<A>(codec: Codec<A>): Codec<A> {
+  const encode: Codec<A>["encode"] | undefined = Reflect.get(codec.encode, ENCODE_COMMAND);
+  return encode === undefined ? codec : { ...codec, encode };
+}
+
 /** The io-ts type of a `jsonCodec` or a `valueCodec`, and null for any other codec. */
 export function typeOfCodec(codec: Codec<unknown>): t.Mixed | null {
   return Reflect.get(codec, TYPE) ?? null;

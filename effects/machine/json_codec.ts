@@ -3,9 +3,9 @@ import * as E from "fp-ts/lib/Either.js";
 import type * as t from "io-ts";
 import { PathReporter } from "io-ts/lib/PathReporter.js";
 import { parseJson } from "../base/parse_json.ts";
-import { type Codec, withType } from "./codec.ts";
+import { type Codec, withCommandVariant, withType } from "./codec.ts";
 import { isTagged } from "./values/format.ts";
-import { findJsonLoss } from "./values/json_loss.ts";
+import { findJsonLoss, findUnrestored } from "./values/json_loss.ts";
 
 const ENCODER = new TextEncoder();
 const LENIENT_DECODER = new TextDecoder();
@@ -19,7 +19,8 @@ const LOSS_ADVICE = "Use valueCodec in place of jsonCodec if it is data, or let 
 
 /**
  * Creates a JSON codec for the values of `type`. A top-level `undefined` (`t.void`) is encoded as zero bytes. `encode` throws
- * for data that JSON would lose, such as a `Map` or `NaN`.
+ * for data that JSON would lose, such as a `Map` or `NaN`. A command is also refused if a `Date` in it would come back
+ * as a string.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -34,27 +35,39 @@ const LOSS_ADVICE = "Use valueCodec in place of jsonCodec if it is data, or let 
  * @category State machines
  */
 export function jsonCodec<A>(type: t.Type<A, unknown>): Codec<A> {
-  return withType(type, {
-    mediaType: "application/json",
-    encode(value) {
-      const output = type.encode(value);
-      const text = JSON.stringify(output);
-      if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
-      const loss = output === undefined ? null : findJsonLoss(output, "declared");
-      if (loss !== null) throw new TypeError(`${loss}, which JSON cannot hold. ${LOSS_ADVICE}`);
-      return ENCODER.encode(text);
-    },
-    decode(bytes) {
-      let parsed: unknown;
-      try { // `E.tryCatch` would allocate a closure for every command on every node
-        if (bytes.length > 0) parsed = parseJson(decodeUtf8(bytes));
-      } catch (error) {
-        return E.left(isTagged(bytes) ? NOT_JSON : String(error));
-      }
-      const decoded = type.decode(parsed);
-      return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
-    },
-  });
+  function encodeOutput(output: unknown, onConverted?: () => void): Uint8Array {
+    const text = JSON.stringify(output);
+    if (isTooDeep(text)) throw new RangeError(`A value must be nested at most ${MAX_DEPTH} levels deep.`);
+    refuse(output === undefined ? null : findJsonLoss(output, "declared", onConverted));
+    return ENCODER.encode(text);
+  }
+
+  /** Only a decoded copy shows whether the type restores what `toJSON` has converted. */
+  function encodeCommand(command: A): Uint8Array {
+    let hasConverted = false;
+    const bytes = encodeOutput(type.encode(command), () => hasConverted = true);
+    const decoded = hasConverted ? decode(bytes) : null;
+    if (decoded !== null && E.isRight(decoded)) refuse(findUnrestored(command, decoded.right));
+    return bytes;
+  }
+
+  function decode(bytes: Uint8Array): E.Either<string, A> {
+    let parsed: unknown;
+    try { // `E.tryCatch` would allocate a closure for every command on every node
+      if (bytes.length > 0) parsed = parseJson(decodeUtf8(bytes));
+    } catch (error) {
+      return E.left(isTagged(bytes) ? NOT_JSON : String(error));
+    }
+    const decoded = type.decode(parsed);
+    return E.isRight(decoded) ? decoded : E.left(PathReporter.report(decoded).join("; "));
+  }
+
+  const encode = withCommandVariant((value: A) => encodeOutput(type.encode(value)), encodeCommand);
+  return withType(type, { mediaType: "application/json", encode, decode });
+}
+
+function refuse(loss: string | null): void {
+  if (loss !== null) throw new TypeError(`${loss}, which JSON cannot hold. ${LOSS_ADVICE}`);
 }
 
 /** Throws for invalid UTF-8. In Deno, the strict decoder takes over twice as long, so it gets only what may be invalid. */

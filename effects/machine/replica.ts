@@ -1,6 +1,7 @@
 // The user's state machine, as the log sees it. Every method throws if the machine or one of its codecs fails.
 import { equalBytes } from "../../core/bytes.ts";
 import { type Bytes, type Entry, NO_BYTES } from "../../core/entry.ts";
+import { orNull } from "../base/or_null.ts";
 import type { Codec } from "./codec.ts";
 import { EXACT_INITIAL, exactInitialOf, oldInitialOf } from "./initial.ts";
 import { logCodec, orThrow, STATE_ENCODING } from "./machine_codecs.ts";
@@ -51,6 +52,9 @@ export class InvalidResult extends TypeError {}
 /** Estimates the work of a codec from the size of its result. */
 const BYTES_PER_VALUE = 16;
 
+/** Copying a state of this size takes a few milliseconds. A larger copy for each command could stall a cluster. */
+const MAX_DETACHED_BYTES = 256 * 1_024;
+
 export class MachineReplica<State = unknown> implements Replica<State> {
   state: State;
   /** How the default codec writes the state. */
@@ -63,6 +67,8 @@ export class MachineReplica<State = unknown> implements Replica<State> {
   readonly #watch: StateWatch | null;
   readonly #reported = new Set<string>();
   #oldInitial: Bytes | null;
+  /** The size of the state when it was last encoded. */
+  #savedBytes = 0;
 
   /** With `report`, the errors about the state go to a log too, so they name none of its users' keys. */
   constructor(
@@ -125,7 +131,9 @@ export class MachineReplica<State = unknown> implements Replica<State> {
   }
 
   save(): Bytes {
-    return this.#stateCodec.encode(this.settledState());
+    const data = this.#stateCodec.encode(this.settledState());
+    this.#savedBytes = data.length;
+    return data;
   }
 
   restore(data: Bytes): void {
@@ -152,6 +160,7 @@ export class MachineReplica<State = unknown> implements Replica<State> {
 
   copy<A>(name: "reply" | "answer", value: A): Copied<A> {
     const copied = copyValue(value);
+    if (copied.sharesPrivateData) this.#detachState();
     if (copied.isStorable || this.#reported.has(name)) return copied;
     this.#reported.add(name);
     this.#report?.(describeUnstorable({ name, publicKeys: this.encoding.publicKeys }, value));
@@ -161,6 +170,16 @@ export class MachineReplica<State = unknown> implements Replica<State> {
   tick(ms: number): void {
     const found = this.#watch?.tick(this.state, ms) ?? null;
     if (found !== null) this.#report?.(`The next snapshot will fail, because ${found}. ${STATE_ENCODING.advice}`);
+  }
+
+  /**
+   * Continues with a decoded copy of the state, as after a restore, so that no command changes an instance that a caller
+   * holds. Private fields may hide it, so no search could show whether the state has it. Without a codec, it must not.
+   */
+  #detachState(): void {
+    if (this.#machine.stateCodec === undefined || this.#savedBytes > MAX_DETACHED_BYTES) return;
+    const decoded = orNull(() => this.#stateCodec.decode(this.save())); // The next snapshot reports a failure.
+    if (decoded?._tag === "Right") this.state = decoded.right;
   }
 
   /** The copy shows at once whether a snapshot can hold the state, and keeps nodes in one process from sharing it. */
@@ -192,7 +211,7 @@ function describeUnstorable(subject: Subject, value: unknown): string {
   }
   const lost = subject.name === "reply" ? "A retry or a remote client" : "A remote client";
   return `A value cannot be stored: ${found ?? `reading the ${subject.name} throws`}. ${lost} cannot get it, and ` +
-    "the caller shares it with the state if it has private data. Convert it to plain data.";
+    "the caller may share it with a large state if it has private data. Convert it to plain data.";
 }
 
 /** A host without a machine must not skip commands, because its next snapshot would delete them. */

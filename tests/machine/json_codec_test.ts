@@ -1,6 +1,8 @@
 // `jsonCodec` refuses data that JSON would lose, and accepts what it converts on purpose.
 import { assertEquals, assertThrows } from "@std/assert";
 import * as t from "io-ts";
+import { Buffer } from "node:buffer";
+import { forCommands } from "../../effects/machine/codec.ts";
 import { jsonCodec } from "../../effects/machine/json_codec.ts";
 import { right } from "../support/either.ts";
 
@@ -46,4 +48,19 @@ Deno.test("jsonCodec converts dates, public fields and getters, and omits an und
   assertEquals(right(codec.decode(codec.encode({ data }))), {
     data: { at: "1970-01-01T00:00:00.000Z", point: { x: 1 }, total: 2 },
   });
+});
+
+Deno.test("jsonCodec refuses a command whose Date would come back as a string, unless the type restores it", () => {
+  const { encode } = forCommands(codec);
+  assertThrows(() => encode({ data: [{ at: new Date(0) }] }), TypeError, "value.data[0].at is an instance of Date");
+  assertThrows(() => encode({ data: new URL("https://shop.example") }), TypeError, "value.data is an instance of URL");
+  assertThrows(() => encode({ data: Buffer.of(1) }), TypeError, "value.data is an instance of Buffer");
+  const date = new t.Type<Date, unknown>(
+    "Date",
+    (value) => value instanceof Date,
+    (text) => t.success(new Date(`${text}`)),
+    t.identity,
+  );
+  const restoring = forCommands(jsonCodec(t.type({ at: date })));
+  assertEquals(right(restoring.decode(restoring.encode({ at: new Date(0) }))), { at: new Date(0) });
 });

@@ -2,7 +2,7 @@
 import { equalBytes } from "../../../core/bytes.ts";
 import { E } from "../../../core/fp_ts.ts";
 import { asEither, logCodec } from "../machine_codecs.ts";
-import type { Codec } from "../codec.ts";
+import { type Codec, forCommands } from "../codec.ts";
 import { defaultCodec, wrapCodec } from "../values/codecs.ts";
 
 const ENCODER = new TextEncoder();
@@ -20,7 +20,7 @@ export function commandCodec<Command>(given: Codec<Command> | undefined): Codec<
   }
   if (given.mediaType !== "application/json") return logCodec("commandCodec", given);
   // JSON shares no memory with its values, so a codec such as `jsonCodec` is spared the host's copies.
-  return wrapCodec(given, (codec): Codec<Command> => ({
+  return wrapCodec(forCommands(given), (codec): Codec<Command> => ({
     mediaType: codec.mediaType,
     encode: (command) => codec.encode(command),
     decode: (data) => asEither(codec.decode(data)),

@@ -1,5 +1,6 @@
 // Copies a value with all its objects, and keeps which of them are shared. It can pause after any member, and it needs no
 // recursion beyond a few levels. `copy.ts` has the functions that the rest of raftfold calls.
+import { isInstance } from "../../base/realm.ts";
 import { isViewKind, type Kind, kindOf, viewOf, withHoles } from "./format.ts";
 import { isConstant, isLikeCollection, isOpaque } from "./instances.ts";
 import { keysOf } from "./members.ts";
@@ -12,6 +13,8 @@ export interface Copied<A> {
   readonly size: number;
   /** Whether the default codec can keep all of it. If not, the copy may share a value with the original. */
   readonly isStorable: boolean;
+  /** Set if the copy shares an instance with the original whose private data may change. */
+  readonly sharesPrivateData?: true;
 }
 
 /** Copying this many bytes costs about as much as one value. */
@@ -45,6 +48,7 @@ export class Copier {
   #size = 0;
   #nextPause = VALUES_PER_STEP;
   #isStorable = true;
+  #sharesPrivateData = false;
 
   constructor(subject: "value" | "state" | "unchecked state") {
     this.#isState = subject !== "value";
@@ -56,7 +60,8 @@ export class Copier {
     for (let next = this.#unfinished.pop(); next !== undefined; next = this.#unfinished.pop()) {
       yield* this.#fill(next);
     }
-    return { copy: result, size: this.#size, isStorable: this.#isStorable };
+    const copied = { copy: result, size: this.#size, isStorable: this.#isStorable };
+    return this.#sharesPrivateData ? { ...copied, sharesPrivateData: true } : copied;
   }
 
   *#fill(unfinished: Unfinished): Generator<number, void> {
@@ -117,7 +122,10 @@ export class Copier {
   #copyObject(value: object, depth: number): object {
     const kind = kindOf(value);
     if (kind === null) this.#isStorable = false;
-    if (kind === null && mustBeShared(value)) return value;
+    if (kind === null && mustBeShared(value)) {
+      this.#sharesPrivateData ||= mayChange(value);
+      return value;
+    }
     const keys = keysOf(value, kind);
     const isChecked = this.#checksProperties && kind !== null;
     if (isChecked && findUnkeptProperty(value, kind, keys, this.#isState) !== null) this.#isStorable = false;
@@ -182,4 +190,9 @@ export class Copier {
 /** The methods of an opaque instance would not work on a copy of its fields, and programs compare constants by identity. */
 function mustBeShared(instance: object): boolean {
   return isLikeCollection(instance) || isOpaque(instance) || isConstant(instance);
+}
+
+/** Programs do not update their errors. Freezing an instance does not protect its private fields. */
+function mayChange(shared: object): boolean {
+  return isOpaque(shared) && !isInstance(shared, Error);
 }

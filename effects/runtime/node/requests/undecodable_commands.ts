@@ -6,12 +6,13 @@ import { type Bytes, EMPTY_PROPOSAL, type Proposal } from "../../../../core/entr
 import { reasonOf } from "../../../base/problem.ts";
 import { isInstance } from "../../../base/realm.ts";
 import { decodeEnvelope } from "../../session/envelope.ts";
+import { forCommands } from "../../../machine/codec.ts";
 import type { Codec } from "../../../machine/state_machine.ts";
 
 /** Encodes `command` and checks that it decodes. Returns the codec's error otherwise. */
 export function encodeAndVerify<Command>(codec: Codec<Command>, command: Command): Either<string, Bytes> {
   try {
-    const bytes = codec.encode(command);
+    const bytes = forCommands(codec).encode(command);
     if (!isInstance(bytes, Uint8Array)) return E.left("The codec's `encode` must return a Uint8Array.");
     if (codec.readsWhatItWrites) return E.right(bytes);
     const readBack = codec.decode(bytes);
