@@ -80,6 +80,7 @@ import "../host/user_values_test.ts";
 import "../host/write_queue_test.ts";
 import "../installing/jsr_test.ts";
 import "../machine/adapter/heap_room_test.ts";
+import "../machine/adapter/private_data_test.ts";
 import "../machine/adapter/state_machine_of_test.ts";
 import "../machine/check/check_machine_test.ts";
 import "../machine/check/history_test.ts";
