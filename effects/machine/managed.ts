@@ -15,6 +15,13 @@ import { missingVersion } from "./versions/chain.ts";
 export const MANAGED: unique symbol = Symbol.for("raftfold.managed");
 
 /**
+ * The key of a flag on a `Durability`. If such a state is missing or too old for the log, the node gets one from its peers.
+ *
+ * @internal
+ */
+export const IS_REPLACEABLE: unique symbol = Symbol.for("raftfold.isReplaceable");
+
+/**
  * A node calls `whyUnusable` first, then `begin`, and `attach` before it applies any entry.
  *
  * @internal
@@ -39,8 +46,10 @@ export interface ManagedMachine {
    * hash. Nodes compare it together with the reply.
    */
   effectOf?(position: number): number;
-  /** Whether the nodes should compare their digests now, as after a write by another program. True once for each cause. */
+  /** Whether the nodes should compare their digests now, as after loading a snapshot. True once for each cause. */
   wantsComparison?(): boolean;
+  /** Whether another program has written to the state since the last call. */
+  wasEdited?(): boolean;
   /** Null if the state has no marks, except for those of a `digest`. */
   readonly marking: Marking | null;
   /** Null for a machine without a version. */
@@ -139,11 +148,14 @@ export interface MigratedView {
 export interface ManagingNode {
   /** Whether every member can read the named fields of an array, as of the applied index. */
   keepsArrayFields(): boolean;
+  /** Whether every member hashes only the stored values of a SQLite database, as of the applied index. */
+  hashesStoredValues(): boolean;
   /** Keeps the state as it is until the returned function is called. Heartbeats, writes to the log and queries continue. */
   holdBatches(): () => void;
   newSlice(): Pick<TimeSlice, "isOver" | "pause">;
   /** Logs a sentence about a mistake in the program, as an error. */
   report(problem: string): void;
+  warn(message: string): void;
 }
 
 /** A user's `Proxy` may throw on an unknown key, or return anything for it. Neither must stop the node. */

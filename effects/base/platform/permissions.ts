@@ -42,6 +42,11 @@ export function mayRun(command: string): boolean {
   return isGranted({ name: "run", command });
 }
 
+/** Whether all environment variables may be read without a prompt. */
+export function mayReadEnvironment(): boolean {
+  return isGranted({ name: "env" });
+}
+
 /** Whether the environment variable `variable` may be read without a prompt. */
 export function mayReadVariable(variable: string): boolean {
   return isGranted({ name: "env", variable });

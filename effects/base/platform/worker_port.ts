@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { type Transferable, Worker, workerData } from "node:worker_threads";
 import { mayRead } from "./permissions.ts";
 
-type Environment = Record<string, string | undefined>;
+export type Environment = Record<string, string | undefined>;
 
 /**
  * A module that serves requests, and calls `serveIfWorker`.
@@ -95,7 +95,7 @@ const SQLITE_FLAGS =
  * Node runs the modules that `NODE_OPTIONS` preloads again in each worker, which fails if one listens on a port. So the
  * worker gets them only if it cannot load without them, as under Yarn's Plug'n'Play.
  */
-function workerEnvironments(): (Environment | undefined)[] {
+export function workerEnvironments(): (Environment | undefined)[] {
   if ("Deno" in globalThis) return [{}]; // Deno would prompt for a copy of the environment.
   const options = process.env.NODE_OPTIONS;
   if (!options) return [undefined];
@@ -111,7 +111,7 @@ function startWorker(
   env: Environment | undefined,
   onError: (error: Error) => void,
 ): () => void {
-  const url = workerUrl(module.url, module.name, (url) => mayRead(fileURLToPath(url)) && existsSync(url));
+  const url = entryOf(module);
   if (url === null) {
     if (!warned.has(module.name)) process.emitWarning(module.warning);
     warned.add(module.name);
@@ -128,6 +128,11 @@ function startWorker(
   });
   worker.on("error", onError);
   return () => void worker.terminate();
+}
+
+/** The file that serves `module`, or null if a bundle has none. */
+export function entryOf({ name, url }: WorkerModule): URL | null {
+  return workerUrl(url, name, (url) => mayRead(fileURLToPath(url)) && existsSync(url));
 }
 
 /** Returns the entry point of the worker `name`, or null if a bundle has none. CommonJS bundles have no `moduleUrl`. */

@@ -39,7 +39,7 @@ export interface SqliteMachine<Command, Reply, Queries>
   /** The codecs for `clientHandler` and `connect`. */
   readonly codec: SqliteDefinition<Command, Reply, Queries>["codec"];
   /**
-   * Runs a long query in a worker thread, so that it delays neither writes nor heartbeats. `node` is the node that runs this
+   * Runs a long query in a child process, so that it delays neither writes nor heartbeats. `node` is the node that runs this
    * machine. The result is linearizable. The type `Row` describes the columns, and is not checked.
    */
   report<Row = SqlRow, Failure = { readonly type: string }>(
@@ -116,6 +116,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
     copy: copyData,
     effectOf: (position) => replica.effects[position],
     wantsComparison: () => store.wantsComparison(),
+    wasEdited: () => store.wasEdited(),
     marking: null,
     versions: replica,
   };

@@ -3,6 +3,7 @@
 import type { Bytes } from "../../../core/entry.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { finish } from "../../base/steps.ts";
+import type { ManagingNode } from "../managed.ts";
 import { digestOfDatabase } from "./database/digest.ts";
 import { migrate, type Migration } from "./database/migrate.ts";
 import { openWriter } from "./database/open.ts";
@@ -10,15 +11,18 @@ import { type Position, readStored } from "./database/own_tables.ts";
 import type { Connection } from "./sql/connection.ts";
 import { current } from "./sql/node_sqlite.ts";
 import type { SqlRow } from "./sql/values.ts";
-import type { Report, Store } from "./store.ts";
+import { digestSchemeOf, type Report, type Store } from "./store.ts";
 
 export class MemoryStore implements Store {
   connection: Connection = openWriter(":memory:");
   version = 0;
   readonly isTight = false;
   #time = 0;
+  #node: ManagingNode | null = null;
 
-  attach(): void {}
+  attach(node: ManagingNode): void {
+    this.#node = node;
+  }
 
   write<A>(steps: Iterator<void, A>): A {
     return finish(steps);
@@ -47,7 +51,7 @@ export class MemoryStore implements Store {
   }
 
   digest(): Promise<string> {
-    return Promise.resolve(digestOfDatabase(this.connection.database));
+    return Promise.resolve(digestOfDatabase(this.connection.database, { scheme: digestSchemeOf(this.#node) }));
   }
 
   report({ text, values }: Report): Promise<SqlRow[]> {
@@ -62,6 +66,10 @@ export class MemoryStore implements Store {
   }
 
   wantsComparison(): boolean {
+    return false;
+  }
+
+  wasEdited(): boolean {
     return false;
   }
 

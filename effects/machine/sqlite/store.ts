@@ -4,6 +4,7 @@ import type { Bytes } from "../../../core/entry.ts";
 import type { ManagingNode } from "../managed.ts";
 import type { Durability, Restored } from "../state_machine.ts";
 import type { SystemRecord } from "../system_record.ts";
+import type { DigestScheme } from "./database/digest.ts";
 import type { Migration } from "./database/migrate.ts";
 import type { Position } from "./database/own_tables.ts";
 import type { Connection } from "./sql/connection.ts";
@@ -30,13 +31,19 @@ export interface Store {
   /** Runs `work` and undoes its writes. Returns null if it cannot run now, or if the disk has no room for them. */
   rehearse<A>(work: (position: Position) => A): A | null;
   migrate(migration: Migration): Promise<void>;
-  /** `snapshot`, `digest` and `report` capture the state before their first `await`. */
+  /** `snapshot` and `digest` capture the state before their first `await`. */
   snapshot(): AsyncIterable<Bytes>;
   digest(): Promise<string>;
   report(report: Report, signal?: AbortSignal): Promise<SqlRow[]>;
   restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void>;
   /** See `ManagedMachine`. */
   wantsComparison(): boolean;
+  wasEdited(): boolean;
   tick(ms: number): void;
   close(): Promise<void>;
+}
+
+/** The scheme at the applied index. */
+export function digestSchemeOf(node: ManagingNode | null): DigestScheme {
+  return node === null || node.hashesStoredValues() ? 2 : 1;
 }

@@ -59,7 +59,12 @@ export function expiryGauge(use: "peer" | "client", at: number | undefined): Met
 const ROLES: readonly RoleName[] = ["follower", "preCandidate", "candidate", "leader"];
 const MEMBER_KINDS: readonly MemberStatus["part"][] = ["voter", "learner", "outgoing"];
 
-const INTEGRITY_PROBLEMS: readonly IntegrityStatus["problem"][] = ["logLost", "stateCorrupt", "replicasDiffer"];
+const INTEGRITY_PROBLEMS: readonly IntegrityStatus["problem"][] = [
+  "logLost",
+  "stateCorrupt",
+  "replicasDiffer",
+  "checkFails",
+];
 
 function memberGauges({ members }: Status): readonly Metric[] {
   return [

@@ -173,9 +173,11 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     this.managed = managed;
     managed?.attach({
       keepsArrayFields: () => supports(system.cluster.version, "arrayFields"),
+      hashesStoredValues: () => supports(system.cluster.version, "storedDigests"),
       holdBatches: () => applier.hold(),
       newSlice: () => new TimeSlice(clock),
       report: (problem) => logger.log("error", problem),
+      warn: (message) => logger.log("warn", message),
     });
     const recordUpdates = new RecordUpdates({
       ...context,

@@ -91,11 +91,17 @@ async function openOrRebuild(
 
 function cannotRepair(folder: Folder, repair: RepairOptions, damage: StorageError, reason: string): StorageError {
   const changes = repair.isStateLost ? "No file of the log was changed." : "No file was changed.";
+  const mount = repair.isStateReplaceable && !repair.isStateLost && repair.applied === 0
+    ? " If the database is on a volume that is not mounted, or has been moved, put it back and start the node again."
+    : "";
   // A restored node may delete its snapshot while it loads it.
   const advice = repair.applied === 0 && damage.path.endsWith(".snapshot") && !hasSnapshots(folder)
     ? " If this node was stopped during its first start after a restore, restore the backup again into an empty directory."
     : "";
-  return { ...damage, message: `${damage.message} It cannot be repaired, because ${reason}. ${changes}${advice}` };
+  return {
+    ...damage,
+    message: `${damage.message} It cannot be repaired, because ${reason}. ${changes}${mount}${advice}`,
+  };
 }
 
 /** `corruption` has the notices about what was repaired. */
@@ -178,7 +184,7 @@ async function verifyStartingState(
   if (repair === undefined || (repair.applied > 0 && repair.applied >= log.snapshot.index)) return E.right(null);
   const file = complete.find(({ snapshot }) => snapshot === O.toNullable(newest));
   if (file !== undefined) return await verifySnapshot(folder, file.name, pause);
-  if (!repair.isStateLost || log.snapshot.index === 0) return E.right(null);
+  if (!(repair.isStateLost || repair.isStateReplaceable) || log.snapshot.index === 0) return E.right(null);
   const message = `The state machine has no usable data, and the log is compacted up to index ${log.snapshot.index}.`;
   return E.left({ type: "Damaged", path: folder.show(""), offset: 0, message });
 }

@@ -79,6 +79,8 @@ export interface RepairOptions {
   readonly applied: number;
   /** Whether the state machine has lost its own storage to corruption. */
   readonly isStateLost: boolean;
+  /** Whether a state that is missing, or too old for the log, counts as lost too. Default: false. */
+  readonly isStateReplaceable?: boolean;
   /** Whether other nodes could supply lost entries. If not, a repair that would lose entries is refused. */
   hasPeers(found: Pick<Found, "identity" | "peers">): boolean;
 }

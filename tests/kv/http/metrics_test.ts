@@ -60,7 +60,7 @@ serverTest("/metrics reflects the node's status", async ({ ask, node }) => {
     raftfold_disk_total_bytes: {},
     raftfold_disk_reserve_bytes: {},
     raftfold_disk_full: { "": 0 },
-    raftfold_integrity_problem: { logLost: 0, stateCorrupt: 0, replicasDiffer: 0 },
+    raftfold_integrity_problem: { logLost: 0, stateCorrupt: 0, replicasDiffer: 0, checkFails: 0 },
     raftfold_requests_waiting: { "": 4 },
     raftfold_syncs_total: { "": 21 },
     raftfold_slow_syncs_total: { "": 1 },

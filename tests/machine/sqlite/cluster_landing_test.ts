@@ -228,7 +228,7 @@ Deno.test("an edit of a running node is repaired with default options, and a res
   await cluster.node(2).compact();
   await cluster.close(2);
   const restarted = sqliteMachineOf(scripted(), cluster.directory(2));
-  assertEquals(managedOf(restarted)?.wantsComparison?.(), false);
+  assertEquals(managedOf(restarted)?.wasEdited?.(), false);
   await managedOf(restarted)?.close?.();
   await cluster.deploy(scripted(), [2]);
   await cluster.node(2).compact();

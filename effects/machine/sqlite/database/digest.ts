@@ -1,13 +1,20 @@
 // Hashes the schema and the rows of a database, whatever its pages, its runtime and its version of SQLite.
 import type { DatabaseSync } from "node:sqlite";
-import { corruption } from "../sql/errors.ts";
-import { INTERRUPT } from "../sql/interruptible.ts";
+import { sharedErrorOf } from "../sql/errors.ts";
 import { OWN_PREFIX } from "../sql/rules.ts";
 import { quoteName, tokenize } from "../sql/tokens.ts";
 import { ValueHash } from "../sql/value_hash.ts";
-import { beforeNul, type SqlValue } from "../sql/values.ts";
+import type { SqlValue } from "../sql/values.ts";
+import { columnsOf, rowidOf, type Table, tablesOf } from "./tables.ts";
 
 const FUNCTION = `${OWN_PREFIX}_hash`;
+const TERMS = `temp.${OWN_PREFIX}_terms`;
+
+/** The function returns this to `abs`, which then fails. It must not throw, because in Deno the statement would never end. */
+const INTERRUPT = -(2n ** 63n);
+
+/** SQLite's result code for a full-text index that contradicts itself or its content. */
+const CORRUPT_VTAB = 267;
 
 /** A function takes fewer arguments than a table may have columns. */
 const MAX_ARGUMENTS = 1000;
@@ -40,42 +47,100 @@ export function hashScripts(scripts: readonly string[]): string {
   return format(hash);
 }
 
+/** Like `hashScripts`, but the case of a string counts, because it is data. Never compare the results of the two. */
+export function hashScriptsWithCase(scripts: readonly string[]): string {
+  const hash = new ValueHash();
+  for (const script of scripts) {
+    for (const { end, start, text } of tokenize(script)) {
+      hash.add(text.startsWith("'") ? script.slice(start, end) : text);
+    }
+  }
+  return format(hash);
+}
+
+/**
+ * How a digest is computed. The cluster version decides, so all nodes use the same scheme at one log index. Scheme 1 is that of
+ * 0.17.0. It computes virtual columns and scans full-text tables, which fails for some schemas.
+ */
+export type DigestScheme = 1 | 2;
+
 export interface DigestOptions {
   /** Whether to hash the rowid of a table in which no column holds it. */
   readonly hasRowids: boolean;
+  /** Default: 2. */
+  readonly scheme?: DigestScheme;
   /** Once it returns true, the work fails. */
   readonly isAborted?: () => boolean;
 }
 
-/** The hash of each table's rows, by its name. The layout of shadow tables depends on when a node has committed. */
+/** The hash of each table's rows, by its name. Only stored values count: computing another may fail, as for invalid JSON. */
 export function hashTables(database: DatabaseSync, options: DigestOptions): ReadonlyMap<string, string> {
-  const tables = database.prepare(
-    `SELECT name, wr FROM pragma_table_list
-    WHERE schema = 'main' AND type IN ('table', 'virtual') AND name NOT GLOB '${OWN_PREFIX}*'
-      AND (name NOT GLOB 'sqlite_*' OR name = 'sqlite_sequence')
-    ORDER BY name`,
-  ).all();
-  return new Map(tables.map(({ name, wr: isWithoutRowid }) => {
-    const rows = database.prepare("SELECT name FROM pragma_table_xinfo(?) WHERE hidden <> 1").all(name);
-    const columns = rows.map((column) => quoteName(String(column.name)));
-    if (options.hasRowids && !isWithoutRowid) columns.unshift("_rowid_");
-    return [String(name), hashRows(database, quoteName(String(name)), columns, options)];
-  }));
+  const tables = tablesOf(database).filter(({ name, type }) =>
+    type !== "shadow" && !name.startsWith(OWN_PREFIX) && (!name.startsWith("sqlite_") || name === "sqlite_sequence")
+  );
+  const hashTable = (table: Table): string => {
+    if (options.scheme === 1) return hashComputedRows(database, table, options);
+    return table.type === "virtual"
+      ? hashFullText(database, table.name, options)
+      : hashStoredRows(database, table, options);
+  };
+  return new Map(tables.map((table) => [table.name, hashTable(table)]));
 }
 
-/** Sums the hashes of the rows. Each includes its key, so their order adds nothing. */
-function hashRows(
+function hashStoredRows(database: DatabaseSync, table: Table, { hasRowids, isAborted }: DigestOptions): string {
+  const columns = columnsOf(database, table.name);
+  const stored = columns.filter(({ kind }) => kind !== "virtual").map(({ name }) => quoteName(name));
+  const rowid = hasRowids ? rowidOf(table, columns) : [];
+  return hashRows(database, `${quoteName(table.name)} NOT INDEXED`, [...rowid, ...stored], { isAborted });
+}
+
+function hashComputedRows(database: DatabaseSync, { hasRowid, name }: Table, { isAborted }: DigestOptions): string {
+  const columns = columnsOf(database, name).filter(({ kind }) => kind !== "hidden").map(({ name }) => quoteName(name));
+  const source = `${quoteName(name)} NOT INDEXED`;
+  return hashRows(database, source, hasRowid ? ["_rowid_", ...columns] : columns, { isAborted, endsTextAtNul: true });
+}
+
+/**
+ * An fts5 table may have no content, or name a table that is gone, so a scan of it can fail. This hashes what it stores: its
+ * terms, content, sizes and options. The layout of its index does not count, because that depends on when a node has committed.
+ */
+function hashFullText(database: DatabaseSync, name: string, { hasRowids, isAborted }: DigestOptions): string {
+  const hash = new ValueHash();
+  const add = (source: string, rowid: readonly string[], columns: readonly string[]): void =>
+    hash.add(hashRows(database, source, hasRowids ? [...rowid, ...columns] : columns, { isAborted }));
+  const content = columnsOf(database, `${name}_content`).map(({ name }) => quoteName(name));
+  if (content.length > 1) add(quoteName(`${name}_content`), content.slice(0, 1), content.slice(1));
+  if (columnsOf(database, `${name}_docsize`).some(({ name }) => name === "sz")) {
+    add(quoteName(`${name}_docsize`), ["id"], ["sz"]);
+  }
+  add(`${quoteName(`${name}_config`)} WHERE k <> 'version'`, [], ["k", "v"]);
+  try {
+    database.prepare(`CREATE VIRTUAL TABLE ${TERMS} USING fts5vocab(main, ${quoteName(name)}, instance)`).run();
+    add(TERMS, ["doc"], ["term", "col", "offset"]);
+  } catch (error) {
+    // Commands can break an index on every node. If only this node's is broken, its digest differs.
+    if (isAborted?.() || !mayBeShared(error)) throw error;
+  } finally {
+    database.prepare(`DROP TABLE IF EXISTS ${TERMS}`).run();
+  }
+  return format(hash);
+}
+
+/** Sums the hashes of the rows that follow `FROM source`. Each includes its key, so their order adds nothing. */
+export function hashRows(
   database: DatabaseSync,
-  table: string,
+  source: string,
   columns: readonly string[],
-  { isAborted }: DigestOptions,
+  { endsTextAtNul = false, isAborted }: { readonly endsTextAtNul?: boolean; readonly isAborted?: () => boolean },
 ): string {
   const hash = new ValueHash();
   const sum = { low: 0, high: 0 };
   // A function is several times as fast as a loop over the rows.
   database.function(FUNCTION, { varargs: true, useBigIntArguments: true }, (...row) => {
     hash.reset();
-    for (const value of row as SqlValue[]) hash.add(typeof value === "string" ? beforeNul(value) : value);
+    for (const value of row as SqlValue[]) {
+      hash.add(endsTextAtNul && typeof value === "string" ? value.split("\0", 1)[0] : value);
+    }
     // Without further mixing, moving an amount from one row to another could leave the sum unchanged.
     hash.word(hash.high);
     hash.word(hash.high);
@@ -85,25 +150,29 @@ function hashRows(
   });
   for (let first = 0; first < columns.length; first += MAX_ARGUMENTS) {
     const part = columns.slice(first, first + MAX_ARGUMENTS).join();
-    database.prepare(`SELECT count(abs(${FUNCTION}(${part}))) FROM ${table} NOT INDEXED`).get();
+    database.prepare(`SELECT count(abs(${FUNCTION}(${part}))) FROM ${source}`).get();
   }
   return format(sum);
 }
 
-export function digestOfDatabase(database: DatabaseSync, isAborted?: () => boolean): string {
+/** `mismatches` is the result of `verifyIndexes`. If the peers lack one, it is damage, and they outvote this node. */
+export function digestOfDatabase(
+  database: DatabaseSync,
+  { isAborted, mismatches = [], scheme }: Omit<DigestOptions, "hasRowids"> & {
+    readonly mismatches?: readonly string[];
+  } = {},
+): string {
   const hash = new ValueHash();
-  hash.add(hashSchema(schemaOf(database)));
-  for (const rows of hashTables(database, { hasRowids: true, isAborted }).values()) hash.add(rows);
+  const schema = schemaOf(database);
+  hash.add(scheme === 1 ? hashSchema(schema) : hashScriptsWithCase(schema.map(({ sql }) => sql)));
+  for (const rows of hashTables(database, { hasRowids: true, isAborted, scheme }).values()) hash.add(rows);
+  if (scheme !== 1) { for (const name of mismatches) hash.add(name); }
   return format(hash);
 }
 
-/** Throws a `StateCorruption` if a page is damaged. That includes the pages of indexes, which no hash reads. */
-export function checkPages(database: DatabaseSync): void {
-  // A CHECK constraint may depend on the time at which its row was written.
-  database.prepare("PRAGMA ignore_check_constraints = ON").run();
-  const result = String(database.prepare("PRAGMA quick_check(1)").get()?.quick_check);
-  database.prepare("PRAGMA ignore_check_constraints = OFF").run();
-  if (result !== "ok") throw corruption(result.replace(/^\*\*\*.*\n/, "").replaceAll("\n", " "));
+/** Whether the schema and the rows can cause this error in a database without any damage. */
+export function mayBeShared(error: unknown): boolean {
+  return sharedErrorOf(error) !== null || Object(error).errcode === CORRUPT_VTAB;
 }
 
 function format({ high, low }: Pick<ValueHash, "high" | "low">): string {

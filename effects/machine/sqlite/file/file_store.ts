@@ -2,7 +2,7 @@
 import type { Bytes } from "../../../../core/entry.ts";
 import { IS_UNLINKED, watchPath } from "../../../base/disk/unlinked.ts";
 import { reasonOf } from "../../../base/reason.ts";
-import type { ManagingNode } from "../../managed.ts";
+import { IS_REPLACEABLE, type ManagingNode } from "../../managed.ts";
 import { type Durability, type Restored, StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
 import type { SystemRecord } from "../../system_record.ts";
@@ -11,17 +11,19 @@ import { openWriter } from "../database/open.ts";
 import { type Position, readRecords } from "../database/own_tables.ts";
 import type { Connection } from "../sql/connection.ts";
 import { localFailure } from "../sql/errors.ts";
-import { type SqlRow, toBound } from "../sql/values.ts";
-import type { Report, Store } from "../store.ts";
+import type { SqlRow } from "../sql/values.ts";
+import { digestSchemeOf, type Report, type Store } from "../store.ts";
 import { DatabaseFiles, removeDatabase } from "./files.ts";
 import { Readers } from "./readers.ts";
+import { Reports } from "./reports.ts";
 import { readChunks, writeChunks } from "./snapshot_files.ts";
 import { Thread } from "./thread.ts";
 import { SharedTransaction } from "./transaction.ts";
+import { Workers } from "./workers.ts";
 import { Writer } from "./writer.ts";
 
-/** Further reports wait, because each takes a thread. */
-const MAX_REPORTS = 4;
+/** How long the thread of a snapshot or a digest waits for the next one. */
+const IDLE_MS = 5_000;
 
 /** A copy needs this multiple of the database's size, so that it leaves room for commits. */
 const COPY_ROOM = 1.25;
@@ -33,12 +35,17 @@ interface Opened {
 }
 
 export class FileStore implements Store {
-  readonly durability: Durability & { [IS_UNLINKED](): boolean };
+  readonly durability: Durability & { [IS_UNLINKED](): boolean; [IS_REPLACEABLE]: true };
   readonly #files: DatabaseFiles;
   readonly #readers = new Readers();
-  readonly #reports = new Set<Promise<unknown>>();
+  readonly #threads = new Workers(IDLE_MS);
+  readonly #reports = new Reports(() => this.#writer, this.#readers);
+  /** Those of the last digest, as they were logged. */
+  #mismatches = "";
   #writer: Writer;
   #isUnlinked: () => boolean;
+  /** Whether a snapshot has replaced the database, and no comparison was requested since. */
+  #isNew = false;
   #closing: Promise<void> | null = null;
 
   constructor(directory: string) {
@@ -49,7 +56,7 @@ export class FileStore implements Store {
     const { index } = writer.transaction.position;
     this.#writer = writer;
     this.#isUnlinked = isUnlinked;
-    writer.transaction.needsComparison = files.wasTouched;
+    writer.transaction.wasEdited = index > 0 && files.wasTouched;
     this.durability = {
       index,
       records,
@@ -58,6 +65,7 @@ export class FileStore implements Store {
       durable: () => this.#writer.durable,
       sync: () => this.#writer.sync(),
       size: () => this.#writer.bytes,
+      [IS_REPLACEABLE]: true,
       [IS_UNLINKED]: () => this.#isUnlinked(),
     };
   }
@@ -95,15 +103,22 @@ export class FileStore implements Store {
   }
 
   wantsComparison(): boolean {
+    const isNew = this.#isNew;
+    this.#isNew = false;
+    return isNew;
+  }
+
+  wasEdited(): boolean {
     const { transaction } = this.#writer;
-    const { needsComparison } = transaction;
-    transaction.needsComparison = false;
-    return needsComparison;
+    const { wasEdited } = transaction;
+    transaction.wasEdited = false;
+    return wasEdited;
   }
 
   /** Throws after a local failure, which stops the node. A corrupt state is reported by the next command, query or digest. */
   tick(ms: number): void {
-    this.#readers.tick(ms);
+    this.#threads.tick(ms);
+    this.#reports.tick(ms);
     try {
       this.#writer.tick(ms);
     } catch (error) {
@@ -117,31 +132,30 @@ export class FileStore implements Store {
     }
     const copy = this.#files.newTemporary();
     try {
-      await this.#writer.read((thread) => thread.run("copy", copy));
+      await this.#read((thread) => thread.run("copy", copy));
       yield* readChunks(copy);
     } finally {
       await removeDatabase(copy);
     }
   }
 
-  digest(): Promise<string> {
-    return this.#writer.read((thread) => thread.run("digest"));
+  async digest(): Promise<string> {
+    const { node } = this.#writer;
+    const scheme = digestSchemeOf(node);
+    const { digest, mismatches } = await this.#read((thread) => thread.run("digest", scheme));
+    const names = mismatches.join(", ");
+    if (names !== "" && names !== this.#mismatches) {
+      node?.warn(
+        `An index does not match its rows, in ${names}. If only this node has that, it is repaired. ` +
+          "Otherwise, rebuild the index in a migration",
+      );
+    }
+    this.#mismatches = names;
+    return digest;
   }
 
-  async report(report: Report, signal?: AbortSignal): Promise<SqlRow[]> {
-    report.values.forEach(toBound); // A worker could not even receive some of the invalid values.
-    while (this.#reports.size >= MAX_REPORTS) await raceWithAbort(Promise.race(this.#reports), signal);
-    const result = this.#writer.read(async (thread) => {
-      await thread.run("beginReport", report);
-      const rows: SqlRow[] = [];
-      for (let page = await thread.run("nextRows"); page.length > 0; page = await thread.run("nextRows")) {
-        rows.push(...page);
-      }
-      return rows;
-    }, signal);
-    const ended: Promise<unknown> = result.catch(() => {}).then(() => this.#reports.delete(ended));
-    this.#reports.add(ended);
-    return await raceWithAbort(result, signal);
+  report(report: Report, signal?: AbortSignal): Promise<SqlRow[]> {
+    return this.#reports.run(report, signal);
   }
 
   async restore(chunks: AsyncIterable<Bytes>, { index, isRepair = false, records }: Restored): Promise<void> {
@@ -157,14 +171,21 @@ export class FileStore implements Store {
     if (!isRepair) await removeDatabase(old);
     else node?.report(`The repair has kept the old database as ${old}. Delete it when you no longer need it`);
     // Until a copy has matched every voter, it cannot help to outvote an edited replica.
-    writer.transaction.needsComparison = true;
+    this.#isNew = true;
   }
 
   close(): Promise<void> {
-    return this.#closing ??= Promise.all([this.#readers.close(), this.#writer.close()]).then(() => {
-      if (this.#writer.node !== null) this.#files.noteClosed();
-      this.#files.unlock();
-    });
+    this.#readers.abortAll("the node has stopped");
+    return this.#closing ??= Promise.all([this.#threads.close(), this.#reports.close(), this.#writer.close()]).then(
+      () => {
+        if (this.#writer.node !== null) this.#files.noteClosed();
+        this.#files.unlock();
+      },
+    );
+  }
+
+  #read<A>(work: (thread: Thread) => Promise<A>): Promise<A> {
+    return this.#threads.lend((thread) => this.#writer.read(thread, () => work(thread))).result;
   }
 
   /** Returns the path of a checked and synced database. */
@@ -210,14 +231,4 @@ export class FileStore implements Store {
       throw failure instanceof StateCorruption ? failure : new StoreFailure(`Cannot open ${path}: ${reasonOf(error)}.`);
     }
   }
-}
-
-function raceWithAbort<A>(work: Promise<A>, signal?: AbortSignal): Promise<A> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
 }

@@ -4,13 +4,13 @@
 import { backup } from "node:sqlite";
 import { fsyncFile } from "../../../base/platform/fsync.ts";
 import type { Restored } from "../../state_machine.ts";
-import { checkPages, digestOfDatabase } from "../database/digest.ts";
+import { digestOfDatabase, type DigestScheme } from "../database/digest.ts";
 import { migrate, type Migration } from "../database/migrate.ts";
 import { execute, openMaintainer, openReader } from "../database/open.ts";
 import { deleteRecords, readStored, storePosition, storeRecords, touch } from "../database/own_tables.ts";
+import { verifyIndexes, verifyPages } from "../database/verify.ts";
 import type { Connection } from "../sql/connection.ts";
 import { isBusy } from "../sql/errors.ts";
-import { interruptibleOn } from "../sql/interruptible.ts";
 import type { SqlRow } from "../sql/values.ts";
 import type { Report } from "../store.ts";
 
@@ -34,8 +34,8 @@ export interface Synced {
 
 export class Jobs {
   #open: { readonly path: string; readonly connection: Connection } | null = null;
-  /** The main thread sets its first element to end the work of a reader. */
-  #aborted: Int32Array = new Int32Array(1);
+  /** The main thread sets its first element to end the work of a reader. It is null in a process, which is killed instead. */
+  #aborted: Int32Array | null = null;
   /** The rows of a report that the main thread has yet to get, the last one first. */
   #rows: SqlRow[] = [];
 
@@ -72,7 +72,7 @@ export class Jobs {
   /** Checks a received snapshot, and durably stores where it stands in the log. */
   adopt(path: string, { index, records }: Restored): void {
     const connection = this.#writer(path, WRITE_BUSY_MS);
-    checkPages(connection.database);
+    verifyPages(connection.database);
     connection.own("BEGIN IMMEDIATE").run();
     storePosition(connection, { index, time: readStored(connection.database).time });
     deleteRecords(connection);
@@ -86,7 +86,7 @@ export class Jobs {
   // ---- The jobs of a reader ----
 
   /** Opens a read transaction. Until `close`, the other jobs see the database as it is now. */
-  pin(path: string, aborted: Int32Array): void {
+  pin(path: string, aborted: Int32Array | null): void {
     this.close();
     this.#aborted = aborted;
     this.#open = { path, connection: openReader(path) };
@@ -94,10 +94,11 @@ export class Jobs {
     readStored(this.#pinned.database);
   }
 
-  digest(): string {
+  digest(scheme: DigestScheme): { readonly digest: string; readonly mismatches: readonly string[] } {
     const { database } = this.#pinned;
-    checkPages(database);
-    return digestOfDatabase(database, () => this.#isAborted);
+    const isAborted = (): boolean => this.#isAborted;
+    const mismatches = verifyIndexes(database, isAborted);
+    return { digest: digestOfDatabase(database, { isAborted, mismatches, scheme }), mismatches };
   }
 
   /** Copies the pages, so every rowid stays. It ends the transaction, and then checks the copy, which no peer must get damaged. */
@@ -108,13 +109,12 @@ export class Jobs {
     };
     await backup(this.#pinned.database, to, { rate: PAGES_PER_COPY_STEP, progress });
     this.close();
-    checkPages(this.#writer(to, WRITE_BUSY_MS).database);
+    verifyPages(this.#writer(to, WRITE_BUSY_MS).database);
   }
 
   beginReport({ text, values }: Report): void {
     const connection = this.#pinned;
-    const rewrite = interruptibleOn(connection.database, () => this.#isAborted);
-    this.#rows = connection.report(text, values, readStored(connection.database).time, rewrite).reverse();
+    this.#rows = connection.report(text, values, readStored(connection.database).time).reverse();
   }
 
   /** Returns the next page of the report, which is empty at its end. */
@@ -142,7 +142,7 @@ export class Jobs {
   }
 
   get #isAborted(): boolean {
-    return Atomics.load(this.#aborted, 0) !== 0;
+    return this.#aborted !== null && Atomics.load(this.#aborted, 0) !== 0;
   }
 
   #checkAborted(): void {

@@ -1,11 +1,12 @@
 /**
- * The worker threads of a machine in SQLite.
+ * The worker threads of a machine in SQLite, and the processes of its reports.
  *
  * An application that is bundled should also bundle this module to `machine_worker.js` in the same directory.
  *
  * @module
  */
 import { serveIfWorker, type WorkerModule } from "../../../base/platform/worker_port.ts";
+import { serveIfChild } from "../../../base/platform/worker_process.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import { localFailure, SqlError } from "../sql/errors.ts";
 import { Jobs } from "./jobs.ts";
@@ -53,3 +54,4 @@ async function attempt(jobs: Jobs, { name, parameters }: JobRequest): Promise<Jo
 }
 
 serveIfWorker(MACHINE_WORKER);
+serveIfChild(MACHINE_WORKER);

@@ -18,6 +18,10 @@ export interface Pace {
   /** It is also due this long after a change, which removes deleted rows from the files, and returns their space. */
   readonly maxUnsyncedMs: number;
   readonly vacuumPages: number;
+  /** Above this size of the WAL, reports leave a moment in which it can be emptied. */
+  readonly longWalBytes: number;
+  /** Above this size, the node names the reader that keeps the WAL. */
+  readonly alarmingWalBytes: number;
 }
 
 export function paceFor(freeBytes: number): Pace {
@@ -27,5 +31,7 @@ export function paceFor(freeBytes: number): Pace {
     maxWalGrowth,
     maxUnsyncedMs: maxWalGrowth < MAX_WAL_BYTES ? 200 : 10_000,
     vacuumPages: Math.ceil(maxWalGrowth / WAL_BYTES_PER_VACUUM_PAGE),
+    longWalBytes: 2 * maxWalGrowth,
+    alarmingWalBytes: 4 * maxWalGrowth,
   };
 }

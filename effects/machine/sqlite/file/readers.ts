@@ -1,49 +1,51 @@
-// The workers that read a past state of the database, while commands continue: for a snapshot, a digest or a report.
+// The reads of a past state of the database, while commands continue: for a snapshot, a digest or a report. Each keeps SQLite
+// from reusing the WAL.
 import { follow } from "../../../base/abortable.ts";
-import { systemClock, wait } from "../../../base/clock/clock.ts";
-import { Thread } from "./thread.ts";
-
-/** Starting a worker takes longer than many reports, so one is kept for this long. */
-const IDLE_MS = 5_000;
-
-/** SQLite's check of the pages cannot be interrupted. It only reads, so a shutdown need not wait for its end. */
-const MAX_CLOSE_MS = 2_000;
+import type { Thread } from "./thread.ts";
 
 export class Readers {
-  /** The reads in progress, each with a promise that resolves once its worker is free or has ended. */
+  /** The reads in progress, each with a promise that resolves once it has released the WAL. */
   readonly #reads = new Map<AbortController, Promise<void>>();
-  #idle: { readonly thread: Thread; ms: number } | null = null;
-  #isClosed = false;
 
   get count(): number {
     return this.#reads.size;
   }
 
+  /** Resolves when the reads that are now in progress have ended. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#reads.values());
+  }
+
+  /** Resolves when the reads that have been aborted have ended. */
+  async aborted(): Promise<void> {
+    await Promise.all([...this.#reads].flatMap(([{ signal }, ended]) => signal.aborted ? [ended] : []));
+  }
+
   /**
    * Runs `work` on the database at `path`, as it is now. The worker pins that state by beginning a read transaction, so
-   * no commit may happen until `pinned` has settled. An abort rejects `result` at once, and the worker ends a little later.
+   * no commit may happen until `pinned` has settled. An abort rejects `result` at once, and ends the worker.
    */
   start<A>(
     path: string,
-    work: (thread: Thread) => Promise<A>,
+    thread: Thread,
+    work: () => Promise<A>,
     signal?: AbortSignal,
   ): { readonly pinned: Promise<void>; readonly result: Promise<A> } {
     signal?.throwIfAborted();
-    if (this.#isClosed) throw new Error("The database is closed.");
-    const thread = this.#idle?.thread ?? new Thread();
-    this.#idle = null;
     const read = new AbortController();
     const unfollow = follow(read, [signal]);
-    const pinned = thread.run("pin", path, sharedFlagOf(read.signal));
-    const finished = pinned.then(() => work(thread)).finally(() => thread.run("close"));
-    // After a failure or an abort, the worker may be in any state, so it is not reused.
-    const released = finished.then(() => this.#release(thread), () => thread.end()).then(() => {
+    const pinned = thread.run("pin", path, thread.isProcess ? null : sharedFlagOf(read.signal));
+    const finished = pinned.then(work).finally(() => thread.run("close"));
+    const ended = finished.catch(() => {}).then(() => {
       unfollow();
       this.#reads.delete(read);
     });
-    this.#reads.set(read, released);
+    this.#reads.set(read, ended);
     const result = new Promise<A>((resolve, reject) => {
-      read.signal.addEventListener("abort", () => reject(read.signal.reason));
+      read.signal.addEventListener("abort", () => {
+        reject(read.signal.reason);
+        void thread.end();
+      });
       finished.then(resolve, reject);
     });
     return { pinned, result };
@@ -51,28 +53,6 @@ export class Readers {
 
   abortAll(why: string): void {
     for (const read of this.#reads.keys()) read.abort(new Error(`The read was aborted, because ${why}.`));
-  }
-
-  /** Ends the idle worker once it has been idle for `IDLE_MS`. */
-  tick(ms: number): void {
-    if (this.#idle === null) return;
-    this.#idle.ms += ms;
-    if (this.#idle.ms < IDLE_MS) return;
-    void this.#idle.thread.end();
-    this.#idle = null;
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.abortAll("the node has stopped");
-    const waiting = new AbortController();
-    const ended = Promise.all([...this.#reads.values(), this.#idle?.thread.end()]).then(() => waiting.abort());
-    await Promise.race([ended, wait(MAX_CLOSE_MS, systemClock, waiting.signal)]);
-  }
-
-  async #release(thread: Thread): Promise<void> {
-    if (this.#isClosed || this.#idle !== null) await thread.end();
-    else this.#idle = { thread, ms: 0 };
   }
 }
 

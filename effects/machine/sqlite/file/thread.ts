@@ -1,5 +1,7 @@
 // The main thread's handle on a worker that runs `Jobs`.
-import { WorkerPort } from "../../../base/platform/worker_port.ts";
+import { type WorkerListener, WorkerPort } from "../../../base/platform/worker_port.ts";
+import { processEnvironments, WorkerProcess } from "../../../base/platform/worker_process.ts";
+import { reasonOf } from "../../../base/reason.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
 import { SqlError } from "../sql/errors.ts";
@@ -7,12 +9,42 @@ import type { Jobs } from "./jobs.ts";
 // The static import puts the worker into the module graph, where caching, vendoring and `deno compile` find it.
 import { type JobReply, type JobRequest, MACHINE_WORKER } from "./machine_worker.ts";
 
-/** The worker starts with the first job. */
+/** The worker starts with the first job. It is a thread of this process, unless `preferProcess` has started another. */
 export class Thread {
-  #port: WorkerPort<JobRequest, JobReply> | null = null;
+  /** Why `preferProcess` could not start a process. */
+  whyNoProcess: string | null = null;
+  #port: WorkerPort<JobRequest, JobReply> | WorkerProcess<JobRequest, JobReply> | null = null;
   /** In the order of the requests. */
   readonly #pending: { resolve(result: unknown): void; reject(error: Error): void }[] = [];
   #failure: Error | null = null;
+  /** Resolves when the worker has failed, which for a process includes any end. */
+  #failed: Promise<void> = Promise.resolve();
+
+  get isProcess(): boolean {
+    return this.#port instanceof WorkerProcess;
+  }
+
+  get isUsable(): boolean {
+    return this.#failure === null;
+  }
+
+  /** Starts the worker, in a process of its own if possible. Resolves when it is ready for jobs. */
+  async preferProcess(): Promise<void> {
+    if (this.#port !== null) return;
+    try {
+      for (const env of processEnvironments()) {
+        this.#port = new WorkerProcess(MACHINE_WORKER, this.#newListener(), env);
+        const isReady = await this.run("close").then(() => true, () => false);
+        this.whyNoProcess = isReady ? null : `no process could load ${MACHINE_WORKER.url}`;
+        if (isReady) return;
+        this.#port = null;
+        this.#failure = null;
+      }
+    } catch (error) {
+      this.whyNoProcess = reasonOf(error);
+    }
+    await this.run("close");
+  }
 
   run<Name extends keyof Jobs>(
     name: Name,
@@ -20,20 +52,34 @@ export class Thread {
   ): Promise<Awaited<ReturnType<Jobs[Name]>>> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) throw this.#failure;
-      this.#port ??= new WorkerPort(MACHINE_WORKER, {
-        receive: (reply) => this.#receive(reply),
-        failed: (error) => this.#fail(`The SQLite worker has failed: ${error.message}`),
-      });
+      this.#port ??= new WorkerPort(MACHINE_WORKER, this.#newListener());
       this.#port.post({ name, parameters });
       this.#pending.push({ resolve, reject });
     });
   }
 
-  /** Closes the connection after the pending jobs, and ends the worker. Never rejects. */
+  /** Ends the worker: a process at once, and a thread after its pending jobs. Never rejects. */
   async end(): Promise<void> {
-    if (this.#port !== null) await this.run("close").catch(() => {});
-    this.#port?.terminate();
+    if (this.isProcess) {
+      this.#port?.terminate();
+      await this.#failed;
+    } else if (this.#port !== null) {
+      await this.run("close").catch(() => {});
+      this.#port.terminate();
+    }
     this.#fail("The database is closed.");
+  }
+
+  #newListener(): WorkerListener<JobReply> {
+    const failed = Promise.withResolvers<void>();
+    this.#failed = failed.promise;
+    return {
+      receive: (reply) => this.#receive(reply),
+      failed: (error) => {
+        this.#fail(`The SQLite worker has failed: ${error.message}`);
+        failed.resolve();
+      },
+    };
   }
 
   #receive(reply: JobReply): void {

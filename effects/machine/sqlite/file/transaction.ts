@@ -19,8 +19,8 @@ export class SharedTransaction {
   isOpen = false;
   /** Whether the file has free pages that further commits will return to the volume. */
   isShrinking = false;
-  /** Set when another program has committed, or the database is new to this node. */
-  needsComparison = false;
+  /** Set when another program has committed. */
+  wasEdited = false;
   /** SQLite changes this number when another connection commits. */
   #dataVersion: unknown;
   /** The system records that have changed since the last commit. */
@@ -56,7 +56,7 @@ export class SharedTransaction {
     } catch (error) {
       if (!isBusy(error)) throw this.connection.fail(error);
     }
-    this.needsComparison ||= this.#dataVersion !== before;
+    this.wasEdited ||= this.#dataVersion !== before;
   }
 
   /** Opens the transaction, unless it is open. Returns false if another connection holds the write lock. */

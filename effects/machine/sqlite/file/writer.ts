@@ -13,6 +13,7 @@ import { type Pace, paceFor } from "./pace.ts";
 import type { Readers } from "./readers.ts";
 import { Thread } from "./thread.ts";
 import type { SharedTransaction } from "./transaction.ts";
+import { WalWatch } from "./wal_watch.ts";
 
 /** One transaction spans the commands of this long. */
 const COMMIT_MS = 200;
@@ -32,6 +33,7 @@ export class Writer {
   readonly #files: DatabaseFiles;
   readonly #readers: Readers;
   readonly #maintainer = new Thread();
+  readonly #walWatch = new WalWatch();
   #taskCount = 0;
   #lastTask: Promise<unknown> = Promise.resolve();
   /** Settles when a reader has opened its transaction. Batches continue meanwhile, but no commit may overtake the reader. */
@@ -57,6 +59,10 @@ export class Writer {
 
   get connection(): Connection {
     return this.transaction.connection;
+  }
+
+  get isWalLong(): boolean {
+    return sizeOf(`${this.path}-wal`) > this.pace.longWalBytes;
   }
 
   // ---- Batches ----
@@ -190,11 +196,17 @@ export class Writer {
     await this.#maintainer.run("checkpoint", this.path);
     return await this.#committed(async () => {
       const { index } = this.transaction.position;
+      const hasOwnReaders = this.#readers.count > 0; // No read begins during a task.
       const { isDurable, isWalEmptied } = await this.#whileWorkerWrites(() => this.#maintainer.run("sync", this.path));
       if (isDurable) this.durable = index;
       this.#unsyncedMs = isWalEmptied ? null : 0;
       this.#keptWalBytes = sizeOf(`${this.path}-wal`);
       this.#measure();
+      const bytes = this.#keptWalBytes;
+      if (isWalEmptied) this.#walWatch.emptied();
+      else if (bytes > this.pace.alarmingWalBytes) {
+        this.#walWatch.kept(this.node, { bytes, hasOwnReaders, path: this.path });
+      }
       return this.durable;
     });
   }
@@ -225,9 +237,8 @@ export class Writer {
   /** Keeps the worker's commit from counting as an edit. A real one meanwhile is found by the next regular digest. */
   async #whileWorkerWrites<A>(job: () => Promise<A>): Promise<A> {
     this.transaction.noticeEdits();
-    const result = await job();
-    this.transaction.acceptCommits();
-    return result;
+    // Even a write that is rolled back can restart the WAL, which looks like a commit.
+    return await job().finally(() => this.transaction.acceptCommits());
   }
 
   async migrate(migration: Migration): Promise<void> {
@@ -249,10 +260,11 @@ export class Writer {
     }).finally(release);
   }
 
-  /** Runs `work` in a worker of the readers, on the state as it is now. */
-  async read<A>(work: (thread: Thread) => Promise<A>, signal?: AbortSignal): Promise<A> {
+  /** Lets `work` run jobs in `thread`, on the state as it is now. */
+  async read<A>(thread: Thread, work: () => Promise<A>, signal?: AbortSignal): Promise<A> {
     const { result } = await this.#committed(() => {
-      const { pinned, result } = this.#readers.start(this.path, work, signal);
+      this.#requireOpen(); // Nothing would abort the read.
+      const { pinned, result } = this.#readers.start(this.path, thread, work, signal);
       this.#pinning = pinned.catch(() => {}).then(() => this.#pinning = null);
       result.catch(() => {}); // It may reject before it is awaited below.
       return { result };

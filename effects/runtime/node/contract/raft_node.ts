@@ -148,9 +148,9 @@ export interface DiskStatus extends DiskSpace {
 export interface IntegrityStatus {
   /**
    * `logLost` and `stateCorrupt` concern this node, which repairs them from its peers. `replicasDiffer` may need the
-   * operator's decision.
+   * operator's decision. With `checkFails`, this node's digest keeps failing, so it would not notice the other two.
    */
-  readonly problem: "logLost" | "stateCorrupt" | "replicasDiffer";
+  readonly problem: "logLost" | "stateCorrupt" | "replicasDiffer" | "checkFails";
   /** The evidence and the next step. */
   readonly message: string;
 }

@@ -142,6 +142,7 @@ export class Integrity {
     this.#status = undefined;
 
     this.check.tick();
+    this.#alertIfCheckFails();
     const { divergence } = this.check;
     const difference = this.#differences.current();
     if (difference !== null) this.#raise(difference);
@@ -153,6 +154,14 @@ export class Integrity {
 
     this.#repairState(divergence);
     this.#repairLog();
+  }
+
+  #alertIfCheckFails(): void {
+    const { failure } = this.check;
+    if (failure === null || this.#parts.applier.corruption !== null) return;
+    const reason = failure.replace(/\.$/, "");
+    const what = `its digest keeps failing, so nothing compares its state with that of its peers. ${reason}`;
+    this.#raise({ problem: "checkFails", node: this.#parts.identity.id, what, episode: "CheckFails" });
   }
 
   #repairState(divergence: Divergence | null): void {
@@ -217,7 +226,9 @@ export class Integrity {
     const { applier, clock, cluster, engine: { node }, logger } = this.#parts;
     const { differing, digests, index, majority } = divergence;
     const isOutvoted = majority.length > 0 && differing.includes(node.id);
-    if (!isOutvoted || applier.corruption !== null || clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS) return;
+    // An edit explains a second difference.
+    const isRepeated = clock.now() - this.#divergedAt < REPAIR_COOLDOWN_MS && this.check.editedAt <= this.#divergedAt;
+    if (!isOutvoted || applier.corruption !== null || isRepeated) return;
     this.#divergedAt = clock.now();
     logger.log("warn", "A majority of independent voters has outvoted this node's state", {
       index,

@@ -27,11 +27,14 @@ const POLLS_PER_PERIOD = 12;
 /** Replaying a long log crosses many periods at once, so checks are also this many periods apart on the local clock. */
 const MIN_GAP_PERIODS = 0.25;
 
+/** One digest may fail for a passing reason, such as a full disk. */
+const MIN_FAILURES_FOR_ALARM = 2;
+
 export interface ReplicaCheckParts extends PeerParts {
   readonly machine: Pick<StateMachine<never, never>, "digest">;
   readonly applier: Pick<
     AnyApplier,
-    "corruption" | "dequeued" | "index" | "isRestoring" | "suspendIfCorrupt" | "whenAtRest"
+    "corruption" | "dequeued" | "index" | "isRestoring" | "isWithheld" | "suspendIfCorrupt" | "whenAtRest"
   >;
   /** Marks include the `digest`, so a node that has them compares nothing here. */
   readonly marks: Marks | null;
@@ -43,7 +46,11 @@ export class ReplicaCheck {
   divergence: Divergence | null = null;
   /** Whether a majority has had another digest, or none could reach one, and nothing has settled that since. */
   isDisputed = false;
+  /** When this node last noticed a write by another program. */
+  editedAt = -Infinity;
   readonly #parts: ReplicaCheckParts;
+  /** The number of digests that have failed in a row, and the error of the last one. */
+  #failures = { count: 0, reason: "" };
   /** What each peer has last reported, so that a dispute does not end whenever a peer is unreachable. */
   readonly #lastDigests = new Map<NodeId, Report>();
   /** Replaced on restore, which lets work in flight detect that its result is obsolete. */
@@ -72,6 +79,11 @@ export class ReplicaCheck {
 
   get isHashing(): boolean {
     return this.#hashing > 0;
+  }
+
+  /** Why the digests keep failing, or null. */
+  get failure(): string | null {
+    return this.#failures.count >= MIN_FAILURES_FOR_ALARM ? this.#failures.reason : null;
   }
 
   /** Whether a majority has had one of this node's digests. */
@@ -124,6 +136,12 @@ export class ReplicaCheck {
     if (from > 0 && this.#isDue(MIN_GAP_PERIODS) && crossesPeriod(from, to, this.#periodMs)) void this.#check();
   }
 
+  /** Call when another program has written to the state. No earlier digest says anything about it any more. */
+  edited(): void {
+    this.#digests = new Map();
+    this.editedAt = this.#parts.clock.now();
+  }
+
   /** Call when a snapshot has replaced the state. */
   restored(): void {
     this.#digests = new Map();
@@ -132,15 +150,18 @@ export class ReplicaCheck {
   }
 
   tick(): void {
-    const { applier, clock, settings: { integrityCheckMs: checkMs } } = this.#parts;
+    const { applier, clock, marks, settings: { integrityCheckMs: checkMs } } = this.#parts;
     if (checkMs === 0 || clock.now() - this.#poll.at < checkMs / POLLS_PER_PERIOD) return;
     const isIdle = applier.index === this.#poll.index && applier.index === applier.dequeued;
     this.#poll = { at: clock.now(), index: applier.index };
     // Log time does not advance in an idle cluster, but then all replicas are at the same index anyway.
     if (isIdle && this.#isDue(1)) {
-      applier.whenAtRest(() => {
-        if (this.#isDue(1)) this.#check();
-      });
+      const check = (): void => {
+        if (this.#isDue(1)) void this.#check();
+      };
+      // `whenAtRest` would wait for the very decision that needs this digest.
+      if (applier.isWithheld && marks === null) check();
+      else applier.whenAtRest(check);
     }
     if (this.#digests.size > 0) void this.#compare();
   }
@@ -172,9 +193,11 @@ export class ReplicaCheck {
     try {
       const digest = await machine.digest?.();
       if (digest !== undefined && wasComparable && digests === this.#digests) this.#record(index, String(digest));
+      this.#failures.count = 0;
     } catch (error) {
       if (digests === this.#digests && !signal.aborted && !applier.suspendIfCorrupt(error)) {
-        logger.log("warn", "The state machine's digest failed", { error: reasonOf(error) });
+        this.#failures = { count: this.#failures.count + 1, reason: reasonOf(error) };
+        if (this.failure === null) logger.log("warn", "The state machine's digest failed", { error: reasonOf(error) });
       }
     }
     this.#hashing--;

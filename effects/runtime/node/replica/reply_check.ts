@@ -27,6 +27,9 @@ import { hasOwnDigest, type ReplicaCheck } from "./replica_check.ts";
 /** With `effectOf`, the replies leave the low bits of a sum alone, so a difference in those shows that the effects differ. */
 const EFFECT_BITS = 16;
 
+/** A database that was only copied or touched looks edited too, so the wait for its digest is no alarm for this long. */
+const QUIET_EDIT_MS = 5_000;
+
 /** What happens to the replies of local callers. */
 export interface HeldReplies {
   hold(): void;
@@ -67,8 +70,11 @@ export class ReplyCheck {
   readonly #needsSameAppVersion: boolean;
   readonly #writer = new Writer(64);
   readonly #slab = new Slab();
-  /** Whether the node has restarted in doubt, and no majority has had its digest since. */
+  /** Whether the node has restarted in doubt or was edited, and no majority has had its digest since. */
   #isUnconfirmed: boolean;
+  /** The last index at which the state was hashed for a comparison, and whether it was edited since. */
+  #hashed = { index: 0, isOutdated: false };
+  #quietUntil = -Infinity;
   #isHolding = false;
 
   constructor(parts: ReplyCheckParts) {
@@ -99,9 +105,10 @@ export class ReplyCheck {
     return { index, peers, majority: majorityAt(index, agreements, { id, voters }) };
   }
 
-  /** Whether this database has written other rows than a peer, and answers nothing until the digests have decided. */
+  /** Whether this database may have other rows than a peer, and answers nothing until the digests have decided. */
   get awaitsDigests(): boolean {
-    return this.#isHolding && (this.#isUnconfirmed || this.#exchange.hasOtherWrites);
+    const isUnconfirmed = this.#isUnconfirmed && this.#parts.clock.now() >= this.#quietUntil;
+    return this.#isHolding && (isUnconfirmed || this.#exchange.hasOtherWrites);
   }
 
   /** Call before the batch's replies leave. */
@@ -117,13 +124,14 @@ export class ReplyCheck {
       );
     }
     this.#exchange.compare(batch.index);
+    if (this.#noticeEdit()) this.review();
   }
 
   /** Call between batches. */
   appliedUpTo(index: number): void {
     if (index !== this.#exchange.hashAt || index === 0 || this.#parts.applier.isChecking) return;
     this.#exchange.hashed();
-    this.#states?.hashNow();
+    this.#hashNow(index);
   }
 
   /** Call when a snapshot has replaced the state. */
@@ -158,7 +166,12 @@ export class ReplyCheck {
   tick(): void {
     if (this.#managed?.wantsComparison?.()) this.#exchange.want(this.#parts.applier.index);
     this.#exchange.tick();
-    const { check } = this.#parts;
+    const { applier, check } = this.#parts;
+    // The peers hash each index once, so in an idle cluster only this node repeats its digest.
+    const { index, isOutdated } = this.#hashed;
+    if (isOutdated && index === applier.dequeued && !check.isHashing && applier.corruption === null) {
+      this.#hashNow(index);
+    }
     if (this.#states === check && (this.#exchange.isUnsettled || this.#isUnconfirmed)) void check.compareNow();
     this.review();
   }
@@ -168,6 +181,7 @@ export class ReplyCheck {
     const { applier, engine: { node }, marks } = this.#parts;
     const unverified = marks?.unverified ?? null;
     if (unverified !== null && node.configuration.members.length > 1) this.#exchange.want(unverified);
+    this.#noticeEdit();
     this.#isUnconfirmed &&= !this.#parts.check.isConfirmed;
     // A digest may take minutes, which a release that only rewords a reply must not cost. So only a mark extends the wait.
     const isContested = this.#exchange.review(
@@ -182,6 +196,29 @@ export class ReplyCheck {
     const mustHold = isContested || this.#isUnconfirmed || unverified !== null;
     this.#setHolding(mustHold && !isWrong, isWrong ? WRONG_STATE : null);
     this.#followLeader();
+  }
+
+  #hashNow(index: number): void {
+    this.#hashed = { index, isOutdated: false };
+    this.#states?.hashNow();
+  }
+
+  /** Returns whether another program has written to the state, which is then withheld until a majority has its digest. */
+  #noticeEdit(): boolean {
+    if (!this.#managed?.wasEdited?.()) return false;
+    const { applier, check, clock, engine: { node: { configuration: { voters }, id } }, logger } = this.#parts;
+    check.edited();
+    this.#hashed.isOutdated = this.#hashed.index > 0;
+    this.#exchange.want(Math.max(1, applier.dequeued));
+    if (this.#isUnconfirmed || this.#states === null) return true;
+    const isAlone = voters.length === 1 && voters[0] === id;
+    const consequence = isAlone
+      ? "No other voter can check it"
+      : "This node answers again when a majority has its rows";
+    logger.log("warn", `Another program has written or copied the database. ${consequence}`);
+    this.#isUnconfirmed = !isAlone;
+    this.#quietUntil = clock.now() + QUIET_EDIT_MS;
+    return true;
   }
 
   /** Makes the applier stop at the index that the leader has named for a comparison, and hashes the state if it is there. */

@@ -38,6 +38,8 @@ export const FEATURE_VERSIONS = {
   replyNotes: 10,
   /** The edition of the rules for SQL in the switch of a machine in SQLite. */
   sqlRules: 11,
+  /** The digest of a machine in SQLite covers only stored values, so that it works for every schema. */
+  storedDigests: 11,
 } as const;
 
 /** Something in the log or between peers that an older release cannot read, or would apply differently. */
