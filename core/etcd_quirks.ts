@@ -1,9 +1,10 @@
 // Lets a replay take the steps of etcd-io/raft and of earlier releases where today's reducer takes better ones. Those
-// implementations have three kinds of quirks:
+// implementations have four kinds of quirks:
 //
 // - Stalls: situations without progress, which raftfold shared up to 0.4.0.
 // - Trust: etcd acts on some messages that no correct peer sends, and so did raftfold up to 0.8.0.
 // - Reads: with a single voter, etcd confirms a read that may be stale, and so did raftfold up to 0.16.0.
+// - Silence: by default, etcd does not answer a leader of an older term, and neither did raftfold up to 0.17.0.
 //
 // The reducer corrects them for every host, so these are not public options. Only the readers of recordings from those
 // implementations set them, because a replay must take exactly the recorded steps. Each mark implies the later ones.
@@ -17,6 +18,8 @@ export interface ReplayOptions extends Options {
   readonly etcdTrust?: boolean;
   /** Whether a leader confirms every read at once if there is a single voter. Default: false. */
   readonly etcdReads?: boolean;
+  /** Whether the node ignores a leader of an older term unless `checkQuorum` or `preVote` is on. Default: false. */
+  readonly etcdSilence?: boolean;
 }
 
 /** Whether the node avoids etcd's stalls, which are listed in docs/reference/reducer.md. */
@@ -34,23 +37,33 @@ export function checksEveryRead(options: ReplayOptions): boolean {
   return checksPeers(options) && options.etcdReads !== true;
 }
 
+/** Whether the node tells a leader of an older term the current one, whatever its options. */
+export function answersStaleLeaders(options: ReplayOptions): boolean {
+  return checksEveryRead(options) && options.etcdSilence !== true;
+}
+
 /** The options for replaying a node that had all of etcd's quirks. */
 export function withEtcdStalls(options: Options): ReplayOptions {
   return { ...options, etcdStalls: true };
 }
 
-/** The options for replaying a node that had etcd's trust and reads. */
+/** The options for replaying a node that had etcd's trust, reads and silence. */
 export function withEtcdTrust(options: Options): ReplayOptions {
   return { ...options, etcdTrust: true };
 }
 
-/** The options for replaying a node that had only etcd's reads. */
+/** The options for replaying a node that had etcd's reads and silence. */
 export function withEtcdReads(options: Options): ReplayOptions {
   return { ...options, etcdReads: true };
 }
 
+/** The options for replaying a node that had only etcd's silence. */
+export function withEtcdSilence(options: Options): ReplayOptions {
+  return { ...options, etcdSilence: true };
+}
+
 /** The public options alone. */
 export function withoutMarks(marked: ReplayOptions): Options {
-  const { etcdStalls: _stalls, etcdTrust: _trust, etcdReads: _reads, ...options } = marked;
+  const { etcdStalls: _stalls, etcdTrust: _trust, etcdReads: _reads, etcdSilence: _silence, ...options } = marked;
   return options;
 }

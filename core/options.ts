@@ -220,7 +220,13 @@ export const OPTION_TYPES: OptionTable<Options> = {
 };
 
 /** The state of a replayed node may carry the marks of `etcd_quirks.ts`. */
-const OPTIONS_AND_MARKS: OptionTable = { ...OPTION_TYPES, etcdStalls: BOOLEAN, etcdTrust: BOOLEAN, etcdReads: BOOLEAN };
+const OPTIONS_AND_MARKS: OptionTable = {
+  ...OPTION_TYPES,
+  etcdStalls: BOOLEAN,
+  etcdTrust: BOOLEAN,
+  etcdReads: BOOLEAN,
+  etcdSilence: BOOLEAN,
+};
 
 /** `options` for a stored state. It skips unknown fields, because a later release may have written them. */
 export function storedOptions(stored: Partial<Options>): Either<OptionsError, Options> {

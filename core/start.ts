@@ -1,6 +1,7 @@
 // Starts a node from its persistent state. "When servers start up, they begin as followers" (§5.2).
 import type { Either } from "fp-ts/lib/Either.js";
 import type { Option } from "fp-ts/lib/Option.js";
+import { findInvalidDurable, findMisplacedOption, isOption } from "./arguments/start_check.ts";
 import { type ConfChangeError, restoreConfiguration } from "./conf_change.ts";
 import { type Configuration, type ConfigurationIds, NO_MEMBERS } from "./configuration.ts";
 import { isWhole, type NodeId } from "./entry.ts";
@@ -9,7 +10,7 @@ import { NO_FACTS } from "./roles.ts";
 import { makesPromises } from "./lease.ts";
 import { Log } from "./log.ts";
 import type { Follower, Node } from "./node.ts";
-import { DEFAULT_OPTIONS, type Options, type OptionsError, storedOptions } from "./options.ts";
+import { DEFAULT_OPTIONS, type Options, options as completeOptions, type OptionsError } from "./options.ts";
 import type { Effect, HardState } from "./outbox.ts";
 import type { Snapshot } from "./snapshot.ts";
 import type { Step } from "./step.ts";
@@ -56,7 +57,10 @@ export type StartError =
  *
  * @category Reducer
  */
-export function start({ id, options }: Settings, durable: Durable): Either<StartError, Step> {
+export function start(settings: Settings, durable: Durable): Either<StartError, Step> {
+  const invalid = findMisplacedOption(settings, Object.keys(DEFAULT_OPTIONS)) ?? findInvalidDurable(durable);
+  if (invalid !== null) return E.left({ type: "OptionsError", ...invalid });
+  const { id, options } = settings;
   if (!Number.isSafeInteger(id) || id <= 0) return E.left({ type: "InvalidId", id });
   const checkedOptions = checkOptions(options);
   if (E.isLeft(checkedOptions)) return checkedOptions;
@@ -95,8 +99,9 @@ export function start({ id, options }: Settings, durable: Durable): Either<Start
 
 /** Validates the options, and adds the missing ones. Complete options stay the same object, by which a shell knows them. */
 function checkOptions(given: Options): Either<OptionsError, Options> {
-  const isComplete = Object.keys(DEFAULT_OPTIONS).every((name) => Reflect.get(given, name) !== undefined);
-  return pipe(storedOptions(given), E.map((completed: Options) => isComplete ? given : completed));
+  const isComplete = (): boolean =>
+    Object.keys(DEFAULT_OPTIONS).every((name) => Reflect.get(given, name) !== undefined);
+  return pipe(completeOptions(given), E.map((completed: Options) => isComplete() ? given : completed));
 }
 
 function firstGapIn(log: Log): number | null {
@@ -124,7 +129,7 @@ function checkProgress(durable: Durable): Either<StartError, HardState & { reado
   const hardState = O.isSome(durable.hardState) ? durable.hardState.value : { term: 0, vote: O.none, commit: first };
   const { commit, term, vote } = hardState;
   if (!isWhole(durable.applied)) return E.left({ type: "NotAWholeNumber", applied: durable.applied });
-  if (!isWhole(term) || !isWhole(commit) || (O.isSome(vote) && !isWhole(vote.value))) {
+  if (!isWhole(term) || !isWhole(commit) || !isOption(vote) || (O.isSome(vote) && !isWhole(vote.value))) {
     return E.left({ type: "InvalidHardState", hardState });
   }
   // Applied entries are committed, even if the commit index was not persisted before a crash. They may since have been
@@ -152,7 +157,7 @@ function checkProgress(durable: Durable): Either<StartError, HardState & { reado
  * @category Reducer
  */
 export function bootstrap(settings: Settings, voters: readonly NodeId[]): Either<StartError, Node> {
-  if (voters.length === 0) return E.left({ type: "InvalidConfiguration", error: "NoVoters" });
+  if (!Array.isArray(voters) || voters.length === 0) return E.left({ type: "InvalidConfiguration", error: "NoVoters" });
   const nothing: Durable = {
     hardState: O.none,
     log: Log.after(),

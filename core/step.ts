@@ -1,4 +1,5 @@
 // The reducer: all of Raft as one function.
+import { notANode } from "./arguments/start_check.ts";
 import { stepCandidate } from "./candidate.ts";
 import { deriveEffects } from "./changes.ts";
 import { stepCompact, stepSnapshotAvailable, stepSnapshotUnavailable } from "./compact.ts";
@@ -21,8 +22,8 @@ import { stepRequestPreVote, stepRequestVote } from "./vote.ts";
 export type Step = readonly [node: Node, outbox: Outbox];
 
 /**
- * Advances `node` by one `message`: deterministic, without I/O, and without ever throwing. It changes nothing that
- * its arguments refer to, so they may be frozen. A message of an unknown type is `Refused`.
+ * Advances `node` by one `message`: deterministic, without I/O, and without throwing if its arguments have their types.
+ * It changes nothing that they refer to, so they may be frozen. A message of an unknown type is `Refused`.
  *
  * ```ts
  * import { assertEquals } from "@std/assert";
@@ -40,6 +41,7 @@ export type Step = readonly [node: Node, outbox: Outbox];
  * @category Reducer
  */
 export function step(node: Node, message: Message): Step {
+  if (node?.role === undefined) throw notANode(node); // only untyped callers get here
   return deriveEffects(node, message, dispatch(node, message));
 }
 

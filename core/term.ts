@@ -1,10 +1,12 @@
 // The term rules (§5.1), which apply before a message is handled.
 import { idOrNone, isWhole } from "./entry.ts";
+import { answersStaleLeaders } from "./etcd_quirks.ts";
 import { O } from "./fp_ts.ts";
 import type { PeerMessage } from "./message.ts";
 import { accepted } from "./append.ts";
 import { stepCommitNotice } from "./commit_notice.ts";
 import type { Follower, Node } from "./node.ts";
+import type { Options } from "./options.ts";
 import { ackWhenDurable, type Handled, noEffects } from "./handled.ts";
 import { becomeFollower } from "./roles.ts";
 import { isFromLeader } from "./message_origin.ts";
@@ -18,12 +20,16 @@ export function stepStaleTerm(node: Node, message: PeerMessage): Handled {
   // A committed entry stays committed in every later term.
   if (message.type === "CommitNotice" && node.role !== "leader") return stepCommitNotice(node, message);
   if (message.type === "Append" || message.type === "Heartbeat") {
-    // With either option, peers may ignore this node's campaigns. Without this response, the leader would never learn
-    // of the higher term, and this node could never rejoin.
-    const { checkQuorum, preVote } = node.options;
-    if (checkQuorum || preVote) return ackWhenDurable(node, accepted(node, message.from, 0));
+    // The leader may have no other way to learn of the higher term: a learner never campaigns, and with either option,
+    // peers may ignore a voter's campaigns. This node could then never rejoin.
+    if (answersOlderLeader(node.options)) return ackWhenDurable(node, accepted(node, message.from, 0));
   }
   return noEffects(node); // the sender will learn the term from the new leader
+}
+
+/** False only in the replay of an earlier release, or of etcd. */
+export function answersOlderLeader(options: Options): boolean {
+  return answersStaleLeaders(options) || options.checkQuorum || options.preVote;
 }
 
 /** Whether a node may enter `term`. It must be able to count one further, for its own campaign. */

@@ -15,6 +15,7 @@ const WORKERS = ["effects/kv/store/sqlite/sqlite_worker", "effects/machine/sqlit
 const PARTIAL_ENTRIES = {
   core: ["./core"],
   client: ["./client"],
+  fold: ["./fold"],
   host: ["./host"],
   file: ["./host/file"],
   worker: ["./kv/worker", "./sqlite/worker"],

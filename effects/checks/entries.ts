@@ -1,25 +1,12 @@
 // Compares and formats log entries for the checks. An entry's data may be a `LeftOut`: a placeholder with only the
 // length, and perhaps the hash, of a payload that a log or a recording did not keep.
-import * as O from "fp-ts/lib/Option.js";
-import type { Bytes, Entry, EntryId } from "../../core/entry.ts";
-import { equalBytes } from "../base/bytes.ts";
-import { hexadecimal, sameHash } from "../wire/hash.ts";
-import { LeftOut, payloadHash } from "../wire/left_out.ts";
+import type { Entry, EntryId } from "../../core/entry.ts";
+import { hexadecimal } from "../wire/hash.ts";
+import { payloadHash } from "../wire/left_out.ts";
 import type { Log } from "../../core/log.ts";
+import { hasHash, isSameEntry } from "../wire/same_entry.ts";
 
-/** Whether two entries have the same index, term, type and data. */
-export function isSameEntry(a: Entry, b: Entry): boolean {
-  if (a === b) return true;
-  if (a.index !== b.index || a.term !== b.term || a.type !== b.type) return false;
-  if (a.data === b.data) return true;
-  // A placeholder is filled with zeros, so only its hash shows its data.
-  if (!hasHash(a.data) && !hasHash(b.data)) return equalBytes(a.data, b.data);
-  return a.data.length === b.data.length && sameHash(payloadHash(a.data), payloadHash(b.data));
-}
-
-function hasHash(data: Bytes): boolean {
-  return data instanceof LeftOut && O.isSome(data.of);
-}
+export { isSameEntry };
 
 /** Like `isSameEntry`, but compares only index and term if either entry has been compacted. */
 export function entriesMatch(a: Entry | EntryId, b: Entry | EntryId): boolean {

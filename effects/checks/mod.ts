@@ -18,7 +18,7 @@ export {
   summaryOf,
   type Transit,
 } from "./causes/transit.ts";
-export { adviseOnEmptyNode, adviseUserOf } from "./deployment/advice.ts";
+export { adviseAuthor, adviseOnEmptyNode, adviseUserOf } from "./deployment/advice.ts";
 export {
   type DatedProcess,
   describeDuplicateId,

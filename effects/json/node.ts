@@ -7,11 +7,13 @@ import type { Either } from "fp-ts/lib/Either.js";
 import * as t from "io-ts";
 import { type Configuration, configuration } from "../../core/configuration.ts";
 import {
+  answersStaleLeaders,
   avoidsStalls,
   checksEveryRead,
   checksPeers,
   type ReplayOptions,
   withEtcdReads,
+  withEtcdSilence,
   withEtcdStalls,
   withEtcdTrust,
   withoutMarks,
@@ -60,32 +62,48 @@ const LATER_OPTIONS = {
 
 const optionFields = t.intersection([
   t.type(FIRST_OPTIONS),
-  t.partial({ ...LATER_OPTIONS, etcdStalls: t.boolean, etcdTrust: t.boolean, etcdReads: t.boolean }),
+  t.partial({
+    ...LATER_OPTIONS,
+    etcdStalls: t.boolean,
+    etcdTrust: t.boolean,
+    etcdReads: t.boolean,
+    etcdSilence: t.boolean,
+  }),
 ]);
 
+const LATER_MARKS = [
+  ["etcdTrust", checksPeers],
+  ["etcdReads", checksEveryRead],
+  ["etcdSilence", answersStaleLeaders],
+] as const;
+
 /**
- * The quirks were fixed in the order stalls, trust, reads, so a node with one also has the later ones, and only the
+ * The quirks were fixed in the order stalls, trust, reads, silence, so a node with one also has the later ones, and only the
  * oldest is stored. Its field is omitted where it has the value that a reader assumes.
  */
 function optionsCodec(hasQuirksByDefault: boolean): JsonCodec<Options> {
   function decode(fields: ReplayOptions): Either<string, Options> {
     // States before the recording format 1.5 have the stalls, and lack the field.
     const { etcdStalls = true, etcdTrust = hasQuirksByDefault, etcdReads = hasQuirksByDefault } = fields;
+    const { etcdSilence = hasQuirksByDefault } = fields;
     let options = withoutMarks(fields);
     if (etcdStalls) options = withEtcdStalls(options);
     else if (etcdTrust) options = withEtcdTrust(options);
     else if (etcdReads) options = withEtcdReads(options);
+    else if (etcdSilence) options = withEtcdSilence(options);
     return pipe(storedOptions(options), E.mapLeft(({ message }: OptionsError) => message));
   }
 
   function encode(options: Options): ReplayOptions {
     const fields = withoutMarks(options);
     if (!avoidsStalls(options)) return fields;
-    const etcdTrust = !checksPeers(options);
-    const etcdReads = !checksEveryRead(options);
-    const encoded = { ...fields, etcdStalls: false };
-    const withTrust = etcdTrust === hasQuirksByDefault ? encoded : { ...encoded, etcdTrust };
-    return etcdTrust || etcdReads === hasQuirksByDefault ? withTrust : { ...withTrust, etcdReads };
+    let encoded: ReplayOptions = { ...fields, etcdStalls: false };
+    for (const [mark, isFixed] of LATER_MARKS) {
+      const hasQuirk = !isFixed(options);
+      if (hasQuirk !== hasQuirksByDefault) encoded = { ...encoded, [mark]: hasQuirk };
+      if (hasQuirk) break;
+    }
+    return encoded;
   }
 
   return mapCodec(
@@ -192,7 +210,7 @@ function orElse<A>(codec: JsonCodec<A>, absent: A): JsonCodec<A> {
 
 /** What differs between recordings and message logs. */
 export interface NodeParts {
-  /** Whether a state that lacks the field `etcdTrust` or `etcdReads` has that quirk. */
+  /** Whether a state that lacks the field of a later quirk, such as `etcdTrust`, has that quirk. */
   readonly hasQuirksByDefault: boolean;
   readonly log: JsonCodec<Log>;
   readonly message: JsonCodec<Message>;

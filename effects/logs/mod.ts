@@ -33,7 +33,8 @@ export { isEqual, RecentSteps } from "./fold/host_contract/recent_steps.ts";
 export { Restarts } from "./fold/host_contract/restarts.ts";
 export { ERROR_TYPES, hintKindOf } from "./fold/host_contract/rules.ts";
 export { isJustStarted } from "./fold/host_contract/watcher.ts";
-export { kindOfState, LogFold, type LoggedState, type LogStep, type StateKind } from "./fold/log_fold.ts";
+export { LogFold, type LogStep } from "./fold/log_fold.ts";
+export { kindOfState, type LoggedState, type StateKind } from "./fold/state_kind.ts";
 export { normalizeName } from "./foreign/formats/fields.ts";
 export { ForeignReader } from "./foreign/formats/foreign_reader.ts";
 export { follower } from "./foreign/formats/illustration.ts";
@@ -70,7 +71,14 @@ export { type EventSample, LogSummary, MAX_FOLDED_LINES, type NotableEvent } fro
 export { foldLine } from "./report/explain_step.ts";
 export { isFaultOfMachine } from "./report/machine_faults.ts";
 export { type LogReport, type LogViolation, type VerdictCause } from "./report/report.ts";
-export { describeFindings, describeJoining, describeReport, describeSkippedRules } from "./report/describe_report.ts";
+export {
+  describeFindings,
+  describeFindingsFirst,
+  describeJoining,
+  describeReport,
+  describeSkippedRules,
+  splitCause,
+} from "./report/describe_report.ts";
 export { type ScannedStep, scanWithFindings } from "./scan_log.ts";
 export type { ReadLogOptions } from "./stages.ts";
 export { isFromRecorder } from "./check/log_origin.ts";

@@ -3,19 +3,14 @@ import type { Either } from "fp-ts/lib/Either.js";
 import type { Bytes, NodeId } from "../../core/entry.ts";
 import { BadInput } from "../base/input/bad_input.ts";
 import { attemptNow, type Problem } from "../base/problem.ts";
-import type { Message, Node } from "../recorder/mod.ts";
+import type { Node } from "../recorder/mod.ts";
+import { type NodeEvent, NodeEventReporter } from "./fold/node_event.ts";
 import { replayText } from "./read_log.ts";
 import type { HooksFor, ReplayedLog } from "./replay_files.ts";
 
-/** What happens to a node in a message log, as {@linkcode readLog} returns it. `line` counts from 1. */
-export type NodeEvent =
-  /** The node has this state from here on: its first one, or the one that it has recovered after a restart. */
-  | { readonly type: "Started"; readonly node: NodeId; readonly state: Node; readonly line: number }
-  /** The node receives this message, which is the second argument of `step`. */
-  | { readonly type: "Received"; readonly node: NodeId; readonly message: Message; readonly line: number };
-
 /**
- * Reads a log of `recordLog`, or a handwritten one, as plain events. Each node starts before it receives a message. The
+ * Reads a log of `recordLog`, or a handwritten one, as plain events. Unlike `readLog` of `/fold`, it also finds the lines in
+ * a logger's output, and orders the logs of several processes. Each node starts before it receives a message. The
  * log may be a string, the bytes of a file, or lines. A `Left` names the first invalid line.
  *
  * ```ts
@@ -72,27 +67,16 @@ function followNodes(
   log: string | Bytes | Iterable<string>,
   report: (event: NodeEvent, after: Node) => void,
 ): ReplayedLog {
-  // A recorder's header implies a new node for every voter, also for those that run in other processes. Such a start
-  // counts only once the node receives a message.
-  const implied = new Map<NodeId, NodeEvent & { readonly type: "Started" }>();
-  const hooksFor: HooksFor = ({ disruptions, locate }) => ({
-    defersCauses: true,
-    onEvent({ happened, line: position, node }, steps) {
-      const { line } = locate(position);
-      if (happened.kind === "state") {
-        const { isHandwritten, state } = happened;
-        const hasAllNodes = isHandwritten || disruptions !== undefined;
-        implied.delete(node);
-        if (hasAllNodes || state.term > 0) report({ type: "Started", node, state, line }, state);
-        else implied.set(node, { type: "Started", node, state, line });
-      }
-      for (const { after, message } of steps) {
-        const start = implied.get(node);
-        if (start !== undefined) report(start, start.state);
-        implied.delete(node);
-        report({ type: "Received", node, message, line }, after);
-      }
-    },
-  });
+  const hooksFor: HooksFor = ({ disruptions, locate }) => {
+    const reporter = new NodeEventReporter(report, { hasAllNodes: disruptions !== undefined });
+    return {
+      defersCauses: true,
+      onEvent({ happened, line, node }, steps) {
+        const isNative = happened.kind === "state" || happened.kind === "malformed";
+        if (isNative) reporter.take(node, happened, locate(line));
+        reporter.takeSteps(node, steps, locate(line).line);
+      },
+    };
+  };
   return replayText(log, {}, hooksFor);
 }

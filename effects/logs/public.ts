@@ -37,6 +37,7 @@ export type { LogFormat } from "./events/format_traits.ts";
 export type { Omission } from "./events/notes.ts";
 export type { LogReport, LogViolation, VerdictCause } from "./report/report.ts";
 export { checkMachine } from "./check_machine.ts";
-export { foldLog, type NodeEvent, readLog } from "./node_events.ts";
+export type { NodeEvent } from "./fold/node_event.ts";
+export { foldLog, readLog } from "./node_events.ts";
 export { checkLog } from "./read_log.ts";
 export { scanLog, type ScannedStep } from "./scan_log.ts";

@@ -4,7 +4,8 @@ import type { Bytes, NodeId } from "../../core/entry.ts";
 import type { Outbox } from "../../core/outbox.ts";
 import { attemptNow, type Problem } from "../base/problem.ts";
 import type { Findings } from "./report/findings.ts";
-import { kindOfState } from "./fold/log_fold.ts";
+import { malformedError } from "./native/describe_malformed.ts";
+import { kindOfState } from "./fold/state_kind.ts";
 import type { Message, Node } from "../recorder/mod.ts";
 import { replayText } from "./read_log.ts";
 import type { HooksFor } from "./replay_files.ts";
@@ -61,7 +62,8 @@ export function scanWithFindings(
   const restarted = new Set<NodeId>();
   const hooksFor: HooksFor = ({ locate }) => ({
     defersCauses: true,
-    onEvent({ happened, node }, steps) {
+    onEvent({ happened, line, node }, steps) {
+      if (happened.kind === "malformed") throw malformedError(node, happened.malformed, locate(line));
       if (happened.kind === "state" && !happened.isInferred && kindOfState(latest.get(node), happened) === "restart") {
         restarted.add(node);
       }

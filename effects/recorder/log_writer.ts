@@ -12,6 +12,7 @@ import { shellOf } from "../json/shell_marks.ts";
 import { anyNumber } from "../json/values.ts";
 import type { Disruption, StatedDisruption } from "./disruption.ts";
 import { versionFor } from "./version.ts";
+import type { Malformed } from "./malformed.ts";
 import { Message } from "./message.ts";
 import { Node } from "./node.ts";
 
@@ -76,6 +77,15 @@ export class LogWriter {
   /** Returns the line that delivers `message` to node `id`. */
   message(id: NodeId, message: Message, at: number | null = null): string {
     return JSON.stringify({ node: id, at: at ?? undefined, message: Message.encode(message) });
+  }
+
+  /** Returns the lines for an invalid call of `step`. If the node's first state is invalid, an empty one stands in for it. */
+  malformed(id: NodeId, malformed: Malformed, at: number | null = null): readonly string[] {
+    const standIn = this.#begun.has(id) ? [] : pipe(
+      bootstrap({ id, options: DEFAULT_OPTIONS }, [id]),
+      E.match(() => [], (node: Node) => this.begin(node, at)),
+    );
+    return [...standIn, JSON.stringify({ node: id, at: at ?? undefined, malformed })];
   }
 }
 

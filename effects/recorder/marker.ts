@@ -84,10 +84,12 @@ export function readReformatted(object: string): NumberedLine | null {
   if (!isObject(value) || typeof value.raftfold !== "string") return null;
 
   // Rebuilds the line from the recorder's own fields, in their original order.
-  const { at, disk, message, node, nodes, options, raftfold, repeated, state, version } = value;
+  const { at, disk, malformed, message, node, nodes, options, raftfold, repeated, state, version } = value;
   // A logger may have added the name of its machine as `host`.
   const host = isShell(value.host) ? value.host : undefined;
-  const own = nodes === undefined ? { node, at, message, state } : { version, nodes, options, host, repeated, disk };
+  const own = nodes === undefined
+    ? { node, at, message, state, malformed }
+    : { version, nodes, options, host, repeated, disk };
   // A value can be nested too deeply to be printed.
   const json = orNull(() => JSON.stringify(own));
   return json === null ? null : readExact(`${MARKER_START}${raftfold}",${escaped(json).slice(1)}`);

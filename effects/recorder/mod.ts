@@ -22,6 +22,7 @@ export {
   readReformatted,
   resemblesNumberedLine,
 } from "./marker.ts";
+export { EXPECTATIONS, type Malformed } from "./malformed.ts";
 export { Message } from "./message.ts";
 export { Node } from "./node.ts";
 export { type RecordedLog, recordLog, type RecordLogOptions } from "./record_log.ts";

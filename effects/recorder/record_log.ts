@@ -1,10 +1,13 @@
 // Records a message log for a program that calls `step` directly.
+import { POSITIVE_INTEGER } from "../../core/arguments/option_check.ts";
 import type { NodeId } from "../../core/entry.ts";
 import type { Node } from "../../core/node.ts";
 import { type Step, step as coreStep } from "../../core/step.ts";
 import { decodeOrThrow, type OptionTable } from "../base/options/decode.ts";
 import { FUNCTION } from "../base/options/types.ts";
-import { Message } from "./message.ts";
+import { orNull } from "../base/or_null.ts";
+import { type Flaw, flawOfMessage, flawOfState } from "./malformed.ts";
+import type { Message } from "./message.ts";
 import { isSameState, LogWriter } from "./log_writer.ts";
 import { type Numbering, numberingFor } from "./numbering.ts";
 
@@ -57,7 +60,7 @@ export interface RecordedLog {
  * const node = bootstrap({ id: 1, options }, [1, 2, 3]);
  * if (E.isRight(node)) log.step(node.right, { type: "Campaign" });
  * assertEquals(log.lines, [
- *   '{"version":"1.8","nodes":[1,2,3],"disk":"logged"}',
+ *   '{"version":"1.9","nodes":[1,2,3],"disk":"logged"}',
  *   '{"node":1,"message":{"type":"Campaign"}}',
  * ]);
  * ```
@@ -78,25 +81,65 @@ export function recordWith(
   const emit = write ?? ((line: string): void => void lines.push(line));
   const add = (json: string): void => emit(numbering?.mark(json) ?? json);
 
+  /** Once an invalid argument has had an effect, any state may hold values that cannot be encoded. */
+  let areStatesValid = true;
+
   function repeatStatesIfDue(): void {
-    if (!numbering?.isRepeatDue || nodes.size === 0) return;
+    if (!numbering?.isRepeatDue || nodes.size === 0 || !areStatesValid) return;
     const header = numbering.repeat(() => writer.repeat([...nodes.values()]));
     if (header !== null) emit(header);
   }
 
+  /** Logs the state if it is not the result of the previous step, as after a restart. Returns why it cannot. */
+  function addStateIfNew(node: Node, at: number | null): Flaw | null {
+    const last = nodes.get(node.id);
+    if (last === node || (last !== undefined && !areStatesValid)) return null;
+    const flaw = flawOfState(node);
+    if (flaw !== null) return flaw;
+    const stateLines = orNull(() => last !== undefined && isSameState(last, node) ? [] : writer.begin(node, at));
+    if (stateLines === null) return { field: "", expected: "state", got: "another object" };
+    stateLines.forEach(add);
+    nodes.set(node.id, node);
+    return null;
+  }
+
   function recordedStep(before: Node, message: Message): Step {
+    // Without an id, there is no node whose log could have a line. The reducer says what is wrong.
+    if (!POSITIVE_INTEGER.is(before?.id)) return step(before, message);
+    const { id } = before;
     const at = now?.() ?? null;
     repeatStatesIfDue();
-    // Log the state if it is not the result of the previous step, as after a restart.
-    const last = nodes.get(before.id);
-    if (last === undefined || !isSameState(last, before)) writer.begin(before, at).forEach(add);
+    const stateFlaw = addStateIfNew(before, at);
+    const flaw = stateFlaw ?? flawOfMessage(message);
+    if (flaw === null) add(writer.message(id, message, at));
 
-    const isMessage = Message.is(message); // untyped callers may pass anything, which the reducer refuses
-    if (isMessage) add(writer.message(before.id, message, at));
-    const stepped = step(before, message);
-    nodes.set(before.id, isMessage ? stepped[0] : before);
-    return stepped;
+    let stepped: Step | undefined;
+    try {
+      stepped = step(before, message);
+      nodes.set(id, stepped[0]);
+      return stepped;
+    } finally {
+      // The reducer trusts the fields of a message, so it may have thrown.
+      if (flaw !== null) {
+        const hasEffect = stateFlaw !== null || (stepped !== undefined && !isInert(before, stepped));
+        areStatesValid &&= !hasEffect;
+        const argument = stateFlaw === null ? "message" : "state";
+        writer.malformed(id, { argument, type: typeOf(message), ...flaw, hasEffect }, at).forEach(add);
+      }
+    }
   }
 
   return { lines, text: () => lines.map((line) => `${line}\n`).join(""), step: recordedStep };
+}
+
+/** Whether a step has neither changed the node nor asked for anything. */
+function isInert(before: Node, [after, outbox]: Step): boolean {
+  return after === before && outbox.every(({ type }) => type === "Refused" || type === "Fault" || type === "Rejected");
+}
+
+/** No type is this long, and the field may hold anything. */
+const MAX_TYPE_CHARS = 40;
+
+function typeOf(message: Message | undefined): string {
+  return typeof message?.type === "string" ? message.type.slice(0, MAX_TYPE_CHARS) : "";
 }

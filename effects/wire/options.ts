@@ -1,10 +1,12 @@
 // Encodes the reducer's options.
 import * as E from "fp-ts/lib/Either.js";
 import {
+  answersStaleLeaders,
   avoidsStalls,
   checksEveryRead,
   checksPeers,
   withEtcdReads,
+  withEtcdSilence,
   withEtcdStalls,
   withEtcdTrust,
 } from "../../core/etcd_quirks.ts";
@@ -59,10 +61,12 @@ const CHECKS_PEERS = 1024;
 /** Recordings before format 1.10 lack this bit. */
 const CHECKS_EVERY_READ = 2048;
 
-const ALL_FLAGS = FLAGS.reduce(
-  (bits, [, bit]) => bits | bit,
-  HAS_PROMISE | AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ,
-);
+/** Recordings before format 1.11 lack this bit. */
+const ANSWERS_STALE_LEADERS = 4096;
+
+const ALL_FIXES = AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ | ANSWERS_STALE_LEADERS;
+
+const ALL_FLAGS = FLAGS.reduce((bits, [, bit]) => bits | bit, HAS_PROMISE | ALL_FIXES);
 
 export function writeOptions(writer: Writer, options: Options): void {
   writer.varint(options.electionTick);
@@ -78,7 +82,8 @@ export function writeOptions(writer: Writer, options: Options): void {
   writer.boolean(options.disableConfChangeValidation);
   const { promiseMs = 0 } = options;
   const derived = (promiseMs > 0 ? HAS_PROMISE : 0) | (avoidsStalls(options) ? AVOIDS_STALLS : 0) |
-    (checksPeers(options) ? CHECKS_PEERS : 0) | (checksEveryRead(options) ? CHECKS_EVERY_READ : 0);
+    (checksPeers(options) ? CHECKS_PEERS : 0) | (checksEveryRead(options) ? CHECKS_EVERY_READ : 0) |
+    (answersStaleLeaders(options) ? ANSWERS_STALE_LEADERS : 0);
   writer.varint(FLAGS.reduce((bits, [name, bit]) => options[name] ? bits | bit : bits, derived));
   if (promiseMs > 0) writer.f64(promiseMs);
 }
@@ -106,7 +111,7 @@ export function readOptions(reader: Reader): Options {
     promiseMs: (bits & HAS_PROMISE) === 0 ? 0 : reader.f64(),
   });
   if (E.isLeft(read)) throw reader.failure(`invalid reducer options (${read.left.message})`);
-  switch (bits & (AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ)) {
+  switch (bits & ALL_FIXES) {
     case 0:
       return withEtcdStalls(read.right);
     case AVOIDS_STALLS:
@@ -114,6 +119,8 @@ export function readOptions(reader: Reader): Options {
     case AVOIDS_STALLS | CHECKS_PEERS:
       return withEtcdReads(read.right);
     case AVOIDS_STALLS | CHECKS_PEERS | CHECKS_EVERY_READ:
+      return withEtcdSilence(read.right);
+    case ALL_FIXES:
       return read.right;
     default:
       throw reader.failure("invalid reducer options (no release has a later fix without the earlier ones)");

@@ -44,8 +44,8 @@ export const FORMATS: { readonly [K in FormatName]: Format } = {
   // 1.3 adds the messages, options and state of the optional election rules. 1.4 adds two more of these rules.
   // 1.5 adds the flags of messages, and the state of early elections. 1.6 adds the reasons for moves of leadership.
   // 1.7 adds short promises, and `among` in `Resign`. 1.8 adds `hasLongTimeout`. 1.9 marks nodes that check peers,
-  // and 1.10 those that check every read.
-  recording: { magic: "RFrc", newest: { major: 1, minor: 10 }, oldest: { major: 1, minor: 0 } },
+  // 1.10 those that check every read, and 1.11 those that answer every stale leader.
+  recording: { magic: "RFrc", newest: { major: 1, minor: 11 }, oldest: { major: 1, minor: 0 } },
   // 1.1 adds log timestamps, 1.2 client addresses, and 1.3 profiles and discovery probes.
   handshake: { magic: "RFhs", newest: { major: 1, minor: 3 }, oldest: { major: 1, minor: 0 } },
 };
@@ -70,7 +70,7 @@ export function writeFormat(writer: Writer, name: FormatName, format: Format = F
  *
  * const writer = new Writer();
  * writeFormat(writer, "recording");
- * assertEquals(readFormat(writer.view(), "recording"), E.right({ major: 1, minor: 10 }));
+ * assertEquals(readFormat(writer.view(), "recording"), E.right({ major: 1, minor: 11 }));
  *
  * writer.reset();
  * writeFormat(writer, "recording", { ...FORMATS.recording, newest: { major: 2, minor: 0 } });

@@ -5,6 +5,7 @@ import * as core from "@raftfold/raftfold/core";
 import * as replay from "@raftfold/raftfold/debugger";
 import * as effects from "@raftfold/raftfold/effects";
 import * as explore from "@raftfold/raftfold/explore";
+import * as fold from "@raftfold/raftfold/fold";
 import * as host from "@raftfold/raftfold/host";
 import * as hostFile from "@raftfold/raftfold/host/file";
 import * as invariants from "@raftfold/raftfold/invariants";
@@ -22,6 +23,7 @@ const modules = {
   core,
   effects,
   explore,
+  fold,
   host,
   hostFile,
   invariants,
@@ -36,6 +38,6 @@ const modules = {
 
 /** The compiler reports each untyped export as a missing property. */
 export const untyped: { [Name in keyof typeof modules]: Record<Untyped<(typeof modules)[Name]>, never> } = {
-  ...{ client: {}, core: {}, effects: {}, explore: {}, host: {}, hostFile: {}, invariants: {} },
+  ...{ client: {}, core: {}, effects: {}, explore: {}, fold: {}, host: {}, hostFile: {}, invariants: {} },
   ...{ kv: {}, log: {}, raftfold: {}, recording: {}, replay: {}, sim: {}, sqlite: {} },
 };

@@ -1,8 +1,8 @@
 // A log of an earlier release replays as that release ran, even where today's reducer takes another step.
 import { assertEquals } from "@std/assert";
-import { withEtcdReads, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
+import { withEtcdReads, withEtcdSilence, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
 import { bootstrap, NODE_OPTIONS } from "../../core/mod.ts";
-import { foldLog, Node } from "../../effects/logs/public.ts";
+import { foldLog, Node, scanLog } from "../../effects/logs/public.ts";
 import { LogReader } from "../../effects/logs/native/log_reader.ts";
 import { LogWriter } from "../../effects/recorder/log_writer.ts";
 import { node as recordedNode } from "../../effects/recording/json_dialect.ts";
@@ -12,7 +12,8 @@ const VERSIONS = {
   "1.2": withEtcdStalls(NODE_OPTIONS),
   "1.6": withEtcdTrust(NODE_OPTIONS),
   "1.7": withEtcdReads(NODE_OPTIONS),
-  "1.8": NODE_OPTIONS,
+  "1.8": withEtcdSilence(NODE_OPTIONS),
+  "1.9": NODE_OPTIONS,
 };
 
 for (const [version, options] of Object.entries(VERSIONS)) {
@@ -58,6 +59,17 @@ Deno.test("a sole voter confirms a read before it has committed in its term only
       ].map((line) => JSON.stringify(line)).join("\n"),
     )).get(1)?.heldReads.length;
   assertEquals(["1.2", "1.6", "1.7", "1.8", undefined].map(heldReadsIn), [0, 0, 0, 1, 1]);
+});
+
+Deno.test("a node ignores a leader of an older term only in logs up to version 1.8", () => {
+  const effectsIn = (version?: string) =>
+    right(scanLog(
+      [
+        { version, nodes: [1, 2, { id: 3, term: 4 }], disk: "logged" },
+        { type: "Heartbeat", from: 1, to: 3, term: 2 },
+      ].map((line) => JSON.stringify(line)).join("\n"),
+    ))[0].outbox.length;
+  assertEquals(["1.2", "1.7", "1.8", "1.9", undefined].map(effectsIn), [0, 0, 0, 1, 1]);
 });
 
 Deno.test("a state that a program stored with 0.8.0 gets today's steps, and a recorded one keeps the old steps", () => {

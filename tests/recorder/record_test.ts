@@ -24,7 +24,7 @@ Deno.test("freshly bootstrapped nodes need only the header", () => {
   const log = recordLog({ now: () => 7 });
   for (const id of [2, 1]) log.step(fresh(id), CAMPAIGN);
   assertEquals(log.lines, [
-    '{"version":"1.8","nodes":[1,2,3],"disk":"logged"}',
+    '{"version":"1.9","nodes":[1,2,3],"disk":"logged"}',
     '{"node":2,"at":7,"message":{"type":"Campaign"}}',
     '{"node":1,"at":7,"message":{"type":"Campaign"}}',
   ]);
@@ -52,20 +52,6 @@ Deno.test("a state that does not follow from the previous step is logged", () =>
   ]);
   assertEquals(right(foldLog(lines)).get(1)?.term, 1);
   assertEquals(log.lines, []);
-});
-
-Deno.test("an invalid message is refused and not logged", () => {
-  const log = recordLog();
-  const own = { type: "RequestVoteResponse", from: 1, to: 1, term: 1, granted: true } as const;
-  const [leader] = log.step(log.step(right(bootstrap({ id: 1, options }, [1])), CAMPAIGN)[0], own);
-  const lines = [...log.lines];
-  for (const data of ["SET a 1", [97], { "0": 97 }, undefined]) {
-    const broken = { type: "Propose", ticket: 1, entries: [{ type: "normal", data, size: 9 }] } as unknown as Message;
-    assertEquals(log.step(leader, broken)[1].map(({ type }) => type), ["Refused"]);
-  }
-  assertEquals(log.lines, lines);
-  log.step(leader, { type: "Beat" });
-  assertEquals(log.lines.length, lines.length + 1);
 });
 
 function structuredCloneOf(node: Node): Node {

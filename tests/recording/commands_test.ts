@@ -321,7 +321,7 @@ landingTest("one recording is exported to the output, several to a folder", asyn
   await inFolder(async (folder) => {
     const { code, out } = await run(exportRecording, [`${folder}/two`], {});
     assertEquals(code, 0);
-    assertEquals(out.split("\n")[0], '{"recording":{"major":1,"minor":10}}');
+    assertEquals(out.split("\n")[0], '{"recording":{"major":1,"minor":11}}');
     assertStringIncludes(out, '\n{"cut":{"before":3,"bytes":0,"whole":false},"text":"');
     assert(/\n\{"complete":true,"skippable":true,"text":"[0-9a-f]{8}"\}$/.test(out), out);
     const several = await run(exportRecording, [folder], {});

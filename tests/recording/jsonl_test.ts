@@ -45,7 +45,7 @@ Deno.test("NaN, the infinities and negative zero are written as strings", () => 
 });
 
 Deno.test("lines match the documented format", () => {
-  assertEquals(LINES[0], '{"recording":{"major":1,"minor":10}}');
+  assertEquals(LINES[0], '{"recording":{"major":1,"minor":11}}');
   const kinds = LINES.map((line) => Object.keys(JSON.parse(line)).join());
   assertEquals(kinds.slice(0, 4), ["recording", "segment,text", "keyframe,text", "step"]);
   assertEquals(kinds.slice(-2), ["end,text", "complete,skippable,text"]);

@@ -137,7 +137,7 @@ Deno.test("a segment record has the node, program version and time", async () =>
     cluster: { _tag: "Some", value: "cafe" },
     began: { _tag: "Some", value: "2026-01-02T03:04:05Z" },
   });
-  assertEquals([payloads, node, version], ["hash", 1, { major: 1, minor: 10 }]);
+  assertEquals([payloads, node, version], ["hash", 1, { major: 1, minor: 11 }]);
   assertMatch(program, /^\d+\.\d+\.\d+/);
 });
 

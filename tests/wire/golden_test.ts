@@ -4,7 +4,7 @@
 // tests/wire/golden_test.ts` and review `git diff --stat`.
 import { assert, assertEquals } from "@std/assert";
 import * as E from "fp-ts/lib/Either.js";
-import { withEtcdReads, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
+import { withEtcdReads, withEtcdSilence, withEtcdStalls, withEtcdTrust } from "../../core/etcd_quirks.ts";
 import type { Effect, Entry, Message, Node, Outbox, Proposal } from "../../core/mod.ts";
 import {
   beginFrame,
@@ -62,7 +62,9 @@ const trusting = { ...samples.NODES.follower, options: withEtcdTrust(samples.NOD
 golden<Node>("nodes_without_stalls", [trusting], { write: writeNode, read: readNode });
 const withStaleReads = { ...samples.NODES.follower, options: withEtcdReads(samples.NODES.follower.options) };
 golden<Node>("nodes_that_check_peers", [withStaleReads], { write: writeNode, read: readNode });
-golden<Node>("nodes_that_check_every_read", [samples.NODES.follower], { write: writeNode, read: readNode });
+const silent = { ...samples.NODES.follower, options: withEtcdSilence(samples.NODES.follower.options) };
+golden<Node>("nodes_that_check_every_read", [silent], { write: writeNode, read: readNode });
+golden<Node>("nodes_that_answer_stale_leaders", [samples.NODES.follower], { write: writeNode, read: readNode });
 golden<readonly Entry[]>("entry_lists", [[], samples.ENTRIES], { write: writeEntries, read: readEntries });
 golden<Entry>("entries", samples.ENTRIES, { write: writeEntry, read: readEntry });
 golden<readonly Proposal[]>("proposals", [[], proposals], { write: writeProposals, read: readProposals });

@@ -112,6 +112,30 @@ export function adviseUserOf(shell: Shell, diagnosis: Diagnosis): Diagnosis {
   return { isProven: true, causes: [{ id: "cause-unknown", text }], proof: [] };
 }
 
+const LOST_BY_HOST = "The messages do not arrive. Carry out every Send, and deliver all of Persist.then.";
+const EQUAL_TIMEOUTS = "The nodes' election timeouts are equal or too close. Give each Tick a fresh random in [0, 1).";
+
+/** What a cause means for the author of a host, where its general words would blame the reducer. */
+const ADVICE_FOR_AUTHORS: Readonly<Record<string, string>> = {
+  "no-response": LOST_BY_HOST,
+  "no-heartbeats": "The leader's heartbeats are lost or late. Carry out every Send, and give the leader its ticks too.",
+  "node-blocked": "The host does not step the node, or does not finish its writes.",
+  "fixed-timeout": EQUAL_TIMEOUTS,
+  "timeouts-too-close": EQUAL_TIMEOUTS,
+};
+
+/** For a handwritten host of raftfold's reducer. Drops the causes that would be bugs of that reducer. */
+export function adviseAuthor(diagnosis: Diagnosis): Diagnosis {
+  const causes = diagnosis.causes
+    .filter(({ id }) => id in ADVICE_FOR_AUTHORS || id in ADVICE || DEPLOYMENT_CAUSES.includes(id))
+    .map(({ id, text }) => ({ id, text: ADVICE_FOR_AUTHORS[id] ?? text }))
+    .filter(({ text }, i, all) => all.findIndex((first) => first.text === text) === i);
+  if (causes.length > 0) return { ...diagnosis, causes };
+  const text = "The log cannot tell why. Its nodes run raftfold's reducer, so check how the host delivers messages, " +
+    "and what it stores.";
+  return { isProven: true, causes: [{ id: "cause-unknown", text }], proof: [] };
+}
+
 /** For a node with an empty log whose leader takes it for a member that has entries. */
 export function adviseOnEmptyNode(shell: Shell): Diagnosis {
   const text = "A second process was started with the `id` of a member, and an empty storage. Stop it.";

@@ -12,6 +12,7 @@ import {
   type LogSummary,
   MAX_FOLDED_LINES,
   type NotableEvent,
+  splitCause,
 } from "../../logs/mod.ts";
 import { summaryToJson } from "../../describe/run_summary.ts";
 import { listInWords } from "../../base/words.ts";
@@ -40,20 +41,32 @@ export interface FoldedLog {
 /** A recorded run without a violation or a refused input lists its notes only up to this number, so that its report fits on a screen. */
 const MAX_LISTED_NOTES = 12;
 
+const MAX_REPEATED_OBJECTIONS = 3;
+
 export function formatLog(log: FoldedLog): readonly string[] {
+  const { cause, rest } = splitCause(log.report);
+  return [...linesOfSentences(cause), ...formatRest({ ...log, report: rest }, { hasCause: cause.length > 0 })];
+}
+
+function formatRest(log: FoldedLog, { hasCause }: { readonly hasCause: boolean }): readonly string[] {
   const { name, receivers, report, story } = log;
   const warnings = describeSkippedRules(report).map((text) => `Partial check. ${text}`);
   const verdict = linesOfSentences(describeReport(report)).slice(warnings.length).map((line) => `  ${line}`);
   if (report.isIllustration) {
     return [...warnings, receivers === "" ? `${name}:` : `${name}: messages to ${receivers}`, ...verdict];
   }
-  const objections = describeSample(story.objections, name);
+  const objections = describeSample(hasCause ? firstOf(story.objections) : story.objections, name);
   const course = describeCourse(log);
-  const title = `${name}: ${many(story.summary.steps, "step")} of ${receivers}`;
+  const title = `${name}: ${many(report.messages, "message")}${receivers && ` to ${receivers}`}`;
   if (!hasFindings(log)) return [...warnings, title, ...course, ...verdict];
   // What has gone wrong must be on the first screen.
   const findings = report.violations.length > 0 ? [...verdict, ...objections] : [...objections, ...verdict];
   return [...warnings, title, ...findings, ...course];
+}
+
+/** A mistake of a host usually repeats at every step. */
+function firstOf({ count, first }: EventSample): EventSample {
+  return { count, first: first.slice(0, MAX_REPEATED_OBJECTIONS), last: [] };
 }
 
 /** What happened in the run, and how each node ends. */

@@ -15,7 +15,7 @@ import {
   loggedTerms,
   type LoggedTimeline,
 } from "../../debugger/mod.ts";
-import { type CheckedGroup, describeReport, type LogReport, type LogStory } from "../../logs/mod.ts";
+import { type CheckedGroup, describeReport, type LogReport, type LogStory, splitCause } from "../../logs/mod.ts";
 import { BadInput } from "../../base/input/bad_input.ts";
 import { type Chapter, type Explanation, MAX_TERMS, resolveStep } from "./explain_chapters.ts";
 import { NotFound } from "./failures.ts";
@@ -41,9 +41,11 @@ export function explainForeignLog(
     title: story.names.inText(title),
     sentences: sentences.map((sentence) => ({ ...sentence, text: story.names.inText(sentence.text) })),
   });
-  const safety = { title: "Safety", sentences: describeReport(report) };
+  const { cause, rest } = splitCause(report);
+  const opening = cause.length === 0 ? [] : [{ title: "", sentences: cause }];
+  const safety = { title: "Safety", sentences: describeReport(rest) };
   const chapters = answerQuery({ report, story, timeline }, options, words);
-  return { timelines: [timeline], chapters: [safety, ...chapters.map(withNames)] };
+  return { timelines: [timeline], chapters: [...opening, safety, ...chapters.map(withNames)] };
 }
 
 function answerQuery(

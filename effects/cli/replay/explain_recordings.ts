@@ -12,7 +12,14 @@ import {
   type Timeline,
   timeRangeOf,
 } from "../../debugger/mod.ts";
-import { type CheckedGroup, describeReport, type Hint, isFromRecorder } from "../../logs/mod.ts";
+import {
+  type CheckedGroup,
+  describeFindingsFirst,
+  describeReport,
+  type Hint,
+  isFromRecorder,
+  splitCause,
+} from "../../logs/mod.ts";
 import { findingsBehind, type NodeRecording, remainingBytes, reportsOf } from "../../debugger/open/mod.ts";
 import { Problem } from "../../base/problem.ts";
 import { nodesInWords } from "../../base/words.ts";
@@ -121,6 +128,16 @@ function withSafetyReport(
   { isOverview }: { readonly isOverview: boolean },
 ): readonly Chapter[] {
   const reports = reportsOf(recordings);
+  const parts = reports.map(splitCause);
+  const cause = parts.flatMap(({ cause }) => cause);
+  if (isOverview && cause.length > 0) {
+    // The findings would blame a disk, a network or nothing for what follows from that cause.
+    return [
+      { title: "", sentences: cause },
+      { title: "Safety", sentences: parts.flatMap(({ rest }) => describeReport(rest)) },
+      ...chapters.filter(({ title }) => title.endsWith("Leadership") || title === "Logs"),
+    ];
+  }
   const safety = { title: "Safety", sentences: reports.flatMap(describeReport) };
   const isIllustration = reports.some((report) => report.isIllustration);
   // raftfold's own hosts ("shells") keep the rules for hosts, so a hint about one means that its storage or network is faulty.
@@ -131,7 +148,7 @@ function withSafetyReport(
   }
   if (findingsBehind(recordings).every(({ log }) => isFromRecorder(log.origin))) {
     return [
-      safety,
+      { ...safety, sentences: reports.flatMap(describeFindingsFirst) },
       ...chapters.map((chapter) => isOverview && chapter.title === "" ? { ...chapter, title: "Incidents" } : chapter),
     ];
   }

@@ -21,10 +21,13 @@ import { checkLogFiles } from "./check_log_files.ts";
 import { type FoldedLog, formatLog, hasFindings, isBrief, toJson } from "./describe_logs.ts";
 import { replayResultToJson } from "./describe_recordings.ts";
 import type { FoundInput } from "./options.ts";
-import { describeSummary, reasonRows, reasonsInOneRow } from "./replay_statistics.ts";
+import { describeEvents, reasonRows, reasonsInOneRow } from "./replay_statistics.ts";
 import { conclude, type FailureReason, type Outcome } from "./verdict.ts";
 
 const MAX_LISTED_NODES = 12;
+
+/** The report of a shorter run already lists what the totals would count. */
+const MIN_STEPS_FOR_TOTALS = 200;
 
 /** Exits with 1 for a violation, a refused message, a broken contract or missing lines, and with 2 if a log is unreadable. */
 export async function replayLogs(
@@ -52,9 +55,9 @@ export async function replayLogs(
     );
   } else {
     // The totals count the reducer's steps, which say nothing about another implementation.
-    const totals = logs.some(({ report }) => report.isIllustration)
+    const totals = logs.some(({ report }) => report.isIllustration) || total.steps < MIN_STEPS_FOR_TOTALS
       ? []
-      : describeSummary(total, seconds, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
+      : describeEvents(total, logs.some(isBrief) ? reasonsInOneRow : reasonRows);
     const joining = describeJoining(logs.map(({ joining }) => joining));
     const failingFirst = logs.toSorted((a, b) => Number(hasFindings(b)) - Number(hasFindings(a)));
     for (const line of [...joining, ...failingFirst.flatMap(formatLog), ...totals, ...conclusion.lines]) {

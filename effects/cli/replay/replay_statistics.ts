@@ -5,28 +5,43 @@ import type { RunSummary } from "../../describe/run_summary.ts";
 /** A label and its value. An empty label continues the previous row. */
 type Row = readonly [name: string, text: string];
 
-/** The table of statistics. */
-export function describeSummary(summary: RunSummary, seconds: number, rowsOf = reasonRows): readonly string[] {
-  const { firstTerm, lastTerm, campaigns, followings, faults } = summary;
+/** The table of statistics for recordings. */
+export function describeSummary(summary: RunSummary, seconds: number): readonly string[] {
   const rate = Math.round(summary.steps / Math.max(seconds, 0.001));
   return formatTable([
     ["runs", `${formatNumber(summary.runs)}, of ${many(summary.nodes.size, "node")}`],
     ["steps", `${formatNumber(summary.steps)} in ${seconds.toFixed(1)} s: ${formatNumber(rate)} a second`],
+    ...eventRows(summary, reasonRows),
+  ]);
+}
+
+/** The table for message logs, whose titles already count their messages. */
+export function describeEvents(summary: RunSummary, rowsOf: typeof reasonRows): readonly string[] {
+  return formatTable(eventRows(summary, rowsOf));
+}
+
+/** Rare events have a row only if they occur. */
+function eventRows(summary: RunSummary, rowsOf: typeof reasonRows): readonly Row[] {
+  const { firstTerm, lastTerm, campaigns, followings, faults } = summary;
+  const { configurations, refused, rejected, snapshotsInstalled, snapshotsMade, snapshotsSent } = summary;
+  const rowIf = (count: number, ...row: Row): readonly Row[] => count > 0 ? [row] : [];
+  return [
     ["terms", Number.isFinite(firstTerm) ? `${formatNumber(firstTerm)} to ${formatNumber(lastTerm)}` : "none"],
     ["elections", `${formatNumber(summary.elected)} won`],
     ...rowsOf("campaigns because of", campaigns),
     ...rowsOf("became follower because of", followings),
     ["commits", `${many(summary.committed, "entry", "entries")}, counted on every node`],
-    ["configurations", `${many(summary.configurations, "change")} applied, counted on every node`],
-    [
+    ...rowIf(configurations, "configurations", `${many(configurations, "change")} applied, counted on every node`),
+    ...rowIf(
+      snapshotsMade + snapshotsSent + snapshotsInstalled,
       "snapshots",
-      `${formatNumber(summary.snapshotsMade)} made, ${formatNumber(summary.snapshotsSent)} sent, ` +
-      `${formatNumber(summary.snapshotsInstalled)} installed`,
-    ],
-    ["rejected", many(summary.rejected, "request")],
-    ["refused", `${many(summary.refused, "input")} that no correct sender produces`],
+      `${formatNumber(snapshotsMade)} made, ${formatNumber(snapshotsSent)} sent, ` +
+        `${formatNumber(snapshotsInstalled)} installed`,
+    ),
+    ...rowIf(rejected, "rejected", many(rejected, "request")),
+    ...rowIf(refused, "refused", `${many(refused, "input")} that no correct sender produces`),
     ...reasonRows("faults", faults),
-  ]);
+  ];
 }
 
 /** Formats the rows, preceded by a blank line. */

@@ -1,6 +1,6 @@
 // Formats the findings with which `raftfold explain` begins: incidents such as a crash, a partition or a slow disk.
 // `findings/findings_of.ts` finds them in the recordings, and the caller may add what the nodes' text logs show.
-import { describeFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
+import { describeFinding, describeLoggedFinding, durationInWords } from "../../runtime/findings/describe_finding.ts";
 import type { Finding } from "../../runtime/findings/finding.ts";
 import { Narrator, type Sentence } from "../../describe/sentence.ts";
 import { many } from "../../describe/describe.ts";
@@ -60,7 +60,7 @@ export function explainFindings(
     narrator.say(0, `No problem was found in ${describeScope(timeline, { hasOwnHost })}.`);
   }
 
-  narrateFindings(timeline, all, elsewhere, narrator);
+  narrateFindings(timeline, all, elsewhere, narrator, hasOwnHost ? describeLoggedFinding : describeFinding);
   for (const incident of [...others.map(describeFinding), ...elsewhere.incidents]) narrator.say(0, incident);
 
   const known = [...all, ...others, ...alarms.map(({ finding }) => finding)];
@@ -84,10 +84,11 @@ function narrateFindings(
   findings: readonly Finding[],
   elsewhere: KnownElsewhere,
   narrator: Narrator,
+  describe: (finding: Finding) => string,
 ): void {
   for (const [i, finding] of findings.slice(0, MAX_FINDINGS).entries()) {
     const prefix = isPlannedMove(finding) ? "Note: " : "";
-    narrator.say(0, prefix + describeFinding(finding), [lastStepUpTo(timeline, finding.from)]);
+    narrator.say(0, prefix + describe(finding), [lastStepUpTo(timeline, finding.from)]);
     for (const line of elsewhere.of(i)) narrator.say(1, line);
   }
   const omitted = findings.length - MAX_FINDINGS;

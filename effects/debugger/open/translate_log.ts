@@ -114,7 +114,9 @@ function nodesToList({ report, story }: CheckedLog, all: readonly NodeParts[], t
   const isWholeRun = story.disruptions !== undefined;
   // A log of role changes gives the reducer nothing to do, but it still has a report and a story.
   const hasOnlyRoles = active.length === 0 && report.isIllustration;
-  const listed = isWholeRun || hasOnlyRoles ? all : active;
+  // Likewise, a host may have given its nodes nothing but malformed messages.
+  const hasOnlyMistakes = active.length === 0 && report.verdict === "failed";
+  const listed = isWholeRun || hasOnlyRoles || hasOnlyMistakes ? all : active;
   if (listed.length > 0) return listed;
 
   if (!report.isIllustration) throw noMessagesError(report.file);

@@ -59,6 +59,7 @@ export class StepBuilder {
       case "applied":
       case "doubt":
       case "gap":
+      case "malformed":
       case "marker":
       case "possibleChange":
       case "possibleVote":

@@ -2,6 +2,7 @@
 // section is split into Raft groups, which `checkGroup` checks. This file collects their results, and adds the hints
 // that compare several groups.
 import type { NodeId } from "../../../core/entry.ts";
+import { endsReplay } from "../events/log_event.ts";
 import type { LoggedTest } from "../foreign/test_output/test_list.ts";
 import type { FilledSection } from "../foreign/join/sections.ts";
 import { checkGroup, hasAnythingToCheck } from "./check_group.ts";
@@ -43,8 +44,10 @@ function checkNativeSection(
   notes: Set<string>,
 ): readonly CheckedGroup[] {
   const nodes = [...new Set(log.origin.nodes)].sort((a, b) => a - b);
-  const events = withoutStrayVoters(section.events, nodes, log);
-  const hadStrayVoters = events !== section.events;
+  const last = log.origin.hasMalformed ? section.events.findIndex(endsReplay) : -1;
+  const replayable = last < 0 ? section.events : section.events.slice(0, last + 1);
+  const events = withoutStrayVoters(replayable, nodes, log);
+  const hadStrayVoters = events !== replayable;
   if (hadStrayVoters && nodes.length > 0) notes.add(STRAY_VOTERS);
   if (!hasAnythingToCheck(events, nodes)) return [];
   hooks.onRun?.();

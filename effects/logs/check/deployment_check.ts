@@ -9,13 +9,11 @@ import { type Shell, shellOf } from "../../json/shell_marks.ts";
 import {
   blockingApply,
   type DatedProcess,
-  describeDiagnosis,
   describeDuplicateId,
   describeUndelivered,
   describeWork,
   diagnoseUndelivered,
   diagnoseWork,
-  type Diagnosis,
   DUPLICATE_ID_DIAGNOSIS,
   type DuplicateId,
   findDuplicateId,
@@ -28,8 +26,8 @@ import {
 } from "../../checks/mod.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import { type Hint, MIN_UNIX_MS } from "../events/log_event.ts";
-import { evidenceOf, type Quote } from "../events/notes.ts";
 import type { HostStep } from "../fold/host_contract/watcher.ts";
+import { hintWith } from "./hints/kinds.ts";
 
 interface Process extends DatedProcess {
   /** The ticks of all nodes up to its last step. */
@@ -111,7 +109,7 @@ export class DeploymentCheck {
 }
 
 export function hintOfDuplicateId(found: DuplicateId): Hint {
-  return hintOf("duplicate-id", describeDuplicateId(found), DUPLICATE_ID_DIAGNOSIS, [
+  return hintWith("duplicate-id", describeDuplicateId(found), DUPLICATE_ID_DIAGNOSIS, [
     [found.lines[0], "one process begins"],
     [found.lines[1], "the other is still running"],
   ]);
@@ -119,17 +117,18 @@ export function hintOfDuplicateId(found: DuplicateId): Hint {
 
 function hintOfWork(work: Work): Hint {
   const note = work.type === "BlockingApply" ? "the report that follows apply" : "the last step of a process";
-  return hintOf(WORK_HINTS[work.type], describeWork(work), diagnoseWork(work), work.steps.map((line) => [line, note]));
+  return hintWith(
+    WORK_HINTS[work.type],
+    describeWork(work),
+    diagnoseWork(work),
+    work.steps.map((line) => [line, note]),
+  );
 }
 
 function hintOfUndelivered(undelivered: Undelivered): Hint {
   const message = describeUndelivered(undelivered, `leader ${undelivered.leader}'s`);
-  return hintOf("not-delivered", message, diagnoseUndelivered(undelivered), [
+  return hintWith("not-delivered", message, diagnoseUndelivered(undelivered), [
     [undelivered.sentAt, "the outbox of this line has the first of them"],
     [undelivered.answeredAt, "a heartbeat is still answered"],
   ]);
-}
-
-function hintOf(kind: string, message: string, diagnosis: Diagnosis, quotes: readonly Quote[]): Hint {
-  return { kind, message, evidence: evidenceOf(quotes), cause: describeDiagnosis(diagnosis), diagnosis };
 }

@@ -79,6 +79,8 @@ export interface GroupResult {
   readonly hints: readonly Hint[];
   /** The rules of the contract that the host of a recorded log has broken. */
   readonly hostHints: readonly Hint[];
+  /** Whether a log is recorded and agrees with the reducer, so that no bug of a Raft implementation is a cause. */
+  readonly isOwnReducer?: boolean;
   /** The shell that a recorded log names as its host. */
   readonly shell?: Shell | undefined;
   /**

@@ -3,12 +3,16 @@
 // restart together. `native_check.ts` passes it the replayed steps.
 import type { NodeId } from "../../../core/entry.ts";
 import type { Node } from "../../../core/node.ts";
-import { HostCheck } from "../fold/host_contract/host_check.ts";
+import { HostCheck, type HostHint } from "../fold/host_contract/host_check.ts";
+import { hintKindOf } from "../fold/host_contract/rules.ts";
 import type { Hint, LogEvent } from "../events/log_event.ts";
 import type { GroupOptions, GroupResult } from "./group_options.ts";
 import { JointRestart } from "./joint_restart.ts";
-import type { LoggedState, LogStep } from "../fold/log_fold.ts";
+import type { LogStep } from "../fold/log_fold.ts";
+import type { LoggedState } from "../fold/state_kind.ts";
 import type { LostSteps } from "../fold/host_contract/lost_steps.ts";
+import { LostSends } from "./lost_sends.ts";
+import { TickPace } from "./tick_pace.ts";
 import { DeploymentCheck, hintOfDuplicateId } from "./deployment_check.ts";
 
 /** How far the replay of a log can be trusted. */
@@ -18,6 +22,12 @@ interface ReplayQuality {
   /** Whether some logged message differs from the reducer's. */
   readonly hasDifference: boolean;
   readonly hasLostSteps: boolean;
+}
+
+/** Waits are measured in ticks. Where ticks come too fast, that is the broken rule, and not what seems to be late. */
+function withPaceAsCause(hints: readonly HostHint[], fastTicks: Hint): readonly Hint[] {
+  const others = hints.filter(({ finding }) => !finding.dependsOnPace);
+  return others.length === hints.length ? hints : [...others, { ...fastTicks, kind: hintKindOf("tickPace") }];
 }
 
 /** Its public fields are those of the same names in `GroupResult`, and are final after `finish`. */
@@ -30,6 +40,8 @@ export class HostReview {
   readonly #lostSteps: LostSteps | null;
   readonly #hostCheck: HostCheck;
   readonly #deployment = new DeploymentCheck();
+  readonly #lostSends = new LostSends();
+  readonly #tickPace: TickPace;
   readonly #jointRestart = new JointRestart();
 
   /** `lostSteps` is null unless the lines are numbered. */
@@ -37,6 +49,7 @@ export class HostReview {
     this.#options = options;
     this.#lostSteps = lostSteps;
     this.#hostCheck = new HostCheck(options.origin.kind === "joined", lostSteps);
+    this.#tickPace = new TickPace(options.origin.kind !== "joined");
   }
 
   get jointRestartLine(): GroupResult["jointRestartLine"] {
@@ -50,7 +63,9 @@ export class HostReview {
 
   /** Call for each event, with the state of its node before it. */
   takeEvent(event: LogEvent, state: Node | undefined): void {
+    const { happened, line, node } = event;
     this.#jointRestart.take(event, state);
+    if (happened.kind === "malformed") this.#hostCheck.steppedWrongly(node, happened.malformed, line);
   }
 
   started({ isRepeated, state }: LoggedState, line: number): void {
@@ -61,6 +76,9 @@ export class HostReview {
   stepped(step: LogStep): void {
     this.#hostCheck.stepped(step);
     this.#deployment.stepped(step);
+    if (this.#deployment.shell !== undefined) return;
+    this.#lostSends.stepped(step);
+    this.#tickPace.stepped(step);
   }
 
   /** Call once the replayed states may be wrong, because they would then blame a correct host. */
@@ -70,13 +88,21 @@ export class HostReview {
 
   /** Returns a note for each node whose restarts could not be checked. */
   finish({ hasDifference, hasLostSteps, hasWrongStart }: ReplayQuality): readonly string[] {
-    if (!hasWrongStart) this.hostHints = this.#hostCheck.finish();
+    const found = this.#hostCheck.finish().filter(({ finding }) =>
+      !hasWrongStart || finding.mistake.kind === "malformed-input"
+    );
+    const fastTicks = this.#tickPace.finish();
+    this.hostHints = fastTicks === null ? found : withPaceAsCause(found, fastTicks);
     this.shell = this.#deployment.shell;
     this.duplicateId = this.#findDuplicateId();
     if (this.duplicateId !== undefined) {
       this.deploymentHints = [hintOfDuplicateId(this.duplicateId)];
     } else if (!hasLostSteps && !hasDifference && this.hostHints.length === 0) {
-      this.deploymentHints = this.#deployment.shellHints();
+      this.deploymentHints = [
+        ...this.#deployment.shellHints(),
+        ...this.#lostSends.finish(),
+        ...fastTicks ? [fastTicks] : [],
+      ];
     }
     return [...this.#lostSteps?.doubted ?? []].map((node) => this.#describeUncheckedRestarts(node));
   }

@@ -23,6 +23,7 @@ interface NativeDetails {
   readonly isPartial: boolean;
   /** What the reader has seen, which saves passes over a long log. */
   readonly hasStatements: boolean;
+  readonly hasMalformed: boolean;
   readonly nodes: readonly NodeId[];
 }
 

@@ -18,7 +18,7 @@ import {
   ElectionReview,
   type FoundViolation,
 } from "../../checks/mod.ts";
-import { type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
+import { endsReplay, type Events, type LogEvent, peerMessageOf } from "../events/log_event.ts";
 import { ReducerCheck, unsentMessageViolation } from "./reducer_check.ts";
 import {
   type GroupLeader,
@@ -29,7 +29,8 @@ import {
 } from "./group_options.ts";
 import { FOLD_RULES, RuleCheck } from "./rule_check.ts";
 import type { SurveyedEvents } from "./survey_events.ts";
-import type { LoggedState, LogStep } from "../fold/log_fold.ts";
+import type { LogStep } from "../fold/log_fold.ts";
+import type { LoggedState } from "../fold/state_kind.ts";
 import { LostSteps } from "../fold/host_contract/lost_steps.ts";
 import { describeStray } from "./describe_stray.ts";
 import { UnsentMessages, withOriginal, withStrayAsReason } from "./unsent_messages.ts";
@@ -96,6 +97,7 @@ export class NativeCheck extends RuleCheck {
       ...super.result(),
       hostHints: this.#hosts?.hostHints ?? [],
       deploymentHints: this.#hosts?.deploymentHints ?? [],
+      isOwnReducer: this.#hosts !== null && !this.#reducerCheck.hasDifference,
       shell: this.#hosts?.shell,
       duplicateId: this.#hosts?.duplicateId,
       hasObjection: this.#hasObjection,
@@ -110,6 +112,12 @@ export class NativeCheck extends RuleCheck {
     this.#hosts?.takeEvent(event, this.nodes.get(event.node));
     if (event.isUnconfirmed) this.#allowForUnconfirmed(event);
     if (happened.kind === "state") this.#takeState(happened, line);
+    if (endsReplay(event)) {
+      this.omit(
+        `The replay ends at ${this.options.describeLine(line)}, because it cannot repeat that call of step. ` +
+          "Fix it, and record the run again.",
+      );
+    }
     if (happened.kind === "message") {
       this.#takeDelivery(happened.message, line);
       this.#checkOwnVote(happened.message, line);

@@ -5,7 +5,7 @@
 // host.
 import type { Shell } from "../../json/shell_marks.ts";
 import { groupBy } from "../../base/group_by.ts";
-import { adviseOnEmptyNode, adviseUserOf, describeDiagnosis } from "../../checks/mod.ts";
+import { adviseAuthor, adviseOnEmptyNode, adviseUserOf, describeDiagnosis } from "../../checks/mod.ts";
 import type { Hint } from "../events/log_event.ts";
 import { isHostHint } from "../fold/host_contract/host_check.ts";
 import type { LoggedTest } from "../foreign/test_output/test_list.ts";
@@ -74,15 +74,20 @@ export function hintsOf(groups: readonly CheckedGroup[], tests: readonly LoggedT
 
 /** The most likely hints for the groups of one test. A mistake in the deployment or the host comes first. */
 function bestExplanations(groups: readonly CheckedGroup[], tolerated: ToleratedDeviations): Hints {
-  const [{ result: { deploymentHints, duplicateId, hostHints, shell }, test }] = groups;
+  const [{ result: { deploymentHints, duplicateId, hostHints, isOwnReducer, shell }, test }] = groups;
   // What follows from a host's mistake would suggest a bug in the reducer.
-  const isHostAtFault = hostHints.length > 0 || duplicateId !== undefined;
-  const candidates = explainFailure(groups, tolerated)
+  const isHostAtFault = hostHints.length > 0 || duplicateId !== undefined ||
+    (shell === undefined && deploymentHints.length > 0);
+  // A malformed message may be the very one that another hint misses.
+  const hasMalformed = hostHints.some((hint) => isHostHint(hint) && hint.finding.mistake.kind === "malformed-input");
+  const candidates = (hasMalformed ? [] : explainFailure(groups, tolerated))
+    .filter(({ kind }) => !isOwnReducer || kind !== "votes-without-leader") // the reducer counts every vote that it gets
     .filter(({ kind }) => !isHostAtFault || SHOWN_TO_HOSTS.includes(kind))
     .filter(({ kind }) => shell === undefined || !NEVER_TRUE_OF_SHELLS.includes(kind));
   const firstOfEachKind = [...groupBy(candidates, ({ kind }) => kind).values()].map(([first]) => first);
 
-  const hints = [...hostHints, ...firstOfEachKind];
+  const isForAuthor = isOwnReducer && shell === undefined;
+  const hints = [...hostHints, ...isForAuthor ? firstOfEachKind.map(rewordForAuthor) : firstOfEachKind];
   const advised = shell === undefined ? hints : hints.map((hint) => rewordForShell(shell, hint, hostHints.at(0)));
   return forTest(test, [...deploymentHints, ...advised].slice(0, MAX_HINTS));
 }
@@ -115,6 +120,12 @@ function rewordForShell(shell: Shell, hint: Hint, firstHostHint: Hint | undefine
     ? "leaders are replaced, because their heartbeats do not arrive"
     : hint.message;
   return { ...hint, message, diagnosis, cause: describeDiagnosis(diagnosis) };
+}
+
+function rewordForAuthor(hint: Hint): Hint {
+  if (hint.diagnosis === undefined) return hint;
+  const diagnosis = adviseAuthor(hint.diagnosis);
+  return { ...hint, diagnosis, cause: describeDiagnosis(diagnosis) };
 }
 
 /** Whether a node with an empty log got a commit index, which means that it has lost all its data. */

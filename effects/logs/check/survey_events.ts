@@ -7,7 +7,7 @@
 import type { NodeId } from "../../../core/entry.ts";
 import type { Message } from "../../../core/message.ts";
 import { type Gap, Survey } from "../../checks/mod.ts";
-import type { LoggedState } from "../fold/log_fold.ts";
+import type { LoggedState } from "../fold/state_kind.ts";
 import { appointmentIn } from "./appointment.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { isStart } from "../runs/groups.ts";
@@ -110,6 +110,7 @@ class Surveyor {
       case "marker":
         return this.#takeMarker(event, happened);
       case "applied":
+      case "malformed":
       case "possibleChange":
       case "possibleVote":
       case "remark":

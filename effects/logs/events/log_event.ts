@@ -2,16 +2,22 @@
 // the later stages use. An event has a node, a line, perhaps a time, and what `happened` there: usually that the node
 // received a message.
 import type { EntryId, NodeId } from "../../../core/entry.ts";
-import type { Header, Message, PeerMessage } from "../../../core/message.ts";
-import type { Node } from "../../../core/node.ts";
+import type { Header, PeerMessage } from "../../../core/message.ts";
 import type { Diagnosis, FoundViolation, Gap, GapKind, ProofLine, TracedStep } from "../../checks/mod.ts";
 import type { LazyList } from "../../base/collections/lazy_list.ts";
 import { isFromPeer } from "../../../core/message_origin.ts";
 import type { LoggedRpc, RpcForm } from "./logged_rpc.ts";
 import type { LogFormat } from "./format_traits.ts";
+import type { Interruption, LineOrigin, NativeEvent, NativeHappened, Reply } from "./native_event.ts";
 
-/** The limit for a message of a foreign log, and for a JSON object that spans several lines. */
-export const MAX_LINE_CHARS: number = 1 << 24;
+export {
+  type AppliedCommand,
+  detached,
+  type Interruption,
+  type LineOrigin,
+  MAX_LINE_CHARS,
+  type Reply,
+} from "./native_event.ts";
 
 /** Smaller times count from the start of a process, or have no year. */
 export const MIN_UNIX_MS = 1e11;
@@ -19,49 +25,7 @@ export const MIN_UNIX_MS = 1e11;
 /** In a shorter log, it may be chance that each node's lines are adjacent. */
 export const MIN_CONCATENATED_EVENTS = 10;
 
-/**
- * Where a line of a program's output was found.
- *
- * @ignore
- */
-export interface LineOrigin {
-  /** From 1, through all the files of a rotated log. The elements of an array on one line share it. */
-  readonly line: number;
-  /** The text that a collector has put before it. It may name the node or give the time. */
-  readonly prefix: string;
-  /** The container or process that wrote it, or an empty string. Null if no collector has handled the line. */
-  readonly source: string | null;
-  /** The time in milliseconds, if a collector's record gives it. */
-  readonly at: number | null;
-  /** Whether it has passed a collector that may drop lines without a trace. */
-  readonly isRelayed?: boolean;
-}
-
-/**
- * A place at which a saved log may lack lines.
- *
- * @ignore
- */
-export interface Interruption {
-  readonly line: number;
-  /** A clause. */
-  readonly cause: string;
-  /** False where lines are rarely lost, as between two rotated files. */
-  readonly isCertain: boolean;
-}
-
-/** Copies a part of a line. V8 would otherwise keep the whole chunk of the file for as long as the part is in use. */
-export function detached(text: string): string {
-  return JSON.parse(JSON.stringify(text));
-}
-
-export interface LogEvent {
-  /** The node that received, sent or reported something. 0 for events that concern no particular node. */
-  readonly node: NodeId;
-  /** The time in milliseconds, if logged. */
-  readonly at: number | null;
-  /** The line, from 1. Merged files are numbered one after the other, so only event order shows what came first. */
-  readonly line: number;
+export interface LogEvent extends NativeEvent<Happened> {
   /** The node that wrote the line, if it is not `node`: a handler also logs the response that its caller gets. */
   readonly writer?: NodeId | undefined;
   /** A line of another node that certainly came first: the one that sends this message, or that has its request. */
@@ -70,40 +34,21 @@ export interface LogEvent {
   readonly resembles?: readonly RpcForm[] | undefined;
   /** In a joined run, whether the message may come from steps that its sender's log has lost. */
   readonly isUnconfirmed?: boolean | undefined;
-  readonly happened: Happened;
 }
 
 /** What an event says. Each kind has its data in the field of the same name. */
 export type Happened =
-  /** The node received a message. For the request of an RPC, the log may also show its handler's answer. */
-  | { readonly kind: "message"; readonly message: Message; readonly reply?: Reply }
+  | NativeHappened
   /** A response that is read as a pre-vote may instead have been this vote. It counts, but proves nothing. */
   | { readonly kind: "possibleVote"; readonly possibleVote: Header }
   /** An append carries an entry whose type or fields suggest a membership change. */
   | { readonly kind: "possibleChange"; readonly possibleChange: EntryId }
-  /** The program states its voters. */
-  | { readonly kind: "voters"; readonly voters: readonly NodeId[] }
-  /** The program states that a node has applied a command. */
-  | { readonly kind: "applied"; readonly applied: AppliedCommand }
   /** The line holds an RPC. These events are replaced by messages before the log is checked. */
   | { readonly kind: "rpc"; readonly rpc: LoggedRpc }
   /** The line proves a violation by itself, as a panic can. */
   | { readonly kind: "violation"; readonly violation: FoundViolation }
   /** The node finished a step that the log traces with its states and sent messages. */
   | { readonly kind: "step"; readonly step: TracedStep }
-  /**
-   * The node started in a state. An inferred state corrects an illustration and is not a restart. A handwritten state
-   * after a step is always a restart, and so is one that follows a stop.
-   * A repeated state is that of a running node, whose latest steps may be missing.
-   */
-  | {
-    readonly kind: "state";
-    readonly state: Node;
-    readonly isInferred?: true;
-    readonly isHandwritten?: true;
-    readonly isRepeated?: true;
-    readonly followsStop?: true;
-  }
   /** The node sent a message, which may never have been delivered. `isDropped` means that the log says so. */
   | { readonly kind: "sent"; readonly sent: PeerMessage; readonly isDropped?: true }
   /** The node reported its own state, as in "became leader at term 2". */
@@ -126,32 +71,6 @@ export type Happened =
  */
 export type Events = LazyList<LogEvent>;
 
-/**
- * The answer of an RPC handler, as it is written.
- *
- * @ignore
- */
-export interface Reply {
-  /** 0 if it has none. */
-  readonly term: number;
-  readonly isPositive: boolean;
-  /** The match index that it reports, in the log's own numbering. */
-  readonly match: number | null;
-  readonly isOnSameLine: boolean;
-}
-
-/** @ignore */
-export interface AppliedCommand {
-  readonly node: NodeId;
-  /** As the log writes it. */
-  readonly index: number;
-  readonly text: string;
-  /** The keys of the fields that a logger appends to the lines of this file. Absent in a native log. */
-  readonly loggerKeys?: ReadonlySet<string>;
-  /** Whether the file may have only the start of the text. */
-  readonly mayBeTruncated?: boolean;
-}
-
 export function writerOf({ node, writer }: LogEvent): NodeId {
   return writer ?? node;
 }
@@ -163,6 +82,11 @@ export function isUnreadable({ happened }: LogEvent): boolean {
 /** Whether the line is a message that cannot be read. Any other line that mentions an RPC may be debug output. */
 export function isDamagedMessage(event: LogEvent): boolean {
   return isUnreadable(event) && event.resembles?.length !== 0;
+}
+
+/** Whether the event is an invalid call of `step` that has had an effect, so that all later states are unknown. */
+export function endsReplay({ happened }: LogEvent): boolean {
+  return happened.kind === "malformed" && happened.malformed.hasEffect;
 }
 
 /** The event for a line that may hold a message, but is not fully understood. */

@@ -8,7 +8,7 @@
 // Anything else after the keyword is refused, because a guess could blame a correct node.
 import type { NodeId } from "../../../core/entry.ts";
 import { cached } from "../../base/collections/cached.ts";
-import { detached, type Happened, type LogEvent } from "./log_event.ts";
+import { detached, type NativeEvent, type NativeHappened } from "./native_event.ts";
 import { unescaped, withoutFields } from "./trailing_fields.ts";
 
 export const STATEMENT_FORMS = "`raftfold: voters NODE NODE…` or `raftfold: applied NODE INDEX TEXT`";
@@ -58,7 +58,7 @@ export interface Statement {
   /** The text before it, which may be the title of a test. */
   readonly prefix: string;
   /** Null if the statement is refused. */
-  readonly happened: Happened | null;
+  readonly happened: NativeHappened | null;
   /** The keys of the fields after a list of voters. The statement holds only if a logger added them. */
   readonly fields?: readonly string[];
   /** The list of voters as printed, with those fields. */
@@ -154,6 +154,6 @@ export function mayBeVoter(name: string, known: readonly string[]): boolean {
   return known.includes(name) || (!PROSE.test(name) && (isNumber(name) || !known.every(isNumber)));
 }
 
-export function isStatement({ happened }: LogEvent): boolean {
+export function isStatement({ happened }: NativeEvent<{ readonly kind: string }>): boolean {
   return happened.kind === "voters" || happened.kind === "applied";
 }

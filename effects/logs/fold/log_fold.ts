@@ -9,11 +9,8 @@ import type { Node } from "../../../core/node.ts";
 import type { Outbox } from "../../../core/outbox.ts";
 import { step as coreStep } from "../../../core/step.ts";
 import { isSelfAddressed } from "../../../core/message_origin.ts";
-import type { Reducer } from "../../recording/mod.ts";
-import { isEqual } from "./host_contract/recent_steps.ts";
-import { isJustStarted } from "./host_contract/watcher.ts";
 import type { DiskMode } from "../native/log_line.ts";
-import type { Happened, LogEvent } from "../events/log_event.ts";
+import type { NativeEvent, NativeHappened } from "../events/native_event.ts";
 import type { Message } from "../../recorder/mod.ts";
 import { isCopy, MIN_SHARED_ENTRIES } from "../native/stated_logs.ts";
 
@@ -29,35 +26,13 @@ export interface LogStep {
   readonly line: number;
 }
 
-/**
- * What it means that a log states a node's state:
- *
- * - "start": it is the node's first.
- * - "same": the node already has that state, as at the top of a new log file.
- * - "restart": `start` may have returned it, or the log is handwritten.
- * - "jump": it is neither. The host has stepped an old state or changed it, or the log lacks some steps.
- */
-export type StateKind = "start" | "same" | "restart" | "jump";
-
-export type LoggedState = Extract<Happened, { readonly kind: "state" }>;
-
-/** `previous` is the result of the node's latest step, if it has taken one. */
-export function kindOfState(previous: Node | undefined, logged: LoggedState): StateKind {
-  const { followsStop, isHandwritten, isRepeated, state } = logged;
-  if (previous === undefined) return "start";
-  if (isHandwritten || followsStop) return "restart";
-  if (isRepeated) return "jump";
-  if (isEqual(previous, state)) return "same";
-  return isJustStarted(state) ? "restart" : "jump";
-}
-
 /** The states of a log's nodes after the events so far. */
 export class LogFold {
   readonly #nodes = new Map<NodeId, Node>();
   readonly #disk: DiskMode;
-  readonly #step: Reducer;
+  readonly #step: typeof coreStep;
 
-  constructor(disk: DiskMode, step: Reducer = coreStep) {
+  constructor(disk: DiskMode, step: typeof coreStep = coreStep) {
     this.#disk = disk;
     this.#step = step;
   }
@@ -67,12 +42,12 @@ export class LogFold {
   }
 
   /** Applies an event and returns the resulting steps. A state event has none. */
-  take({ at, happened, line, node: id }: LogEvent): readonly LogStep[] {
+  take({ at, happened, line, node: id }: NativeEvent<{ readonly kind: string }>): readonly LogStep[] {
+    if (!isFolded(happened)) return [];
     if (happened.kind === "state") {
       this.#nodes.set(id, happened.state);
       return [];
     }
-    if (happened.kind !== "message") return [];
     const steps: LogStep[] = [];
     const inbox: Message[] = [this.#withSharedEntries(happened.message)];
     let node = this.#nodes.get(id);
@@ -95,6 +70,12 @@ export class LogFold {
     if (log === undefined || log.length < MIN_SHARED_ENTRIES) return message;
     return { ...message, entries: message.entries.map((entry) => sharedWith(log, entry)) };
   }
+}
+
+function isFolded(
+  happened: { readonly kind: string },
+): happened is NativeHappened & { readonly kind: "message" | "state" } {
+  return happened.kind === "message" || happened.kind === "state";
 }
 
 /** What the node gets back once the writes in `outbox` are durable. */

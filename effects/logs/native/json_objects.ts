@@ -3,7 +3,7 @@
 // braces outside of strings. `parseJson` does the parsing.
 import { reasonOf } from "../../base/problem.ts";
 import { parseJson } from "../../base/parse_json.ts";
-import { MAX_LINE_CHARS } from "../events/log_event.ts";
+import { MAX_LINE_CHARS } from "../events/native_event.ts";
 import { previewJson } from "../../json/struct.ts";
 
 const QUOTE = 0x22;

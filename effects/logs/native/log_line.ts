@@ -17,7 +17,7 @@ import { deepestError, describeErrors, pathOf } from "../../json/errors.ts";
 import { anyNumber, type JsonCodec, mapCodec, nonNegativeInteger } from "../../json/values.ts";
 import { isObject, optional, previewJson, required, struct } from "../../json/struct.ts";
 import { paperNameOf } from "./shorthand.ts";
-import { LOG_VERSION } from "../../recorder/mod.ts";
+import { EXPECTATIONS, LOG_VERSION, type Malformed } from "../../recorder/mod.ts";
 
 /** An example header for error messages. */
 export const HEADER_EXAMPLE = '{"nodes":[1,2,3]}';
@@ -55,6 +55,8 @@ export interface EventLine {
   readonly message: unknown;
   /** The state in which the node starts or restarts; null on a message line. */
   readonly state: unknown;
+  /** What was wrong with the arguments of a step; null on any other line. */
+  readonly malformed: Malformed | null;
 }
 
 const version: JsonCodec<Version> = mapCodec(
@@ -136,11 +138,21 @@ const time: JsonCodec<number> = mapCodec(
   (value) => value,
 );
 
+const malformed: JsonCodec<Malformed> = struct<Malformed>("a malformed input", {
+  argument: required(t.keyof({ message: null, state: null })),
+  type: required(t.string),
+  field: required(t.string),
+  expected: required(t.keyof(EXPECTATIONS)),
+  got: required(t.string),
+  hasEffect: required(t.boolean),
+});
+
 export const eventLineCodec: JsonCodec<EventLine> = struct<EventLine>("a line", {
   node: optional<number | null>(t.union([nonNegativeInteger, t.null]), null),
   at: optional<number | null>(t.union([time, t.null]), null),
   message: optional<unknown>(t.unknown, null),
   state: optional<unknown>(t.unknown, null),
+  malformed: optional<Malformed | null>(t.union([malformed, t.null]), null),
 });
 
 /** Whether a line is the header of a message log. */
@@ -166,7 +178,8 @@ export const REPEATED_HEADER_END = '"repeated":true,"disk":"logged"}';
 
 /** The starts of a header, and of a step or a state, exactly as `recordLog` writes them. They may follow any text. */
 export const RECORDED_HEADER: RegExp = /\{"version":"1\.\d+","nodes":\[/;
-export const RECORDED_STEP: RegExp = /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|state":\{)/;
+export const RECORDED_STEP: RegExp =
+  /\{"node":(\d+),(?:"at":([\d.e+-]+),)?"(?:message":\{"type":"|(?:state|malformed)":\{)/;
 
 /** The header of `recordLog` anywhere in a line, also in a string of an unknown logger. */
 export const EMBEDDED_HEADER: RegExp = /\{\\*"version\\*":\\*"1\.\d+\\*",\\*"nodes\\*":\[/;

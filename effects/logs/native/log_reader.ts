@@ -6,17 +6,17 @@
 import * as E from "fp-ts/lib/Either.js";
 import type { Either } from "fp-ts/lib/Either.js";
 import type { NodeId } from "../../../core/entry.ts";
+import type { PeerMessage } from "../../../core/message.ts";
 import { listInWords } from "../../base/words.ts";
 import { parseJson } from "../../base/parse_json.ts";
-import { type LoggedDisruption, Message, type Node, optionsInVersion } from "../../recorder/mod.ts";
+import { type LoggedDisruption, type Malformed, Message, type Node, optionsInVersion } from "../../recorder/mod.ts";
 import { decodeEvent } from "./event_line.ts";
 import { entryOf } from "../../base/collections/entry_of.ts";
 import { RecordingError } from "../../base/input/recording_error.ts";
 import type { JsonObject } from "./json_objects.ts";
 import type { JsonCodec } from "../../json/values.ts";
 import { STATEMENT_FORMS, statementOf } from "../events/statements.ts";
-import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
-import type { EventReader, Happened, Interruption, LineOrigin, LogEvent } from "../events/log_event.ts";
+import type { Interruption, LineOrigin, NativeEvent, NativeHappened } from "../events/native_event.ts";
 import {
   decodeLine,
   type DiskMode,
@@ -59,11 +59,13 @@ export interface LogReaderOptions {
   readonly skipsText?: boolean;
   /** The readers of several files share one instance. */
   readonly statedLogs?: StatedLogs;
+  /** What the error says about other formats, if the first line is not of this one. */
+  readonly otherFormats?: string;
   /** For a log in several files. */
   readonly locate?: (line: number) => { readonly file: string; readonly line: number };
 }
 
-export class LogReader implements EventReader {
+export class LogReader {
   readonly format = "raftfold";
   skippedLines = 0;
   messages = 0;
@@ -79,10 +81,13 @@ export class LogReader implements EventReader {
   readonly ignoredFields = new Map<string, number>();
   /** Whether some line states the voters or an applied command. */
   hasStatements = false;
+  /** Whether some line shows an invalid call of `step`. */
+  hasMalformed = false;
   /** Whether a collector may have dropped lines anywhere. */
   isRelayed = false;
   readonly #locate: NonNullable<LogReaderOptions["locate"]>;
   readonly #isStrict: boolean;
+  readonly #otherFormats: string | undefined;
   readonly skipsText: boolean;
   /** Whether the latest header has the fields that `recordLog` always writes. */
   #hasRecordedHeader = false;
@@ -97,10 +102,11 @@ export class LogReader implements EventReader {
   /** `file` is used in error messages. */
   constructor(
     file: string,
-    { isStrict = false, skipsText = false, statedLogs = new StatedLogs(), locate }: LogReaderOptions = {},
+    { isStrict = false, skipsText = false, statedLogs = new StatedLogs(), locate, otherFormats }: LogReaderOptions = {},
   ) {
     this.#roster = new NodeRoster(statedLogs, (reason) => this.#failure(reason));
     this.#isStrict = isStrict;
+    this.#otherFormats = otherFormats;
     this.skipsText = skipsText;
     this.#locate = locate ?? ((line) => ({ file, line }));
   }
@@ -146,7 +152,7 @@ export class LogReader implements EventReader {
     return this.disk === "logged" || this.skipsText;
   }
 
-  take(text: string, origin?: LineOrigin): readonly LogEvent[] {
+  take(text: string, origin?: LineOrigin): readonly NativeEvent[] {
     const line = origin?.line ?? this.#linesRead + 1;
     this.#linesRead = line;
     if (/^raftfold:/i.test(text)) {
@@ -164,7 +170,7 @@ export class LogReader implements EventReader {
   }
 
   /** Null if the line is not a statement. Throws if it is a malformed one. */
-  #readStatement(text: string, line: number): Happened | null {
+  #readStatement(text: string, line: number): NativeHappened | null {
     const statement = statementOf(text, (name) => this.#statedId(name));
     if (statement === null) return null;
     const { fields = [], happened } = statement;
@@ -202,7 +208,7 @@ export class LogReader implements EventReader {
     return this.#decodeObject(codec, known);
   }
 
-  #read({ line, value: typed }: JsonObject): readonly LogEvent[] {
+  #read({ line, value: typed }: JsonObject): readonly NativeEvent[] {
     this.#line = line;
     if (this.disruptions !== null && "event" in typed) {
       const disruption = this.#unwrap(decodeEvent(typed));
@@ -214,9 +220,10 @@ export class LogReader implements EventReader {
     if (recorded !== null) return [recorded];
     const value = this.#isStrict ? typed : withPlainSpelling(typed);
     if ("nodes" in value) return this.#readHeader(value);
-    if ("message" in value || "state" in value) return this.#readEvent(this.#decodeObject(eventLineCodec, value));
+    const isEvent = "message" in value || "state" in value || "malformed" in value;
+    if (isEvent) return this.#readEvent(this.#decodeObject(eventLineCodec, value));
     if (!("type" in value)) {
-      const hint = this.#roster.isEmpty ? `. ${SUPPORTED_FORMATS}` : "";
+      const hint = this.#roster.isEmpty && this.#otherFormats !== undefined ? `. ${this.#otherFormats}` : "";
       throw this.#failure(`expected a header such as ${HEADER_EXAMPLE} or a message such as ${MESSAGE_EXAMPLE}${hint}`);
     }
     const { at, node, ...message } = value;
@@ -224,7 +231,7 @@ export class LogReader implements EventReader {
   }
 
   /** A shortcut for a line as `recordLog` writes it, which has no shorthand to expand. Returns null for any other line. */
-  #readRecorded(value: JsonObject["value"]): LogEvent | null {
+  #readRecorded(value: JsonObject["value"]): NativeEvent | null {
     const { at, message: json, node } = value;
     const hasTime = typeof at === "number" && Math.abs(at) <= MAX_TIME_MS;
     const hasOtherFields = Object.keys(value).length !== (hasTime ? 3 : 2);
@@ -238,7 +245,7 @@ export class LogReader implements EventReader {
     return { node, at: hasTime ? at : null, line: this.#line, happened: { kind: "message", message } };
   }
 
-  #readHeader(whole: JsonObject["value"]): readonly LogEvent[] {
+  #readHeader(whole: JsonObject["value"]): readonly NativeEvent[] {
     const { fields: value, isPartial, isRepeated, logsDisruptions, shell } = splitHeader(whole, this.#objects.lastText);
     if (isPartial) this.isPartial = true;
     if (logsDisruptions) this.disruptions ??= [];
@@ -255,17 +262,19 @@ export class LogReader implements EventReader {
       options: optionsInVersion(options, version),
       shell,
     });
-    return states.map((state): LogEvent => {
+    return states.map((state): NativeEvent => {
       const event = this.#stateEvent(state, null);
       return isRepeated ? { ...event, happened: { kind: "state", state, isRepeated } } : event;
     });
   }
 
-  #readEvent(line: EventLine): readonly LogEvent[] {
+  #readEvent(line: EventLine): readonly NativeEvent[] {
+    const { at, malformed, node } = line;
+    if (malformed !== null) return this.#readMalformed(node ?? this.#roster.implicitNode(), at, malformed);
     return line.state === null ? this.#readMessage(line) : [this.#readState(line)];
   }
 
-  #readState({ at, node, state: json }: EventLine): LogEvent {
+  #readState({ at, node, state: json }: EventLine): NativeEvent {
     const state = this.#roster.start(node ?? idIn(json, "id") ?? this.#roster.implicitNode(), json);
     this.#roster.noteFirstState(state.id, state);
     const event = this.#stateEvent(state, at);
@@ -275,15 +284,15 @@ export class LogReader implements EventReader {
     return { ...event, happened: { kind: "state", state, followsStop } };
   }
 
-  #readMessage({ at, message: json, node }: EventLine): readonly LogEvent[] {
+  #readMessage({ at, message: json, node }: EventLine): readonly NativeEvent[] {
     const id = node ?? idIn(json, "to") ?? this.#roster.implicitNode();
     this.#roster.requireNotStopped(id);
     const { count, fields } = this.#unwrap(completeMessage(json, id, (from) => this.#appended.get(from)?.get(id)));
     const message = this.#decodeObject(Message, fields);
     this.#noteMessage(message);
-    this.#requireAddressedTo(id, message);
+    if ("to" in message && message.to !== id) return this.#readMisaddressed(id, at, message);
 
-    const events = this.#roster.isRunning(id) ? [] : [this.#stateEvent(this.#addUnlisted(id), null)];
+    const events = this.#startIfUnlisted(id);
     if ("from" in message) this.#roster.noteSender(message.from);
     this.#countMessage(id);
     for (let i = 0; i < count; i++) {
@@ -292,10 +301,22 @@ export class LogReader implements EventReader {
     return events;
   }
 
-  #requireAddressedTo(id: NodeId, message: Message): void {
-    if (!("to" in message) || message.to === id) return;
-    const rule = this.disk === "logged" ? ". A host must check `to` (rule 3 of the contract for hosts)" : "";
-    throw this.#failure(`"node" is ${id}, but the message is addressed to node ${message.to}${rule}`);
+  /** In a handwritten log, this is a typo. In a recorded one, it is the host's mistake. */
+  #readMisaddressed(id: NodeId, at: number | null, { to, type }: PeerMessage): readonly NativeEvent[] {
+    if (this.disk !== "logged") throw this.#failure(`"node" is ${id}, but the message is addressed to node ${to}`);
+    const flaw = { field: "to", expected: "receiver", got: String(to) } as const;
+    return this.#readMalformed(id, at, { argument: "message", type, ...flaw, hasEffect: true });
+  }
+
+  #readMalformed(node: NodeId, at: number | null, malformed: Malformed): readonly NativeEvent[] {
+    const start = this.#startIfUnlisted(node);
+    this.#countMessage(node);
+    this.hasMalformed = true;
+    return [...start, { node, at, line: this.#line, happened: { kind: "malformed", malformed } }];
+  }
+
+  #startIfUnlisted(id: NodeId): NativeEvent[] {
+    return this.#roster.isRunning(id) ? [] : [this.#stateEvent(this.#addUnlisted(id), null)];
   }
 
   #countMessage(receiver: NodeId): void {
@@ -319,9 +340,9 @@ export class LogReader implements EventReader {
     throw this.#failure(`node ${id} is not in the header (${listInWords(this.#roster.started)}). ${advice}`);
   }
 
-  #stateEvent(state: Node, at: number | null): LogEvent {
+  #stateEvent(state: Node, at: number | null): NativeEvent {
     const isHandwritten = !this.#hasRecordedHeader && !this.skipsText;
-    const happened: Happened = isHandwritten ? { kind: "state", state, isHandwritten } : { kind: "state", state };
+    const happened: NativeHappened = isHandwritten ? { kind: "state", state, isHandwritten } : { kind: "state", state };
     return { node: state.id, at, line: this.#line, happened };
   }
 

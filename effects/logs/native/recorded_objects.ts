@@ -4,7 +4,7 @@
 // to the same line. A half line is ignored. Any other unfinished line means that text is lost, and becomes an
 // interruption.
 import { type JsonObject, JsonObjectSplitter, valueEnd } from "./json_objects.ts";
-import type { Interruption } from "../events/log_event.ts";
+import type { Interruption } from "../events/native_event.ts";
 import { endsLikeRecordedHeader, RECORDED_HEADER_START, recordedHeaderStart } from "./log_line.ts";
 
 /** What `recordedHeaderStart` returns for a line without a header. */

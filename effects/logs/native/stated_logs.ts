@@ -3,7 +3,7 @@
 // `Log` is a persistent structure, so a new log can instead share its prefix with an earlier one.
 import type { Entry } from "../../../core/entry.ts";
 import { Log } from "../../../core/log.ts";
-import { isSameEntry } from "../../checks/entries.ts";
+import { isSameEntry } from "../../wire/same_entry.ts";
 import { LeftOut } from "../../wire/left_out.ts";
 
 /** The number of entries from which sharing them saves more than it costs. */

@@ -5,6 +5,7 @@
 // line.
 import { BadInput } from "../../base/input/bad_input.ts";
 import type { ReaderChoice } from "../classify/choose_reader.ts";
+import { SUPPORTED_FORMATS } from "../events/format_traits.ts";
 import type { Interruption } from "../events/log_event.ts";
 import { MessageStore } from "../events/message_store.ts";
 import { isRecordedLine } from "../native/log_line.ts";
@@ -138,7 +139,7 @@ class NativeParser {
 
   #newReader(): LogReader {
     const { choice: { skipsText }, context: { statedLogs }, log } = this;
-    return new LogReader(log.name, { statedLogs, skipsText, locate: log.locate });
+    return new LogReader(log.name, { otherFormats: SUPPORTED_FORMATS, statedLogs, skipsText, locate: log.locate });
   }
 }
 

@@ -109,7 +109,8 @@ function inferOrigin(
   const hasStatements = readers.some(({ hasStatements }) => hasStatements);
   const isPartial = readers.every(({ isPartial }) => isPartial);
   const nodes = readers.flatMap(({ nodes }) => [...nodes]);
-  const details = { disk, isPartial, hasStatements, nodes };
+  const hasMalformed = readers.some(({ hasMalformed }) => hasMalformed);
+  const details = { disk, isPartial, hasStatements, hasMalformed, nodes };
   if (reader.isRecorded) return { origin: { ...details, kind: isJoined ? "joined" : "recorded" }, notes };
   return { origin: { ...details, kind: "handwritten", isStartAssumed: reader.isStartAssumed }, notes };
 }

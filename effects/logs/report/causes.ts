@@ -3,7 +3,15 @@
 // `checks/causes/` proposes the suspects, from the history of the events around the violation. `narrow_suspects.ts`
 // then narrows them down by what only the whole log shows.
 import { groupBy } from "../../base/group_by.ts";
-import { adviseUserOf, diagnose, type History, suspect, suspectsOf, type Transit } from "../../checks/mod.ts";
+import {
+  adviseAuthor,
+  adviseUserOf,
+  diagnose,
+  type History,
+  suspect,
+  suspectsOf,
+  type Transit,
+} from "../../checks/mod.ts";
 import { lastUpTo } from "../../base/collections/binary_search.ts";
 import type { CheckedGroup } from "../check/checked_log.ts";
 import type { Findings, ReportedViolation } from "./findings.ts";
@@ -42,7 +50,7 @@ interface GroupContext {
 
 function withDiagnosis(violation: ReportedViolation, history: History, context: GroupContext): ReportedViolation {
   const { findings, violations } = context;
-  const { driven, result: { shell }, voters } = violation.group;
+  const { driven, result: { isOwnReducer, shell }, voters } = violation.group;
   const suspects = suspectsOf(violation, {
     history,
     violations,
@@ -54,7 +62,8 @@ function withDiagnosis(violation: ReportedViolation, history: History, context: 
     ? [suspect("machine-differs", true)]
     : narrowSuspects(suspects, violation, findings);
   const general = diagnose(causes, null);
-  return { ...violation, diagnosis: shell === undefined ? general : adviseUserOf(shell, general) };
+  if (shell !== undefined) return { ...violation, diagnosis: adviseUserOf(shell, general) };
+  return { ...violation, diagnosis: isOwnReducer ? adviseAuthor(general) : general };
 }
 
 /** Returns a function from a line to the history around it, which reuses the latest history if that has the line. */

@@ -7,13 +7,22 @@ import type { Joining } from "../check/checked_log.ts";
 import type { Findings } from "./findings.ts";
 import { FORMATS } from "../events/format_traits.ts";
 import { type LogReport, printable, reportOf } from "./report.ts";
-import { MAX_SHOWN, narrateFindings } from "./narrate_findings.ts";
+import { MAX_SHOWN, narrateCause, narrateFindings } from "./narrate_findings.ts";
 import { MAX_NAMES_SHOWN, MAX_TESTS_SHOWN, narrateTests } from "./narrate_tests.ts";
 
 const MAX_LEADERS_SHOWN = 12;
 
 /** The whole report, as sentences with their indentation. */
 export function describeReport(report: LogReport): readonly Sentence[] {
+  return [...describeCheck(report), ...describeFindingsOutsideTests(report)];
+}
+
+/** Like `describeReport`, but the violations and hints come first. */
+export function describeFindingsFirst(report: LogReport): readonly Sentence[] {
+  return [...describeFindingsOutsideTests(report), ...describeCheck(report)];
+}
+
+function describeCheck(report: LogReport): readonly Sentence[] {
   const { leaders, notes, skippedRules, statements, tests, violations } = report;
   const narrator = new Narrator();
   for (const warning of describeSkippedRules(report)) narrator.say(0, warning);
@@ -30,12 +39,37 @@ export function describeReport(report: LogReport): readonly Sentence[] {
     const scope = skippedRules.length > 0 ? " by the remaining rules" : "";
     narrator.say(0, `No safety violation is provable from these messages${scope}.`);
   }
+  return narrator.sentences;
+}
+
+function describeFindingsOutsideTests(report: LogReport): readonly Sentence[] {
+  const { violations } = report;
+  const narrator = new Narrator();
   const outsideTests = {
     violations: violations.filter(({ test }) => test === undefined),
     hints: report.hints.filter(({ test }) => test === undefined),
   };
   narrateFindings(report, outsideTests, { violations: MAX_SHOWN, hints: MAX_TESTS_SHOWN }, narrator);
   return narrator.sentences;
+}
+
+/** The hints that name a mistake of the host, or of the program around it. Whatever else is wrong may follow from them. */
+const ROOT_HINT = /^(?:host-rule-\d+|never-delivered|fast-ticks|program-error)$/;
+
+/** Divides a report into the lines about its known cause, which may be none, and the rest. */
+export function splitCause(report: LogReport): { readonly cause: readonly Sentence[]; readonly rest: LogReport } {
+  const first = report.hints.find(({ kind, test }) => test === undefined && ROOT_HINT.test(kind));
+  // An error after a violation is more likely its result.
+  const isResult = first?.kind === "program-error" && report.violations.length > 0;
+  if (first === undefined || isResult) return { cause: [], rest: report };
+  const narrator = new Narrator();
+  if (report.violations.length > 0) {
+    // The violation must stay on the first screen, so the quotes follow it.
+    narrateCause(report, { ...first, evidence: [] }, narrator);
+    return { cause: narrator.sentences, rest: report };
+  }
+  narrateCause(report, first, narrator);
+  return { cause: narrator.sentences, rest: { ...report, hints: report.hints.filter((hint) => hint !== first) } };
 }
 
 function describeCounts({ format, messages, skippedLines, violations }: LogReport): string {

@@ -19,7 +19,8 @@ import { describeLinks, type LoggedDisruption, type Message } from "../../record
 import { firstReplaced } from "../../checks/invariants/mod.ts";
 import { describeTextCommand } from "../../describe/quoted.ts";
 import type { LogLines } from "../check/checked_log.ts";
-import { kindOfState, type LogStep } from "../fold/log_fold.ts";
+import type { LogStep } from "../fold/log_fold.ts";
+import { kindOfState } from "../fold/state_kind.ts";
 import type { LogEvent } from "../events/log_event.ts";
 import { describeRejected, type FoldedLine, foldLine, whyIgnored } from "./explain_step.ts";
 

@@ -70,6 +70,13 @@ function narrateViolation(source: Source, violation: LogViolation, narrator: Nar
   if (COMPLETE_LOG_RULES.includes(rule) && !source.isDriven) narrator.say(1, COMPLETE_LOG_ASSUMED);
 }
 
+/** Like `narrateHint`, but with the remedy before the quotes, for the first lines of a report. */
+export function narrateCause(source: Source, { cause, evidence, kind, message }: Hint, narrator: Narrator): void {
+  narrator.say(0, `Hint (${kind}): ${message}.`);
+  narrator.say(1, cause);
+  narrateEvidence(source, evidence, narrator);
+}
+
 function narrateHint(source: Source, { cause, evidence, kind, message }: Hint, narrator: Narrator): void {
   narrator.say(0, `Hint (${kind}): ${message}.`);
   narrateEvidence(source, evidence, narrator);

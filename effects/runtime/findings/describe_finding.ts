@@ -15,6 +15,21 @@ const OUTAGE_PRECISION_MS = 100;
  * Node 1 was elected at 00:46:18.4.`
  */
 export function describeFinding(finding: Finding): string {
+  return describeWith(finding, describeFault(finding));
+}
+
+/** For a message log, which shows when a write is reported, but not whether its host has a disk. */
+export function describeLoggedFinding(finding: Finding): string {
+  const { cause } = finding;
+  if (cause.type !== "SlowDisk") return describeFinding(finding);
+  return describeWith(
+    finding,
+    `Node ${cause.node} waited for its writes ${describeExtent(finding)}: the messages in Persist.then came up to ` +
+      `${durationInWords(cause.slowestMs)} after their Persist.`,
+  );
+}
+
+function describeWith(finding: Finding, fault: string): string {
   const { cause, effects } = finding;
   const isElection = ({ type }: Consequence): boolean => type === "Elected" || type === "ElectedOften";
   const sentence = (parts: readonly Consequence[]): readonly string[] =>
@@ -24,13 +39,13 @@ export function describeFinding(finding: Finding): string {
   // A transfer, its election and its reason are one event.
   if (cause.type === "HandedOver" && election?.type === "Elected" && election.moveReason && others.length === 0) {
     const reason = `for the recorded reason ${quoteReason(election.moveReason)}.`;
-    return [...symptoms, describeFault(finding).replace(/\.$/, ""), reason].join(" ");
+    return [...symptoms, fault.replace(/\.$/, ""), reason].join(" ");
   }
   const moves = [cause, ...effects].flatMap((part) =>
     "moveReason" in part && part.moveReason ? describeMove(part.node, part.moveReason) : []
   );
   const elections = sentence(effects.filter(isElection));
-  return [...symptoms, describeFault(finding), ...causeOfSymptom(cause), ...elections, ...new Set(moves)].join(" ");
+  return [...symptoms, fault, ...causeOfSymptom(cause), ...elections, ...new Set(moves)].join(" ");
 }
 
 /** For a finding that is only a symptom, a sentence on its cause, which is usually unknown. */

@@ -43,7 +43,7 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
   small: {
     purpose: "Elections, with no limit on messages in flight.",
     bounds: { terms: 2, proposals: 0 },
-    states: 5_089,
+    states: 14_835,
   },
   ci: {
     purpose: "Three nodes on FIFO links, with two commands, a duplicate and a crash.",
@@ -64,12 +64,12 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
     purpose:
       "Four terms and short messages, so that an entry of an earlier term is on a majority and is replaced (Figure 8).",
     bounds: { terms: 4, proposals: 0, inFlight: 1, options: { maxSizePerMsg: 0 } },
-    states: 1_163_166,
+    states: 6_643_664,
   },
   members: {
     purpose: "Nodes are removed and added again, one at a time.",
     bounds: { terms: 2, proposals: 0, changes: 1, crashes: 1, inFlight: 1 },
-    states: 1_417_391,
+    states: 3_311_765,
   },
   joint: {
     purpose: "A voter is replaced by another node, through a joint configuration.",
@@ -83,12 +83,17 @@ export const PRESETS: Readonly<Record<string, Preset>> = {
       inFlight: 1,
       alphabet: voterSwaps(1, 2, 3),
     },
-    states: 105_123,
+    states: 208_857,
+  },
+  learners: {
+    purpose: "With the default options, one node is removed while another becomes a learner.",
+    bounds: { terms: 2, timeouts: 2, proposals: 0, changes: 1, inFlight: 1, alphabet: [demotionWithRemoval(2, 3)] },
+    states: 166_603,
   },
   snapshots: {
     purpose: "Logs are compacted, and nodes are brought up to date by snapshots.",
     bounds: { terms: 2, proposals: 1, snapshots: 1, crashes: 1, inFlight: 1 },
-    states: 1_369_916,
+    states: 3_187_242,
   },
   disks: {
     purpose: "Writes become durable late, or are lost in a crash.",
@@ -143,6 +148,11 @@ function withDisconnects(disconnects: Disconnects["disconnects"]): Bounds & Disc
 
 function voterSwaps(...ids: readonly NodeId[]): readonly ConfChange[] {
   return ids.flatMap((id) => ids.filter((other) => other !== id).map((other) => jointChange([id], other)));
+}
+
+function demotionWithRemoval(demoted: NodeId, removed: NodeId): ConfChange {
+  const changes: readonly Change[] = [{ type: "removeNode", id: removed }, { type: "addLearnerNode", id: demoted }];
+  return { transition: "auto", changes, context: new Uint8Array(0) };
 }
 
 function jointChange(added: readonly NodeId[], removed: NodeId): ConfChange {

@@ -2,6 +2,7 @@
 //
 // Hosts, inputs and transitions are numbered in the order of their discovery. The search runs a great many lookups, so their
 // properties are stored in parallel integer lists, which are indexed by those numbers.
+import { answersOlderLeader } from "../../../core/term.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import { hostKey } from "./host_key.ts";
 import { memoizedCanonical } from "./canonical.ts";
@@ -170,11 +171,11 @@ export class Transitions {
   }
 
   #staleAfterTerm(message: PeerMessage): number {
-    const { checkQuorum, preVote } = this.rules.settings[message.to - 1] ?? this.rules.settings[0];
+    const options = this.rules.settings[message.to - 1] ?? this.rules.settings[0];
     if (!this.#discardsStale || message.term === 0 || message.type === "RequestPreVote") return NEVER_STALE;
     // The receiver answers a stale leader with the new term.
     const isFromLeader = message.type === "Append" || message.type === "Heartbeat";
-    return isFromLeader && (checkQuorum || preVote) ? NEVER_STALE : message.term;
+    return isFromLeader && answersOlderLeader(options) ? NEVER_STALE : message.term;
   }
 }
 

@@ -61,7 +61,7 @@ landingTest("explain describes the overview, a term, an index and a step", async
   await inFolder(async (folder) => {
     const all = await run("explain", `${folder}/cut`);
     assertEquals(all.code, 0);
-    assertStringIncludes(all.out, "Leadership\n  168 steps of nodes 1, 2 and 3");
+    assertStringIncludes(all.out, "Leadership\n  170 steps of nodes 1, 2 and 3");
     assertStringIncludes(all.out, "\n\nOther anomalies\n  1 proposed entry was discarded");
     assertStringIncludes(
       (await run("explain", `${folder}/cut`, "--term", "2")).out,
@@ -74,7 +74,7 @@ landingTest("explain describes the overview, a term, an index and a step", async
     assertStringIncludes((await run("explain", `${folder}/cut`, "--step", "65")).out, "It becomes candidate in term 2");
     assertStringIncludes((await run("explain", `${folder}/cut`, "--step", "2:16")).out, "Step 65 ");
     const { chapters, nodes, steps } = JSON.parse((await run("explain", `${folder}/cut`, "--json", "--term", "2")).out);
-    assertEquals([nodes, steps, chapters.length], [[1, 2, 3], 168, 1]);
+    assertEquals([nodes, steps, chapters.length], [[1, 2, 3], 170, 1]);
     assertEquals(chapters[0].sentences[1].steps, [65]);
   });
 });
@@ -252,7 +252,7 @@ landingTest("export draws a range of steps as a diagram, and writes JSON Lines",
     assertEquals((await run("export", `${folder}/cut`, "--to", "mermaid", "--out", file)).code, 0);
     assertEquals((await Deno.readTextFile(file)).split("\n")[0], "sequenceDiagram");
     const lines = await run("export", `${folder}/cut/1.jsonl`);
-    assertEquals([lines.code, lines.out.split("\n")[0]], [0, '{"recording":{"major":1,"minor":10}}']);
+    assertEquals([lines.code, lines.out.split("\n")[0]], [0, '{"recording":{"major":1,"minor":11}}']);
     for (const args of [["--to", "svg"], ["--to", "mermaid", "--from", "999"], ["--to", "mermaid", "--from", "x"]]) {
       assertEquals((await run("export", `${folder}/cut`, ...args)).code, 2);
     }
@@ -355,8 +355,8 @@ landingTest("explain exits with 1 and lists what exists when the subject is not 
       const [args, message] of [
         [["--index", "999999"], "no recorded node held index 999999; the highest index is "],
         [["--term", "99"], "no node campaigned for or led term 99; these recordings contain terms 1 to 2"],
-        [["--step", "0"], "there is no step 0; these recordings contain steps 1 to 168"],
-        [["--step", "999999"], "there is no step 999999; these recordings contain steps 1 to 168"],
+        [["--step", "0"], "there is no step 0; these recordings contain steps 1 to 170"],
+        [["--step", "999999"], "there is no step 999999; these recordings contain steps 1 to 170"],
         [["--step", "2:999"], "node 2 has no step 999 in these recordings; its recorded steps are 1 to "],
         [["--step", "7:1"], "there is no node 7; these are recordings of nodes 1, 2 and 3"],
       ] as const

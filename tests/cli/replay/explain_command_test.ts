@@ -58,7 +58,7 @@ test("explain --json includes the steps of each sentence", async () => {
   await inFolder(async (folder) => {
     const { out } = await run("explain", `${folder}/cut`, "--index", "3", "--json");
     const { chapters, nodes, steps } = JSON.parse(out);
-    assertEquals([nodes, steps, chapters.length, chapters[0].title], [[1, 2, 3], 168, 1, "Index 3"]);
+    assertEquals([nodes, steps, chapters.length, chapters[0].title], [[1, 2, 3], 170, 1, "Index 3"]);
     assertEquals(chapters[0].sentences[0], { depth: 0, text: "Entry 3 of term 1: a command of 4 bytes.", steps: [] });
     assertEquals(chapters[0].sentences[1].steps, [38, 39]);
     const help = (await run("explain", "--help")).out.replace(/\s+/g, " ");

@@ -169,7 +169,7 @@ landingTest("per-node logs are merged into one timeline", async () => {
     assertStringIncludes(out, "Node 2 votes for it");
     const replayed = await run("replay", `${folder}/hosts`);
     assertEquals([replayed.code, replayed.err], [0, ""]);
-    assertStringIncludes(replayed.out, `${folder}/hosts/2.jsonl: 1 step of node 2`);
+    assertStringIncludes(replayed.out, `${folder}/hosts/2.jsonl: 1 message to node 2`);
     const twice = await run("explain", `${folder}/hosts/1.jsonl`, `${folder}/hosts/1.jsonl`);
     assertStringIncludes(twice.err, "this is another recording of node 1");
   });
@@ -243,5 +243,5 @@ test("a failing replay shows its first violation on the first screen, also after
   const correct = new Processes("a").lead(3, "a").files;
   const { code, out } = await run("replay", saved(new Map([...correct, ...faulty])));
   assertEquals(code, 1);
-  assertMatch(out.split("\n").slice(0, 8).join("\n"), /violation of Raft/);
+  assertMatch(out.split("\n").slice(0, 10).join("\n"), /restarts without the vote[^]*violation of Raft/);
 });

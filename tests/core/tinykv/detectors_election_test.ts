@@ -1,4 +1,6 @@
 // Tests for election bugs (§5.1, §5.2, §5.4.1) that TinyKV's own tests miss.
+import { withEtcdSilence } from "../../../core/etcd_quirks.ts";
+import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import { assertEquals } from "@std/assert";
 import { describe, it } from "@std/testing/bdd";
 import * as O from "fp-ts/lib/Option.js";
@@ -29,9 +31,9 @@ const FIVE = [1, 2, 3, 4, 5];
 describe("TinyKV gaps: elections", () => {
   // TinyKV expects a rejection. As in etcd, there is no response by default; with pre-vote or check quorum, an empty
   // acknowledgement carries the new term to the stale leader.
-  describe("ignores a heartbeat or append from an older term", () => {
-    const silent: Partial<Options>[] = [{}];
-    const answering: Partial<Options>[] = [{ preVote: true }, { checkQuorum: true }];
+  describe("only answers a heartbeat or append from an older term", () => {
+    const silent: Partial<Options>[] = [withEtcdSilence(DEFAULT_OPTIONS)];
+    const answering: Partial<Options>[] = [{}, { preVote: true }, { checkQuorum: true }];
     const stale: Message[] = [
       heartbeat({ from: 3, to: 1, term: 4 }),
       append({ from: 3, to: 1, term: 4 }, { entries: entries("1:4"), commit: 1 }),
@@ -39,7 +41,7 @@ describe("TinyKV gaps: elections", () => {
     for (const options of [...silent, ...answering]) {
       for (const role of ["follower", "candidate"] as const) {
         for (const message of stale) {
-          it(`${message.type}, ${role}, ${JSON.stringify(options)}`, () => {
+          it(`${message.type}, ${role}, ${silent.includes(options) ? "as in etcd" : JSON.stringify(options)}`, () => {
             const vote = O.some(role === "follower" ? 2 : 1);
             const member = new Member(1, { members: THREE, options, hardState: { term: 5, vote } });
             if (role === "candidate") member.node = asCandidate(member.node);
@@ -63,7 +65,7 @@ describe("TinyKV gaps: elections", () => {
     member.step(requestVote({ from: 2, to: 1, term: 5 }));
     assertEquals(member.readOutbox(), [voteResponse({ from: 1, to: 2, term: 5 }, true)]);
     member.step(heartbeat({ from: 3, to: 1, term: 4 }));
-    assertEquals(member.readOutbox(), []);
+    assertEquals(member.readOutbox(), [appendResponse({ from: 1, to: 3, term: 5 }, 0)]);
     member.step(requestVote({ from: 3, to: 1, term: 5 }));
     assertEquals(member.readOutbox(), [voteResponse({ from: 1, to: 3, term: 5 }, false)]);
   });

@@ -35,7 +35,7 @@ Deno.test("a partitioned leader: reports the new election and the stale leader",
   assertEquals(
     text(explainLeadership(await timelineIn(LEADER_PARTITIONED))),
     `
-168 steps of nodes 1, 2 and 3 from 2026-03-01T02:00:00.001Z on: 2 leaders were elected, in 2 elections.
+170 steps of nodes 1, 2 and 3 from 2026-03-01T02:00:00.001Z on: 2 leaders were elected, in 2 elections.
 At the end node 2 leads, in term 2.
 Term 1
   Node 1 campaigns in step 1 (at 02:00:00.001): its host asked it to campaign. Its log ends at 0/0.
@@ -137,12 +137,12 @@ Deno.test("an overwritten entry: reports its holders, lost appends and replaceme
     `
 Entry 4 of term 1: a command of 2 bytes.
   The host of leader 1 proposed it in step 55 (at 02:00:00.055), with ticket 3.
-  Leader 1 itself persisted it in step 60 and overwrote it with another entry in step 136 (sent by leader 2 of term 2).
+  Leader 1 itself persisted it in step 60 and overwrote it with another entry in step 138 (sent by leader 2 of term 2).
   Node 2 does not have the entry: it was sent in step 55, but it never arrived.
   Node 3 does not have the entry: it was sent in step 55, but it never arrived.
   The entry is not committed anywhere in these recordings.
     An entry from term 2 was committed at index 4 instead, so this entry will never be applied.
-  The host of node 1 could report the failure to its client: its node applied entry 4/2 instead, in step 142.
+  The host of node 1 could report the failure to its client: its node applied entry 4/2 instead, in step 144.
 Entry 4 of term 2: an entry without data.
   Leader 2 appended it as the no-op entry of term 2 in step 75`,
   );

@@ -140,7 +140,7 @@ Deno.test("a fork that would never end stops", async () => {
 
 Deno.test("a fork exports as a valid recording", () => {
   const lines = linesOfRuns([forkRun(RUN, { at: 3 })]);
-  assertEquals(lines[0], '{"recording":{"major":1,"minor":10}}');
+  assertEquals(lines[0], '{"recording":{"major":1,"minor":11}}');
   assertMatch(lines.at(-2) ?? "", new RegExp(`^\\{"end":\\{"before":${RUN.inputs.length}\\}`));
   assertMatch(lines.at(-1) ?? "", /^\{"complete":true/);
 });

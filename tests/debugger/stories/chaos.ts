@@ -1,4 +1,6 @@
 // Recorded cluster runs with random faults.
+import { withEtcdSilence } from "../../../core/etcd_quirks.ts";
+import { DEFAULT_OPTIONS } from "../../../core/options.ts";
 import fc from "fast-check";
 import type { Message, Node, NodeId } from "../../../core/mod.ts";
 import { type Reducer, type Run, runOf } from "../../../effects/recording/run.ts";
@@ -25,7 +27,8 @@ export function chaoticNodeRuns(seed = 1, schedules = 12): ReadonlyMap<NodeId, r
   return Map.groupBy(nodeRunsOf(FIVE, chaoticActions(seed, schedules)), ({ id }) => id);
 }
 
-const FIVE: Setup = { ...PLAIN, voters: 5 };
+/** The tests state what certain seeds contain. Those were chosen when a stale leader got no answer. */
+const FIVE: Setup = { ...PLAIN, voters: 5, options: withEtcdSilence({ ...DEFAULT_OPTIONS, ...PLAIN.options }) };
 
 function chaoticActions(seed: number, schedules: number): readonly Action[] {
   return fc.sample(anySchedule(120), { seed, numRuns: schedules })

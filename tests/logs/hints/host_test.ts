@@ -1,6 +1,5 @@
 /** `replay` names the rule of the contract that a recorded host has broken, and blames no correct host. */
 import { assertEquals, assertGreater, assertMatch, assertStringIncludes } from "@std/assert";
-import * as E from "fp-ts/lib/Either.js";
 import * as raft from "../../../core/mod.ts";
 import { type Breach, BREACHES } from "../../../effects/logs/fold/host_contract/rules.ts";
 import { checkLog, type LogReport, type RecordedLog, recordLog } from "../../../effects/logs/public.ts";
@@ -44,8 +43,11 @@ for (const [mistake, breach] of MISTAKES) {
 }
 
 Deno.test("replay names the line and the rule if a host delivers to the wrong node", () => {
-  const checked = checkLog(logOf([HEARTBEAT, { ...HEARTBEAT, to: 3 }]));
-  assertMatch(E.isLeft(checked) ? checked.left.message : "", /3.*addressed to node.*rule 3/);
+  const { hints: [{ evidence, kind, message }], verdict } = right(
+    checkLog(logOf([HEARTBEAT, { ...HEARTBEAT, to: 3 }])),
+  );
+  assertEquals([verdict, kind, evidence[0].line], ["failed", "host-rule-3", 3]);
+  assertMatch(message, /a Heartbeat that is addressed to node 3/);
 });
 
 Deno.test("replay names a write that was acknowledged before a crash lost it", async () => {

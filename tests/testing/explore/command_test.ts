@@ -48,7 +48,7 @@ landingTest("explore prints a table and exits with 0", async () => {
 
 landingTest("explore --preset checks the number of states", async () => {
   const { code, output } = await run("--preset", "small");
-  assertEquals([code, lineOf(output, "recorded")], [0, "5,089 states for the preset small"]);
+  assertEquals([code, lineOf(output, "recorded")], [0, "14,835 states for the preset small"]);
 });
 
 landingTest("explore skips the state count check when options override the preset", async () => {
@@ -64,7 +64,7 @@ landingTest("explore skips the state count check when options override the prese
     assertEquals([code, lineOf(output, "recorded")], [0, sentence]);
   }
   const { output } = await run("--preset", "small", "--terms", "1", "--json");
-  assertEquals(JSON.parse(output.lines[0]).preset, { name: "small", states: 5_089, changedBy: ["--terms"] });
+  assertEquals(JSON.parse(output.lines[0]).preset, { name: "small", states: 14_835, changedBy: ["--terms"] });
 });
 
 Deno.test("explore --json writes one object", async () => {

@@ -13,15 +13,15 @@ import { landingTest, releaseTest } from "../../support/tiers.ts";
 
 // State counts, up to symmetry, of small explorations that each exercise one kind of event.
 const SMALL: readonly { readonly bounds: Bounds; readonly states: number }[] = [
-  { bounds: { proposals: 0 }, states: 5_089 },
+  { bounds: { proposals: 0 }, states: 14_835 },
   { bounds: { terms: 1, proposals: 2, inFlight: 1 }, states: 11_303 },
   { bounds: { terms: 1, proposals: 0, duplicates: 1, crashes: 1, inFlight: 1 }, states: 8_126 },
   { bounds: { terms: 1, proposals: 0, beats: 1, checks: 1, unreachable: 1, inFlight: 1 }, states: 14_730 },
   { bounds: { terms: 1, proposals: 1, snapshots: 1, inFlight: 1 }, states: 5_064 },
   { bounds: { terms: 1, proposals: 0, reads: 1, inFlight: 1 }, states: 1_374 },
   { bounds: { terms: 1, proposals: 0, reads: 1, forwarding: true, inFlight: 1 }, states: 2_797 },
-  { bounds: { terms: 2, proposals: 0, transfers: 1, inFlight: 1 }, states: 24_464 },
-  { bounds: { nodes: 2, spares: 1, proposals: 0, changes: 1 }, states: 1_702 },
+  { bounds: { terms: 2, proposals: 0, transfers: 1, inFlight: 1 }, states: 46_196 },
+  { bounds: { nodes: 2, spares: 1, proposals: 0, changes: 1 }, states: 6_901 },
   { bounds: { nodes: 2, terms: 1, crashes: 1, delayedWrites: true, delayedApplies: true }, states: 6_208 },
   {
     bounds: { terms: 1, timeouts: 2, proposals: 0, options: { preVote: true, checkQuorum: true }, inFlight: 1 },
@@ -95,12 +95,12 @@ releaseTest("an exploration that stops early is reported as incomplete", async (
 
 landingTest("maxStates limits the search, which is complete if all states fit", async () => {
   const bounds: Bounds = { proposals: 0 };
-  for (const maxStates of [1, 100, 5_088]) {
+  for (const maxStates of [1, 100, 14_834]) {
     const { states, exhausted } = await explore(bounds, { maxStates });
     assertEquals([states, exhausted], [maxStates, false]);
   }
-  const { states, exhausted } = await explore(bounds, { maxStates: 5_089 });
-  assertEquals([states, exhausted], [5_089, true]);
+  const { states, exhausted } = await explore(bounds, { maxStates: 14_835 });
+  assertEquals([states, exhausted], [14_835, true]);
 });
 
 Deno.test("an unexpected number of states is a failure", async () => {

@@ -1,11 +1,13 @@
 // Each situation in which etcd-io/raft stalls fails the recovery check with etcd's behavior, and passes with ours.
 import { assertEquals, assertMatch } from "@std/assert";
 import { NO_BYTES } from "../../../core/entry.ts";
-import { withEtcdStalls } from "../../../core/etcd_quirks.ts";
+import { withEtcdSilence, withEtcdStalls } from "../../../core/etcd_quirks.ts";
 import { type Change, DEFAULT_OPTIONS, type Options, step } from "../../../core/mod.ts";
 import type { Bounds } from "../../../effects/testing/explore/bounds.ts";
 import { explore } from "../../../effects/testing/explore/explore.ts";
 import type { ExploreOptions } from "../../../effects/testing/explore/exploration.ts";
+import { PRESETS } from "../../../effects/testing/explore/presets.ts";
+import { landingTest } from "../../support/tiers.ts";
 
 const OPTIONS: Options = { ...DEFAULT_OPTIONS, electionTick: 2, exchangeCommit: true, stepDownOnRemoval: true };
 const ONE_CHANGE: Bounds = { terms: 1, timeouts: 1, proposals: 0, changes: 1, inFlight: 1 };
@@ -31,6 +33,12 @@ for (const [name, [bounds, failure]] of Object.entries(STALLS)) {
     assertEquals(await failureOf({ ...ONE_CHANGE, ...bounds, options: OPTIONS }), "none");
   });
 }
+
+// The release tier explores the whole preset with today's reducer.
+landingTest("the recovery check finds the learner that stays behind if a stale leader gets no answer", async () => {
+  const options = withEtcdSilence({ ...DEFAULT_OPTIONS, electionTick: 2 });
+  assertMatch(await failureOf({ ...PRESETS.learners.bounds, options }), /without node 3, node 2/);
+});
 
 Deno.test("the recovery check requires reads of a user's reducer only if the bounds have reads", async () => {
   const noReads: ExploreOptions["step"] = (node, message) =>

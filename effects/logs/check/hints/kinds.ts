@@ -2,7 +2,7 @@
 // one row for each kind of hint, with its public name, its sentence and its possible causes.
 import { describeDiagnosis, diagnose, type Diagnosis } from "../../../checks/mod.ts";
 import type { Hint } from "../../events/log_event.ts";
-import { evidenceOf } from "../../events/notes.ts";
+import { evidenceOf, type Quote } from "../../events/notes.ts";
 import type { FoundHint, HintFacts, HintKind } from "./hint_facts.ts";
 import { type Handler, type Named, type Names, ROLES, type Rows, type Setting } from "./kinds/row.ts";
 import { LEADER_KINDS } from "./kinds/leaders.ts";
@@ -36,6 +36,11 @@ export function hintOf<Kind extends HintKind>(
     cause: describeDiagnosis(diagnosis),
     diagnosis,
   };
+}
+
+/** A hint that is not in the tables, because only a recorded log can show it. */
+export function hintWith(kind: string, message: string, diagnosis: Diagnosis, quotes: readonly Quote[]): Hint {
+  return { kind, message, evidence: evidenceOf(quotes), cause: describeDiagnosis(diagnosis), diagnosis };
 }
 
 /** Replaces each node's id by a phrase for the sentence, such as `node a` or `leader a`. */

@@ -3,8 +3,10 @@
 //
 // `HostCheck` passes each start and each step to several watchers, one for each group of rules. At the end, it turns
 // their findings into hints. It checks rule 1 itself: that the host always steps the latest state of a node.
+import type { NodeId } from "../../../../core/entry.ts";
 import type { Node } from "../../../../core/node.ts";
 import { describeDiagnosis, type Diagnosis } from "../../../checks/mod.ts";
+import type { Malformed } from "../../../recorder/mod.ts";
 import type { Hint } from "../../events/log_event.ts";
 import { evidenceOf } from "../../events/notes.ts";
 import { Membership } from "./membership.ts";
@@ -15,7 +17,7 @@ import { RecentSteps } from "./recent_steps.ts";
 import { Restarts } from "./restarts.ts";
 import { type Breach, hintKindOf } from "./rules.ts";
 import { Ticks } from "./ticks.ts";
-import { type Finding, type HostStep, isJustStarted, type Watcher } from "./watcher.ts";
+import { type Finding, Findings, type HostStep, isJustStarted, type Watcher } from "./watcher.ts";
 import { WrongReports } from "./wrong_reports.ts";
 import type { LostSteps } from "./lost_steps.ts";
 
@@ -39,6 +41,7 @@ export class HostCheck {
   /** After this finding, the steps of the log no longer form one history. */
   #oldState: Finding | null = null;
   #isStopped = false;
+  readonly #malformed = new Findings();
 
   /** `isJoined` means that the order of the steps was reconstructed from the logs of several processes. */
   constructor(isJoined: boolean, readonly lostSteps: LostSteps | null = null) {
@@ -72,6 +75,11 @@ export class HostCheck {
     for (const watcher of this.#watchers) watcher.stepped(step);
   }
 
+  /** Call for each invalid call of `step`. The line proves the mistake, even if the replayed states are wrong. */
+  steppedWrongly(node: NodeId, malformed: Malformed, line: number): void {
+    this.#malformed.add({ kind: "malformed-input", node, ...malformed }, [line, "the first such call of step"]);
+  }
+
   /** Ignores the rest of the log, because the replayed states may no longer be the real ones. */
   stop(): void {
     this.#isStopped = true;
@@ -79,7 +87,12 @@ export class HostCheck {
 
   /** One hint for each mistake, in the order in which they began. */
   finish(): readonly HostHint[] {
-    const findings = this.#oldState === null ? this.#watchers.flatMap((one) => one.finish()) : [this.#oldState];
+    const watched = this.#oldState === null ? this.#watchers.flatMap((one) => one.finish()) : [this.#oldState];
+    const malformed = this.#malformed.all;
+    // An input that seems to be missing may be a malformed one, and later mistakes may follow from that.
+    const isIndependent = (one: Finding): boolean =>
+      malformed.length === 0 || (one.since === undefined && lineOf(one) < lineOf(malformed[0]));
+    const findings = [...watched.filter(isIndependent), ...malformed];
     const ordered = findings.filter((one) => !this.lostSteps?.explains(one)).sort((a, b) => lineOf(a) - lineOf(b));
 
     const hints = new Map<Breach, HostHint>();

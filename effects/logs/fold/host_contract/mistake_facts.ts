@@ -8,6 +8,7 @@ import type { EntryId, NodeId } from "../../../../core/entry.ts";
 import type { Message } from "../../../../core/message.ts";
 import type { FaultReason, RefusedReason } from "../../../../core/outbox.ts";
 import type { MachineEvent } from "../../../checks/mod.ts";
+import type { Malformed } from "../../../recorder/mod.ts";
 import type { ErrorType } from "./rules.ts";
 
 /** The inputs with which a host must answer an effect, such as `Persisted` after a `Persist`. */
@@ -23,13 +24,20 @@ export type Report =
 
 /** The facts of each kind of mistake, apart from the node at which it shows. */
 export interface MistakeFacts extends FailureFacts {
+  "malformed-input": Malformed;
   "old-state": { readonly lostInput: Message["type"] };
   "constant-random": { readonly timeouts: number; readonly random: number };
   "no-ticks-while-busy": unknown;
   "no-ticks-for-long": { readonly ms: number };
   "no-ticks-while-leaderless": { readonly rejections: number };
   "ticks-too-fast": { readonly ticks: number; readonly ms: number; readonly usualMs: number };
-  "report-missing": { readonly report: Report; readonly ticks: number; readonly peer: NodeId | null };
+  "report-missing": {
+    readonly report: Report;
+    readonly ticks: number;
+    readonly peer: NodeId | null;
+    /** The index that `Applied` must reach, if the node gets that report for other indexes. */
+    readonly index?: number | null;
+  };
 
   "restarts-empty": { readonly term: number; readonly lastIndex: number };
   "term-lost": { readonly term: number; readonly stored: number };

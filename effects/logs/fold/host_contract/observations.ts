@@ -6,6 +6,8 @@ import type { NodeId } from "../../../../core/entry.ts";
 import type { Cause } from "../../../checks/mod.ts";
 import { describeObjection } from "../../../describe/describe.ts";
 import type { Mistake, ObservationKind, Report } from "./mistake_facts.ts";
+import { describeMalformed } from "../../native/describe_malformed.ts";
+import { MALFORMED_CAUSES } from "./malformed_inputs.ts";
 import type { Breach } from "./rules.ts";
 import { OBJECTION_CAUSES, possible, proven } from "./objection_causes.ts";
 
@@ -35,6 +37,7 @@ const BROKEN_PROMISES = {
 
 export const OBSERVATIONS: { readonly [Kind in ObservationKind]: Row<Mistake<Kind>> } = {
   // Steps, ticks and reports.
+  "malformed-input": { says: describeMalformed, causes: MALFORMED_CAUSES },
   "old-state": {
     says: ({ lostInput, node }) =>
       `node ${node} is stepped in an old state, which loses the result of its ${lostInput}`,
@@ -64,9 +67,11 @@ export const OBSERVATIONS: { readonly [Kind in ObservationKind]: Row<Mistake<Kin
     causes: [proven("tickPace")],
   },
   "report-missing": {
-    says: ({ node, peer, report, ticks }) =>
-      `node ${node} gets no ${REPORTS[report].name} in the ${ticks} ticks after ${REPORTS[report].effect}` +
-      (peer === null ? "" : ` for node ${peer}`),
+    says: ({ index = null, node, peer, report, ticks }) => {
+      const name = REPORTS[report].name + (index === null ? "" : ` for index ${index}`);
+      return `node ${node} gets no ${name} in the ${ticks} ticks after ${REPORTS[report].effect}` +
+        (peer === null ? "" : ` for node ${peer}`);
+    },
     causes: Object.values(REPORTS).map(({ breach }) =>
       proven(breach, ({ report }) => REPORTS[report].breach === breach)
     ),

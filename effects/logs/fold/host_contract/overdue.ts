@@ -70,7 +70,7 @@ function overdueIn(
   });
 }
 
-function checkWait({ clock, node }: Incarnation, report: Report, request: Request): Finding | null {
+function checkWait({ clock, given, node }: Incarnation, report: Report, request: Request): Finding | null {
   const ticks = clock.ticks - request.tick;
   const ms = msBetween(request.at, clock.at);
   if (ticks <= toleratedTicks(node)) return null;
@@ -79,11 +79,15 @@ function checkWait({ clock, node }: Incarnation, report: Report, request: Reques
     [clock.line, "the node still waits"],
   ];
   const since = request.line;
-  if (ms !== null && clock.isInflated({ ticks, ms }, node)) {
-    if (!clock.isAhead(node)) return null;
+  const isInflated = clock.isInflated({ ticks, ms }, node);
+  // A flood of ticks also delays the reports of a host that does give them.
+  const isFlooded = given.has(report) && clock.isRushed({ ticks, ms });
+  if (ms !== null && (isInflated || isFlooded) && clock.isAhead(node)) {
     return { mistake: { kind: "ticks-too-fast", node: node.id, ticks, ms, usualMs: clock.usualMs }, quotes, since };
   }
-  if (!isTooLong({ ticks, ms }, node)) return null;
+  if (isInflated || !isTooLong({ ticks, ms }, node)) return null;
   const peer = LEADER_REPORTS.includes(report) ? request.subject : null;
-  return { mistake: { kind: "report-missing", node: node.id, report, ticks, peer }, quotes, since };
+  const index = report === "applied" && given.has(report) ? request.subject : null;
+  const mistake = { kind: "report-missing", node: node.id, report, ticks, peer, index } as const;
+  return { mistake, quotes, since, dependsOnPace: given.has(report) };
 }

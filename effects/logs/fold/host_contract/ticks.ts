@@ -88,7 +88,13 @@ export class Ticks implements Watcher {
       const mistake = this.#missingTicksOf(life, msBetween(life.tickAt, active.at));
       if (mistake === null) return [];
       const began = ticks === 0 ? "its start" : "its last tick";
-      return [{ mistake, quotes: [[tickLine, began], [active.line, "its last input"]], since: tickLine }];
+      const dependsOnPace = ticks > 0;
+      return [{
+        mistake,
+        quotes: [[tickLine, began], [active.line, "its last input"]],
+        since: tickLine,
+        dependsOnPace,
+      }];
     });
   }
 

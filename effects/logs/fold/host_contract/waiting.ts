@@ -16,8 +16,11 @@ const MIN_TIMER_MS = 0.5;
 const MIN_SPEEDUP = 4;
 const MIN_MEASURED_MS = 5;
 
-/** The usual pace is the median of the first intervals between ticks. */
-const SAMPLED_INTERVALS = 21;
+/**
+ * The usual pace is the median of the first intervals between ticks. A timer often leaks at the first change of role, so
+ * they should end before it.
+ */
+const SAMPLED_INTERVALS = 11;
 
 /** A stretch of a node's life. */
 export interface Wait {
@@ -66,9 +69,13 @@ export class TickClock {
   }
 
   /** Whether a wait has too many ticks only because they came much faster than usual. */
-  isInflated({ ms, ticks }: Wait, node: Node): boolean {
-    const { usualMs } = this;
-    return ms !== null && MIN_SPEEDUP * ms < ticks * usualMs && ms < toleratedTicks(node) * usualMs;
+  isInflated(wait: Wait, node: Node): boolean {
+    return this.isRushed(wait) && (wait.ms ?? Infinity) < toleratedTicks(node) * this.usualMs;
+  }
+
+  /** Whether the ticks of a wait came much faster than usual. */
+  isRushed({ ms, ticks }: Wait): boolean {
+    return ms !== null && MIN_SPEEDUP * ms < ticks * this.usualMs;
   }
 
   /**

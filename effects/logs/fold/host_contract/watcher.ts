@@ -25,6 +25,8 @@ export interface Finding {
   readonly quotes: readonly Quote[];
   /** For an omission, the line at which it began. */
   readonly since?: number;
+  /** Whether ticks that come too fast, on this node or another, would give the same finding. */
+  readonly dependsOnPace?: boolean;
   /** For a restart, the line of the last durable write. It may have destroyed what the quoted write had stored. */
   readonly lastWrite?: number;
 }

@@ -96,6 +96,7 @@ export class ForeignCheck extends RuleCheck {
         return this.#creditLost(this.#lostLines.get(position)?.term ?? 0);
       case "applied":
       case "gap":
+      case "malformed":
       case "possibleChange":
       case "remark":
       case "rpc":

@@ -115,6 +115,17 @@ function shortPath(place: string): string {
   return place.split(/[\\/]/).slice(-2).join("/");
 }
 
+/** The hint for a Go program that has ended `count` times, first with this error. */
+export function crashHint({ line, text }: ProgramError, count: number): Hint {
+  const error = text.slice(0, MAX_ERROR_CHARS);
+  return {
+    kind: "program-error",
+    message: `the program crashes ${count === 1 ? "with" : `${count} times, first with`} "${error}"`,
+    evidence: [{ line, note: "the crash" }],
+    cause: "A node that crashes takes no part in elections. Fix this first: the stack after that line shows where.",
+  };
+}
+
 /** The hint for an error outside of any test. Without a frame, the line may be a mere remark. */
 export function errorHint({ line, text }: ProgramError): readonly Hint[] {
   if (!HAS_PLACE.test(text)) return [];

@@ -14,7 +14,7 @@ import {
   type LogEvent,
   type NodeNames,
 } from "../../events/log_event.ts";
-import { errorHint, ErrorReader, type ProgramError } from "./program_errors.ts";
+import { crashHint, errorHint, ErrorReader, type ProgramError } from "./program_errors.ts";
 import { labgobHint } from "./go_stacks.ts";
 import { StatementReview } from "./statement_review.ts";
 import { statementOf } from "../../events/statements.ts";
@@ -32,6 +32,8 @@ const FAILURE_REPORT = /^E {3}|^\s*(?:error: )?AssertionError\b/;
 const CAPTURED_LOG = /^-{3,200} Captured log \w{1,20} -{3,200}$/;
 /** pytest names tests again in this section, which lasts until the next heading. */
 const WARNING_SUMMARY = /^={1,200} warnings summary\b/;
+/** What the Go runtime prints when it ends a process. */
+const GO_CRASH = /^(?:panic|fatal error): /;
 const STATED_BASE = /raftfold: (?:first-index=([01])|commit=(index|count))\b/;
 
 /** Stands for a test's own line, so that the inner reader still counts a line of unrelated text. */
@@ -52,6 +54,8 @@ export class TestReader {
   readonly #errorReader = new ErrorReader();
   /** The program's errors outside of any test. */
   readonly #errors: ProgramError[] = [];
+  /** The first crash of a Go program outside of any test, and the number of all. */
+  #crash: (ProgramError & { count: number }) | null = null;
   /** In TAP, an ellipsis ends the details of a test, and stands for no missing lines. */
   #isTap = false;
   #isWarningSummary = false;
@@ -112,7 +116,8 @@ export class TestReader {
   /** Call after the last line. */
   finish(): void {
     this.#goTests.finish();
-    this.causes.push(...this.#errors.flatMap(errorHint).slice(0, 1));
+    const crash = this.#crash === null || this.hasOutput ? [] : [crashHint(this.#crash, this.#crash.count)];
+    this.causes.push(...[...crash, ...this.#errors.flatMap(errorHint)].slice(0, 1));
     if (!this.isGo && !this.hasOutput) this.#otherTests.finish();
   }
 
@@ -166,6 +171,7 @@ export class TestReader {
     if (commit === "index" || commit === "count") this.statedBase.commit = commit;
     if (this.causes.length === 0) this.causes.push(...labgobHint(text, line));
     this.#goTests.take(text, line);
+    if (this.#list.current === null && GO_CRASH.test(text)) (this.#crash ??= { line, text, count: 0 }).count++;
     const error = this.isGo ? null : this.#errorReader.take(text, line);
     const errors = this.#list.current?.assertions ?? this.#errors;
     if (error !== null && errors.length < MAX_ASSERTIONS) errors.push(error);

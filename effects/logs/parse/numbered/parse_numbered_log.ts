@@ -176,6 +176,7 @@ function summaryReaderOf(name: string, scans: readonly FileScan[], recordings: r
   const reader = new LogReader(name, { skipsText: true });
   reader.disk = logs.length > 0 ? "logged" : null;
   reader.hasStatements = scans.some(({ statements }) => statements.length > 0);
+  reader.hasMalformed = scans.some(({ hasMalformed }) => hasMalformed);
   for (const { messages } of recordings) reader.messages += messages;
   for (const { nodes, skippedLines } of scans) {
     reader.skippedLines += skippedLines;

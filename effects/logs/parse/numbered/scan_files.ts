@@ -101,6 +101,10 @@ export class FileScan implements ScanListener {
     return this.#decoder.reader.nodes;
   }
 
+  get hasMalformed(): boolean {
+    return this.#decoder.reader.hasMalformed;
+  }
+
   get ignoredStatements(): readonly number[] {
     return this.#applied.ignored;
   }

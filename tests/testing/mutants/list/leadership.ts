@@ -243,6 +243,19 @@ export const LEADERSHIP: readonly Mutant[] = [
     expected: ["ignores recovered entries that follow"],
   },
   {
+    name: "stale-leader-gets-no-answer",
+    area: "protocol",
+    file: "core/term.ts",
+    find: "answersStaleLeaders(options) || ",
+    replace: "",
+    description:
+      "By default, a node ignores a leader of an older term, so a learner with a higher term never rejoins. " +
+      "etcd-io/raft does this.",
+    detector: { by: "model checker", bounds: PRESETS.learners.bounds, recovery: true, limit: 100_000 },
+    caughtAt: 25_954,
+    expected: ["The cluster can always make progress"],
+  },
+  {
     name: "removed-leader-blocks-elections",
     area: "protocol",
     file: "core/commit_notice.ts",
