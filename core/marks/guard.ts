@@ -11,9 +11,9 @@ import type { Option } from "fp-ts/lib/Option.js";
 import type { NodeId } from "../entry.ts";
 import { O, pipe } from "../fp_ts.ts";
 import { codeOf, formatChoice, isForCluster } from "./choice.ts";
-import { isCheckable, isSameState, type Mark, markToCheck, withMarks } from "./mark.ts";
-import { type Comparison, comparisonsAmong, differenceAmong, isInDoubt, isUndecidedAmong, verdictOf } from "./peers.ts";
-import type { PeerDifference, Verdict } from "./peers.ts";
+import { isCheckable, isSameState, type Mark, markToCheck, sharePart, withMarks } from "./mark.ts";
+import { comparableWith, comparisonsAmong, differenceAmong, isInDoubt, isUndecidedAmong } from "./peers.ts";
+import { type Comparison, type PeerDifference, tallyVotes, type Verdict, verdictOf } from "./peers.ts";
 import {
   allMarks,
   type Compare,
@@ -42,6 +42,9 @@ export const SPLIT_PERIODS = 3;
 /** A node in doubt serves for this many periods, because the mark that confirms its state is usually on its way. */
 export const DOUBT_PERIODS = 0.4;
 
+/** After a split, a restarted node waits this many periods for a majority, which may need the restart of another node. */
+export const RETRY_PERIODS = 60;
+
 const SERVING: Standing = { type: "Serving" };
 const STORE: GuardAction = { type: "Store" };
 
@@ -65,9 +68,11 @@ export function startGuard(stored: StoredGuard, start: GuardStart): GuardStep {
   }
   const verdict = O.toNullable(stored.verdict);
   if (verdict === null) return [{ ...guard, marks: [], standing: firstStanding(stored.marks, start) }, []];
-  if (verdict.type !== "Outvoted" || !isCheckable(verdict.mark, start)) return refuseUnlessChosen(guard, verdict);
-  // Corrected code may reach the majority's mark. The stored replies are those of the wrong state, so they are not checked.
-  return [{ ...guard, marks: [], standing: checking(verdict.mark, start, SERVING) }, []];
+  // Corrected code may reach the majority's mark, or one side of a split, unless a snapshot has fixed the node's own side.
+  const mark = verdict.type === "Outvoted" ? verdict.mark : verdict.sides?.find(({ index }) => index > start.applied);
+  if (mark === undefined || !isCheckable(mark, start)) return refuseUnlessChosen(guard, verdict);
+  // The stored replies are those of the wrong state, so they are not checked.
+  return [{ ...guard, marks: [], standing: checking(mark, start, SERVING) }, []];
 }
 
 /** The node whose state this node has yet to copy, because of a choice that it has not obeyed. */
@@ -93,6 +98,8 @@ export function stepGuard(guard: Guard, event: GuardEvent): GuardStep {
   switch (event.type) {
     case "Checked":
       return check(guard, event.hash);
+    case "CheckedOtherKind":
+      return checkOtherKind(guard, event.hash, event.lastReplied);
     case "Replayed":
       return endReplay(guard, event.hasOtherReplies);
     case "Marked":
@@ -139,18 +146,33 @@ function evidenceOf(refusal: Refusal): string {
   }
 }
 
-function check(guard: Guard, hash: Option<string>): GuardStep {
+function check(guard: Guard, hash: string): GuardStep {
   if (guard.standing.type !== "Checking") return [guard, []];
   const { first, mark, next } = guard.standing;
   const verdict = O.toNullable(guard.verdict);
-  // A state that cannot be hashed is no evidence of a change, but it cannot refute the peers either.
-  if (O.isNone(hash)) return verdict === null ? [{ ...guard, standing: next }, []] : refuseUnlessChosen(guard, verdict);
-  if (!isSameState(hash.value, mark.hash)) {
+  if (verdict?.type === "Split") {
+    const isSide = verdict.sides?.some((side) => isSameState(hash, side.hash));
+    if (!isSide || isChosen(guard, verdict)) return refuseUnlessChosen(guard, verdict);
+    // The verdict stays until a majority has this state.
+    return [{ ...guard, marks: [{ ...mark, hash }], standing: { type: "Suspended", splitSince: O.none } }, []];
+  }
+  if (!isSameState(hash, mark.hash)) {
     return refuseUnlessChosen(guard, verdict ?? { type: "ReplayDiffers", first, mark });
   }
   // This release may have changed one part of the hash, and the next release is compared with this one.
-  const checked: Guard = { ...guard, marks: [{ ...mark, hash: hash.value }], verdict: O.none, standing: next };
-  return [checked, verdict !== null || hash.value !== mark.hash ? [STORE] : []];
+  const checked: Guard = { ...guard, marks: [{ ...mark, hash }], verdict: O.none, standing: next };
+  return [checked, verdict !== null || hash !== mark.hash ? [STORE] : []];
+}
+
+/** Another kind of hash is no evidence of a change, but it cannot refute the peers either. So the replies are compared. */
+function checkOtherKind(guard: Guard, hash: Option<string>, lastReplied: number): GuardStep {
+  if (guard.standing.type !== "Checking") return [guard, []];
+  if (O.isSome(guard.verdict)) return refuseUnlessChosen(guard, guard.verdict.value);
+  const { first, mark, next } = guard.standing;
+  const isConfirmed = O.isSome(hash) && sharePart(hash.value, mark.hash);
+  if (isConfirmed || lastReplied < first) return [{ ...guard, standing: next }, []];
+  const tail: Tail = { first, last: Math.max(lastReplied, mark.index), hasOtherMark: true };
+  return [{ ...guard, standing: { type: "Replaying", tail } }, []];
 }
 
 function endReplay(guard: Guard, hasOtherReplies: boolean): GuardStep {
@@ -195,12 +217,32 @@ function compare(before: Guard, event: Compare): GuardStep {
   const { members, now, periodMs, voters } = event;
   const guard: Guard = { ...before, reports: new Map([...before.reports].filter(([id]) => members.includes(id))) };
   const verdict = verdictOf(guard.id, decisiveMarks(guard), voters);
+  if (verdict === null && O.isSome(guard.verdict)) return retryAfterSplit(guard, guard.verdict.value, event);
   if (verdict === null) return [withoutVerdict(guard, event), []];
   if (verdict.type === "Outvoted") return stopWithVerdict(guard, verdict, []);
   const splitSince = guard.standing.type === "Suspended" ? guard.standing.splitSince : O.none;
   const since = O.toNullable(splitSince) ?? now;
-  if (now - since >= SPLIT_PERIODS * periodMs) return stopWithVerdict(guard, verdict, [{ type: "TakeSnapshot" }]);
+  if (now - since >= SPLIT_PERIODS * periodMs) return stopAtSplit(guard, verdict.index);
   return [{ ...guard, standing: { type: "Suspended", splitSince: O.some(since) } }, []];
+}
+
+function stopAtSplit(guard: Guard, index: number): GuardStep {
+  const sides = guard.marks.filter((own) => own.index === index)
+    .flatMap((own) => [...comparableWith(own, decisiveMarks(guard)).values()]);
+  const keeping = guard.marks.slice(-1).map((mark): GuardAction => ({ type: "KeepState", mark }));
+  return stopWithVerdict(guard, { type: "Split", index, sides }, keeping);
+}
+
+/** A node that has replayed one side of an earlier split serves once a majority has its state. */
+function retryAfterSplit(guard: Guard, split: Verdict, event: Compare): GuardStep {
+  const { now, periodMs, voters } = event;
+  const isConfirmed = comparisonsOf(guard).some(([, votes]) =>
+    tallyVotes(votes.get(guard.id) ?? "", votes, voters).type === "Confirmed"
+  );
+  if (isConfirmed) return [withoutVerdict({ ...guard, verdict: O.none }, event), [STORE]];
+  const since = O.toNullable(guard.doubtSince) ?? now;
+  if (now - since >= RETRY_PERIODS * periodMs) return stopWithVerdict(guard, split, []);
+  return [{ ...guard, doubtSince: O.some(since), standing: { type: "Suspended", splitSince: O.none } }, []];
 }
 
 /**

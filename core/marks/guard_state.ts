@@ -42,6 +42,8 @@ export type Refusal =
 export interface Tail {
   readonly first: number;
   readonly last: number;
+  /** Set if the node has a mark among them, but of a kind that this release cannot compute. */
+  readonly hasOtherMark?: true;
 }
 
 /** A killed node has replayed its tail. It holds its replies back until a *witness*, a voter that kept running, has decided. */
@@ -83,8 +85,13 @@ export interface Guard extends StoredGuard {
 }
 
 export type GuardEvent =
-  /** The replay has reached the mark. A state that cannot be hashed in that way has no `hash`. */
-  | { readonly type: "Checked"; readonly hash: Option<string> }
+  /** The replay has reached the mark. */
+  | { readonly type: "Checked"; readonly hash: string }
+  /**
+   * In place of `Checked`, if the state has no hash of the mark's kind, as after a release has added a codec. `hash` has the
+   * present kind, and `lastReplied` is the end of the stored trail.
+   */
+  | { readonly type: "CheckedOtherKind"; readonly hash: Option<string>; readonly lastReplied: number }
   /** The replay has reached the end of the tail. Replies that a second replay does not repeat do not count as other ones. */
   | { readonly type: "Replayed"; readonly hasOtherReplies: boolean }
   | { readonly type: "Marked"; readonly mark: Mark }
@@ -112,6 +119,8 @@ export type GuardAction =
   | { readonly type: "Store" }
   /** Take a snapshot, because no replay could rebuild this state. A failure does not cancel the later actions. */
   | { readonly type: "TakeSnapshot" }
+  /** Like `TakeSnapshot`, unless a second replay reproduces `mark`. The log then stays, from which corrected code can start. */
+  | { readonly type: "KeepState"; readonly mark: Mark }
   | { readonly type: "Stop"; readonly refusal: Refusal };
 
 export type GuardStep = readonly [Guard, readonly GuardAction[]];

@@ -65,6 +65,11 @@ export function isSameState(a: string, b: string): boolean {
   return a.split(":").some((part, i) => part === others[i]);
 }
 
+/** Hashes of two kinds may have a part in common, such as that of the value. Other parts prove nothing. */
+export function sharePart(a: string, b: string): boolean {
+  return a.split(":").some((part) => b.split(":").includes(part));
+}
+
 export function hasMark(marks: readonly Mark[], index: number, kind: MarkKind): boolean {
   return marks.some((mark) => mark.index === index && mark.kind === kind);
 }

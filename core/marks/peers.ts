@@ -18,8 +18,8 @@ export type Verdict =
    * that kept running count as that majority.
    */
   | { readonly type: "Outvoted"; readonly mark: Mark; readonly majority: readonly NodeId[] }
-  /** No state can reach a majority, even with the voters that have no hash at `index`. */
-  | { readonly type: "Split"; readonly index: number };
+  /** No state can reach a majority, even with the voters that have no hash at `index`. A stored verdict has the `sides`. */
+  | { readonly type: "Split"; readonly index: number; readonly sides?: readonly Mark[] };
 
 /** What the votes for one entry mean for a node that has one of them. */
 export type Tally =

@@ -13,8 +13,21 @@ export type Agreement =
   | { readonly type: "Different"; readonly index: number; readonly until: number }
   /** The states differ too, and no majority has had this node's state since `index`. */
   | { readonly type: "Diverged"; readonly index: number }
-  /** The peer has the same state, or a majority has this node's. Its replies count again once it restarts. */
-  | { readonly type: "Excused" };
+  /** The peer has the same state, or a majority has this node's. Its replies count again from `until` on. */
+  | { readonly type: "Excused"; readonly until: number };
+
+/** While replies keep differing, the comparisons of the states take at most this share of the time. */
+const MAX_COMPARING_SHARE = 0.1;
+/** Each comparison also stores a mark, and holds replies back for a round trip. */
+const MIN_EXCUSE_MS = 20;
+
+/**
+ * For how long equal states excuse other replies, if hashing the state takes `hashMs`. A hash cannot tell a reworded reply
+ * from a wrong one, so this is how long a wrong one may go unnoticed beside reworded ones.
+ */
+export function excuseMs(hashMs: number): number {
+  return Math.max(MIN_EXCUSE_MS, hashMs / MAX_COMPARING_SHARE);
+}
 
 /** The agreement with each peer. */
 export type Agreements = ReadonlyMap<NodeId, Agreement>;
@@ -37,6 +50,7 @@ export function afterStates(
   peer: NodeId,
   comparisons: readonly Comparison[],
   { id, voters }: Seat,
+  excusedUntil: number,
 ): Agreement {
   if (before.type !== "Different" && before.type !== "Diverged") return before;
   const later = comparisons.flatMap(([index, votes]) => {
@@ -46,7 +60,7 @@ export function afterStates(
   const isExcused = later.some(({ own, theirs, votes }) =>
     (theirs !== undefined && isSameState(own, theirs)) || tallyVotes(own, votes, voters).type === "Confirmed"
   );
-  if (isExcused) return { type: "Excused" };
+  if (isExcused) return { type: "Excused", until: excusedUntil };
   return later.some(({ theirs }) => theirs !== undefined) ? { type: "Diverged", index: before.index } : before;
 }
 

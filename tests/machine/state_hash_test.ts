@@ -1,13 +1,17 @@
 import { assertEquals, assertGreater, assertLess, assertNotEquals } from "@std/assert";
 import { type Random, seededRandom } from "../../effects/base/random/random.ts";
 import { logCodec } from "../../effects/machine/machine_codecs.ts";
-import { hashReply } from "../../effects/machine/marks/reply_hash.ts";
+import { ReplyHasher, SCHEME, type Scheme, SCHEMES } from "../../effects/machine/marks/reply_hash.ts";
 import { hashInSteps, hashValue } from "../../effects/machine/marks/state_hash.ts";
 import { right } from "../support/either.ts";
 import { landingTest } from "../support/tiers.ts";
 import { times } from "../support/times.ts";
 import { drawGraph } from "./values/graphs.ts";
 import { SAMPLE } from "./values/sample.ts";
+
+function hashReply(reply: unknown, scheme: Scheme = SCHEME.plain): number {
+  return new ReplyHasher(scheme).hash(reply);
+}
 
 const SMALL = { a: [1, -2.5, "é😀", null, true, false, 0], b: { c: {}, d: [], e: "x".repeat(100) } };
 
@@ -26,7 +30,7 @@ function counted(reads: { count: number }, value: unknown): object {
 }
 
 Deno.test("the hashes of states and replies never change, because they are stored", () => {
-  assertEquals([hashValue(SMALL), hashValue(SAMPLE), hashReply(SMALL), hashReply(SAMPLE)], [
+  assertEquals([hashValue(SMALL), hashValue(SAMPLE), hashReply(SMALL), hashReply(SAMPLE, SCHEME.former)], [
     "9d94427a",
     "73b4e56c",
     483799857,
@@ -116,4 +120,42 @@ Deno.test("the hash of a reply reads a bounded part of it", () => {
   const rows = Array.from({ length: 100 }, () => Array.from({ length: 100 }, () => counted(reads, 1)));
   for (const reply of [cycle, rows, rows.flat()]) hashReply(reply);
   assertLess(reads.count, 1_024);
+});
+
+Deno.test("an undefined field takes none of a reply's budget, except in the scheme of 0.17.0", () => {
+  const reply = { items: Array.from({ length: 200 }, (_, i) => i), name: "a" };
+  const isIgnored = SCHEMES.map((scheme) =>
+    hashReply({ ...reply, note: undefined }, scheme) === hashReply(reply, scheme)
+  );
+  assertEquals(isIgnored, [false, true, true]);
+});
+
+Deno.test("an object that once was too large for a reply's hash has the hash of its restored copy", () => {
+  const table: Record<string, number> = Object.fromEntries(Array.from({ length: 600 }, (_, i) => [`row ${i}`, i]));
+  hashReply(table);
+  for (let i = 1; i < 600; i++) delete table[`row ${i}`];
+  assertEquals(hashReply(table), hashReply({ ...table }));
+});
+
+Deno.test("only one scheme sees the fields and getters of instances", () => {
+  class Open {
+    constructor(readonly isPaid: boolean) {}
+  }
+  class Private {
+    readonly #isPaid: boolean;
+    constructor(isPaid: boolean) {
+      this.#isPaid = isPaid;
+    }
+    get isPaid(): boolean {
+      return this.#isPaid;
+    }
+  }
+  for (
+    const [a, b] of [[new Open(true), new Open(false)], [new Private(true), new Private(false)], [
+      Error("a"),
+      Error("b"),
+    ]]
+  ) {
+    assertEquals(SCHEMES.map((scheme) => hashReply(a, scheme) === hashReply(b, scheme)), [true, true, false]);
+  }
 });

@@ -205,6 +205,10 @@ export class Driver {
     // While a received snapshot is being written, the node's log has already left the replica behind.
     if (O.isSome(this.node.pendingSnapshot)) return;
     if (this.guard?.endTurn(this.node, this.applied)) this.hasNewState = true;
+    if (this.guard?.isHeartbeatDue) {
+      this.guard.isHeartbeatDue = false;
+      this.give({ type: "Beat" });
+    }
     if (!this.isServing || this.isHolding) return;
     // After a restart, forwarding can tell a removed node from a new one only by the entries that a snapshot would replace.
     const needsLog = this.#settings.forward && this.#wasMember && !isMember(this.node);

@@ -27,16 +27,18 @@ const AFTER_KILL =
   "It was killed, and no running peer has confirmed its state. Start the old code once, and close it " +
   "gracefully. A release that only rewords replies then starts.";
 
+const OTHER_KIND = "This release has added or removed a `stateCodec` or a `digest`, so only the replies could be " +
+  "compared. Start the old code, and make that change in a release that rewords no reply.";
+
 /** The first sentence says what differs. `explain` recognizes it in a log. */
 export function describeRefusal(guard: Guard, refusal: Refusal, { failingTest, options }: RefusalContext): string {
   const changedOptions = options === undefined ? "" : `a change of ${options}, `;
-  const undo = refusal.type === "Split" ? [] : [refusal.type === "RepliesDiffer" ? AFTER_KILL : UNDO];
   const lines = [
     [
       `Integrity problem on node ${guard.id}: ${describeEvidence(refusal)}.`,
       "The node has stopped, so that it serves no wrong data.",
     ],
-    undo,
+    [describeUndo(refusal)],
     [
       "The likely causes are a release that has changed what a logged command does, the initial state or a codec,",
       `${changedOptions}a clock or a random number in \`apply\`, a read that changes the state, or another version of`,
@@ -45,7 +47,7 @@ export function describeRefusal(guard: Guard, refusal: Refusal, { failingTest, o
     describeChoices(guard, refusal),
     [failingTest, RUNBOOK],
   ];
-  return lines.filter((parts) => parts.length > 0).map((parts) => parts.join(" ")).join("\n");
+  return lines.map((parts) => parts.join(" ")).join("\n");
 }
 
 /** A clause without a final period. */
@@ -58,6 +60,12 @@ export function describeDifference({ groups, index }: PeerDifference): string {
 
 export function nodeList(nodes: readonly (NodeId | string)[]): string {
   return `${nodes.length > 1 ? "nodes" : "node"} ${nodes.join(", ")}`;
+}
+
+function describeUndo(refusal: Refusal): string {
+  if (refusal.type === "Split") return "If a release is the cause, roll it back, and restart all nodes.";
+  if (refusal.type !== "RepliesDiffer") return UNDO;
+  return refusal.tail.hasOtherMark ? OTHER_KIND : AFTER_KILL;
 }
 
 function describeEvidence(refusal: Refusal): string {
@@ -87,7 +95,7 @@ function describeChoices(guard: Guard, refusal: Refusal): readonly string[] {
       ? [`To copy that state, start this node with ${variable(refusal.majority[0])} in its environment.`]
       : [],
     `To give every node the state of this one, restart all nodes with ${variable(guard.id)} in their environment.`,
-    ...refusal.type === "Split" ? [] : ["That is the state which its present code replays."],
+    refusal.type === "Split" ? "Keep its present code for that." : "That is the state which its present code replays.",
     "It may contradict replies that clients have got, so copy the stored data first.",
     ...mayReadChoice() ? [] : [`Deno then needs --allow-env=${KEEP_STATE}.`],
     ...isStale ? ["The value that the variable has now belongs to another error."] : [],

@@ -9,6 +9,7 @@ import {
   afterReplies,
   afterStates,
   type Agreement,
+  excuseMs,
   extended,
   mustHold,
   type Seat,
@@ -17,16 +18,11 @@ import { hashBetween } from "../../../core/marks/trail.ts";
 import type { PeerMessage } from "../../../core/message.ts";
 import type { Node } from "../../../core/node.ts";
 import type { ReplyTrail } from "./reply_trail.ts";
-import type { Note } from "./note.ts";
+import { knowsSchemes, type Note, packRange, type Range, rangeIn } from "./note.ts";
+import { SCHEME } from "./reply_hash.ts";
 
 /** A node that lags behind keeps this many ranges of each peer. Later ones extend the last. */
 const MAX_PENDING_RANGES = 8;
-
-interface Range {
-  readonly from: number;
-  readonly to: number;
-  readonly sum: number;
-}
 
 /** What this node has exchanged with one peer. */
 interface Link {
@@ -37,8 +33,12 @@ interface Link {
   isDue: boolean;
   /** The field `run` of the peer's last note, or -1 before the first one. */
   run: number;
+  /** Whether its last note has shown that it knows the later schemes. */
+  knowsSchemes: boolean;
   /** Whether a difference in this run has shown other writes. */
   hasOtherWrites: boolean;
+  /** Whether any reply in this run has differed. */
+  hasDiffered: boolean;
   /** The peer's ranges that this node has yet to apply. */
   readonly pending: Range[];
 }
@@ -50,8 +50,10 @@ export interface ExchangeHost {
   readonly waitMs: () => number;
   /** Whether hashes that differ in these `bits` show other writes. The states are then awaited without a limit. */
   readonly showsOtherWrites?: (bits: number) => boolean;
-  /** Called with the first difference from a peer. */
-  readonly onDifference: (peer: NodeId) => void;
+  /** How long the last hash of the state has taken. If it is `Infinity`, one comparison excuses all later differences. */
+  readonly hashMs: () => number;
+  /** Called with each difference from a peer that is not excused. */
+  readonly onDifference: (peer: NodeId, isFirst: boolean) => void;
 }
 
 export class ReplyExchange {
@@ -130,12 +132,15 @@ export class ReplyExchange {
     link.isDue = false;
     link.sentTo = trail.last;
     link.sentNamed = this.#named;
-    const sum = hashBetween(trail.pointAt(from), trail.pointAt(trail.last));
-    return [this.#run, from, trail.last, sum, wanted, this.#named];
+    const newest = trail.readsInstances ? SCHEME.instances : SCHEME.plain;
+    const scheme = link.knowsSchemes ? newest : SCHEME.former;
+    const sum = hashBetween(trail.pointAt(from, scheme), trail.pointAt(trail.last, scheme));
+    return [this.#run, ...packRange({ from, to: trail.last, sum, scheme }), wanted, this.#named];
   }
 
   /** Call before the reducer gets the message that the note accompanies, and call `compare` afterwards. */
-  hear(peer: NodeId, [run, from, to, sum, wanted, named]: Note): void {
+  hear(peer: NodeId, note: Note): void {
+    const [run, , , , wanted, named] = note;
     const node = this.#currentNode();
     if (!node.configuration.members.includes(peer)) return;
     const link = this.#linkTo(peer);
@@ -143,10 +148,15 @@ export class ReplyExchange {
       link.run = run;
       link.pending.length = 0;
       link.hasOtherWrites = false;
+      link.hasDiffered = false;
       this.agreements.delete(peer);
     }
-    if (from < to) addRange(link.pending, { from, to, sum });
-    this.#dueAt = Math.min(this.#dueAt, to);
+    link.knowsSchemes = knowsSchemes(note);
+    const range = rangeIn(note);
+    if (range !== null) {
+      addRange(link.pending, range);
+      this.#dueAt = Math.min(this.#dueAt, range.to);
+    }
     if (wanted > 0 && node.role === "leader") {
       this.#nameIndexFor(wanted, node);
       link.sentNamed = 0; // The peer may have missed it.
@@ -181,17 +191,18 @@ export class ReplyExchange {
     const seat: Seat = { id, voters };
     const now = this.#host.now();
     const compared = comparisons();
+    const excusedUntil = now + excuseMs(this.#host.hashMs());
     for (const [peer, before] of this.agreements) {
       const agreement = isHashing ? extended(before, now, now + this.#host.waitMs()) : before;
-      this.agreements.set(peer, afterStates(agreement, peer, compared, seat));
+      this.agreements.set(peer, afterStates(agreement, peer, compared, seat, excusedUntil));
     }
     return mustHold(this.agreements, seat, now);
   }
 
-  #compareRange(peer: NodeId, { from, sum, to }: Range): void {
+  #compareRange(peer: NodeId, { from, scheme, sum, to }: Range): void {
     const trail = this.#trail;
-    if (from < trail.first) return;
-    const bits = hashBetween(trail.pointAt(from), trail.pointAt(to)) ^ sum;
+    if (from < trail.first || (scheme === SCHEME.instances && !trail.readsInstances)) return;
+    const bits = hashBetween(trail.pointAt(from, scheme), trail.pointAt(to, scheme)) ^ sum;
     const isSame = bits === 0;
     const link = this.#linkTo(peer);
     // An earlier difference that was only in a reply must not excuse this one.
@@ -200,12 +211,15 @@ export class ReplyExchange {
     let waitMs = 0;
     if (!isSame) waitMs = isNewKind ? Infinity : this.#host.waitMs();
     const holdUntil = waitMs === 0 ? -Infinity : this.#host.now() + waitMs;
-    const before = isNewKind ? undefined : this.agreements.get(peer);
+    const known = isNewKind ? undefined : this.agreements.get(peer);
+    const before = known?.type === "Excused" && this.#host.now() >= known.until ? undefined : known;
     const agreement = afterReplies(before, to, isSame, holdUntil);
     this.agreements.set(peer, agreement);
     if (agreement === before || agreement.type === "Same") return;
     if (waitMs > 0) this.want(to);
-    this.#host.onDifference(peer);
+    const isFirst = isNewKind || !link.hasDiffered;
+    link.hasDiffered = true;
+    this.#host.onDifference(peer, isFirst);
   }
 
   /** The field `wanted` of a note. A leader serves its own need at once. */
@@ -239,7 +253,16 @@ export class ReplyExchange {
   #linkTo(peer: NodeId): Link {
     let link = this.#links.get(peer);
     if (link === undefined) {
-      link = { sentTo: 0, sentNamed: 0, isDue: true, run: -1, hasOtherWrites: false, pending: [] };
+      link = {
+        sentTo: 0,
+        sentNamed: 0,
+        isDue: true,
+        run: -1,
+        knowsSchemes: false,
+        hasOtherWrites: false,
+        hasDiffered: false,
+        pending: [],
+      };
       this.#links.set(peer, link);
     }
     return link;
@@ -251,6 +274,7 @@ function addRange(pending: Range[], range: Range): void {
     pending.push(range);
     return;
   }
-  const { from, sum, to } = pending[pending.length - 1];
-  pending[pending.length - 1] = to === range.from ? { from, to: range.to, sum: sum + range.sum >>> 0 } : range;
+  const { from, scheme, sum, to } = pending[pending.length - 1];
+  const isContinued = to === range.from && scheme === range.scheme;
+  pending[pending.length - 1] = isContinued ? { ...range, from, sum: sum + range.sum >>> 0 } : range;
 }

@@ -1,19 +1,28 @@
 // A node's trail (`core/marks/trail.ts`): the sums at its recent indexes, which peers ask about, and the points that it stores.
+// It has one sum for each scheme of `reply_hash.ts`, and stores only the plain one.
 import { type TrailPoint, withAnchor } from "../../../core/marks/trail.ts";
 import { mix } from "./hash_words.ts";
+import { ReplyHasher, SCHEME, type Scheme, SCHEMES } from "./reply_hash.ts";
 
 /** A peer whose range begins further back is not compared. This many entries take at least 10 ms. */
 const RECENT_INDEXES = 1 << 13;
 
-const POINT = /^(\d{1,15}):(\d{1,10})$/;
+/** With an `effect`, the replies leave the low bits of a sum alone, so a difference in those shows that the effects differ. */
+export const EFFECT_BITS = 16;
+
+/** A colon stands for the former scheme. So 0.17.0 finds no points in a later trail. */
+const POINT = /^(\d{1,15})[:=](\d{1,10})$/;
 
 export class ReplyTrail {
   /** The index of the last command, or of the start. */
   last = 0;
   /** The index before the first command that the recent sums cover. */
   #origin = 0;
-  #sum = 0;
-  readonly #recent = new Uint32Array(RECENT_INDEXES);
+  /** The recent sums by scheme. */
+  readonly #recent = SCHEMES.map(() => new Uint32Array(RECENT_INDEXES));
+  readonly #hashers = SCHEMES.map((scheme) => new ReplyHasher(scheme));
+  /** Whether instances are hashed. Without a comparison of the states, their caches would raise a false alarm. */
+  readsInstances = false;
   #anchors: readonly TrailPoint[] = [];
   #anchorsText = "";
 
@@ -35,7 +44,7 @@ export class ReplyTrail {
   /** The stored form, which `pointsIn` reads. */
   get text(): string {
     const isAnchored = this.last <= this.#anchors[this.#anchors.length - 1].index;
-    return isAnchored ? this.#anchorsText : `${this.#anchorsText} ${this.last}:${this.#sum}`;
+    return isAnchored ? this.#anchorsText : `${this.#anchorsText} ${formatPoint(this.pointAt(this.last))}`;
   }
 
   /** Call when a snapshot has replaced the state. */
@@ -47,36 +56,49 @@ export class ReplyTrail {
 
   /** Leaves out the replies up to `index`, so that no range covers them. */
   skipTo(index: number): void {
+    for (const sums of this.#recent) sums[index % RECENT_INDEXES] = sums[this.last % RECENT_INDEXES];
     this.#origin = index;
     this.last = index;
-    this.#recent[index % RECENT_INDEXES] = this.#sum;
   }
 
-  /** Adds the `summandOf` the command at `index`. */
-  add(index: number, summand: number): void {
-    for (let other = Math.max(this.last + 1, index - RECENT_INDEXES); other < index; other++) {
-      this.#recent[other % RECENT_INDEXES] = this.#sum;
+  /** Adds the command at `index`. `effect` is a hash of what it has written, if the machine has one. */
+  add(index: number, reply: unknown, effect?: number): void {
+    const plain = this.#hashers[SCHEME.plain];
+    const plainHash = plain.hash(reply);
+    for (const scheme of SCHEMES) {
+      const isPlain = plain.isSameInAllSchemes || scheme === SCHEME.plain ||
+        (scheme === SCHEME.instances && !this.readsInstances);
+      // The index keeps two replies from being exchanged unnoticed.
+      const summand = mix(index, isPlain ? plainHash : this.#hashers[scheme].hash(reply));
+      const sums = this.#recent[scheme];
+      const sum = sums[this.last % RECENT_INDEXES];
+      for (let other = Math.max(this.last + 1, index - RECENT_INDEXES); other < index; other++) {
+        sums[other % RECENT_INDEXES] = sum;
+      }
+      sums[index % RECENT_INDEXES] = sum +
+        (effect === undefined ? summand : (summand << EFFECT_BITS) + mix(index, effect));
     }
-    this.#sum = this.#sum + summand >>> 0;
-    this.#recent[index % RECENT_INDEXES] = this.#sum;
     this.last = index;
   }
 
   /** `index` must be applied, and at least `first`. */
-  pointAt(index: number): TrailPoint {
-    return { index, sum: index >= this.last ? this.#sum : this.#recent[index % RECENT_INDEXES] };
+  pointAt(index: number, scheme: Scheme = SCHEME.plain): TrailPoint {
+    return { index, sum: this.#recent[scheme][Math.min(index, this.last) % RECENT_INDEXES] };
   }
 
   /** Call at each mark and snapshot. `snapshotIndex` is that of the last complete snapshot. */
   anchor(index: number, snapshotIndex: number): void {
     this.#anchors = withAnchor(this.#anchors, this.pointAt(index), snapshotIndex);
-    this.#anchorsText = this.#anchors.map(({ index, sum }) => `${index}:${sum}`).join(" ");
+    this.#anchorsText = this.#anchors.map(formatPoint).join(" ");
   }
 }
 
-/** What a command adds to the sum. The index keeps two replies from being exchanged unnoticed. */
-export function summandOf(index: number, hash: number): number {
-  return mix(index, hash);
+function formatPoint({ index, sum }: TrailPoint): string {
+  return `${index}=${sum}`;
+}
+
+export function schemeIn(text: string): Scheme {
+  return text.includes(":") ? SCHEME.former : SCHEME.plain;
 }
 
 /** Returns no points for a malformed text, because that is no evidence against the state. */

@@ -28,7 +28,7 @@ const MARK = t.type({
 });
 
 const OUTVOTED = t.type({ outvoted: t.unknown, majority: t.readonlyArray(NATURAL) });
-const SPLIT = t.type({ split: NATURAL });
+const SPLIT = t.intersection([t.type({ split: NATURAL }), t.partial({ sides: t.UnknownArray })]);
 const OBEYED = t.type({ obeyed: t.string });
 const TRAIL = t.type({ replies: t.string });
 const REPORT = t.type({ marks: t.UnknownArray, choice: t.string });
@@ -91,12 +91,14 @@ function decodeMarks(items: readonly unknown[]): readonly Mark[] {
 
 function encodeVerdict(verdict: Verdict): unknown {
   return verdict.type === "Split"
-    ? { split: verdict.index }
+    ? { split: verdict.index, ...verdict.sides && { sides: verdict.sides.map(encodeMark) } }
     : { outvoted: encodeMark(verdict.mark), majority: verdict.majority };
 }
 
 function decodeVerdict(item: unknown): readonly Verdict[] {
-  if (SPLIT.is(item)) return [{ type: "Split", index: item.split }];
+  if (SPLIT.is(item)) {
+    return [{ type: "Split", index: item.split, ...item.sides && { sides: decodeMarks(item.sides) } }];
+  }
   if (!OUTVOTED.is(item)) return [];
   return decodeMarks([item.outvoted]).map((mark) => ({ type: "Outvoted", mark, majority: item.majority }));
 }

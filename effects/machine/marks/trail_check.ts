@@ -2,17 +2,20 @@
 import type { ReplayStart } from "../../../core/marks/mark.ts";
 import { compareTrails, pointsToCheck, type ReplayedReplies, type TrailPoint } from "../../../core/marks/trail.ts";
 import { Environment, withWrappedGlobals } from "../check/environment.ts";
-import { pointsIn, type ReplyTrail } from "./reply_trail.ts";
+import type { Scheme } from "./reply_hash.ts";
+import { pointsIn, type ReplyTrail, schemeIn } from "./reply_trail.ts";
 
 export class TrailCheck {
   /** The indexes at which the replay must call `reached`, in ascending order. */
   readonly indexes: readonly number[];
   readonly #stored: readonly TrailPoint[];
+  readonly #scheme: Scheme;
   readonly #start: number;
   readonly #replayed: TrailPoint[] = [];
 
   constructor(stored: string, start: ReplayStart) {
     this.#stored = pointsToCheck(pointsIn(stored), start);
+    this.#scheme = schemeIn(stored);
     this.#start = start.applied;
     this.indexes = this.#stored.map(({ index }) => index);
   }
@@ -25,7 +28,7 @@ export class TrailCheck {
   /** Does nothing at other indexes than `indexes`. */
   reached(index: number, trail: ReplyTrail): void {
     if (index !== this.indexes[this.#replayed.length]) return;
-    this.#replayed.push(trail.pointAt(index));
+    this.#replayed.push(trail.pointAt(index, this.#scheme));
     trail.anchor(index, this.#start);
   }
 
@@ -36,7 +39,7 @@ export class TrailCheck {
 
   /** Whether a second replay has the same sum at `last`. If not, the replies are not deterministic, and prove nothing. */
   isRepeatedBy(second: ReplyTrail): boolean {
-    return second.pointAt(this.last).sum === this.#replayed.at(-1)?.sum;
+    return second.pointAt(this.last, this.#scheme).sum === this.#replayed.at(-1)?.sum;
   }
 }
 

@@ -1,4 +1,5 @@
 // What can be known about an instance of a class that the default codec does not keep.
+import { orNull } from "../../base/or_null.ts";
 
 /** The methods that `ReadonlyMap` and `ReadonlySet` share. */
 const COLLECTION_METHODS = ["entries", "forEach", "has", "keys", "values", Symbol.iterator];
@@ -11,6 +12,7 @@ const COLLECTION_METHODS = ["entries", "forEach", "has", "keys", "values", Symbo
 const MAY_HIDE_DATA = /\[native code\]|#[\p{ID_Start}_$]|(?<!\bObject\.\w+|\.bind|\.call|\.apply)\(this\s*[,)]/u;
 
 const OPAQUE_PROTOTYPES = new WeakMap<object, boolean>();
+const GETTERS = new WeakMap<object, readonly string[]>();
 
 /** Whether the object has the methods of a `Map` or a `Set`, as the collections of Immutable.js have. */
 export function isLikeCollection(object: object): object is ReadonlyMap<unknown, unknown> {
@@ -26,6 +28,25 @@ export function isOpaque(instance: object): boolean {
     const { enumerable, value } = Object.getOwnPropertyDescriptor(instance, key) ?? {};
     return !enumerable || typeof key === "symbol" || (typeof value === "function" && key !== "constructor");
   });
+}
+
+/** An object with the data that an instance shows: its fields, and the results of its class's getters if it hides any. */
+export function visibleFieldsOf(instance: object): object {
+  if (!isOpaque(instance)) return instance;
+  const fields: Record<string, unknown> = { ...instance, message: Reflect.get(instance, "message") }; // as of an error
+  for (let at = Object.getPrototypeOf(instance); at && Object.getPrototypeOf(at); at = Object.getPrototypeOf(at)) {
+    for (const key of gettersOf(at)) fields[key] = orNull(() => Reflect.get(instance, key));
+  }
+  return fields;
+}
+
+function gettersOf(prototype: object): readonly string[] {
+  let getters = GETTERS.get(prototype);
+  if (getters === undefined) {
+    getters = Object.entries(Object.getOwnPropertyDescriptors(prototype)).flatMap(([key, { get }]) => get ? [key] : []);
+    GETTERS.set(prototype, getters);
+  }
+  return getters;
 }
 
 /** Whether nothing can change the instance, as with the constants of an enumeration, whose identity programs compare. */

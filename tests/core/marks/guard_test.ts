@@ -11,6 +11,7 @@ import {
   isWaiting,
   NOTHING_STORED,
   reportOf,
+  RETRY_PERIODS,
   SPLIT_PERIODS,
   startGuard,
   storedOf,
@@ -97,7 +98,7 @@ landingTest(
             : isOpen
             ? ["Suspended", "Suspended"]
             : majority === null
-            ? ["Suspended", "Refused TakeSnapshot Store Stop"]
+            ? ["Suspended", "Refused KeepState Store Stop"]
             : ["Refused Store Stop", "Refused Store Stop"];
           const early = after([guard, []], ...peers.map(heard), compare(cluster), compare(cluster, SPLIT_PERIODS - 1));
           const found = [outcome(early), outcome(after(early, compare(cluster, SPLIT_PERIODS)))];
@@ -150,10 +151,25 @@ landingTest("a stopped node starts again only with the majority's state, and a r
     for (const guard of settled(cluster).filter(({ standing }) => standing.type === "Refused")) {
       for (const hash of [..."abcde", null]) {
         const isRight = hash !== null && hash === majorityOf(cluster.states, cluster.voters);
-        assertEquals(outcome(after(restart(guard), checked(hash))), isRight ? "Serving Store" : "Refused Stop");
+        const isSide = hash !== null && cluster.states.includes(hash) && O.toNullable(guard.verdict)?.type === "Split";
+        const otherwise = isSide ? "Suspended" : "Refused Stop";
+        assertEquals(outcome(after(restart(guard), checked(hash))), isRight ? "Serving Store" : otherwise);
       }
     }
   }
+});
+
+Deno.test("after a split, a node that replays one of its sides serves only once a majority has that state", () => {
+  const pair = { members: [1, 2], voters: [1, 2] };
+  const [first, second] = settled({ ...pair, states: "ab" });
+  const retry = (guard: Guard, hash: string): GuardStep => after(restart(guard), checked(hash), compare(pair));
+  const beside = (hash: string): GuardStep => after(retry(first, "a"), heard(retry(second, hash)[0]), compare(pair));
+  assertEquals(outcome(beside("a")), "Serving Store");
+  assertEquals(storedOf(beside("a")[0]).verdict, O.none);
+  assertEquals(outcome(after(beside("b"), compare(pair, SPLIT_PERIODS))), "Refused KeepState Store Stop");
+  assertEquals(outcome(after(retry(first, "a"), compare(pair, RETRY_PERIODS - 1))), "Suspended");
+  assertEquals(outcome(after(retry(first, "a"), compare(pair, RETRY_PERIODS))), "Refused Store Stop");
+  assertEquals(outcome(startGuard(storedOf(first), { ...START, applied: 4 })), "Refused Stop");
 });
 
 landingTest("the printed choice gives every node the chosen state, in whichever order the nodes restart", () => {

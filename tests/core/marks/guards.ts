@@ -30,7 +30,7 @@ export function after([guard, actions]: GuardStep, ...events: readonly GuardEven
 }
 
 export function checked(hash: string | null): GuardEvent {
-  return { type: "Checked", hash: O.fromNullable(hash) };
+  return hash === null ? { type: "CheckedOtherKind", hash: O.none, lastReplied: 0 } : { type: "Checked", hash };
 }
 
 /** The standing, followed by the actions. */

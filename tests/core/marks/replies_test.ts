@@ -1,7 +1,14 @@
 // What a node concludes from its replies. The exhaustive test covers every cluster of up to four voters.
 import { assert, assertEquals } from "@std/assert";
 import type { Comparison } from "../../../core/marks/peers.ts";
-import { afterReplies, afterStates, type Agreement, extended, mustHold } from "../../../core/marks/replies.ts";
+import {
+  afterReplies,
+  afterStates,
+  type Agreement,
+  excuseMs,
+  extended,
+  mustHold,
+} from "../../../core/marks/replies.ts";
 import { compareTrails, pointsToCheck, type TrailPoint, withAnchor } from "../../../core/marks/trail.ts";
 import { START } from "./guards.ts";
 
@@ -23,7 +30,10 @@ function agreementsOf(peers: readonly Knowledge[], voters: readonly number[], ha
   const comparisons: Comparison[] = [[hashedAt, new Map([[1, "a"], ...hashes])]];
   return new Map(peers.flatMap(([isSame], i): (readonly [number, Agreement])[] => {
     if (isSame === null) return [];
-    return [[i + 2, afterStates(afterReplies(undefined, INDEX, isSame, UNTIL), i + 2, comparisons, { id: 1, voters })]];
+    return [[
+      i + 2,
+      afterStates(afterReplies(undefined, INDEX, isSame, UNTIL), i + 2, comparisons, { id: 1, voters }, UNTIL),
+    ]];
   }));
 }
 
@@ -47,10 +57,11 @@ Deno.test("a node holds its replies exactly while a voter differs, and neither r
   assertEquals(seen.size, 3);
 });
 
-Deno.test("equal states from before the difference excuse nothing, and an excused peer stays so", () => {
+Deno.test("equal states from before the difference excuse nothing, and an excuse lasts longer for a slower hash", () => {
   const types = [INDEX - 1, INDEX].map((hashedAt) => agreementsOf([[false, true]], [1, 2], hashedAt).get(2)?.type);
   assertEquals(types, ["Different", "Excused"]);
-  assertEquals(afterReplies({ type: "Excused" }, 9, false, UNTIL), { type: "Excused" });
+  assertEquals(afterReplies({ type: "Excused", until: 1 }, 9, false, UNTIL), { type: "Excused", until: 1 });
+  assertEquals([0, 100, Infinity].map(excuseMs), [20, 1_000, Infinity]);
 });
 
 Deno.test("a wait for the states can be extended only while it lasts", () => {

@@ -4,7 +4,7 @@ import * as E from "fp-ts/lib/Either.js";
 import v8 from "node:v8";
 import * as Immutable from "immutable";
 import { type HostMachine, memoryHostStorage, startHost } from "../../../effects/host/mod.ts";
-import { hashReply } from "../../../effects/machine/marks/reply_hash.ts";
+import { ReplyHasher, SCHEME } from "../../../effects/machine/marks/reply_hash.ts";
 import { hashValue } from "../../../effects/machine/marks/state_hash.ts";
 import { assertExplored, explore } from "../../../effects/testing/explore/mod.ts";
 import { simulate } from "../../../effects/testing/sim/simulate.ts";
@@ -122,7 +122,11 @@ for (
 }
 
 Deno.test("the hash of a reply ignores the layout of an instance", () => {
-  assertEquals(hashReply({ queue: Immutable.List([0, 1, 2]).shift() }), hashReply({ queue: Immutable.List([1, 2]) }));
+  const hasher = new ReplyHasher(SCHEME.instances);
+  assertEquals(
+    hasher.hash({ queue: Immutable.List([0, 1, 2]).shift() }),
+    hasher.hash({ queue: Immutable.List([1, 2]) }),
+  );
 });
 
 Deno.test("a library's collection is hashed by its entries, of which a list's include the indexes", () => {

@@ -13,8 +13,7 @@ import { describeDifference, describeRefusal, MARKS_ADVICE } from "../../../mach
 import { readChoice } from "../../../machine/marks/keep_state.ts";
 import { ReplyExchange } from "../../../machine/marks/reply_exchange.ts";
 import { formatNote, parseNote } from "../../../machine/marks/note.ts";
-import { hashReply } from "../../../machine/marks/reply_hash.ts";
-import { ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
+import { ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import { decodeGuard, hostMarksFormatter, trailIn } from "../../../machine/marks/stored_marks.ts";
 import { TrailCheck } from "../../../machine/marks/trail_check.ts";
 import type { Replica } from "../../../machine/replica.ts";
@@ -24,7 +23,7 @@ import type { StateMessage } from "../shell_messages.ts";
 import { snapshotIndex } from "../snapshots.ts";
 import { Marker } from "./marker.ts";
 import { Reports } from "./reports.ts";
-import { replayAgain } from "./second_replay.ts";
+import { isReproduced, replayAgain } from "./second_replay.ts";
 import { StateCopy } from "./state_copy.ts";
 
 const FAILING_TEST = "For a failing test, pass your commands to checkMachine, with the last release as `previous`.";
@@ -44,6 +43,8 @@ export interface GuardParts {
 export class HostGuard {
   /** Whether replies, reads, callbacks and snapshots wait for a comparison of the states. */
   isHolding = false;
+  /** Whether a peer may be waiting for the latest mark, which travels only with a heartbeat. The driver resets it. */
+  isHeartbeatDue = false;
   readonly #parts: GuardParts;
   readonly #kind: MarkKind;
   readonly #marker: Marker;
@@ -51,8 +52,6 @@ export class HostGuard {
   readonly #trail: ReplyTrail;
   readonly #trailCheck: TrailCheck;
   readonly #exchange: ReplyExchange;
-  /** The index of the mark that the replay checks, or 0. */
-  readonly #markedIndex: number;
   /** The field `marks` of the hard state, which has the stored guard and the stored trail. */
   #text: string;
   #formatText: (trail: string) => string;
@@ -80,6 +79,7 @@ export class HostGuard {
     this.#parts = parts;
     this.#kind = settings.machine?.stateCodec === undefined ? "value" : "encoded";
     this.#trail = new ReplyTrail(start.applied);
+    this.#trail.readsInstances = true;
     this.#trailCheck = new TrailCheck(trailIn(json), start);
     this.#text = text;
     this.#storedTrail = { text: trailIn(json), last: Math.max(start.applied, this.#trailCheck.last) };
@@ -89,6 +89,7 @@ export class HostGuard {
       node: parts.node,
       now: () => this.#marker.now,
       waitMs: () => settings.raft.electionTick * settings.tickMs,
+      hashMs: () => this.#marker.hashMs,
       onDifference: () => this.#review(),
     });
     const [guard, actions] = guards.startGuard(stored, {
@@ -99,7 +100,6 @@ export class HostGuard {
       choice: readChoice(),
     });
     this.#guard = guard;
-    this.#markedIndex = guard.standing.type === "Checking" ? guard.standing.mark.index : 0;
     this.#execute(actions);
     if (guard.standing.type === "Copying") this.#copy = new StateCopy(guard.standing.donor, network, warn);
   }
@@ -122,7 +122,7 @@ export class HostGuard {
 
   /** Call with the reply of each command, before `applied`. */
   replied(index: number, reply: unknown): void {
-    this.#trail.add(index, summandOf(index, hashReply(reply)));
+    this.#trail.add(index, reply);
   }
 
   /** Call after the stored snapshot has been loaded, and after each entry. */
@@ -225,16 +225,21 @@ export class HostGuard {
 
   #checkReplay(entry: EntryId): void {
     const checking = this.#guard.standing;
-    if (checking.type === "Checking" && checking.mark.index === entry.index) {
-      this.#step({ type: "Checked", hash: O.fromNullable(this.#marker.markNow(entry, checking.mark.kind)?.hash) });
-    }
+    if (checking.type === "Checking" && checking.mark.index === entry.index) this.#checkMark(checking.mark);
     const { standing } = this.#guard;
     const { node, settings: { machine } } = this.#parts;
     if (standing.type !== "Replaying" || standing.tail.last !== entry.index || machine === undefined) return;
-    const isChanged = this.#trailCheck.compare(this.#markedIndex) === "Changed";
+    const isChanged = this.#trailCheck.compare(standing.tail.first - 1) === "Changed";
     const second = isChanged ? replayAgain(machine, node(), entry.index) : null;
-    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second) });
+    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second.trail) });
     this.#compare(node());
+  }
+
+  #checkMark(mark: Mark): void {
+    const replayed = this.#marker.markNow(mark, mark.kind);
+    if (replayed !== null) return this.#step({ type: "Checked", hash: replayed.hash });
+    const other = mark.kind === this.#kind ? null : this.#marker.markNow(mark, this.#kind);
+    this.#step({ type: "CheckedOtherKind", hash: O.fromNullable(other?.hash), lastReplied: this.#trailCheck.last });
   }
 
   #hasMark({ index }: EntryId): boolean {
@@ -252,6 +257,7 @@ export class HostGuard {
     if (this.#exchange.hashAt === 0 || this.#applied?.index !== this.#exchange.hashAt) return;
     this.#exchange.hashed();
     this.#markNow(this.#applied);
+    this.isHeartbeatDue = this.#parts.node().role === "leader";
   }
 
   /** Holds or releases the replies. */
@@ -309,6 +315,11 @@ export class HostGuard {
         case "TakeSnapshot":
           this.#isSnapshotDue = true;
           break;
+        case "KeepState": {
+          const { node, settings: { machine } } = this.#parts;
+          this.#isSnapshotDue ||= machine === undefined || !isReproduced(machine, node(), action.mark);
+          break;
+        }
         case "Stop":
           // A state that cannot be saved must not hide the reason for the stop.
           if (this.#isSnapshotDue) O.tryCatch(this.#parts.replaceLog);

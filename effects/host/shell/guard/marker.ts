@@ -17,6 +17,8 @@ interface Work {
 export class Marker {
   /** The milliseconds since the start, as the ticks tell them. A user's clock need not tell the time. */
   now = 0;
+  /** How long the last mark has taken. */
+  hashMs = 0;
   readonly #settings: Settings;
   readonly #kind: MarkKind;
   readonly #replica: Replica;
@@ -58,7 +60,8 @@ export class Marker {
 
   /** Hashes the state at once, whatever the schedule says. */
   markNow(at: EntryId, kind: MarkKind): Mark | null {
-    return markOf(at, kind, finish(hashReplica(this.#replica, this.#settings.machine?.stateCodec, kind, at.index)));
+    const hashing = hashReplica(this.#replica, this.#settings.machine?.stateCodec, kind, at.index);
+    return markOf(at, kind, this.#timed({ at, hashing, durationMs: 0 }, () => finish(hashing)));
   }
 
   #begin(at: EntryId): Mark | null {
@@ -83,6 +86,7 @@ export class Marker {
     const result = step();
     // Under a simulated clock, the schedule must not depend on the speed of the machine.
     if (this.#settings.clock === systemClock) work.durationMs += systemClock.now() - began;
+    this.hashMs = work.durationMs;
     return result;
   }
 }

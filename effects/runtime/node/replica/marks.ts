@@ -48,7 +48,7 @@ import type { AnyApplier } from "./apply.ts";
 import type { DiskWatch } from "./disk_space.ts";
 import { ask, decodeMarksReport, encodeMarksReport, type PeerParts, peersOf } from "./integrity_requests.ts";
 import { hashMachine, type MarkedMachine, markKindFor } from "./mark_hashes.ts";
-import { replayAgain } from "./second_replay.ts";
+import { isReproduced, replayAgain } from "./second_replay.ts";
 import type { AnyMachineSnapshots } from "./snapshots.ts";
 import { encodeTrail, storedPoints } from "./stored_trail.ts";
 
@@ -96,10 +96,12 @@ export class Marks {
   difference: PeerDifference | null = null;
   /** The error with which the guard stops the node. */
   error: string | null = null;
+  /** How long the last mark has taken. */
+  hashMs = 0;
   readonly #parts: MarksParts;
   readonly #trailCheck: TrailCheck;
-  /** The index of the snapshot from which the replay has started, and that of the mark which it checks, or 0. */
-  readonly #replay: { readonly from: number; readonly marked: number };
+  /** The index of the snapshot from which the replay has started. */
+  readonly #replayedFrom: number;
   #guard: Guard;
   #schedule: Schedule;
   /** The number of hashes in flight. */
@@ -137,7 +139,7 @@ export class Marks {
     }
     const { standing } = guard;
     const marked = standing.type === "Checking" ? [standing.mark.index] : [];
-    this.#replay = { from: applier.index, marked: marked[0] ?? 0 };
+    this.#replayedFrom = applier.index;
     if (standing.type === "Checking" || standing.type === "Replaying") {
       const indexes = [...new Set([...marked, ...trailCheck.indexes])].sort((a, b) => a - b);
       applier.checkReplay({ indexes, check: () => this.#checkReplay(applier.index === indexes.at(-1)) });
@@ -271,9 +273,12 @@ export class Marks {
           local.save({ ...local.metadata, marks: encodeGuard(storedOf(this.#guard)) });
           break;
         case "TakeSnapshot":
-          if (isVouching(this.#guard)) logger.log("warn", `This node keeps its state, as ${KEEP_STATE} asks`);
-          else snapshots.keepsOlderFiles = true;
+          logger.log("warn", `This node keeps its state, as ${KEEP_STATE} asks`);
           await snapshots.make();
+          break;
+        case "KeepState":
+          snapshots.keepsOlderFiles = true;
+          if (!await isReproduced(this.#parts, snapshots.storedIndex, action.mark)) await snapshots.make();
           break;
         case "Stop":
           this.#stop(action.refusal);
@@ -319,7 +324,8 @@ export class Marks {
     trail.anchor(index, snapshots.storedIndex);
     const hash = await this.#hash(kind);
     if (restores !== this.#restores) return null;
-    this.#schedule = afterHashing(this.#schedule, { index, at: clock.now() }, clock.now() - began);
+    this.hashMs = clock.now() - began;
+    this.#schedule = afterHashing(this.#schedule, { index, at: clock.now() }, this.hashMs);
     const skipped = (settings.skipEntries ?? []).filter((entry) => log.snapshot.index < entry && entry <= index);
     return hash === null ? null : { index, term, kind, hash, appVersion: settings.appVersion, skipped };
   }
@@ -345,23 +351,30 @@ export class Marks {
     const { applier: { index }, trail } = this.#parts;
     const { standing } = this.#guard;
     this.#trailCheck.reached(index, trail);
-    if (standing.type === "Checking" && standing.mark.index === index) {
-      this.#step({ type: "Checked", hash: O.fromNullable(await this.#hash(standing.mark.kind)) });
-    }
+    if (standing.type === "Checking" && standing.mark.index === index) await this.#checkMark(standing.mark);
     if (isLast && this.#guard.standing.type !== "Refused") await this.#checkReplies();
+  }
+
+  async #checkMark(mark: Mark): Promise<void> {
+    const hash = await this.#hash(mark.kind);
+    if (hash !== null) return this.#step({ type: "Checked", hash });
+    const kind = markKindFor(this.#parts.machine);
+    const other = kind === null || kind === mark.kind ? null : await this.#hash(kind);
+    this.#step({ type: "CheckedOtherKind", hash: O.fromNullable(other), lastReplied: this.#trailCheck.last });
   }
 
   async #checkReplies(): Promise<void> {
     const { logger, system } = this.#parts;
-    const { from, marked } = this.#replay;
-    const replies = this.#trailCheck.compare(marked);
+    const { standing } = this.#guard;
+    const replies = this.#trailCheck.compare(standing.type === "Replaying" ? standing.tail.first - 1 : 0);
     if (replies !== "Same" && system.sessions.size > 0) {
       logger.log("warn", "The replay has given other replies than before, so retries of those commands fail");
       system.sessions.forgetReplies();
     }
     if (this.#guard.standing.type !== "Replaying") return;
-    const second = replies === "Changed" ? await replayAgain(this.#parts, from, this.#trailCheck.last) : null;
-    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second) });
+    const { last } = this.#trailCheck;
+    const second = replies === "Changed" ? await replayAgain(this.#parts, this.#replayedFrom, last) : null;
+    this.#step({ type: "Replayed", hasOtherReplies: second !== null && this.#trailCheck.isRepeatedBy(second.trail) });
     this.#compare();
   }
 

@@ -10,8 +10,7 @@ import type { ForwardedReadIndex, PeerMessage } from "../../../../core/message.t
 import { type ManagedMachine, managedOf } from "../../../machine/managed.ts";
 import { ReplyExchange } from "../../../machine/marks/reply_exchange.ts";
 import type { Note } from "../../../machine/marks/note.ts";
-import { hashReply } from "../../../machine/marks/reply_hash.ts";
-import { type ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
+import { EFFECT_BITS, type ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import { decode, type Reader } from "../../../wire/reader.ts";
 import { Slab } from "../../../wire/slab.ts";
@@ -23,9 +22,6 @@ import type { ApplyBatch } from "./apply_batch.ts";
 import type { PeerParts } from "./integrity_requests.ts";
 import type { Marks } from "./marks.ts";
 import { hasOwnDigest, type ReplicaCheck } from "./replica_check.ts";
-
-/** With `effectOf`, the replies leave the low bits of a sum alone, so a difference in those shows that the effects differ. */
-const EFFECT_BITS = 16;
 
 /** A database that was only copied or touched looks edited too, so the wait for its digest is no alarm for this long. */
 const QUIET_EDIT_MS = 5_000;
@@ -83,12 +79,14 @@ export class ReplyCheck {
     this.#managed = managedOf(machine);
     this.#states = marks ?? (settings.strictReplay && machine.digest !== undefined ? check : null);
     this.#needsSameAppVersion = marks === null ? !hasOwnDigest(machine) : machine.digest !== undefined;
+    trail.readsInstances = this.#states !== null;
     this.#exchange = new ReplyExchange(trail, engine.node.commit, {
       node: () => engine.node,
       now: () => clock.now(),
       waitMs: () => this.#states === null ? 0 : settings.electionMs,
       showsOtherWrites: (bits) => this.#states !== null && hasOwnDigest(machine) && bits % 2 ** EFFECT_BITS !== 0,
-      onDifference: (peer) => this.#differs(peer),
+      hashMs: () => marks?.hashMs ?? Infinity, // A digest may take minutes.
+      onDifference: (peer, isFirst) => this.#differs(peer, isFirst),
     });
     this.#isUnconfirmed = this.#states === check && doubtIn(cluster.local.metadata)?.donors.length === 0;
     if (this.#isUnconfirmed) this.#exchange.want(Math.max(1, engine.node.commit));
@@ -116,12 +114,7 @@ export class ReplyCheck {
     const { trail } = this.#parts;
     const { indexes } = batch;
     for (let position = this.#firstExactReply(batch); position < indexes.length; position++) {
-      const summand = summandOf(indexes[position], hashReply(batch.replyAt(position)));
-      const effect = this.#managed?.effectOf?.(position);
-      trail.add(
-        indexes[position],
-        effect === undefined ? summand : (summand << EFFECT_BITS) + summandOf(indexes[position], effect),
-      );
+      trail.add(indexes[position], batch.replyAt(position), this.#managed?.effectOf?.(position));
     }
     this.#exchange.compare(batch.index);
     if (this.#noticeEdit()) this.review();
@@ -235,9 +228,9 @@ export class ReplyCheck {
     local.save(withDoubt(local.metadata, isInDoubt ? [] : null));
   }
 
-  #differs(peer: NodeId): void {
+  #differs(peer: NodeId, isFirst: boolean): void {
     if (this.#states === null) return;
-    this.#parts.logger.log("info", "A peer has given other replies, so the states are compared", { peer });
+    if (isFirst) this.#parts.logger.log("info", "A peer has given other replies, so the states are compared", { peer });
     this.review();
   }
 

@@ -1,11 +1,10 @@
-// Replays the log once more on a twin of the machine, to learn whether its replies are deterministic. Only a killed node
-// whose first replay has given other replies than before does this.
-import * as O from "fp-ts/lib/Option.js";
+// Replays the log once more on a twin of the machine, to learn whether it is deterministic. A node does this only if its first
+// replay has given other replies than before, or before it stops at a split.
 import type { Entry } from "../../../../core/entry.ts";
+import { type Mark, sharePart } from "../../../../core/marks/mark.ts";
 import { silentLogger } from "../../../base/logging/logger.ts";
 import { beginAt, managedOf } from "../../../machine/managed.ts";
-import { hashReply } from "../../../machine/marks/reply_hash.ts";
-import { ReplyTrail, summandOf } from "../../../machine/marks/reply_trail.ts";
+import { ReplyTrail } from "../../../machine/marks/reply_trail.ts";
 import { inOtherEnvironment } from "../../../machine/marks/trail_check.ts";
 import type { StateMachine } from "../../../machine/state_machine.ts";
 import type { NodeContext } from "../state/engine.ts";
@@ -13,25 +12,38 @@ import { firstSessionLimitsIn } from "../state/switch_entries.ts";
 import { SystemState } from "../state/system_state.ts";
 import { Applier } from "./apply.ts";
 import { loadSnapshot } from "./load_snapshot.ts";
+import { hashMachine, markKindFor } from "./mark_hashes.ts";
 
 type Twin = StateMachine<unknown, unknown>;
 
-/** Resolves with the trail of the entries after `from` up to `to`, or with null if the machine has no twin, or fails. */
+type ReplayContext = NodeContext & { readonly machine: object };
+
+/** Whether the log after the snapshot at `from` rebuilds the state of `mark`. The twin of a wrapper lacks its `digest`. */
+export async function isReproduced(context: ReplayContext, from: number, mark: Mark): Promise<boolean> {
+  const second = from <= mark.index ? await replayAgain(context, from, mark.index) : null;
+  const hash = second && await hashMachine(second.twin, markKindFor(second.twin) ?? mark.kind, mark.index);
+  return hash !== null && sharePart(hash, mark.hash);
+}
+
+/** Applies the entries after the snapshot at `from` up to `to`. Resolves with null if the machine has no twin, or fails. */
 export async function replayAgain(
-  context: NodeContext & { readonly machine: object },
+  context: ReplayContext,
   from: number,
   to: number,
-): Promise<ReplyTrail | null> {
+): Promise<{ readonly trail: ReplyTrail; readonly twin: Twin } | null> {
   const { engine: { node: { log } }, settings, storage } = context;
   const twin = managedOf(context.machine)?.marking?.twin() as Twin | undefined;
   if (twin === undefined) return null;
   const system = new SystemState(firstSessionLimitsIn(storage.found.log) ?? settings.sessions);
   try {
     beginAt(twin, system.cluster);
-    const snapshot = O.toNullable(storage.found.snapshot);
+    const snapshot = from === 0 ? null : { index: from, term: log.termAt(from) };
     const loaded = snapshot === null ? null : await loadSnapshot({ machine: twin, storage, system }, snapshot);
     if (loaded !== null && loaded.type !== "Loaded") return null;
-    return await applyAll(context, { machine: twin, system }, from, log.slice(from + 1, to));
+    const trail = from === to
+      ? new ReplyTrail(from)
+      : await applyAll(context, { machine: twin, system }, from, log.slice(from + 1, to));
+    return trail && { trail, twin };
   } catch {
     return null;
   }
@@ -60,8 +72,7 @@ function applyAll(
       storage,
       system,
       observer: {
-        batchApplied: (batch) =>
-          batch.replies((index, _, reply) => trail.add(index, summandOf(index, hashReply(reply)))),
+        batchApplied: (batch) => batch.replies((index, _, reply) => trail.add(index, reply)),
         appliedUpTo: (index) => {
           if (index === from + entries.length) resolve(trail);
         },

@@ -64,7 +64,7 @@ export const MACHINES: readonly Mutant[] = [
     name: "random-replies-refuse-a-start",
     description: "A killed node takes replies that are not deterministic for a changed state.",
     file: "effects/runtime/node/replica/marks.ts",
-    find: "second !== null && this.#trailCheck.isRepeatedBy(second)",
+    find: "second !== null && this.#trailCheck.isRepeatedBy(second.trail)",
     replace: "second !== null",
     ...caughtInMarks("a killed node starts alone if its replies have the date", "replies"),
   },
