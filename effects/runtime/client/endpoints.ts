@@ -22,7 +22,6 @@ import { pipe } from "fp-ts/lib/function.js";
 import * as TE from "fp-ts/lib/TaskEither.js";
 import type { TaskEither } from "fp-ts/lib/TaskEither.js";
 import { dateOf } from "../../base/clock/clock.ts";
-import { forCommands } from "../../machine/codec.ts";
 import { type EventId, formatEventId, parseEventId } from "../http/event_id.ts";
 import type { Endpoint } from "../http/front_end.ts";
 import { readOptions, writeOptions } from "../http/request_options.ts";
@@ -75,7 +74,7 @@ function propose<Command, Reply, Query, Answer>(
   const codecs = {
     problemOf: session ? sessionProblem : nodeProblem,
     kind: "write",
-    requestCodec: forCommands(codec.command),
+    requestCodec: codec.command,
     responseCodec: codec.reply,
     isUntimely: () =>
       firstSentAt !== undefined && !isTimely(dateOf(call.service.clock) - firstSentAt, options.timeoutMs ?? 0),
