@@ -84,6 +84,7 @@ import "../machine/adapter/private_data_test.ts";
 import "../machine/adapter/state_machine_of_test.ts";
 import "../machine/check/check_machine_test.ts";
 import "../machine/check/history_test.ts";
+import "../machine/codec_loss_test.ts";
 import "../machine/define_machine_test.ts";
 import "../machine/former_hash_test.ts";
 import "../machine/json_codec_test.ts";

@@ -13,6 +13,7 @@ import { copyAnyStateInSteps, copyStateInSteps } from "../values/copy.ts";
 import { unkeptError } from "../values/encoding.ts";
 import { searchUnkept } from "../values/unkept.ts";
 import type { Link } from "../versions/chain.ts";
+import { findCodecLoss } from "../versions/codec_loss.ts";
 import { callMigrate, migrationFailure, TRIAL_SETTINGS, TrialRun } from "../versions/migration.ts";
 import type { RoomCheck } from "./heap_room.ts";
 import { newStage, type Stage } from "./stage.ts";
@@ -21,12 +22,16 @@ import { StateReader } from "./state_reader.ts";
 /** Estimates the number of values from the size of an encoded state. */
 const ENCODED_BYTES_PER_VALUE = 12;
 
+const LOSS_ADVICE = "Fix the codec. If it changes or omits that on purpose, let migrate return what decode would";
+
 export interface Migration {
   readonly start: Stage;
   /** The versions after that of `start`, in ascending order. There is at least one. */
   readonly links: readonly Link[];
   readonly time: number;
   readonly node: ManagingNode | null;
+  /** Whether it fails if a `stateCodec` loses data. A switch must not, because its entry is committed. */
+  readonly refusesLoss?: boolean;
 }
 
 /** A private copy of the state on its way through the versions. Each step replaces it, so that the last one is garbage. */
@@ -101,9 +106,9 @@ function copied({ replica, snapshots }: Stage, node: ManagingNode | null, checkR
 }
 
 async function complete(draft: Draft, migration: Migration): Promise<unknown> {
-  const { links, node } = migration;
+  const { links } = migration;
   await migrateDraft(draft, migration);
-  await settle(draft, links[links.length - 1], node);
+  await settle(draft, links[links.length - 1], migration);
   return draft.state;
 }
 
@@ -113,7 +118,7 @@ async function completeRun(draft: Draft, migration: Migration, run: TrialRun): P
   const last = links[links.length - 1];
   await migrateDraft(draft, migration, run.environment);
   // Without a codec, settling would only copy the state, and a search needs no memory for that.
-  await (last.machine.stateCodec === undefined ? requireStorable(draft, last, node) : settle(draft, last, node));
+  await (last.machine.stateCodec === undefined ? requireStorable(draft, last, node) : settle(draft, last, migration));
   run.endedWithHash(await readDraft(hashInSteps(draft.state), node));
   draft.state = null;
 }
@@ -126,9 +131,10 @@ function requireStorable(draft: Draft, link: Link, node: ManagingNode | null): P
 }
 
 /** Leaves the draft as the last `migrate` has returned it. */
-async function migrateDraft(draft: Draft, { links, node, time }: Migration, environment?: Environment): Promise<void> {
+async function migrateDraft(draft: Draft, migration: Migration, environment?: Environment): Promise<void> {
+  const { links, node, time } = migration;
   for (const [position, link] of links.entries()) {
-    if (position > 0) await settle(draft, links[position - 1], node);
+    if (position > 0) await settle(draft, links[position - 1], migration);
     // `migrate` cannot pause, so heartbeats leave right before and after it.
     await node?.newSlice().pause();
     await blaming(link, () => {
@@ -139,11 +145,14 @@ async function migrateDraft(draft: Draft, { links, node, time }: Migration, envi
 }
 
 /** Replaces the state by what a snapshot of it would restore. */
-function settle(draft: Draft, link: Link, node: ManagingNode | null): Promise<void> {
+function settle(draft: Draft, link: Link, { node, refusesLoss }: Migration): Promise<void> {
   return blaming(link, async () => {
     const stage = stageOf(link, draft);
     if (link.machine.stateCodec !== undefined) {
-      draft.state = decoded(link, stage.replica.save());
+      const copy = decoded(link, stage.replica.save());
+      const loss = refusesLoss ? await readDraft(findCodecLoss(stage.replica.encoding, draft.state, copy), node) : null;
+      if (loss !== null) throw new Error(`its stateCodec does not restore ${loss}. ${LOSS_ADVICE}`);
+      draft.state = copy;
       return;
     }
     const { copy, isStorable } = await readDraft(copyStateInSteps(draft.state), node);

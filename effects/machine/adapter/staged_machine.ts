@@ -43,6 +43,8 @@ export class StagedMachine implements MachineVersions {
   #beginning: Beginning<unknown> = { type: "Exact" };
   /** Set while the log has named no version, and this program has no version 0. No command can have been applied. */
   #isUnborn = false;
+  /** Whether a command or a snapshot has changed the state. Otherwise a codec has nothing to lose. */
+  #hasData = false;
   /** A migrated copy of the state for reads, until the next command. */
   #view: { readonly time: number; readonly replica: MachineReplica } | null = null;
   /** The last trial, until the next command. */
@@ -86,6 +88,7 @@ export class StagedMachine implements MachineVersions {
 
   /** Call before the state changes. */
   beforeCommand(): void {
+    this.#hasData = true;
     this.#dropMigratedCopies();
     this.stage.snapshots.reader.finishAll();
   }
@@ -153,13 +156,13 @@ export class StagedMachine implements MachineVersions {
   }
 
   async rehearse(to: number, time: number): Promise<void> {
-    const migration = this.#migrationTo(to, time);
+    const migration = this.#trialOf(to, time);
     if (!keepsState(migration.start, migration.links)) await rehearseMigration(migration, this.#room.newCheck());
   }
 
   /** Keeps its result for the switch. A node that becomes the leader meanwhile thus need not repeat a slow `migrate`. */
   async trySwitch(to: number, time: number): Promise<void> {
-    const migration = this.#migrationTo(to, time);
+    const migration = this.#trialOf(to, time);
     if (keepsState(migration.start, migration.links)) return;
     this.#view = null;
     const trial = this.#trial?.to === to && this.#trial.time === time
@@ -198,6 +201,7 @@ export class StagedMachine implements MachineVersions {
   /** An unborn machine has no state yet, and its snapshot is empty. */
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {
     this.#dropMigratedCopies();
+    this.#hasData ||= !this.#isUnborn;
     if (!this.#isUnborn) return await this.stage.snapshots.restore(chunks, this.node);
     for await (const chunk of chunks) if (chunk.length > 0) this.#refuse(0);
   }
@@ -209,6 +213,10 @@ export class StagedMachine implements MachineVersions {
   #migrationTo(to: number, time: number): Migration {
     const start = this.stage;
     return { start, links: this.#linksAfter(start.link.version, to), time, node: this.node };
+  }
+
+  #trialOf(to: number, time: number): Migration {
+    return { ...this.#migrationTo(to, time), refusesLoss: this.#hasData };
   }
 
   /** They belong to the state from which they were made. */

@@ -111,6 +111,14 @@ export class Trials {
     void this.#run("rehearsal", (to) => versions.rehearse(to, this.currentTime)).then(this.#ended);
   }
 
+  /** Call if `migrate` has failed for a read. That withdraws a pass on an earlier state, so a deploy halts. */
+  viewFailed(error: unknown, began: number): void {
+    const { applier, signal } = this.#parts;
+    if (signal.aborted || !this.#isNeeded || this.rehearsal.type !== "Passed") return;
+    this.#failed(applier.index, reasonOf(error), began);
+    this.#ended();
+  }
+
   /** Resolves with whether the trial has passed, and no follower has had another result. */
   async tryAsLeader(trial: FinalTrial, isCurrent: () => boolean): Promise<boolean> {
     const hasPassed = await this.#run("leader", async () => {

@@ -13,7 +13,7 @@ const PAUSE_FACTOR = 3;
 
 interface ViewReadsParts extends Pick<TrialsParts, "applier" | "clock" | "signal"> {
   readonly guard: TrialGuard;
-  readonly trials: Pick<Trials, "rehearsal">;
+  readonly trials: Pick<Trials, "rehearsal" | "viewFailed">;
   readonly view: MigratedView;
 }
 
@@ -56,12 +56,15 @@ export class ViewReads {
   }
 
   async #refresh(): Promise<void> {
-    const { applier, clock, signal, view } = this.#parts;
+    const { applier, clock, signal, trials, view } = this.#parts;
     // The state must not change during the copy, so applying is held from the end of the current batch.
     const release = await applier.runAtRest(() => applier.hold());
     const began = clock.now();
     try {
       if (!signal.aborted && view.isStale(applier.time)) await view.refresh(applier.time);
+    } catch (error) {
+      trials.viewFailed(error, began);
+      throw error;
     } finally {
       this.#allowedAt = clock.now() + PAUSE_FACTOR * (clock.now() - began);
       clock.soon(release); // after the waiting reads
