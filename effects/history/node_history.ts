@@ -38,5 +38,7 @@ export interface NodeHistory {
     readonly time: number;
     readonly from: number;
     readonly to: number;
+    /** For a machine in SQLite, the edition of the rules for SQL. Absent for that of 0.17.0. */
+    readonly edition?: number;
   }[];
 }

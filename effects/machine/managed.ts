@@ -50,6 +50,8 @@ export interface ManagedMachine {
   wantsComparison?(): boolean;
   /** Whether another program has written to the state since the last call. */
   wasEdited?(): boolean;
+  /** Whether a query gets the present log time, instead of that of the last entry. */
+  readonly queriesAtPresent?: boolean;
   /** Null if the state has no marks, except for those of a `digest`. */
   readonly marking: Marking | null;
   /** Null for a machine without a version. */
@@ -92,7 +94,7 @@ export interface MachineVersions {
    * Migrates the state. No query or command may overlap with this. A machine with `durability` stores `entry` in the same
    * transaction.
    */
-  switchTo(change: Switch & { readonly time: number }, entry?: SwitchEntry): Promise<void>;
+  switchTo(change: Switch & { readonly time: number; readonly edition?: number }, entry?: SwitchEntry): Promise<void>;
   /**
    * Rejects with a sentence if the migration of the present state fails, or is not deterministic. The state stays unchanged.
    * The node calls it between batches, and continues to apply them unless the machine holds them back.
@@ -102,6 +104,8 @@ export interface MachineVersions {
   trySwitch(to: number, time: number): Promise<void>;
   /** The time of the last final trial, until the state changes. `trySwitch` does not repeat its work for that time. */
   readonly triedTime?: number;
+  /** The edition of the rules for SQL by which the last final trial has passed. The entry of the switch records it. */
+  readonly triedEdition?: number;
   /**
    * A hash that is the same on all nodes that migrate to the same state, or null if there is none. Call it after `trySwitch`,
    * unless the machine has `durability`.
@@ -150,6 +154,10 @@ export interface ManagingNode {
   keepsArrayFields(): boolean;
   /** Whether every member hashes only the stored values of a SQLite database, as of the applied index. */
   hashesStoredValues(): boolean;
+  /** Whether every member knows the editions of the rules for SQL, as of the applied index. */
+  hasSqlEditions(): boolean;
+  /** The log time that an entry would get now. It needs no message, and no write. */
+  presentTime(): number;
   /** Keeps the state as it is until the returned function is called. Heartbeats, writes to the log and queries continue. */
   holdBatches(): () => void;
   newSlice(): Pick<TimeSlice, "isOver" | "pause">;

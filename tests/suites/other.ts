@@ -89,6 +89,7 @@ import "../machine/define_machine_test.ts";
 import "../machine/former_hash_test.ts";
 import "../machine/json_codec_test.ts";
 import "../machine/sqlite/check_test.ts";
+import "../machine/sqlite/editions_test.ts";
 import "../machine/sqlite/sql_test.ts";
 import "../machine/sqlite/verify_test.ts";
 import "../machine/state_hash_test.ts";

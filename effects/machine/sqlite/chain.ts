@@ -5,10 +5,14 @@ import { reasonOf } from "../../base/reason.ts";
 import type { Codec } from "../codec.ts";
 import { FailedCommand } from "../failed_command.ts";
 import { orThrow } from "../machine_codecs.ts";
+import { QueryNotReleased } from "../query_not_released.ts";
 import { missingVersion } from "../versions/chain.ts";
-import type { Migration } from "./database/migrate.ts";
+import { hashScriptsWithCase } from "./database/digest.ts";
+import type { Step } from "./database/migrate.ts";
 import type { Position } from "./database/own_tables.ts";
+import { upwardStatements } from "./database/scripts.ts";
 import type { Connection, Sql } from "./sql/connection.ts";
+import { type Edition, LATEST_EDITION } from "./sql/edition.ts";
 import { isExhaustion } from "./sql/errors.ts";
 
 /** The key of the `Chain` in a definition. A symbol of the registry, because definitions may come from different bundles. */
@@ -47,13 +51,19 @@ export class Chain {
   }
 
   /** The migrations after the version `from`, which is 0 for an empty database. */
-  steps(from: number, to: number): Migration["steps"] {
+  steps(from: number, to: number, edition: Edition = LATEST_EDITION): readonly Step[] {
     // `get` throws if the program lacks either end.
     if (from > 0) this.get(from);
     this.get(to);
     return this.versions
       .filter(({ version }) => from < version && version <= to)
-      .map(({ scripts, version }) => ({ scripts, version }));
+      .map(({ scripts, version }) => ({ scripts, version, edition, migrationsHash: this.hashMigrations(0, version) }));
+  }
+
+  /** A hash of the scripts after the version `from`. It does not depend on how they are divided among the versions. */
+  hashMigrations(from: number, to: number): string {
+    const versions = this.versions.filter(({ version }) => from < version && version <= to);
+    return hashScriptsWithCase(versions.flatMap(({ scripts }) => scripts.flatMap(upwardStatements)));
   }
 
   /** Runs a query of the version `inForce`. It may come from a remote client, and so have any shape. */
@@ -64,7 +74,7 @@ export class Chain {
       return connection.within("read", time, (sql) => queries[name](sql, argument));
     }
     if (typeof name === "string" && Object.hasOwn(this.newest.queries, name)) {
-      throw new Error(
+      throw new QueryNotReleased(
         `The query ${name} needs version ${this.newest.version} of the machine, which is not in force yet.`,
       );
     }

@@ -14,6 +14,7 @@ import { isFailedCommand } from "../failed_command.ts";
 import { orThrow } from "../machine_codecs.ts";
 import { equalReplies } from "../marks/comparable_reply.ts";
 import type { CheckedCommands } from "../self_checking.ts";
+import { isNewCommand } from "../versions/new_commands.ts";
 import { TRIAL_SETTINGS } from "../versions/migration.ts";
 import { applyCommand, type Chain, throughCodec } from "./chain.ts";
 import { hashTables } from "./database/digest.ts";
@@ -22,13 +23,14 @@ import { execute, openReader, openWriter } from "./database/open.ts";
 import { type Position, readStored } from "./database/own_tables.ts";
 import { findDatabase } from "./file/files.ts";
 import type { Connection } from "./sql/connection.ts";
+import { type Edition, FIRST_EDITION, LATEST_EDITION, loggedEdition } from "./sql/edition.ts";
 import { REFUSED } from "./sql/errors.ts";
 
 /** The part of a `NodeHistory` that matters here. */
 interface History {
   readonly snapshot: (Position & { readonly data: Bytes }) | null;
   readonly commands: readonly (Position & { readonly data: Bytes })[];
-  readonly switches?: readonly (Position & { readonly to: number })[];
+  readonly switches?: readonly (Position & { readonly to: number; readonly edition?: number })[];
 }
 
 interface Options {
@@ -52,7 +54,10 @@ const OPTIONS = {
 type Step =
   & Position
   & { readonly name: string }
-  & ({ readonly type: "Migrate"; readonly to: number } | { readonly type: "Apply"; readonly data: Bytes });
+  & ({ readonly type: "Migrate"; readonly to: number; readonly edition: Edition } | {
+    readonly type: "Apply";
+    readonly data: Bytes;
+  });
 
 interface Outcome {
   readonly reply: unknown;
@@ -83,8 +88,14 @@ export function checkSqliteMachine(chain: Chain, given: Options): CheckedCommand
     throw new TypeError("Pass at least one of the commands, a node's directory, or its history.");
   }
 
-  const check = (withCopy: WithCopy, start: Position): CheckedCommands<unknown> =>
-    checkSteps(chain, withCopy, stepsOf(chain, start, history, own), own.length);
+  const check = (withCopy: WithCopy, start: Position): CheckedCommands<unknown> => {
+    const steps = stepsOf(chain, start, history, own);
+    const checked = checkSteps(chain, withCopy, steps, own.length);
+    if (own.length > 0 && chain.versions.length > 1) {
+      withCopy((connection) => checkVersionInForce(chain, connection, steps, own));
+    }
+    return checked;
+  };
   if (directory !== undefined) return withCopiesOf(directory, check);
   return check(
     (work) => closing(openWriter(":memory:", history?.snapshot?.data), work),
@@ -137,10 +148,11 @@ function stepsOf(
   own: readonly unknown[],
 ): readonly Step[] {
   const { codec, version } = chain.newest;
-  const migration = (at: Position, to: number): Step => ({
+  const migration = (at: Position, to: number, edition: Edition): Step => ({
     ...at,
     type: "Migrate",
     to,
+    edition,
     name: `the migration to version ${to}`,
   });
   const logged = [
@@ -149,7 +161,7 @@ function stepsOf(
       type: "Apply",
       name: `entry ${command.index}`,
     })),
-    ...(history?.switches ?? []).map((change) => migration(change, change.to)),
+    ...(history?.switches ?? []).map((change) => migration(change, change.to, loggedEdition(change.edition))),
   ].sort((a, b) => a.index - b.index);
   const { index, time } = logged.at(-1) ?? start;
   const added = own.map((command, i): Step => {
@@ -157,7 +169,7 @@ function stepsOf(
     const name = `commands[${i}], ${formatValue(command)}`;
     return { type: "Apply", index: index + i + 2, time, name, data: codec.encode(command) };
   });
-  return [...logged, migration({ index: index + 1, time }, version), ...added];
+  return [...logged, migration({ index: index + 1, time }, version, LATEST_EDITION), ...added];
 }
 
 function checkSteps(
@@ -191,6 +203,33 @@ function checkSteps(
   return { commands, replies: replies.filter((reply) => !isFailedCommand(reply)), failures };
 }
 
+/**
+ * Until the switch, a release applies commands by its own copy of the version in force. An edit of shared code, such as the
+ * schema of an ORM, may have broken that copy. So this gives it those of the test's commands that a node would give it.
+ */
+function checkVersionInForce(
+  chain: Chain,
+  connection: Connection,
+  steps: readonly Step[],
+  own: readonly unknown[],
+): void {
+  const { database } = connection;
+  const history = steps.slice(0, -own.length - 1);
+  run(chain, connection, history, { environment: new Environment(TRIAL_SETTINGS[0]), isReversed: false });
+  if (readStored(database).version === 0) {
+    migrate(connection, { steps: chain.steps(0, chain.numbers.at(-2)!), time: NEW_CLUSTER.time, isTrial: false });
+    // Without a database, nothing shows that the version was not deployed under the first rules.
+    connection.useEdition(FIRST_EDITION);
+  }
+  const inForce = chain.get(readStored(database).version);
+  if (inForce === chain.newest) return;
+  for (const [i, step] of steps.slice(-own.length).entries()) {
+    if (step.type !== "Apply" || isNewCommand(own[i], inForce.commandCodec, chain.newest.commandCodec)) continue;
+    const name = `${step.name}, in version ${inForce.version}, which applies it until the switch`;
+    applyStep(chain, connection, inForce.version, { ...step, name });
+  }
+}
+
 /** Two runs of the first `count` steps. */
 interface Prefix {
   readonly count: number;
@@ -222,7 +261,7 @@ function run(
   const outcomes = withWrappedGlobals("global", ({ within }) =>
     steps.map((step) => {
       if (step.type === "Apply") return within(environment, () => applyStep(chain, connection, version, step));
-      migrate(connection, { steps: chain.steps(version, step.to), time: step.time, isTrial: false });
+      migrate(connection, { steps: chain.steps(version, step.to, step.edition), time: step.time, isTrial: false });
       version = step.to;
       return null;
     }));

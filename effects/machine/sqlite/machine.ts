@@ -106,7 +106,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
     },
     attach(node) {
       isUsed = true;
-      store.attach(node);
+      replica.attach(node);
     },
     tick: (ms) => store.tick(ms),
     close() {
@@ -117,6 +117,7 @@ function managedOf(replica: SqlReplica, chain: ReturnType<typeof chainOf>): Mana
     effectOf: (position) => replica.effects[position],
     wantsComparison: () => store.wantsComparison(),
     wasEdited: () => store.wasEdited(),
+    queriesAtPresent: true,
     marking: null,
     versions: replica,
   };

@@ -7,7 +7,7 @@ import type { ManagingNode } from "../managed.ts";
 import { digestOfDatabase } from "./database/digest.ts";
 import { migrate, type Migration } from "./database/migrate.ts";
 import { openWriter } from "./database/open.ts";
-import { type Position, readStored } from "./database/own_tables.ts";
+import { readStored } from "./database/own_tables.ts";
 import type { Connection } from "./sql/connection.ts";
 import { current } from "./sql/node_sqlite.ts";
 import type { SqlRow } from "./sql/values.ts";
@@ -17,7 +17,6 @@ export class MemoryStore implements Store {
   connection: Connection = openWriter(":memory:");
   version = 0;
   readonly isTight = false;
-  #time = 0;
   #node: ManagingNode | null = null;
 
   attach(node: ManagingNode): void {
@@ -28,9 +27,7 @@ export class MemoryStore implements Store {
     return finish(steps);
   }
 
-  applied({ time }: Position): void {
-    this.#time = time;
-  }
+  applied(): void {}
 
   /** No command can free a disk that holds only the log. */
   rehearse(): null {
@@ -55,7 +52,7 @@ export class MemoryStore implements Store {
   }
 
   report({ text, values }: Report): Promise<SqlRow[]> {
-    return new Promise((resolve) => resolve(this.connection.report(text, values, this.#time)));
+    return new Promise((resolve) => resolve(this.connection.report(text, values, this.#node?.presentTime() ?? 0)));
   }
 
   async restore(chunks: AsyncIterable<Bytes>): Promise<void> {

@@ -2,16 +2,20 @@
 // answers queries by that version, and migrates when the cluster switches to the next. The `Store` underneath decides
 // where the database lives, and when it commits.
 import type { Bytes } from "../../../core/entry.ts";
+import { orNull } from "../../base/or_null.ts";
 import type { Codec } from "../codec.ts";
 import { isFailedCommand } from "../failed_command.ts";
 import { MachineMisuse } from "../machine_misuse.ts";
-import type { MachineVersions, SwitchEntry } from "../managed.ts";
+import type { MachineVersions, ManagingNode, SwitchEntry } from "../managed.ts";
 import type { Batch, Restored } from "../state_machine.ts";
 import { isNewCommand } from "../versions/new_commands.ts";
 import { applyCommand, type Chain } from "./chain.ts";
 import { hashScripts } from "./database/digest.ts";
+import { describeEditedMigrations } from "./database/edited_migrations.ts";
 import { MemoryStore } from "./memory_store.ts";
 import type { Connection } from "./sql/connection.ts";
+import { type Edition, FIRST_EDITION, LATEST_EDITION, loggedEdition } from "./sql/edition.ts";
+import { SqlError } from "./sql/errors.ts";
 import type { SqlRow } from "./sql/values.ts";
 import type { Report, Store } from "./store.ts";
 import * as E from "fp-ts/lib/Either.js";
@@ -21,9 +25,12 @@ export class SqlReplica implements MachineVersions {
   readonly store: Store;
   /** For each command of the last batch, a hash of what it has written. */
   effects: number[] = [];
+  /** The edition by which the last final trial has passed. Edition 1 is not logged, because 0.17.0 names none. */
+  triedEdition: number | undefined;
   readonly #chain: Chain;
+  #node: ManagingNode | null = null;
   /** The last trial that has passed, until the state changes. */
-  #trial: { readonly to: number; readonly time: number } | null = null;
+  #trial: { readonly to: number; readonly time: number; readonly edition: Edition } | null = null;
   /** Counts changes of the state, so that a trial can tell whether one has happened meanwhile. */
   #changes = 0;
 
@@ -33,6 +40,12 @@ export class SqlReplica implements MachineVersions {
     // A mistake in the first schema shows at once. One in a later migration must not keep the deployed version from running.
     this.#newDatabase(this.all[0]).connection.database.close();
     this.store = openStore();
+  }
+
+  attach(node: ManagingNode): void {
+    this.#node = node;
+    this.store.attach(node);
+    this.#opened();
   }
 
   get inForce(): number {
@@ -53,25 +66,33 @@ export class SqlReplica implements MachineVersions {
     return this.inForce === 0 || isNewCommand(command, this.#chain.get(this.inForce).commandCodec, newest.commandCodec);
   }
 
-  async switchTo({ time, to }: { readonly time: number; readonly to: number }, entry?: SwitchEntry): Promise<void> {
+  async switchTo(
+    { edition, time, to }: Parameters<MachineVersions["switchTo"]>[0],
+    entry?: SwitchEntry,
+  ): Promise<void> {
     this.#changed();
-    await this.store.migrate({ steps: this.#chain.steps(this.inForce, to), time, isTrial: false, entry });
+    const steps = this.#chain.steps(this.inForce, to, loggedEdition(edition));
+    await this.store.migrate({ steps, time, isTrial: false, entry });
   }
 
-  async rehearse(to: number, time: number): Promise<void> {
-    await this.store.migrate({ steps: this.#chain.steps(this.inForce, to), time, isTrial: true });
+  /** The last member that gets the release may also be the last that gets the latest edition, so every rehearsal uses that. */
+  async rehearse(to: number, time: number, edition: Edition = LATEST_EDITION): Promise<void> {
+    await this.store.migrate({ steps: this.#chain.steps(this.inForce, to, edition), time, isTrial: true });
   }
 
   /** Leadership may change during a long trial. Without the stored result, no leader might ever finish its own. */
   async trySwitch(to: number, time: number): Promise<void> {
-    if (this.#trial?.to === to && this.#trial.time === time) return;
+    const edition = this.#commonEdition;
+    if (this.#trial?.to === to && this.#trial.time === time && this.#trial.edition === edition) return;
     const changes = this.#changes;
-    await this.rehearse(to, time);
-    if (changes === this.#changes) this.#trial = { to, time };
+    await this.rehearse(to, time, edition);
+    this.triedEdition = edition === FIRST_EDITION ? undefined : edition;
+    if (changes === this.#changes) this.#trial = { to, time, edition };
   }
 
-  /** A migration is deterministic SQL, so its text decides its result. */
+  /** A migration is deterministic SQL, so its text decides its result. The hash of edition 1 ignores the case of strings. */
   hashMigration(to: number): Promise<string> {
+    if (this.#commonEdition !== FIRST_EDITION) return Promise.resolve(this.#chain.hashMigrations(this.inForce, to));
     return Promise.resolve(hashScripts(this.#chain.steps(this.inForce, to).flatMap(({ scripts }) => scripts)));
   }
 
@@ -120,9 +141,26 @@ export class SqlReplica implements MachineVersions {
     }) ?? true;
   }
 
-  restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
+  async restore(chunks: AsyncIterable<Bytes>, at: Restored): Promise<void> {
     this.#changed();
-    return this.store.restore(chunks, at);
+    await this.store.restore(chunks, at);
+    this.#opened();
+  }
+
+  /** The latest edition that every member has. */
+  get #commonEdition(): Edition {
+    return this.#node?.hasSqlEditions() ?? true ? LATEST_EDITION : FIRST_EDITION;
+  }
+
+  /** Call when the node has got a database. */
+  #opened(): void {
+    const node = this.#node;
+    if (node === null) return;
+    const { connection } = this.store;
+    connection.onWarning = (warning) => node.warn(warning);
+    if (!this.all.includes(this.inForce)) return;
+    const warning = describeEditedMigrations(connection.database, this.#chain.steps(0, this.inForce));
+    if (warning !== null) node.warn(warning);
   }
 
   /** Applies a batch, and yields between its commands, where the store may let the event loop run. */
@@ -149,10 +187,20 @@ export class SqlReplica implements MachineVersions {
     this.#trial = null;
   }
 
-  /** What a new cluster begins with. Reads get it until the log has named a version, and no command can precede that. */
+  /**
+   * What a new cluster begins with. Reads get it until the log has named a version, and no command can precede that. The node
+   * may instead belong to a cluster that has run these migrations in edition 1, so that must suffice. In a new cluster, the
+   * trial then fails.
+   */
   #newDatabase(version: number, time = 0): MemoryStore {
     const store = new MemoryStore();
-    store.migrateNow({ steps: this.#chain.steps(0, version), time, isTrial: false });
+    const migrate = (edition: Edition): void =>
+      store.migrateNow({ steps: this.#chain.steps(0, version, edition), time, isTrial: false });
+    try {
+      migrate(LATEST_EDITION);
+    } catch (error) {
+      if (!(error instanceof SqlError) || orNull(() => migrate(FIRST_EDITION)) === null) throw error;
+    }
     return store;
   }
 }

@@ -85,7 +85,7 @@ const REJECTIONS: Readonly<Record<WhyRejected, Rejection>> = {
   TooLarge: { status: 413, message: "The command exceeds the maximum command size." },
   ForwardingDisabled: { status: 421, message: "This node does not forward requests. Send the request to the leader." },
   NotAMember: { status: 421, message: "This node is not a member of the cluster. Use another node." },
-  NotReleased: { status: 503, message: "The command needs a release of the service that is not in force yet." },
+  NotReleased: { status: 503, message: "The request needs a release of the service that is not in force yet." },
   KeyReused: {
     status: 422,
     message:

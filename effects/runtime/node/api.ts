@@ -13,6 +13,7 @@ import { wait } from "../../base/clock/clock.ts";
 import type { Journal } from "../diagnosis/journal.ts";
 import { reasonOf } from "../../base/problem.ts";
 import { isInstance } from "../../base/realm.ts";
+import { QueryNotReleased } from "../../machine/query_not_released.ts";
 import { encodeEnvelope } from "../session/envelope.ts";
 import { NO_OPTIONS, requestOptions } from "./contract/request_options.ts";
 import { MAY_STREAM } from "./replica/snapshots.ts";
@@ -152,9 +153,10 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   }
 
   read(query: Query, given: ReadOptions = NO_OPTIONS): Promise<Either<ReadError, Answer>> {
-    const { applier, reads, releases, requests } = this.#parts;
+    const { applier, managed, reads, releases, requests, time } = this.#parts;
     const { stateMachine } = this.#node.settings;
-    const ask = (): Answer | Promise<Answer> => stateMachine.query(query, { time: applier.time });
+    const ask = (): Answer | Promise<Answer> =>
+      stateMachine.query(query, { time: managed?.queriesAtPresent ? time.best() : applier.time });
     try {
       const options = requestOptions(given);
       if (options.consistency === "stale" && applier.dispute === null) {
@@ -318,8 +320,12 @@ export class NodeHandle<Command, Reply, Query, Answer> implements RaftNode<Comma
   ): Either<ReadError, Answer> | Promise<Either<ReadError, Answer>> {
     const { applier, releases, requests } = this.#parts;
     const { clock, requestTimeoutMs } = this.#node.settings;
-    const failed = (error: unknown): Either<ReadError, never> =>
-      E.left(error instanceof QueryTimeout ? { type: "Timeout" } : requests.rejected("QueryFailed", reasonOf(error)));
+    const failed = (error: unknown): Either<ReadError, never> => {
+      if (error instanceof QueryTimeout) return E.left({ type: "Timeout" });
+      return E.left(
+        requests.rejected(error instanceof QueryNotReleased ? "NotReleased" : "QueryFailed", reasonOf(error)),
+      );
+    };
     try {
       const deadline = deadlineOf(clock, options, requestTimeoutMs);
       const answer = releases?.beforeQuery(deadline)?.then(() => applier.isolated(ask, deadline)) ??

@@ -174,6 +174,8 @@ export class NodeComponents<Command, Reply, Query, Answer> {
     managed?.attach({
       keepsArrayFields: () => supports(system.cluster.version, "arrayFields"),
       hashesStoredValues: () => supports(system.cluster.version, "storedDigests"),
+      hasSqlEditions: () => supports(system.cluster.version, "sqlRules"),
+      presentTime: () => this.time.best(),
       holdBatches: () => applier.hold(),
       newSlice: () => new TimeSlice(clock),
       report: (problem) => logger.log("error", problem),

@@ -86,3 +86,25 @@ Deno.test("queries keep their types, and include the answers of the earlier vers
   // @ts-expect-error: the argument is a number
   database.queries.name("1");
 });
+
+Deno.test("checkMachine finds a release whose copy of the version in force cannot run", () => {
+  const commandCodec = valueCodec(t.string);
+  const release = (insert: string) => {
+    const apply = (sql: Sql, name: string) => sql.run(insert, name);
+    const previous = defineSqliteMachine({ version: 1, migration: "create table orders (name)", commandCodec, apply });
+    return defineSqliteMachine({
+      version: 2,
+      previous,
+      migration: "alter table orders add phone",
+      commandCodec,
+      apply,
+    });
+  };
+  assertEquals(checkMachine(release("insert into orders (name) values (?)"), { commands: ["Ann"] }).replies, [1]);
+  const edited = release("insert into orders (name, phone) values (?, null)");
+  assertThrows(
+    () => checkMachine(edited, { commands: ["Ann"] }),
+    Error,
+    "in version 1, which applies it until the switch",
+  );
+});

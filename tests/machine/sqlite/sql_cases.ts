@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import * as t from "io-ts";
 import { defineSqliteMachine, type Sql, SqlError, testSqliteMachine } from "../../../effects/machine/sqlite/mod.ts";
 import { MemoryStore } from "../../../effects/machine/sqlite/memory_store.ts";
-import { interruptibleOn } from "../../../effects/machine/sqlite/sql/interruptible.ts";
 import { ALLOWED_FUNCTIONS } from "../../../effects/machine/sqlite/sql/rules.ts";
 import { splitStatements } from "../../../effects/machine/sqlite/sql/tokens.ts";
 import { valueCodec } from "../../../effects/machine/values/codecs.ts";
@@ -39,12 +38,16 @@ const REFUSED_STATEMENTS: readonly (readonly [string, RegExp])[] = [
   ["select :name", /named parameter/],
   ["select ?", /must get 1 value, got 0/],
   ["select ?40000", /at most 32766/],
+  ["select count(*) from accounts natural join pragma_compile_options", /pragma_compile_options is not allowed/],
+  ["select count(*) from (select 1 as syncs) join (main.'_raftfold') using (syncs)", /reserved/],
+  ["select name from (select 2 as rootpage), sqlite_schema using (rootpage)", /Join with ON/],
+  ["select '\ud800'", /half of a surrogate pair/],
   ["selec 1", /must not begin with SELEC/],
   ["select nothing_here from accounts", /no such column/],
 ];
 
 const REFUSED_MIGRATIONS: readonly (readonly [string, RegExp])[] = [
-  ["create table b (a default (random()))", /random\(\) is not allowed/],
+  ["create table b (a default (random()))", /random\(\) is not allowed.*let each INSERT give the value/],
   ["create table b (a check (floor(a) = a))", /floor\(\) is not allowed/],
   ["alter table accounts add column a int check (a < random())", /random\(\) is not allowed/],
   ["alter table accounts add column a real as (sqrt(cents))", /sqrt/],
@@ -60,8 +63,19 @@ const REFUSED_MIGRATIONS: readonly (readonly [string, RegExp])[] = [
   ["create virtual table b using rtree(id, a, z)", /module rtree/],
   ["drop table _raftfold", /reserved/],
   ["alter table _raftfold add column a", /reserved/],
-  ["create index b on accounts (date(cents))", /non-deterministic/],
-  ["begin; create table b (a); commit", /transaction already/],
+  ["create index b on accounts (date(cents))", /non-deterministic.*ordinary column/],
+  ["update accounts set cents = abs(random())", /by commands after the switch/],
+  ["create table b (a); savepoint a", /remove the statement/],
+  ["create table b (a); vacuum", /remove the statement/],
+  ["begin; create table b (a);", /BEGIN without COMMIT/],
+  ["pragma writable_schema = on", /CREATE VIRTUAL TABLE/],
+  ["c\0r\0e\0a\0t\0e\0", /UTF-16/],
+  ["create table b (a default 'M\ufffdnchen')", /not in UTF-8/],
+  ["-- +goose ENVSUB ON\ncreate table b (a default '${A}')", /ENVSUB/],
+  ["create table b (a, c as (format('%J', a)))", /%J/],
+  ["create trigger b after insert on accounts begin select format(new.id, 1); end", /string literal/],
+  ["create table b (a); insert into b values (date('2024-01-01', 'end of month'))", /date modifier/],
+  ["create table b (a); insert into b (rowid) values (0x7fffffffffffffff)", /must not reach the id/],
   [
     "create table b (a references accounts); insert into b values (9)",
     /a row of b refers to a missing row of accounts/,
@@ -71,6 +85,63 @@ const REFUSED_MIGRATIONS: readonly (readonly [string, RegExp])[] = [
     /in "insert into nowhere values \(1\)": no such table/,
   ],
 ];
+
+const SEARCH = `create virtual table notes using fts5(text); insert into notes values ('a red fox');
+  create view quoted as select format('%J', text) as text from notes`;
+
+/** Queries may use these, and commands must not. */
+const UNPORTABLE: readonly string[] = [
+  "select date('2024-02-10', 'end of month')",
+  "select date('2024-02-10', 'weekday ' || -1)",
+  "select datetime('2024-01-01 24:00:00')",
+  "select timediff('2024-01-01', '24:00')",
+  "select strftime('%y', '2024-01-01')",
+  "select format('%5J', 'a')",
+  "select printf('%' || 'j', 'a')",
+  "select * from quoted",
+  "select snippet(notes, 0, '', '', '', 65) from notes('fox')",
+  "select rank from notes where notes match 'fox' and rank match 'snippet(0, 1, 2, 3, -3)'",
+  "select rank from notes('fox', 'snippet(0, 1, 2, 3, -3)')",
+  "select rowid, notes from notes where notes match '*reads'",
+  "select abs(n.notes) from notes as n where n.notes match '*id'",
+  "select count(*) from notes_data",
+  "select 1 from (select 1 as segid) natural join notes_idx",
+];
+
+const PORTABLE: readonly string[] = [
+  "select date('2024-02-10', 'Start of Month', '+1 month', '-1.5 days', 'weekday 0', '+01:30', null), date('x')",
+  "select strftime('%Y-%m-%d %H:%M:%f %%', 0), format('it''s %.*f%% %,d', 2, 1.5, 1000), printf('%-5s', 'J')",
+  "select snippet(notes, 0, '', '', '', 64), highlight(notes, 0, '', ''), bm25(notes) from notes('fox') order by rank",
+  "select notes.text from accounts, notes where notes = 'fox' and rank match 'bm25(2.0)'",
+  "select n.rowid from notes n join accounts on id = n.rowid where n.notes match 'fox'",
+  "insert into notes (notes, rank) values ('rank', 'bm25(2.0)')",
+  "insert into notes (notes) values ('optimize')",
+];
+
+const LAST_ROWID = 2n ** 63n - 1n;
+
+const TAGS = "create table tags (name text);\ninsert into tags values ('two\nlines');";
+
+/** Each leaves the table `tags` with one row. */
+const TOOL_FILES: Readonly<Record<string, string>> = {
+  goose:
+    `-- +goose Up\n-- +goose StatementBegin\n${TAGS}\n-- +goose StatementEnd\n\n-- +goose Down\ndrop table tags;\n`,
+  "two files of dbmate": `-- migrate:up\nselect 1\n-- migrate:down\nnonsense\n-- migrate:up transaction:false\n${TAGS}
+    -- migrate:down\ndrop table tags`,
+  "plain halves": `-- Up\n${TAGS}\n-- Down\ndrop table tags;`,
+  "a comment that only looks like a half": `-- down\n${TAGS}`,
+  Prisma:
+    `-- RedefineTables\nPRAGMA foreign_keys=OFF;\n${TAGS}\nPRAGMA foreign_key_check("tags");\nPRAGMA foreign_keys=ON;`,
+  "drizzle-kit": `COMMIT TRANSACTION;\n${TAGS.replace(";", "\n--> statement-breakpoint")}\nBEGIN TRANSACTION;`,
+  ".dump": `PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n${TAGS}\nANALYZE sqlite_schema;
+    INSERT INTO sqlite_stat1 VALUES('tags',NULL,'1');\nCOMMIT;`,
+  ".schema": `${TAGS}\nCREATE TABLE sqlite_sequence(name,seq);\nCREATE VIRTUAL TABLE f USING fts5(a)\n/* f(a) */;
+    CREATE TABLE IF NOT EXISTS 'f_data'(id INTEGER PRIMARY KEY, block BLOB);`,
+};
+
+const CUSTOMERS = `create table customers (code text primary key, name text);
+  create table orders (code text references customers on update cascade on delete cascade);
+  insert into customers values ('a', 'Ann'), ('b', 'Bob'); insert into orders values ('a')`;
 
 /** As drizzle-kit 0.31 writes the rebuild of a parent table. */
 const DRIZZLE_REBUILD = `PRAGMA foreign_keys=OFF;--> statement-breakpoint
@@ -137,10 +208,93 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
   },
 
   "a local failure stays, even if apply catches it"() {
-    const database = testSqliteMachine(scripted("create table a (id integer primary key autoincrement)"));
-    database.apply([["insert into a values (?)", 2n ** 63n - 1n]]);
-    assert.throws(() => database.apply([["insert into a default values"]]), { name: "StoreFailure" });
-    assert.throws(() => database.queries.rows("select 1"), { name: "StoreFailure" });
+    const { connection } = new MemoryStore();
+    connection.database.exec("create table a (data); pragma max_page_count = 1");
+    const fill = (sql: Sql) => assert.throws(() => sql.run("insert into a values (zeroblob(1e6))"));
+    assert.throws(() => connection.within("write", 0, fill), { name: "StoreFailure" });
+    assert.throws(() => connection.within("read", 0, (sql) => sql.get("select 1")), { name: "StoreFailure" });
+  },
+
+  "an error that every node gets fails only its statement"() {
+    const { queries, sql } = testSqliteMachine(scripted(`create table notes (text); insert into notes values ('fox');
+      create virtual table search using fts5(text, content=notes); insert into search (rowid, text) values (2, 'hen');
+      create trigger a before delete on notes begin select raise(abort, 'unsupported file format'); end`));
+    const forget = "insert into search (search, rowid, text) values ('delete', 1, 'a long forgotten fox')";
+    assert.throws(() => sql.run(forget), { code: "SQLITE_CORRUPT_VTAB" });
+    assert.throws(() => queries.rows("select text from search('hen')"), { code: "SQLITE_CORRUPT_VTAB" });
+    assert.throws(() => sql.run("delete from notes"), { code: "SQLITE_CONSTRAINT_TRIGGER" });
+    assert.throws(() => sql.get("select cast(zeroblob(6e8) as text)"), { code: "SQLITE_TOOBIG" });
+    assert.deepEqual(queries.rows("select text from notes"), [["fox"]]);
+  },
+
+  "no statement stores the largest rowid, or makes SQLite choose one after it"() {
+    const { apply, sql } = testSqliteMachine(scripted(`create table a (id integer primary key autoincrement);
+      create table "B b" (rowid, u unique); create virtual table c using fts5(text);
+      create table d (id integer primary key) without rowid`));
+    const refused = { code: "SQL_REFUSED", message: /must not reach the id/ };
+    assert.throws(() => sql.run("insert into a values (1), (?), (null)", `${LAST_ROWID}`), refused);
+    assert.throws(
+      () => sql.run('replace into "b b" (oid, u) values (?, 1), (null, 2), (null, 1)', LAST_ROWID),
+      refused,
+    );
+    assert.throws(() => apply([["insert into c (rowid) values (?)", LAST_ROWID]]), refused);
+    sql.run("insert into a values (?)", LAST_ROWID - 1n);
+    assert.throws(() => sql.run("update a set _rowid_ = id + 1"), refused);
+    assert.throws(() => sql.run("update sqlite_sequence set seq = seq + 1"), refused);
+    sql.run("delete from a");
+    assert.throws(() => sql.run("insert into a default values"), refused);
+    sql.run("insert into d values (?)", LAST_ROWID);
+    assert.deepEqual(sql.arrays('select id from a union all select u from "b b" union all select rowid from c'), []);
+  },
+
+  "a refused statement leaves no row, even if apply catches its error"() {
+    const attempt = (text: string, value: string | bigint) => {
+      const apply = (sql: Sql) => assert.throws(() => sql.run(text, value), SqlError);
+      const migration = "create table a (day); create virtual table b using fts5(text)";
+      return testSqliteMachine(defineSqliteMachine({ version: 1, migration, commandCodec: valueCodec(t.null), apply }));
+    };
+    const dates = attempt("insert into a values (1), (date('now', ?))", "localtime");
+    dates.apply(null);
+    assert.deepEqual(dates.sql.all("select * from a"), []);
+    const texts = attempt("insert into b (rowid) values (?)", LAST_ROWID);
+    assert.throws(() => texts.apply(null), /must not reach the id/);
+    assert.deepEqual(texts.sql.all("select * from b"), []);
+  },
+
+  "what versions of SQLite compute differently is allowed only in a query"() {
+    const { queries, sql } = testSqliteMachine(scripted([ACCOUNTS, SEARCH]));
+    for (const text of UNPORTABLE) {
+      assert.throws(() => sql.all(text), { code: "SQL_REFUSED" }, text);
+      assert.doesNotThrow(() => queries.rows(text), text);
+    }
+    for (const text of PORTABLE) assert.doesNotThrow(() => sql.arrays(text), text);
+    assert.throws(() => sql.run("insert into notes (rowid) values (1)"), { code: "SQLITE_CONSTRAINT_PRIMARYKEY" });
+  },
+
+  "text is read exactly, and a row keeps every column"() {
+    const { sql } = testSqliteMachine(scripted("create table a (id integer primary key, text)"));
+    const texts = ["a\0b", "\0", "é\ud800😀", "\ufffd", "한글", "\u0001"];
+    const insert = "insert into a select key, value from json_each(?) returning text || '' as t, *;";
+    assert.deepEqual(sql.arrays(insert, JSON.stringify(texts)), texts.map((text, id) => [text, id, text]));
+    assert.deepEqual(sql.arrays("select text from a order by id desc -- the last").flat(), texts.toReversed());
+    assert.throws(() => sql.get("select * from a, a as b"), { code: "SQL_REFUSED", message: /two columns named id/ });
+    assert.equal(sql.arrays("select * from a, a as b").length, 36);
+    const row = sql.get("select 1 as a, null as __proto__, 2 as b");
+    assert.deepEqual(Object.entries(row!), [["a", 1], ["__proto__", null], ["b", 2]]);
+  },
+
+  "a report may use what only its node computes"() {
+    const { connection } = new MemoryStore();
+    const text =
+      "select floor(-1.5), floor(7), sqrt(-1), log(100), log(2, 4), median(value), typeof(random()) from json_each(?)";
+    const [row] = connection.report(text, ["[4, 1, null, 2, 9]"], 0);
+    assert.deepEqual(Object.values(row), [-2, 7, null, 2, 2, 3, "integer"]);
+    assert.equal(
+      connection.report("explain query plan select name from sqlite_schema as s", [], 0)[0].detail,
+      "SCAN s",
+    );
+    assert.throws(() => connection.report("select fts3_tokenizer('simple')", [], 0), SqlError);
+    assert.throws(() => connection.within("write", 0, (sql) => sql.get("select floor(1.5)")), { code: "SQL_REFUSED" });
   },
 
   "an async apply is undone, and sql ends with its function"() {
@@ -161,7 +315,7 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
       [2n ** 53n + 1n, "integer", 2n ** 53n + 1n],
       [-(2n ** 63n), "integer", -(2n ** 63n)],
       ["", "text", ""],
-      ["é😀\ud800", "text", "é😀\ufffd"],
+      ["é😀", "text", "é😀"],
       [new Uint8Array(), "blob", new Uint8Array()],
       [Uint8Array.of(9, 0, 1).subarray(1), "blob", Uint8Array.of(0, 1)],
       [null, "null", null],
@@ -169,10 +323,9 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
     for (const [given, type, read] of values) {
       assert.deepEqual(sql.arrays("select typeof(?1), ?1", given), [[type, read]]);
     }
-    for (const invalid of [undefined, NaN, new Date(0), "a\0b", 2n ** 63n, {}, [1], Symbol("a")]) {
+    for (const invalid of [undefined, NaN, new Date(0), "a\0b", "\ud800", 2n ** 63n, {}, [1], Symbol("a")]) {
       assert.throws(() => sql.get("select ?", invalid as never), { code: "SQL_REFUSED" });
     }
-    assert.deepEqual(sql.get("select 'a' || char(0) || 'b' as text"), { text: "a" });
   },
 
   "SQL that could differ between nodes is refused with its remedy"() {
@@ -181,6 +334,7 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
       assert.throws(() => sql.run(text), { code: "SQL_REFUSED", message }, text);
     }
     assert.throws(() => sql.all("select date('now', ?)", "localtime"), /time zone/);
+    assert.throws(() => sql.all("select date('now', ? ->> 0)", '["utc\\u0000"]'), /time zone/);
   },
 
   "names and strings that look forbidden are allowed"() {
@@ -208,6 +362,7 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
     database.time = Date.UTC(2031, 1, 3, 4, 5, 6, 500);
     database.apply([["insert into a default values"]]);
     assert.deepEqual(database.queries.rows("select * from a"), [["2031-02-03 04:05:06", database.time / 1000]]);
+    assert.deepEqual(database.sql.arrays("select date(? ->> 0)", '["now\\u0000"]'), [["2031-02-03"]]);
     const text =
       "select date(), time('NOW', '+1 hour'), strftime('%Y'), typeof(unixepoch()), typeof(julianday(5)), current_date";
     assert.deepEqual(database.queries.rows(text), [[
@@ -248,6 +403,37 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
     assert.throws(() => sql.run("insert into entries values (2)"), { code: "SQLITE_CONSTRAINT_FOREIGNKEY" });
   },
 
+  "the files of migration tools run, however an editor has saved them"() {
+    for (const [tool, file] of Object.entries(TOOL_FILES)) {
+      for (const saved of [file, `\ufeff${file.replaceAll("\n", "\r\n")}`, file.replaceAll("\n", "\r")]) {
+        assert.deepEqual(testSqliteMachine(scripted(saved)).queries.rows("select * from tags"), [["two\nlines"]], tool);
+      }
+    }
+    const { queries } = testSqliteMachine(scripted(["-- nothing", "create table a as select '\r\n' as text\n"]));
+    assert.deepEqual(queries.rows("select * from a"), [["\r\n"]]);
+  },
+
+  "a migration gives no row the children of another"() {
+    const upgrade = (migration: string) =>
+      testSqliteMachine(scripted(CUSTOMERS)).upgrade(scripted(CUSTOMERS, migration));
+    const rename = (name: string, code: string) => `update customers set code = '${code}' where name = '${name}';`;
+    const refused = [
+      rename("Ann", "x") + rename("Bob", "a"),
+      "delete from customers where code = 'a'; alter table orders add cents; insert into customers values ('a', 'Eve')",
+    ];
+    for (const migration of refused) assert.throws(() => upgrade(migration), /still have from another row/, migration);
+    assert.throws(() => upgrade(rename("Ann", "x")), /refers to a missing row/);
+    const allowed = [
+      `${rename("Ann", "x")} update orders set code = 'x'; ${rename("Bob", "a")}`,
+      "update customers set code = lower(code); replace into customers values ('a', 'Ann'); alter table customers add c",
+    ];
+    for (const migration of allowed) {
+      assert.deepEqual(upgrade(migration).queries.rows("select name from orders join customers using (code)"), [[
+        "Ann",
+      ]]);
+    }
+  },
+
   "a script is split at the semicolons that end statements"() {
     const trigger = "create trigger a after insert on b begin select case when 1 then ';' end; select 2; END";
     assert.deepEqual(splitStatements(`;select ';' /* ; */; ${trigger}; -- ;\nselect [;]`), [
@@ -255,33 +441,5 @@ export const SQL_CASES: Readonly<Record<string, () => void>> = {
       trigger,
       "select [;]",
     ]);
-  },
-
-  "a report gives the same rows as its query, and stops on request"() {
-    const store = new MemoryStore();
-    const scripts = ["create table a (x, window); insert into a values (1, 1), (2, null), (2, 3)"];
-    store.migrateNow({ steps: [{ version: 1, scripts }], time: 0, isTrial: false });
-    const { connection } = store;
-    let isAborted = false;
-    const rewrite = interruptibleOn(connection.database, () => isAborted);
-    const queries = [
-      "select 1;",
-      "values (1), (2)",
-      "select (select max(x) from a where x = 1 or x = 2), window from a -- comment",
-      "select x, count(*) filter (where window) from a where x = 2 or x = 1 group by x having x order by x desc limit 5",
-      "select sum(x) over w from a where x in (select x from a) window w as (order by x)",
-      "select * from a left join a as b on b.x > a.x where b.x is null union all select *, 0, 0 from a except select 1, 1, 0, 0",
-      "select x from a where exists (select 1 from (select x from a where x is distinct from 1))",
-    ];
-    for (const text of queries) {
-      assert.deepEqual(
-        connection.report(text, [], 0, rewrite),
-        connection.within("read", 0, (sql) => sql.all(text)),
-        text,
-      );
-    }
-    isAborted = true;
-    const endless = "with recursive n(i) as (select 1 union all select i + 1 from n) select count(*) from n";
-    assert.throws(() => connection.report(endless, [], 0, rewrite), SqlError);
   },
 };

@@ -277,6 +277,8 @@ Deno.test("a snapshot that pauses holds the node's batches back, and has the sta
     };
     managedOf(machine)?.attach({
       keepsArrayFields: () => true,
+      hasSqlEditions: () => true,
+      presentTime: () => 0,
       hashesStoredValues: () => true,
       warn: () => {},
       holdBatches: () => (counts.holds++, () => counts.holds--),

@@ -1,7 +1,7 @@
 // Hashes the schema and the rows of a database, whatever its pages, its runtime and its version of SQLite.
 import type { DatabaseSync } from "node:sqlite";
 import { sharedErrorOf } from "../sql/errors.ts";
-import { OWN_PREFIX } from "../sql/rules.ts";
+import { OWN_PREFIX } from "../sql/edition.ts";
 import { quoteName, tokenize } from "../sql/tokens.ts";
 import { ValueHash } from "../sql/value_hash.ts";
 import type { SqlValue } from "../sql/values.ts";
@@ -12,9 +12,6 @@ const TERMS = `temp.${OWN_PREFIX}_terms`;
 
 /** The function returns this to `abs`, which then fails. It must not throw, because in Deno the statement would never end. */
 const INTERRUPT = -(2n ** 63n);
-
-/** SQLite's result code for a full-text index that contradicts itself or its content. */
-const CORRUPT_VTAB = 267;
 
 /** A function takes fewer arguments than a table may have columns. */
 const MAX_ARGUMENTS = 1000;
@@ -172,7 +169,7 @@ export function digestOfDatabase(
 
 /** Whether the schema and the rows can cause this error in a database without any damage. */
 export function mayBeShared(error: unknown): boolean {
-  return sharedErrorOf(error) !== null || Object(error).errcode === CORRUPT_VTAB;
+  return sharedErrorOf(error) !== null;
 }
 
 function format({ high, low }: Pick<ValueHash, "high" | "low">): string {

@@ -1,15 +1,28 @@
 // Runs the migrations to a version in one transaction, which changes nothing unless all of them succeed.
 import { DatabaseSync } from "node:sqlite";
 import type { SwitchEntry } from "../../managed.ts";
-import { Connection } from "../sql/connection.ts";
+import { abbreviate, Connection } from "../sql/connection.ts";
+import { type Edition, FIRST_EDITION } from "../sql/edition.ts";
 import { sharedErrorOf, SqlError } from "../sql/errors.ts";
-import { quoteName, splitStatements, textOf, tokenize } from "../sql/tokens.ts";
+import { quoteName, tokenize } from "../sql/tokens.ts";
 import { type SchemaObject, schemaOf } from "./digest.ts";
-import { storePosition, storeRecords, storeVersion } from "./own_tables.ts";
+import { KeyReuseWatch } from "./key_reuse.ts";
+import { storeEdition, storePosition, storeRecords, storeVersion } from "./own_tables.ts";
+import { optionalTableOf, statementsOf } from "./scripts.ts";
+
+/** The migration to one version. */
+export interface Step {
+  readonly version: number;
+  readonly scripts: readonly string[];
+  /** The rules for its scripts, and for the commands and queries of the version. */
+  readonly edition: Edition;
+  /** A hash of the scripts of this version and all earlier ones. */
+  readonly migrationsHash: string;
+}
 
 export interface Migration {
-  /** The scripts of each version after the one in force, in ascending order. */
-  readonly steps: readonly { readonly version: number; readonly scripts: readonly string[] }[];
+  /** The versions after the one in force, in ascending order. */
+  readonly steps: readonly Step[];
   /** The log time of the switch. */
   readonly time: number;
   /** A trial is rolled back. */
@@ -17,21 +30,19 @@ export interface Migration {
   readonly entry?: SwitchEntry;
 }
 
-/** Tools write these around the rebuild of a table. Foreign keys are off anyway, and are checked at the end. */
-const IGNORED = /^pragma (defer_)?foreign_keys\b/;
-
-const MAX_QUOTED_CHARACTERS = 100;
-
 /** Throws a `SqlError` if every node would, and otherwise a local failure. No transaction may be open. */
 export function migrate(connection: Connection, { entry, isTrial, steps, time }: Migration): void {
   const { database } = connection;
   // Rebuilding a parent table must not delete its children, and this pragma has no effect inside a transaction.
   database.prepare("PRAGMA foreign_keys = OFF").run();
   try {
+    connection.beginMigration();
     connection.own("BEGIN IMMEDIATE").run();
-    for (const { scripts, version } of steps) {
-      explained(`The migration to version ${version} fails`, () => runScripts(connection, scripts, time));
-      storeVersion(connection, version);
+    for (const step of steps) {
+      connection.useEdition(step.edition);
+      explained(`The migration to version ${step.version} fails`, () => runStep(connection, step, time));
+      storeVersion(connection, step.version);
+      if (step.edition !== FIRST_EDITION) storeEdition(connection, step);
     }
     if (entry !== undefined) {
       storePosition(connection, { index: entry.index, time });
@@ -45,36 +56,58 @@ export function migrate(connection: Connection, { entry, isTrial, steps, time }:
   }
 }
 
-function runScripts(connection: Connection, scripts: readonly string[], time: number): void {
-  const statements = scripts.flatMap((script) => splitStatements(script.replace(/^\uFEFF/, "")));
-  if (statements.length === 0) return;
-  for (const text of statements) {
-    if (IGNORED.test(textOf(tokenize(text).slice(0, 2)))) continue;
-    explained(`in "${abbreviate(text)}"`, () => connection.within("schema", time, (sql) => sql.run(text)));
-  }
-  checkSchema(schemaOf(connection.database));
-  const violation = connection.database.prepare('SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1').get();
-  if (violation !== undefined) {
-    throw new SqlError(
-      "SQLITE_CONSTRAINT_FOREIGNKEY",
-      `a row of ${violation.table} refers to a missing row of ${violation.parent}. Delete or correct it in the migration.`,
-    );
-  }
+function runStep(connection: Connection, { edition, scripts }: Step, time: number): void {
+  const statements = scripts.flatMap((script) => statementsOf(script, edition));
+  const keys = edition === FIRST_EDITION ? null : new KeyReuseWatch(connection);
+  for (const text of statements) runStatement(connection, text, time, keys);
+  keys?.end();
+  if (edition !== FIRST_EDITION) connection.requireRowidsLeft();
+  // A new edition concerns the whole schema, also if the version has no statement.
+  if (statements.length > 0 || edition !== FIRST_EDITION) checkSchema(schemaOf(connection.database), edition);
+  if (statements.length > 0) checkForeignKeys(connection.database);
+}
+
+export function runStatement(connection: Connection, text: string, time: number, keys: KeyReuseWatch | null): void {
+  if (connection.catalog.isShadow(optionalTableOf(text) ?? "")) return;
+  explained(`in "${abbreviate(text)}"`, () =>
+    connection.within("schema", time, (sql) => {
+      const { kind, written } = connection.prepare(text);
+      if (kind === "schema") keys?.pause();
+      else keys?.watch(written);
+      sql.run(text);
+    }));
+}
+
+function checkForeignKeys(database: DatabaseSync): void {
+  const violation = database.prepare('SELECT "table", parent FROM pragma_foreign_key_check LIMIT 1').get();
+  if (violation === undefined) return;
+  throw new SqlError(
+    "SQLITE_CONSTRAINT_FOREIGNKEY",
+    `a row of ${violation.table} refers to a missing row of ${violation.parent}. Delete or correct it in the migration, ` +
+      "where ON UPDATE and ON DELETE have no effect.",
+  );
 }
 
 /**
  * SQLite compiles a view, a trigger, a default and an added constraint only when a statement uses it, so a forbidden function
  * there would fail every later command. This builds the schema again in memory, and compiles a statement for each of them.
  */
-function checkSchema(schema: readonly SchemaObject[]): void {
+function checkSchema(schema: readonly SchemaObject[], edition: Edition): void {
   const scratch = new Connection(new DatabaseSync(":memory:"));
+  scratch.useEdition(edition);
   const forEach = (check: (object: SchemaObject) => void): void => {
     for (const object of schema) explained(`in the ${object.type} ${object.name}`, () => check(object));
   };
   try {
     scratch.within("schema", 0, (sql) => {
       forEach((object) => sql.run(object.sql));
-      forEach((object) => usesOf(scratch.database, object).forEach((text) => scratch.compile(text)));
+      forEach((object) => {
+        for (const text of usesOf(scratch.database, object)) {
+          // A view may be meant for queries, which store nothing.
+          if (object.type === "view") scratch.compile(text);
+          else scratch.prepare(text);
+        }
+      });
     });
   } finally {
     scratch.database.close();
@@ -104,11 +137,6 @@ function explained(context: string, work: () => unknown): void {
     const shared = sharedErrorOf(error);
     if (shared === null) throw error;
     const separator = shared.message.startsWith("in ") ? " " : ": ";
-    throw new SqlError(shared.code, `${context}${separator}${shared.message.replace(/\.?$/, ".")}`);
+    throw new SqlError(shared.code, `${context}${separator}${shared.message.replace(/(?<![.?])$/, ".")}`);
   }
-}
-
-function abbreviate(text: string): string {
-  const line = text.replaceAll(/\s+/g, " ");
-  return line.length <= MAX_QUOTED_CHARACTERS ? line : `${line.slice(0, MAX_QUOTED_CHARACTERS)}…`;
 }

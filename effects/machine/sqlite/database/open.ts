@@ -28,7 +28,7 @@ export function execute(database: DatabaseSync, script: string): void {
 /** Opens the connection that applies commands, and creates raftfold's tables if the database is new. */
 export function openWriter(path: string, image: Bytes | null = null): Connection {
   const writer = new DatabaseSync(path);
-  return open(writer, (database) => {
+  const connection = open(writer, (database) => {
     requireSupported(database);
     if (image !== null) current(database).deserialize(withoutWal(image));
     // Setting `auto_vacuum` is a write, and has no effect once the file has a page.
@@ -41,6 +41,13 @@ export function openWriter(path: string, image: Bytes | null = null): Connection
     execute(database, "PRAGMA temp_store = MEMORY");
     execute(database, `PRAGMA cache_size = -${WRITER_CACHE_KIB}; PRAGMA busy_timeout = ${WRITER_BUSY_MS}`);
   }, () => isSchemaIntact(writer));
+  try {
+    connection.watchCommands();
+    return connection;
+  } catch (error) {
+    writer.close();
+    throw error;
+  }
 }
 
 /** Opens a connection for a worker that checkpoints or migrates. Each of its commits is durable. */

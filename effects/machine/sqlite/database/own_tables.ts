@@ -3,8 +3,8 @@ import type { DatabaseSync } from "node:sqlite";
 import { blob } from "../../../base/platform/sqlite_blob.ts";
 import type { SystemRecord } from "../../system_record.ts";
 import type { Connection } from "../sql/connection.ts";
+import { EDITION_TABLE, OWN_PREFIX, type StoredEdition } from "../sql/edition.ts";
 import { corruption } from "../sql/errors.ts";
-import { OWN_PREFIX } from "../sql/rules.ts";
 import { hashSchema, schemaOf } from "./digest.ts";
 
 const POSITION = OWN_PREFIX;
@@ -81,6 +81,12 @@ export function storeVersion(connection: Connection, version: number): void {
     BigInt(version),
     hashNames(connection.database),
   );
+}
+
+export function storeEdition({ database }: Connection, { edition, migrationsHash }: StoredEdition): void {
+  database.prepare(`CREATE TABLE IF NOT EXISTS ${EDITION_TABLE} (edition INTEGER, migrations_hash TEXT) STRICT`).run();
+  database.prepare(`REPLACE INTO ${EDITION_TABLE} (rowid, edition, migrations_hash) VALUES (1, ?, ?)`)
+    .run(BigInt(edition), migrationsHash);
 }
 
 /** Changes a page and nothing else, so that there is something to commit. */

@@ -112,9 +112,9 @@ export class Jobs {
     verifyPages(this.#writer(to, WRITE_BUSY_MS).database);
   }
 
-  beginReport({ text, values }: Report): void {
+  beginReport({ text, values }: Report, time: number): void {
     const connection = this.#pinned;
-    this.#rows = connection.report(text, values, readStored(connection.database).time).reverse();
+    this.#rows = connection.report(text, values, time).reverse();
   }
 
   /** Returns the next page of the report, which is empty at its end. */

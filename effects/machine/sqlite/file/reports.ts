@@ -90,7 +90,8 @@ export class Reports {
     const warn = (): void => this.#warnOfAbort(thread);
     signal.throwIfAborted();
     signal.addEventListener("abort", warn);
-    await thread.run("beginReport", report).finally(() => signal.removeEventListener("abort", warn));
+    const time = this.#writer().node?.presentTime() ?? 0;
+    await thread.run("beginReport", report, time).finally(() => signal.removeEventListener("abort", warn));
     const rows: SqlRow[] = [];
     for (let page = await thread.run("nextRows"); page.length > 0; page = await thread.run("nextRows")) {
       rows.push(...page);

@@ -36,8 +36,8 @@ export class SharedTransaction {
 
   /** Call when a worker has committed a migration. */
   migrated(): void {
-    const { index, time, version } = readStored(this.connection.database);
     this.connection.forgetStatements();
+    const { index, time, version } = readStored(this.connection.database);
     this.position = { index, time };
     this.version = version;
     this.isShrinking = true;

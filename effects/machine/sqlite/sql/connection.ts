@@ -2,12 +2,18 @@
 // failure even if that code catches it.
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { reasonOf } from "../../../base/reason.ts";
+import { Catalog } from "./catalog.ts";
+import { type Edition, FIRST_EDITION, readEdition } from "./edition.ts";
 import { corruption, localFailure, refusal, REFUSED, sharedErrorOf, type SqlError } from "./errors.ts";
+import { unescapeText, withEscapedText } from "./exact_text.ts";
 import { useLogTime } from "./log_time.ts";
 import { CODES, current, withExactArrays } from "./node_sqlite.ts";
-import { describeRefusedFunction, Inspection, type StatementKind } from "./rules.ts";
+import { addReportFunctions } from "./report_functions.ts";
+import { describeExhausted, isNearLastRowid, RowidWatch } from "./rowids.ts";
+import { describeCompileError, Inspection, type Objections, type StatementKind } from "./rules.ts";
+import type { Place } from "./text_rules.ts";
 import { ValueHash } from "./value_hash.ts";
-import { fromStored, type SqlParameter, type SqlRow, type SqlValue, toBound, toRow } from "./values.ts";
+import { beforeNul, fromStored, type SqlParameter, type SqlRow, type SqlValue, toBound, toRow } from "./values.ts";
 
 /**
  * Runs one statement, with a value for each `?`. Statements are cached by their text, so never put values into it. The type
@@ -32,19 +38,39 @@ export type Access = "read" | "write" | "schema";
 type WantedRows = "first" | "all";
 
 export interface Prepared {
+  readonly text: string;
   readonly statement: StatementSync;
   readonly kind: StatementKind;
   readonly parameters: number;
   readonly columns: readonly string[];
+  /** The tables whose rows it changes. */
+  readonly written: ReadonlySet<string>;
+  readonly readText: (text: string) => string;
+  readonly objections: Objections;
+  /** Why a row cannot be an object, or null. */
+  readonly ambiguity: string | null;
+  readonly inserted: ReadonlySet<string>;
+  /** Returns the exhausted tables among those that it fills, as far as no trigger watches them. See `rowids.ts`. */
+  readonly exhaustionCheck: StatementSync | null;
 }
 
 /** Limits the memory for programs that put values into the text. */
 const MAX_CACHED_STATEMENTS = 500;
 
+/** The longest string of V8, in bytes here. Deno ends its process if it reads a longer text. */
+const MAX_VALUE_BYTES = 2 ** 29 - 24;
+
+/** Further warnings would only repeat the first ones. */
+const MAX_WARNINGS = 100;
+const MAX_QUOTED_CHARACTERS = 100;
+
 /** An outside edit of the schema causes these errors on one node only. */
 const MISSING_NAME = /^no such (table|column):|^table \S+ has no column named/;
 
 const NO_ROWS: SqlValue[][] = [];
+
+/** SQLite cannot store this, so it aborts the statement. A function must not throw, because in Deno the statement would never end. */
+const ABORT = {} as unknown as null;
 
 export class Connection {
   readonly database: DatabaseSync;
@@ -54,36 +80,48 @@ export class Connection {
   readonly effect: ValueHash = new ValueHash();
   /** The numbers of rows that the last call of `within` has deleted, and has inserted or updated. */
   readonly rows: { deleted: number; written: number } = { deleted: 0, written: 0 };
+  /** The log time, which is `'now'` in SQL. */
+  time = 0;
+  /** Called once for each statement that only edition 1 allows. */
+  onWarning: (warning: string) => void = () => {};
   readonly #cache = new Map<string, Prepared>();
   readonly #own = new Map<string, StatementSync>();
   readonly #isSchemaIntact: () => boolean;
+  readonly #rowids: RowidWatch;
+  readonly #warnings = new Set<string>();
+  /** These two are read from the database when they are first needed. */
+  #knownEdition: Edition | null = null;
+  #knownCatalog: Catalog | null = null;
+  #appliesCommands = false;
   /** Set while a user's statement is compiled. */
   #inspection: Inspection | null = null;
   /** Null outside `within`. */
   #access: Access | null = null;
-  /** The log time, which is `'now'` in SQL. */
-  #time = 0;
-  /** An error of a date function, which cannot throw it. See `useLogTime`. */
+  /** The text of the statement that runs. */
+  #running = "";
+  /** The error with which a function has aborted the statement. */
   #functionError: unknown = null;
+  /** The refusal of a statement whose writes only the command's rollback can undo. Catching it does not save the command. */
+  #finalRefusal: SqlError | null = null;
   #hasSavepoint = false;
   /** The number of rows that the last statement has changed. */
   #changes = 0;
 
   readonly sql: Sql = {
     run: (text, ...values) => {
-      this.#execute(this.#prepare(text), values, "all");
+      this.#execute(this.prepare(text), values, "all");
       return this.#changes;
     },
-    get: <Row>(text: string, ...values: readonly SqlParameter[]) => {
-      const prepared = this.#prepare(text);
-      const rows = this.#execute(prepared, values, "first");
-      return rows.length === 0 ? undefined : toRow(prepared.columns, rows[0]) as Row;
+    get: <Row>(text: string, ...values: readonly SqlParameter[]) =>
+      this.#objects(this.prepare(text), values, "first")[0] as Row | undefined,
+    all: <Row>(text: string, ...values: readonly SqlParameter[]) =>
+      this.#objects(this.prepare(text), values, "all") as Row[],
+    arrays: (text, ...values) => {
+      const prepared = this.prepare(text);
+      return this.#execute(prepared, values, "all").map((row) =>
+        row.map((value) => fromStored(value, prepared.readText))
+      );
     },
-    all: <Row>(text: string, ...values: readonly SqlParameter[]) => {
-      const prepared = this.#prepare(text);
-      return this.#execute(prepared, values, "all").map((row) => toRow(prepared.columns, row) as Row);
-    },
-    arrays: (text, ...values) => this.#execute(this.#prepare(text), values, "all").map((row) => row.map(fromStored)),
   };
 
   /**
@@ -93,12 +131,27 @@ export class Connection {
   constructor(database: DatabaseSync, isSchemaIntact: () => boolean = () => true) {
     this.database = database;
     this.#isSchemaIntact = isSchemaIntact;
-    useLogTime(database, () => this.#time, (error) => this.#functionError ??= error);
+    current(database).limits.length = MAX_VALUE_BYTES;
+    useLogTime(this);
+    this.#rowids = new RowidWatch(this);
     // A denial would have a result code of its own, so the statement is compiled, and then never run.
-    current(database).setAuthorizer((action, first, second, name) => {
-      this.#inspection?.observe(action, first, second, name);
+    current(database).setAuthorizer((...action) => {
+      this.#inspection?.observe(...action);
       return CODES.SQLITE_OK;
     });
+  }
+
+  get edition(): Edition {
+    return this.#knownEdition ??= readEdition(this.database).edition;
+  }
+
+  get catalog(): Catalog {
+    return this.#knownCatalog ??= new Catalog(this.database);
+  }
+
+  /** Whether the result of the running statement may be stored. */
+  get mayStore(): boolean {
+    return this.#access === "write" || this.#access === "schema";
   }
 
   /** Returns one of raftfold's own statements, which are not checked. */
@@ -111,9 +164,61 @@ export class Connection {
     return statement;
   }
 
-  /** Call when the schema has changed. */
+  /** Defines a function whose error aborts the statement. */
+  define(name: string, call: (...values: SqlValue[]) => SqlValue): void {
+    this.database.function(name, { varargs: true, useBigIntArguments: true }, (...values) => {
+      try {
+        return call(...values as SqlValue[]);
+      } catch (error) {
+        this.#functionError ??= error;
+        return ABORT;
+      }
+    });
+  }
+
+  /** Throws for a problem of the running statement that only edition 1 allows, or warns about it there. */
+  objectTo(problem: string | null): void {
+    if (problem === null) return;
+    if (this.edition !== FIRST_EDITION) throw refusal(problem);
+    const warning = `From the machine's next version, "${abbreviate(this.#running)}" will be refused. ${problem}`;
+    if (this.#warnings.has(warning) || this.#warnings.size >= MAX_WARNINGS) return;
+    this.#warnings.add(warning);
+    this.onWarning(warning);
+  }
+
+  /** Call once on the connection that applies commands. No transaction may be open. */
+  watchCommands(): void {
+    this.#appliesCommands = true;
+    this.forgetStatements();
+  }
+
+  /** Call when the schema may have changed. No transaction may be open. */
   forgetStatements(): void {
+    this.useEdition(null);
+    if (!this.#appliesCommands) return;
+    this.#rowids.stop();
+    if (this.edition !== FIRST_EDITION) this.#rowids.start();
+  }
+
+  /** Call before the transaction of a migration begins, and `forgetStatements` after it. */
+  beginMigration(): void {
+    if (this.#appliesCommands) this.#rowids.stop();
+  }
+
+  /** Overrides the stored edition, until `forgetStatements`. */
+  useEdition(edition: Edition | null): void {
     this.#cache.clear();
+    this.#knownCatalog = null;
+    this.#knownEdition = edition;
+  }
+
+  /** Call at the end of a migration. */
+  requireRowidsLeft(): void {
+    for (const table of this.catalog.tables) {
+      const query = this.#rowids.queryFor([table]);
+      const exhausted = query === null ? null : firstValueOf(withExactArrays(this.database.prepare(query)));
+      if (exhausted !== null) throw refusal(describeExhausted(exhausted));
+    }
   }
 
   /** Records a local failure, and returns the first one. */
@@ -125,7 +230,7 @@ export class Connection {
   within<A>(access: Access, time: number, work: (sql: Sql) => A): A {
     if (this.failure !== null) throw this.failure;
     this.#access = access;
-    this.#time = time;
+    this.time = time;
     this.effect.reset();
     this.rows.deleted = 0;
     this.rows.written = 0;
@@ -138,6 +243,7 @@ export class Connection {
           "apply and queries must not be async, because the transaction cannot wait. Remove async and await.",
         );
       }
+      if (this.#finalRefusal !== null) throw this.#finalRefusal;
     } catch (error) {
       this.#end("undo");
       throw error;
@@ -146,48 +252,81 @@ export class Connection {
     return result;
   }
 
+  /** Returns a statement that the running code may use. Call it inside `within`. */
+  prepare(text: string): Prepared {
+    if (this.failure !== null) throw this.failure;
+    if (this.#finalRefusal !== null) throw this.#finalRefusal;
+    if (this.#access === null) throw refusal("sql must not be used after the function that got it has returned.");
+    let prepared = this.#cache.get(text);
+    if (prepared === undefined) {
+      prepared = this.compile(text);
+      if (this.#cache.size >= MAX_CACHED_STATEMENTS) this.#cache.delete(this.#cache.keys().next().value!);
+      this.#cache.set(text, prepared);
+    }
+    this.#check(prepared, this.#access);
+    return prepared;
+  }
+
   /** Checks and compiles a statement without running it. */
-  compile(text: string): Prepared {
+  compile(text: string, place: Place = this.#access === "schema" ? "migration" : "command"): Prepared {
     try {
       if (typeof text !== "string") throw refusal("A statement must be a string. Call sql.run(text, ...values).");
-      const inspection = new Inspection(text);
+      const inspection = new Inspection(text, place);
       // The first use of a virtual table runs internal statements, which the inspection must not see.
       this.database.prepare(text);
       this.#inspection = inspection;
       const statement = this.database.prepare(text);
+      this.#inspection = null;
       if (inspection.problem !== null) throw refusal(inspection.problem);
-      const columns = statement.columns().map(({ name }) => name);
-      return {
-        statement: withExactArrays(statement),
-        columns,
-        kind: inspection.kind,
-        parameters: inspection.parameters,
-      };
+      return this.#prepared(text, statement, inspection, place);
     } catch (error) {
       this.#inspection = null;
       const shared = this.#classify(error);
-      if (shared.code === REFUSED) throw shared;
-      const name = /^no such function: (\w+)/.exec(shared.message)?.[1];
-      throw refusal(name === undefined ? shared.message : describeRefusedFunction(name.toLowerCase()));
-    } finally {
-      this.#inspection = null;
+      throw shared.code === REFUSED ? shared : refusal(describeCompileError(shared.message, place));
     }
   }
 
-  /** Runs a query without caching it. `rewrite` may replace its text with an equivalent one, which is not checked. */
-  report(text: string, values: readonly unknown[], time: number, rewrite = (same: string) => same): SqlRow[] {
+  /** Runs a query that no other node runs, without caching it. */
+  report(text: string, values: readonly unknown[], time: number): SqlRow[] {
+    addReportFunctions(this.database);
     return this.within("read", time, () => {
-      const prepared = this.compile(text);
-      checkAccess(prepared.kind, "read");
-      const statement = withExactArrays(this.database.prepare(rewrite(text)));
-      return this.#execute({ ...prepared, statement }, values, "all").map((row) => toRow(prepared.columns, row));
+      const prepared = this.compile(text, "report");
+      this.#check(prepared, "read");
+      return this.#objects(prepared, values, "all");
     });
+  }
+
+  #prepared(text: string, compiled: StatementSync, inspection: Inspection, place: Place): Prepared {
+    const { catalog } = this;
+    const { inserted, kind, parameters, verb, written } = inspection;
+    const columns = compiled.columns().map(({ name }) => name);
+    // `ALTER TABLE` may have the columns of an internal query.
+    const hasRows = columns.length > 0 && kind !== "schema" && verb !== "explain";
+    const escapesText = hasRows && (this.edition !== FIRST_EDITION || place === "report");
+    const statement = escapesText ? this.database.prepare(withEscapedText(text, columns)) : compiled;
+    // A migration may need several statements to free an exhausted table, and is checked at its end.
+    const checked = this.edition === FIRST_EDITION || place === "migration" ? inserted : written;
+    const query = kind === "schema" ? null : this.#rowids.queryFor(checked);
+    return {
+      text,
+      statement: withExactArrays(statement),
+      kind,
+      parameters,
+      columns,
+      written,
+      inserted,
+      readText: escapesText ? unescapeText : beforeNul,
+      objections: inspection.objections(catalog),
+      ambiguity: whyAmbiguous(columns),
+      exhaustionCheck: query === null ? null : withExactArrays(this.own(query)),
+    };
   }
 
   #end(writes: "keep" | "undo"): void {
     const hasSavepoint = this.#hasSavepoint;
     this.#access = null;
     this.#hasSavepoint = false;
+    this.#finalRefusal = null;
     if (this.failure !== null) throw this.failure;
     if (!hasSavepoint) return;
     try {
@@ -198,38 +337,55 @@ export class Connection {
     }
   }
 
-  #prepare(text: string): Prepared {
-    if (this.failure !== null) throw this.failure;
-    if (this.#access === null) throw refusal("sql must not be used after the function that got it has returned.");
-    let prepared = this.#cache.get(text);
-    if (prepared === undefined) {
-      prepared = this.compile(text);
-      if (this.#cache.size >= MAX_CACHED_STATEMENTS) this.#cache.delete(this.#cache.keys().next().value!);
-      this.#cache.set(text, prepared);
-    }
-    checkAccess(prepared.kind, this.#access);
-    return prepared;
+  #check({ kind, objections, text }: Prepared, access: Access): void {
+    checkAccess(kind, access);
+    this.#running = text;
+    this.objectTo(objections.always);
+    if (access !== "read") this.objectTo(objections.ifStored);
+  }
+
+  #objects(prepared: Prepared, values: readonly unknown[], wanted: WantedRows): SqlRow[] {
+    const { ambiguity, columns, readText } = prepared;
+    this.objectTo(ambiguity);
+    const rows = this.#execute(prepared, values, wanted);
+    return (wanted === "first" && rows.length > 1 ? [rows[0]] : rows).map((row) => toRow(columns, row, readText));
   }
 
   #execute(prepared: Prepared, values: readonly unknown[], wanted: WantedRows): SqlValue[][] {
     const bound = bind(prepared, values);
+    this.objectTo(whyIllFormed(values));
     try {
       this.#changes = 0;
-      const rows = prepared.kind === "read" ? read(prepared.statement, bound, wanted) : this.#write(prepared, bound);
-      if (this.#functionError !== null) throw this.#functionError;
-      return rows;
+      return prepared.kind === "read" ? read(prepared.statement, bound, wanted) : this.#write(prepared, bound);
     } catch (error) {
       throw this.#classify(error);
     }
   }
 
-  #write({ columns, kind, statement }: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
+  #write(prepared: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
+    const { exhaustionCheck, inserted, kind } = prepared;
     // A migration is undone as a whole. A savepoint would copy every page that it changes.
     if (!this.#hasSavepoint && this.#access === "write") {
       this.own("SAVEPOINT command").get(); // `run` would allocate a result
       this.#hasSavepoint = true;
     }
-    if (kind === "schema") this.#cache.clear();
+    if (kind === "schema") this.useEdition(this.#knownEdition);
+    if (exhaustionCheck === null) return this.#change(prepared, bound);
+
+    if (this.edition !== FIRST_EDITION) {
+      const rows = this.#change(prepared, bound);
+      const exhausted = firstValueOf(exhaustionCheck);
+      if (exhausted === null) return rows;
+      this.#finalRefusal = refusal(describeExhausted(exhausted));
+      throw this.#finalRefusal;
+    }
+    const exhausted = firstValueOf(exhaustionCheck);
+    if (exhausted === null && !bound.some(isNearLastRowid)) return this.#change(prepared, bound);
+    if (exhausted !== null) this.objectTo(describeExhausted(exhausted));
+    return this.#rowids.guarded(inserted, () => this.#change(prepared, bound));
+  }
+
+  #change({ columns, kind, statement }: Prepared, bound: readonly SqlValue[]): SqlValue[][] {
     // SQLite checks foreign keys at the end of a statement, so one with RETURNING must be read to its end.
     const rows = columns.length === 0 ? NO_ROWS : read(statement, bound, "all");
     const changes = columns.length === 0 ? Number(statement.run(...bound).changes) : rows.length;
@@ -249,7 +405,7 @@ export class Connection {
     const shared = sharedErrorOf(error);
     if (shared === null || (this.#hasSavepoint && !this.database.isTransaction)) throw this.fail(error);
     if (MISSING_NAME.test(shared.message) && this.#access !== "schema") this.#requireIntactSchema(error);
-    return sharedErrorOf(cause) ?? shared;
+    return sharedErrorOf(cause, this.edition) ?? shared;
   }
 
   #requireIntactSchema(error: unknown): void {
@@ -259,6 +415,25 @@ export class Connection {
       throw this.fail(failure);
     }
   }
+}
+
+/** The start of a statement, on one line. */
+export function abbreviate(text: string): string {
+  const line = text.replaceAll(/\s+/g, " ");
+  return line.length <= MAX_QUOTED_CHARACTERS ? line : `${line.slice(0, MAX_QUOTED_CHARACTERS)}…`;
+}
+
+function whyAmbiguous(columns: readonly string[]): string | null {
+  const repeated = columns.find((name, i) => columns.indexOf(name) < i);
+  if (repeated === undefined) return null;
+  return `The result has two columns named ${repeated}, so a row would lose one. Rename one with AS, or call sql.arrays.`;
+}
+
+function whyIllFormed(values: readonly unknown[]): string | null {
+  const position = values.findIndex((value) => typeof value === "string" && !value.isWellFormed());
+  if (position < 0) return null;
+  return `Value ${position + 1} of the statement must not contain half of a surrogate pair, which UTF-8 cannot hold. ` +
+    "Call toWellFormed() on it.";
 }
 
 function checkAccess(kind: StatementKind, access: Access): void {
@@ -279,4 +454,9 @@ function read(statement: StatementSync, bound: readonly SqlValue[], wanted: Want
   if (wanted === "all") return statement.all(...bound) as unknown as SqlValue[][];
   const row = statement.get(...bound);
   return row === undefined ? NO_ROWS : [row as unknown as SqlValue[]];
+}
+
+function firstValueOf(statement: StatementSync): string | null {
+  const [row] = read(statement, [], "first");
+  return row === undefined ? null : String(row[0]);
 }

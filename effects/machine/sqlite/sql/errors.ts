@@ -5,6 +5,7 @@ import { isInstance } from "../../../base/realm.ts";
 import { reasonOf } from "../../../base/reason.ts";
 import { StateCorruption } from "../../state_machine.ts";
 import { StoreFailure } from "../../store_failure.ts";
+import { type Edition, FIRST_EDITION } from "./edition.ts";
 
 /**
  * A statement has failed, in the same way on every node. `apply` may catch it and continue.
@@ -42,6 +43,8 @@ const SHARED_CODES: ReadonlyMap<number, string> = new Map([
   [19, "SQLITE_CONSTRAINT"],
   [20, "SQLITE_MISMATCH"],
   [25, "SQLITE_RANGE"],
+  // Commands can make a full-text index contradict its content. Damage to a page has the primary code alone.
+  [267, "SQLITE_CORRUPT_VTAB"],
   [275, "SQLITE_CONSTRAINT_CHECK"],
   [787, "SQLITE_CONSTRAINT_FOREIGNKEY"],
   [1299, "SQLITE_CONSTRAINT_NOTNULL"],
@@ -51,18 +54,24 @@ const SHARED_CODES: ReadonlyMap<number, string> = new Map([
   [3091, "SQLITE_CONSTRAINT_DATATYPE"],
 ]);
 
+const ERROR = 1;
 const BUSY = 5;
 const CORRUPT = 11;
+const CONSTRAINT = 19;
 const NOT_A_DATABASE = 26;
+const CONSTRAINT_PRIMARYKEY = 1555;
 
 function primaryCodeOf(error: unknown): number {
   return Object(error).errcode & 255;
 }
 
 /** Returns null for a local failure. */
-export function sharedErrorOf(error: unknown): SqlError | null {
+export function sharedErrorOf(error: unknown, edition: Edition = FIRST_EDITION): SqlError | null {
   if (error instanceof SqlError) return error;
-  const code = SHARED_CODES.get(Object(error).errcode) ?? SHARED_CODES.get(primaryCodeOf(error));
+  const { errcode } = Object(error);
+  // For a repeated rowid in a full-text table, SQLite 3.53 gives the extended code, and 3.54 only the primary one.
+  const exact = errcode === CONSTRAINT && edition !== FIRST_EDITION ? CONSTRAINT_PRIMARYKEY : errcode;
+  const code = SHARED_CODES.get(exact) ?? SHARED_CODES.get(primaryCodeOf(error));
   return code === undefined || isCorruption(error) ? null : new SqlError(code, reasonOf(error));
 }
 
@@ -70,9 +79,11 @@ export function isBusy(error: unknown): boolean {
   return primaryCodeOf(error) === BUSY;
 }
 
-/** A damaged header has the code of an ordinary error. */
 function isCorruption(error: unknown): boolean {
-  return [CORRUPT, NOT_A_DATABASE].includes(primaryCodeOf(error)) || reasonOf(error) === "unsupported file format";
+  const code = primaryCodeOf(error);
+  // A damaged header has the code of an ordinary error.
+  if (code === ERROR) return reasonOf(error) === "unsupported file format";
+  return code === NOT_A_DATABASE || (code === CORRUPT && !SHARED_CODES.has(Object(error).errcode));
 }
 
 export function corruption(detail: string): StateCorruption {

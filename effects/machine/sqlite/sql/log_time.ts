@@ -2,7 +2,8 @@
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { isInstance } from "../../../base/realm.ts";
 import { refusal } from "./errors.ts";
-import type { SqlValue } from "./values.ts";
+import { whyDateFormatIsRefused, whyModifierIsRefused, whyTimeIsRefused } from "./portability.ts";
+import { beforeNul, type SqlValue } from "./values.ts";
 
 export const DATE_FUNCTIONS: readonly string[] = [
   "date",
@@ -34,39 +35,48 @@ export function zoneRefusal(): Error {
 let untouched: DatabaseSync | null = null;
 const statements = new Map<string, StatementSync>();
 
-/** Errors go to `onError`, and the function returns NULL, because in Deno a statement never ends if its function throws. */
-export function useLogTime(database: DatabaseSync, now: () => number, onError: (error: unknown) => void): void {
-  const call = (name: string, given: readonly SqlValue[]): SqlValue => {
-    try {
-      return evaluate(name, withLogTime(name, given, now()));
-    } catch (error) {
-      onError(error);
-      return null;
-    }
-  };
-  for (const name of DATE_FUNCTIONS) {
-    database.function(name, { varargs: true, useBigIntArguments: true }, (...given) => call(name, given as SqlValue[]));
-  }
-  for (const [keyword, name] of Object.entries(DATE_KEYWORDS)) database.function(keyword, () => call(name, []));
+/** The parts of a connection that the date functions need. */
+interface Caller {
+  /** The time for `'now'`, in Unix milliseconds. */
+  readonly time: number;
+  /** Whether the result of the running statement may be stored. */
+  readonly mayStore: boolean;
+  /** Defines a function whose error aborts the statement. */
+  define(name: string, call: (...values: SqlValue[]) => SqlValue): void;
+  /** Throws or warns about what only edition 1 allows. */
+  objectTo(problem: string | null): void;
 }
 
-function withLogTime(name: string, given: readonly SqlValue[], time: number): readonly SqlValue[] {
-  const now = new Date(time).toISOString();
+export function useLogTime(caller: Caller): void {
+  const call = (name: string, given: readonly SqlValue[]): SqlValue => evaluate(name, withLogTime(name, given, caller));
+  for (const name of DATE_FUNCTIONS) caller.define(name, (...given) => call(name, given));
+  for (const [keyword, name] of Object.entries(DATE_KEYWORDS)) caller.define(keyword, () => call(name, []));
+}
+
+function withLogTime(name: string, given: readonly SqlValue[], caller: Caller): readonly SqlValue[] {
+  const now = (): string => new Date(caller.time).toISOString();
   // The position of the time argument. `strftime` takes its format before that.
   const first = name === "strftime" ? 1 : 0;
-  if (given.length === first) return [...given, now];
+  if (first === 1 && caller.mayStore) caller.objectTo(whyDateFormatIsRefused(textOf(given[0] ?? null)));
+  if (given.length === first) return [...given, now()];
   return given.flatMap((value, i) => {
-    const word = i < first ? "" : wordOf(value);
-    if (ZONE_MODIFIERS.includes(word)) throw zoneRefusal();
-    if (word === "now") return [now];
+    if (i < first || value === null) return [value];
+    const isTime = i === first || name === "timediff";
+    const text = textOf(value).toLowerCase();
+    if (ZONE_MODIFIERS.includes(text)) throw zoneRefusal();
+    // SQLite ignores what follows a NUL.
+    const word = beforeNul(text);
+    if (ZONE_MODIFIERS.includes(word)) caller.objectTo(zoneRefusal().message);
+    if (caller.mayStore) caller.objectTo(isTime ? whyTimeIsRefused(word) : whyModifierIsRefused(word));
+    if (word === "now") return [now()];
     // In place of a time, this modifier means "now" too.
-    return (i === first || name === "timediff") && /^subsec(ond)?$/.test(word) ? [now, word] : [value];
+    return isTime && /^subsec(ond)?$/.test(word) ? [now(), word] : [value];
   });
 }
 
 /** SQLite reads a blob as text here. */
-function wordOf(value: SqlValue): string {
-  return (isInstance(value, Uint8Array) ? new TextDecoder().decode(value) : String(value)).toLowerCase();
+function textOf(value: SqlValue): string {
+  return isInstance(value, Uint8Array) ? new TextDecoder().decode(value) : String(value);
 }
 
 function evaluate(name: string, values: readonly SqlValue[]): SqlValue {

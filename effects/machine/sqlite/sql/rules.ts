@@ -1,14 +1,15 @@
 // Decides which SQL a replicated database allows. It must give the same result on every node, in every supported runtime, and
 // must not affect the transaction that commands share. A node refuses a statement by the same list as its peers, so a later
-// release may extend a list only with a new cluster version.
+// release may change a list only with a new edition (`edition.ts`).
+import { type Catalog, lowerName } from "./catalog.ts";
+import { OWN_PREFIX } from "./edition.ts";
 import { refusal } from "./errors.ts";
 import { DATE_FUNCTIONS, DATE_KEYWORDS } from "./log_time.ts";
-import { CODES } from "./node_sqlite.ts";
-import { splitStatements, tokenize } from "./tokens.ts";
-import { checkClauses, checkVerb, countParameters, SCHEMA_VERBS } from "./text_rules.ts";
-
-/** The prefix of raftfold's own tables. */
-export const OWN_PREFIX = "_raftfold";
+import { type Authorized, CODES } from "./node_sqlite.ts";
+import { whyFormatIsRefused, whyHiddenColumnIsRefused, whyRankIsRefused, whySnippetIsRefused } from "./portability.ts";
+import { TRIGGER_PREFIX } from "./rowids.ts";
+import { nameOf, splitStatements, type Token, tokenize } from "./tokens.ts";
+import { checkClauses, checkVerb, countParameters, type Place, SCHEMA_VERBS } from "./text_rules.ts";
 
 /** The deterministic functions that Deno, Node and Bun all have. */
 export const ALLOWED_FUNCTIONS: ReadonlySet<string> = new Set([
@@ -26,90 +27,223 @@ export const ALLOWED_FUNCTIONS: ReadonlySet<string> = new Set([
     bm25 highlight match snippet`.split(/\s+/),
 ]);
 
-const COUNT_REMEDY = "Use the result of sql.run.";
-const RANDOM_REMEDY = "Put a random value into the command, or use its index.";
+/** A report may call any other function. These load code into the process. */
+const UNSAFE_FUNCTIONS: readonly string[] = ["load_extension", "fts3_tokenizer"];
 
-const REMEDIES: ReadonlyMap<string, string> = new Map([
+type Remedy = Readonly<Record<"command" | "migration", string>>;
+
+const BY_COMMANDS = "leave the column empty, and fill it by commands after the switch";
+
+const COUNT_REMEDY: Remedy = { command: "Use the result of sql.run.", migration: "Count the rows with SELECT." };
+const RANDOM_REMEDY: Remedy = {
+  command: "Put a random value into the command, or use its index.",
+  migration: `Derive the value from the row, as in printf('%016x', rowid). If it must be secret, ${BY_COMMANDS}. ` +
+    "In a default or a trigger, remove it, and let each INSERT give the value.",
+};
+const OTHER_REMEDY: Remedy = {
+  command: "Compute the value in TypeScript.",
+  migration: `Use operators and CAST instead, or ${BY_COMMANDS}.`,
+};
+
+const REMEDIES: ReadonlyMap<string, Remedy> = new Map([
   ["random", RANDOM_REMEDY],
   ["randomblob", RANDOM_REMEDY],
   ["changes", COUNT_REMEDY],
   ["total_changes", COUNT_REMEDY],
-  ["last_insert_rowid", "Use RETURNING."],
+  ["last_insert_rowid", {
+    command: "Use RETURNING.",
+    migration: "Select the row by a unique column, or in a trigger use NEW.rowid.",
+  }],
 ]);
 
-export function describeRefusedFunction(name: string): string {
-  const remedy = REMEDIES.get(name) ?? "Compute the value in TypeScript.";
+function describeRefusedFunction(name: string, place: Place): string {
+  if (place === "report") return `${name}() is not available in a report. Compute the value in TypeScript.`;
+  const remedy = (REMEDIES.get(name) ?? OTHER_REMEDY)[place];
   return `${name}() is not allowed, because some nodes may lack it or give another result. ${remedy}`;
+}
+
+/** Adds a remedy to SQLite's reason for not compiling a statement, where it has one. */
+export function describeCompileError(message: string, place: Place): string {
+  const name = /^no such function: (\w+)/.exec(message)?.[1];
+  if (name !== undefined) return describeRefusedFunction(name.toLowerCase(), place);
+  if (message === 'near "TO": syntax error') {
+    return `${message}. Only libSQL has ALTER COLUMN … TO. Create a new table, copy the rows, drop the old one, and rename the new`;
+  }
+  if (!/non-deterministic functions prohibited/.test(message)) return message;
+  return `${message}. That includes the date functions, which can read the log time. Store the result in an ordinary ` +
+    "column, or take a part of an ISO date, as in substr(day, 1, 10)";
 }
 
 export type StatementKind = "read" | "write" | "delete" | "schema";
 
+/** Why edition 2 refuses a statement that edition 1 allows. */
+export interface Objections {
+  readonly always: string | null;
+  /** Applies only where the result may be stored. */
+  readonly ifStored: string | null;
+}
+
 /** Checks one statement: first its text, and then each action that SQLite reports while it compiles the statement. */
 export class Inspection {
   readonly parameters: number;
+  readonly verb: string;
   kind: StatementKind;
   /** Why the first refused action is not allowed. */
   problem: string | null = null;
+  /** The tables whose rows it changes, also through triggers. */
+  readonly written: Set<string> = new Set();
+  /** Those of them into which it inserts. */
+  readonly inserted: Set<string> = new Set();
+  readonly #text: string;
+  readonly #tokens: readonly Token[];
+  readonly #place: Place;
   /** For `ALTER` and `DROP`, SQLite also reports its internal statements. */
   readonly #hasInternalActions: boolean;
+  readonly #functions = new Set<string>();
+  /** The columns that it reads, by table. */
+  readonly #read = new Map<string, Set<string>>();
+  /** The views and triggers that it uses. */
+  readonly #inner = new Set<string>();
 
   /** Throws if the text alone shows that the statement is not allowed. */
-  constructor(text: string) {
+  constructor(text: string, place: Place) {
     const tokens = tokenize(text);
     const count = splitStatements(text).length;
     if (count !== 1) throw refusal(`The text must have one statement, got ${count}. Pass each in a call of its own.`);
     if (text.includes("\0")) throw refusal("A statement must not contain the character NUL.");
     const verb = tokens[0].text;
-    checkVerb(verb);
+    checkVerb(verb, place);
     checkClauses(tokens);
     this.parameters = countParameters(tokens);
+    this.verb = verb;
     this.kind = SCHEMA_VERBS.includes(verb) ? "schema" : "read";
+    this.#text = text;
+    this.#tokens = tokens;
+    this.#place = place;
     this.#hasInternalActions = verb === "alter" || verb === "drop";
   }
 
   /** Takes the arguments of SQLite's authorizer. */
-  observe(action: number, first: string | null, second: string | null, database: string | null): void {
+  observe(...[action, first, second, database, inner]: Authorized): void {
+    if (inner?.startsWith(TRIGGER_PREFIX) || first?.startsWith(TRIGGER_PREFIX)) return;
+    const table = lowerName(first ?? "");
+    const name = lowerName(second ?? "");
+    const isWrite = action === CODES.SQLITE_INSERT || action === CODES.SQLITE_UPDATE;
     if (this.kind === "read") {
       if (action === CODES.SQLITE_DELETE) this.kind = "delete";
-      else if (action === CODES.SQLITE_INSERT || action === CODES.SQLITE_UPDATE) this.kind = "write";
+      else if (isWrite) this.kind = "write";
     }
-    this.problem ??= this.#whyRefused(action, first?.toLowerCase() ?? "", second?.toLowerCase() ?? "", database);
+    this.problem ??= this.#whyRefused(action, table, name, database);
+    if (this.#hasInternalActions) return;
+    if (isWrite || action === CODES.SQLITE_DELETE) this.written.add(table);
+    if (action === CODES.SQLITE_INSERT) this.inserted.add(table);
+    if (inner !== null) this.#inner.add(lowerName(inner));
+    if (action === CODES.SQLITE_FUNCTION) this.#functions.add(name);
+    if (action === CODES.SQLITE_READ) this.#read.set(table, (this.#read.get(table) ?? new Set<string>()).add(name));
+  }
+
+  /** Call after the statement has been compiled. */
+  objections(catalog: Catalog): Objections {
+    const definitions = [...this.#inner].flatMap((name) => catalog.definitionsOf(name));
+    const sources = [
+      { text: this.#text, tokens: this.#tokens },
+      ...definitions.map((text) => ({ text, tokens: tokenize(text) })),
+    ];
+    const find = (why: (tokens: readonly Token[], text: string) => string | null): string | null =>
+      sources.map(({ text, tokens }) => why(tokens, text)).find((problem) => problem !== null) ?? null;
+    return {
+      always: this.#text.isWellFormed() ? find((tokens) => this.#whyJoinIsRefused(tokens)) : HALF_OF_PAIR,
+      ifStored: find((tokens, text) => this.#whyNotPortable(tokens, text, catalog)),
+    };
   }
 
   #whyRefused(action: number, first: string, second: string, database: string | null): string | null {
     const isOfColumn = action === CODES.SQLITE_READ || action === CODES.SQLITE_UPDATE;
-    if (first.startsWith(OWN_PREFIX) || (!isOfColumn && second.startsWith(OWN_PREFIX))) {
-      return `Names that begin with ${OWN_PREFIX} are reserved. Choose another name.`;
-    }
+    if (first.startsWith(OWN_PREFIX) || (!isOfColumn && second.startsWith(OWN_PREFIX))) return RESERVED;
     if (this.#hasInternalActions) return null;
     if (database === "temp") {
-      return "A temporary object is not allowed, because a restart would lose it. Use WITH, or an ordinary table.";
+      return "A temporary object is not allowed, because a restart would lose it. Use WITH, or an ordinary table, which a " +
+        "migration can drop at its end.";
     }
     switch (action) {
-      case CODES.SQLITE_FUNCTION:
-        return ALLOWED_FUNCTIONS.has(second) ? null : describeRefusedFunction(second);
+      case CODES.SQLITE_FUNCTION: {
+        const isAllowed = this.#place === "report" ? !UNSAFE_FUNCTIONS.includes(second) : ALLOWED_FUNCTIONS.has(second);
+        return isAllowed ? null : describeRefusedFunction(second, this.#place);
+      }
       case CODES.SQLITE_CREATE_VTABLE:
-        return second === "fts5"
-          ? null
-          : `The module ${second} is not allowed. The only virtual tables are those of fts5.`;
+        return second === "fts5" ? null : `The module ${second} is not allowed. Use fts5, or an ordinary table.`;
       case CODES.SQLITE_READ:
         if (first === "sqlite_master" && second === "rootpage") {
           return "The column rootpage is not allowed, because it differs between nodes. Name the other columns.";
         }
-        return whyTableIsRefused(first);
+        return this.#whyTableIsRefused(first);
       case CODES.SQLITE_CREATE_TABLE:
       case CODES.SQLITE_CREATE_VIEW:
       case CODES.SQLITE_INSERT:
       case CODES.SQLITE_UPDATE:
       case CODES.SQLITE_DELETE:
-        return whyTableIsRefused(first);
+        return this.#whyTableIsRefused(first);
       default:
         return null;
     }
   }
+
+  #whyTableIsRefused(table: string): string | null {
+    if (!/^(pragma_|dbstat$|fts3tokenize$|sqlite_(?!master$|sequence$))/.test(table)) return null;
+    const remedy = this.#place === "migration"
+      ? "Every node has the same schema, so write out what you would look up."
+      : "Inspect the file with sqlite3 -readonly.";
+    return `The table ${table} is not allowed, because it may differ between nodes. ${remedy}`;
+  }
+
+  /** SQLite does not report the columns that `NATURAL` and `USING` compare, nor a table that has no other use. */
+  #whyJoinIsRefused(tokens: readonly Token[]): string | null {
+    for (const table of implicitlyJoined(tokens)) {
+      if (table.startsWith(OWN_PREFIX)) return RESERVED;
+      const problem = /^sqlite_(master|schema)$/.test(table) ? JOIN_WITH_ON : this.#whyTableIsRefused(table);
+      if (problem !== null) return problem;
+    }
+    return null;
+  }
+
+  #whyNotPortable(tokens: readonly Token[], text: string, catalog: Catalog): string | null {
+    const used = [...this.#read.keys(), ...this.written, ...implicitlyJoined(tokens)];
+    const shadow = used.find((table) => catalog.isShadow(table));
+    if (shadow !== undefined) {
+      return `The table ${shadow} is not allowed, because fts5 may lay it out differently on each node. Use its ` +
+        "full-text table.";
+    }
+    const calls = (name: string): boolean => this.#functions.has(name);
+    const problems = [
+      calls("format") || calls("printf") ? whyFormatIsRefused(tokens, text) : null,
+      calls("snippet") ? whySnippetIsRefused(tokens) : null,
+      ...used.filter((table) => catalog.isFullText(table)).flatMap((table) => [
+        this.#read.get(table)?.has("rank") || this.written.has(table) ? whyRankIsRefused(tokens, text, table) : null,
+        this.#read.get(table)?.has(table) ? whyHiddenColumnIsRefused(tokens, table) : null,
+      ]),
+    ];
+    return problems.find((problem) => problem !== null) ?? null;
+  }
 }
 
-function whyTableIsRefused(table: string): string | null {
-  if (!/^(pragma_|dbstat$|fts3tokenize$|sqlite_(?!master$|sequence$))/.test(table)) return null;
-  return `The table ${table} is not allowed, because it may differ between nodes. Inspect the file with sqlite3 -readonly.`;
+const RESERVED = `Names that begin with ${OWN_PREFIX} are reserved. Choose another name.`;
+const HALF_OF_PAIR = "A statement must not contain half of a surrogate pair. Pass text as a value.";
+const JOIN_WITH_ON = "NATURAL and USING are not allowed with sqlite_schema, because its column rootpage differs " +
+  "between nodes. Join with ON.";
+
+/** The names that may be those of tables, if the text has a join with `NATURAL` or `USING`. */
+function implicitlyJoined(tokens: readonly Token[]): readonly string[] {
+  const hasJoin = tokens.some(({ text }, i) => text === "natural" || (text === "using" && tokens[i + 1]?.text === "("));
+  if (!hasJoin) return [];
+  /** By depth, whether the tokens belong to a FROM clause. */
+  const isInFrom: boolean[] = [];
+  return tokens.flatMap((token, i) => {
+    const { depth, text } = token;
+    // A table may have the name of its schema before it.
+    const before = tokens[tokens[i - 1]?.text === "." ? i - 3 : i - 1]?.text;
+    if (text === "(") isInFrom[depth + 1] = isInFrom[depth] && ["from", "join", ",", "("].includes(before);
+    else if (text === "from") isInFrom[depth] = true;
+    else if (["select", "values", "where", "by", "returning"].includes(text)) isInFrom[depth] = false;
+    return isInFrom[depth] && ["from", "join", ",", "("].includes(before) ? [nameOf(token)] : [];
+  });
 }

@@ -10,13 +10,23 @@ const MAX_PARAMETERS = 32_766;
 const ROW_VERBS: readonly string[] = ["select", "values", "with", "insert", "replace", "update", "delete"];
 export const SCHEMA_VERBS: readonly string[] = ["create", "alter", "drop"];
 const TRANSACTION_VERBS: readonly string[] = ["begin", "commit", "end", "rollback", "savepoint", "release"];
+const FILE_VERBS: readonly string[] = ["pragma", "vacuum", "analyze", "reindex", "attach", "detach"];
 
-export function checkVerb(verb: string): void {
-  if (ROW_VERBS.includes(verb) || SCHEMA_VERBS.includes(verb)) return;
-  const remedy = TRANSACTION_VERBS.includes(verb)
-    ? "Each command and each migration is a transaction already. To undo a command, throw."
-    : "Use SELECT, INSERT, UPDATE or DELETE, and in a migration also CREATE, ALTER or DROP.";
-  throw refusal(`A statement must not begin with ${verb.toUpperCase()}. ${remedy}`);
+/** Where a statement comes from. That decides the remedy, and a report has fewer rules, because only one node runs it. */
+export type Place = "command" | "migration" | "report";
+
+export function checkVerb(verb: string, place: Place): void {
+  if (ROW_VERBS.includes(verb) || SCHEMA_VERBS.includes(verb) || (verb === "explain" && place === "report")) return;
+  throw refusal(`A statement must not begin with ${verb.toUpperCase()}. ${remedyForVerb(verb, place)}`);
+}
+
+function remedyForVerb(verb: string, place: Place): string {
+  if (TRANSACTION_VERBS.includes(verb)) {
+    if (place === "migration") return "A migration is one transaction already, so remove the statement.";
+    return "Each command is a transaction already. To undo a command, throw.";
+  }
+  if (FILE_VERBS.includes(verb)) return "raftfold manages the database file and its settings, so remove the statement.";
+  return `Use SELECT, INSERT, UPDATE or DELETE${place === "migration" ? ", CREATE, ALTER or DROP" : ""}.`;
 }
 
 /** Refuses the clauses that SQLite's authorizer does not report. */

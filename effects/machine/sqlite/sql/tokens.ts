@@ -25,6 +25,11 @@ export function tokenize(sql: string): readonly Token[] {
   return tokens;
 }
 
+/** The comments that begin with `--`, without their line ends. */
+export function lineComments(sql: string): readonly RegExpExecArray[] {
+  return Array.from(sql.matchAll(TOKEN).filter(([text]) => text.startsWith("--")));
+}
+
 /** Returns the statements of a script without their semicolons. Empty ones are left out. */
 export function splitStatements(script: string): readonly string[] {
   const statements: string[] = [];
@@ -54,4 +59,14 @@ export function textOf(tokens: readonly Token[]): string {
 
 export function quoteName(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
+}
+
+export function quoteText(text: string): string {
+  return `'${text.replaceAll("'", "''")}'`;
+}
+
+/** The name that a token stands for, without its quotes. SQLite also takes a string as the name of a table. */
+export function nameOf(token: Token | undefined): string {
+  const text = token?.text ?? "";
+  return /^['"`[]/.test(text) ? text.slice(1, -1) : text;
 }

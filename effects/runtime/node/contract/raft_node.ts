@@ -31,7 +31,7 @@ export type WhyRejected =
   | "TooManyKeys"
   /** The idempotency key was already used for a different command, which may have been applied. */
   | "KeyReused"
-  /** Only a version of the machine that is not in force yet knows the command. See `message`. */
+  /** Only a version of the machine that is not in force yet knows the command or the query. See `message`. */
   | "NotReleased"
   /** The session has already acknowledged the reply to this request. */
   | "AlreadyAcknowledged"

@@ -58,6 +58,8 @@ export interface RecordUpdate extends Partial<ClusterRecord> {
 export interface MachineSwitch extends Switch {
   /** The log time that `migrate` gets. */
   readonly time: number;
+  /** For a machine in SQLite, the edition of the rules for SQL (`machine/sqlite/sql/edition.ts`). */
+  readonly edition?: number;
 }
 
 /** The record before the first log entry. */

@@ -49,7 +49,10 @@ const UPDATE: t.Type<RecordUpdate, unknown> = t.partial({
   version: NATURAL,
   appVersion: NATURAL,
   machineVersion: NATURAL,
-  machineSwitch: t.type({ from: NATURAL, to: NATURAL, time: NATURAL }),
+  machineSwitch: t.intersection([
+    t.type({ from: NATURAL, to: NATURAL, time: NATURAL }),
+    t.partial({ edition: NATURAL }),
+  ]),
   addresses: byNode(t.string),
   incarnations: byNode(t.string),
   promised: NODE_SET,
